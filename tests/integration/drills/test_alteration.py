@@ -1,4 +1,4 @@
-"""Clusters made other on purpose are other in what was meant, and in nothing else."""
+"""Tests that a drill alteration changes only the intended configuration."""
 
 import os
 import shutil
@@ -16,15 +16,15 @@ from tests.support.rendering.fixtures import BALANCERS, document, scripted
 BALANCER = document(Role.BALANCER, BALANCERS[0])
 
 
-def of(wanted: Alteration, machine: Machine, content: str = "{}") -> list[Override]:
-    return list(overrides(wanted, machine, lambda path: content))
+def of(alteration: Alteration, machine: Machine, content: str = "{}") -> list[Override]:
+    return list(overrides(alteration, machine, lambda path: content))
 
 
-def changed(wanted: Balancer) -> tuple[set[str], set[str]]:
-    """Lines that went, and lines that came."""
+def changed(alteration: Balancer) -> tuple[set[str], set[str]]:
+    """Return the removed lines and the added lines."""
     before = set(haproxy.render(BALANCER).splitlines())
-    (one,) = of(Alteration(balancer=wanted), BALANCER)
-    after = set(one.content.splitlines())
+    (override,) = of(Alteration(balancer=alteration), BALANCER)
+    after = set(override.content.splitlines())
     return before - after, after - before
 
 
@@ -37,20 +37,20 @@ def accepted(configuration: str, folder: Path, program: str, *flags: str) -> Non
         subprocess.run([program, *flags, str(file)], check=True)
 
 
-def test_a_balancer_that_checks_a_port_still_checks(tmp_path: Path) -> None:
-    gone, come = changed(Balancer.TCP_CHECK)
-    assert {line.strip() for line in gone if "default-server" not in line} == {
+def test_tcp_check_alteration_replaces_only_the_http_check(tmp_path: Path) -> None:
+    removed, added = changed(Balancer.TCP_CHECK)
+    assert {line.strip() for line in removed if "default-server" not in line} == {
         "option httpchk GET /readyz?exclude=etcd",
         "http-check expect status 200",
     }
-    (checks,) = come
+    (checks,) = added
     assert checks.split()[:2] == ["default-server", "check"]
     assert "ssl" not in checks
     accepted(of(Alteration(balancer=Balancer.TCP_CHECK), BALANCER)[0].content, tmp_path, "haproxy", "-c", "-q", "-f")
 
 
 @pytest.mark.parametrize("peer", BALANCERS, ids=lambda peer: peer.name)
-def test_programs_accept_what_is_usual(peer: object, tmp_path: Path) -> None:
+def test_haproxy_and_keepalived_accept_the_kubeadm_reference_config(peer: object, tmp_path: Path) -> None:
     machine = document(Role.BALANCER, peer)  # type: ignore[arg-type]
     accepted(kubeadm_reference.haproxy(machine), tmp_path, "haproxy", "-c", "-q", "-f")
     accepted(kubeadm_reference.keepalived(machine), tmp_path, "keepalived", "-t", "-f")

@@ -1,4 +1,4 @@
-"""An application is deployed for faults of workers, its clients say what they felt, and nothing of it is left."""
+"""Tests of the application that a drill deploys to measure the client-visible effect of worker faults."""
 
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -33,7 +33,7 @@ FAULT = Fault.model_validate(
 
 
 class Web(BaseHTTPRequestHandler):
-    """A pod, as a node port leads to it."""
+    """Fake pod behind a node port."""
 
     protocol_version = "HTTP/1.1"
     cut = False
@@ -46,15 +46,17 @@ class Web(BaseHTTPRequestHandler):
         self.wfile.write(b"OK")
 
     def log_message(self, *_: Any) -> None:
-        """Silent."""
+        """Suppress request logging."""
 
 
 @pytest.fixture
 def drill(drill: Drill, api: FakeApi, monkeypatch: pytest.MonkeyPatch) -> Iterator[Drill]:
-    """One whose cluster has two workers, with a pod on each."""
+    """Yield a drill whose cluster has two workers, with one pod on each."""
     drill.cluster.machines = (*drill.cluster.machines, *WORKERS)
     ready = {"conditions": [{"type": "Ready", "status": "True"}]}
-    api.objects["/api/v1/nodes"] = {"items": [{"metadata": {"name": one.name}, "status": ready} for one in WORKERS]}
+    api.objects["/api/v1/nodes"] = {
+        "items": [{"metadata": {"name": worker.name}, "status": ready} for worker in WORKERS]
+    }
     pods = [{"metadata": {"name": f"pod-{n}"}} for n in (1, 2)]
     api.objects[application.PODS] = {"items": pods}
     for pod in pods:
@@ -75,13 +77,13 @@ def left(api: FakeApi) -> list[str]:
     return [path for path in api.objects if path.endswith(f"/{application.NAME}")]
 
 
-def test_what_an_applications_clients_feel_is_what_a_fault_of_workers_is_judged_by(
+def test_worker_fault_is_judged_by_the_application_clients(
     drill: Drill, api: FakeApi, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for connection in ("new", "kept"):
         hold_cut(drill, tmp_path, f"application/{connection}/read", monkeypatch)
-    drilled = drill.run(FAULT, tmp_path)
-    run = drilled.run
+    result = drill.run(FAULT, tmp_path)
+    run = result.run
     assert left(api) == []
     (cut, _) = summarize(FAULT, [run], slo_limits("development")).rows
     begin, end = run.marks
@@ -94,7 +96,7 @@ def test_what_an_applications_clients_feel_is_what_a_fault_of_workers_is_judged_
     assert worst_verdict(judge(FAULT, [run], None)) is Verdict.MISSED, "targets hold without a floor"
 
 
-def test_an_application_that_does_not_start_is_said_and_removed(
+def test_application_that_does_not_start_is_reported_and_removed(
     drill: Drill, api: FakeApi, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setattr(application, "START_SECONDS", 0.2)
@@ -105,13 +107,13 @@ def test_an_application_that_does_not_start_is_said_and_removed(
     assert left(api) == []
 
 
-def test_a_worker_that_is_not_ready_keeps_the_cluster_from_being_whole(drill: Drill, api: FakeApi) -> None:
+def test_worker_that_is_not_ready_is_a_health_problem(drill: Drill, api: FakeApi) -> None:
     assert application.health_problems(drill.cluster) == []
     api.objects["/api/v1/nodes"]["items"].pop()
     assert application.health_problems(drill.cluster) == ["node worker-2 is not Ready"]
 
 
-def test_a_real_api_takes_the_application_and_lets_it_go(api_server: ApiServer) -> None:
+def test_real_api_server_creates_and_deletes_the_application(api_server: ApiServer) -> None:
     client = Api(kubeconfig.load(api_server.folder / "kubeconfig"))
     client.ensure("/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})
     for one in application.objects("image", 2):

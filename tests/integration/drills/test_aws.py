@@ -1,4 +1,4 @@
-"""Faults on AWS, against an emulator: what is stopped and cut is what was named, and all of it is undone."""
+"""Tests of fault injection on an AWS emulator: only the named target is affected, and every fault is undone."""
 
 import os
 import signal
@@ -26,52 +26,58 @@ ENVIRONMENT = {"AWS_ACCESS_KEY_ID": "emulated", "AWS_SECRET_ACCESS_KEY": "emulat
 
 
 class Account:
-    """Two clusters with a subnet and a master in each of two zones, and a subnet of nobody."""
+    """Two clusters with a subnet and a control plane node in each of two zones, plus untagged subnets."""
 
     def __init__(self, url: str) -> None:
         self.url = url
         self.ec2: Any = boto3.client("ec2", region_name=REGION, endpoint_url=url)
         self.instances: dict[str, list[str]] = {}
         self.addresses: dict[str, dict[str, str]] = {}
-        """Cluster → address → machine."""
+        """Machine names by cluster and address."""
         self.vpc = self.ec2.create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"]
         self.subnets = {
             (cluster, zone): self._subnet(f"10.0.{number}.0/24", zone, cluster)
-            for number, (cluster, zone) in enumerate((one, zone) for one in (OURS, THEIRS, "") for zone in ZONES)
+            for number, (cluster, zone) in enumerate((owner, zone) for owner in (OURS, THEIRS, "") for zone in ZONES)
         }
         for cluster in (OURS, THEIRS):
-            made = [self.master(cluster, self.subnets[cluster, zone], number) for number, zone in enumerate(ZONES, 1)]
-            self.instances[cluster] = [instance["InstanceId"] for instance in made]
+            instances = [
+                self.master(cluster, self.subnets[cluster, zone], number) for number, zone in enumerate(ZONES, 1)
+            ]
+            self.instances[cluster] = [instance["InstanceId"] for instance in instances]
             self.addresses[cluster] = {
-                instance["PrivateIpAddress"]: f"master-{number}" for number, instance in enumerate(made, 1)
+                instance["PrivateIpAddress"]: f"master-{number}" for number, instance in enumerate(instances, 1)
             }
 
     def states(self, cluster: str) -> list[str]:
-        found = self.ec2.describe_instances(InstanceIds=self.instances[cluster])["Reservations"]
-        states = {one["InstanceId"]: one["State"]["Name"] for entry in found for one in entry["Instances"]}
+        reservations = self.ec2.describe_instances(InstanceIds=self.instances[cluster])["Reservations"]
+        states = {
+            described["InstanceId"]: described["State"]["Name"]
+            for entry in reservations
+            for described in entry["Instances"]
+        }
         return [states[instance] for instance in self.instances[cluster]]
 
     def acls(self) -> dict[str, str]:
-        """Subnet → its network ACL."""
-        found = self.ec2.describe_network_acls()["NetworkAcls"]
-        return {entry["SubnetId"]: entry["NetworkAclId"] for acl in found for entry in acl["Associations"]}
+        """Return the network ACL of each subnet."""
+        acls = self.ec2.describe_network_acls()["NetworkAcls"]
+        return {entry["SubnetId"]: entry["NetworkAclId"] for acl in acls for entry in acl["Associations"]}
 
     def marked(self) -> list[Any]:
-        """What carries the mark of a drill."""
-        wanted = [{"Name": "tag-key", "Values": ["kube-ha:drill"]}]
+        """Return the instances and network ACLs that have the drill tag."""
+        filters = [{"Name": "tag-key", "Values": ["kube-ha:drill"]}]
         return [
-            *self.ec2.describe_instances(Filters=wanted)["Reservations"],
-            *self.ec2.describe_network_acls(Filters=wanted)["NetworkAcls"],
+            *self.ec2.describe_instances(Filters=filters)["Reservations"],
+            *self.ec2.describe_network_acls(Filters=filters)["NetworkAcls"],
         ]
 
     def _subnet(self, cidr: str, zone: str, cluster: str) -> str:
         tags = [_tags("subnet", {"kube-ha:cluster": cluster})] if cluster else []
-        made = self.ec2.create_subnet(VpcId=self.vpc, CidrBlock=cidr, AvailabilityZone=zone, TagSpecifications=tags)
-        return str(made["Subnet"]["SubnetId"])
+        response = self.ec2.create_subnet(VpcId=self.vpc, CidrBlock=cidr, AvailabilityZone=zone, TagSpecifications=tags)
+        return str(response["Subnet"]["SubnetId"])
 
     def master(self, cluster: str, subnet: str, number: int) -> dict[str, Any]:
         tags = {"kube-ha:cluster": cluster, "kube-ha:role": "master", "kube-ha:machine": f"master-{number}"}
-        made = self.ec2.run_instances(
+        response = self.ec2.run_instances(
             ImageId="ami-0abc",
             MinCount=1,
             MaxCount=1,
@@ -79,7 +85,7 @@ class Account:
             UserData=f"#cloud-config\n{{}} # {cluster}",
             TagSpecifications=[_tags("instance", tags)],
         )
-        instance: dict[str, Any] = made["Instances"][0]
+        instance: dict[str, Any] = response["Instances"][0]
         return instance
 
 
@@ -100,14 +106,14 @@ def account(emulated: str) -> Iterator[Account]:
 
 @pytest.fixture
 def injector(account: Account) -> Iterator[AwsInjector]:
-    made = AwsInjector(account.ec2, OURS, lambda: account.addresses[OURS])
-    made.machines()
-    yield made
-    made.heal()
+    aws_injector = AwsInjector(account.ec2, OURS, lambda: account.addresses[OURS])
+    aws_injector.machines()
+    yield aws_injector
+    aws_injector.heal()
     assert set(account.states(OURS)) == {"running"}
 
 
-def test_the_machines_are_the_clusters_instances(account: Account, injector: AwsInjector) -> None:
+def test_machines_lists_the_instances_of_the_cluster(account: Account, injector: AwsInjector) -> None:
     addresses = {name: address for address, name in account.addresses[OURS].items()}
     assert list(injector.machines()) == [
         Machine(f"master-{number}", "master", zone, addresses[f"master-{number}"], member=True)
@@ -115,7 +121,7 @@ def test_the_machines_are_the_clusters_instances(account: Account, injector: Aws
     ]
 
 
-def test_a_master_without_a_name_of_its_own_has_its_nodes(account: Account) -> None:
+def test_instance_without_a_name_tag_takes_the_name_of_its_node(account: Account) -> None:
     (instance, _), names = account.instances[THEIRS], {**account.addresses[THEIRS]}
     account.ec2.delete_tags(Resources=[instance], Tags=[{"Key": "kube-ha:machine"}])
     try:
@@ -129,7 +135,7 @@ def test_a_master_without_a_name_of_its_own_has_its_nodes(account: Account) -> N
 
 
 @pytest.mark.parametrize("harm", ["kill", "power_off"])
-def test_what_is_stopped_is_what_was_named_and_it_is_started_again(
+def test_only_the_named_instance_is_stopped_and_heal_restarts_it(
     account: Account, injector: AwsInjector, harm: str
 ) -> None:
     getattr(injector, harm)("master-2")
@@ -140,7 +146,7 @@ def test_what_is_stopped_is_what_was_named_and_it_is_started_again(
     assert account.marked() == []
 
 
-def test_who_a_machine_is_changes_with_its_instance_and_it_is_nobody_while_there_is_none(account: Account) -> None:
+def test_incarnation_follows_the_instance_and_is_empty_without_one(account: Account) -> None:
     subnet = account.subnets["", ZONES[0]]
     first, second = (account.master("spare-aws", subnet, number) for number in (1, 2))
     named = {first["PrivateIpAddress"]: "master-1", second["PrivateIpAddress"]: "master-2"}
@@ -148,10 +154,10 @@ def test_who_a_machine_is_changes_with_its_instance_and_it_is_nobody_while_there
     assert injector.incarnation("master-2") == second["InstanceId"]
     account.ec2.terminate_instances(InstanceIds=[second["InstanceId"]])
     assert injector.incarnation("master-2") == ""
-    # EC2 gives the free address to whoever comes next.
+    # EC2 gives the free address to the next instance.
     stranger = account.master("strange-aws", subnet, 2)
     fresh = account.master("spare-aws", subnet, 2)
-    # Its Node still has the other's address, so it may be of another cluster; it is nobody until that is known.
+    # The Node still has the old address, so the new instance could belong to another cluster.
     assert injector.incarnation("master-2") == ""
     named[fresh["PrivateIpAddress"]] = named.pop(second["PrivateIpAddress"])
     assert injector.incarnation("master-2") == fresh["InstanceId"]
@@ -159,7 +165,7 @@ def test_who_a_machine_is_changes_with_its_instance_and_it_is_nobody_while_there
     account.ec2.terminate_instances(InstanceIds=[one["InstanceId"] for one in (first, stranger, fresh)])
 
 
-def test_what_another_stopped_is_not_started(account: Account, injector: AwsInjector) -> None:
+def test_heal_does_not_start_an_instance_that_someone_else_stopped(account: Account, injector: AwsInjector) -> None:
     first = account.instances[THEIRS][0]
     account.ec2.stop_instances(InstanceIds=[first])
     try:
@@ -169,7 +175,7 @@ def test_what_another_stopped_is_not_started(account: Account, injector: AwsInje
         account.ec2.start_instances(InstanceIds=[first])
 
 
-def test_a_cut_zone_is_its_subnets_and_nobody_elses(account: Account, injector: AwsInjector) -> None:
+def test_zone_cut_affects_only_the_subnets_of_the_cluster(account: Account, injector: AwsInjector) -> None:
     before = account.acls()
     injector.cut(ZONES[0], "silent")
     during = account.acls()
@@ -184,7 +190,7 @@ def test_a_cut_zone_is_its_subnets_and_nobody_elses(account: Account, injector: 
     assert account.marked() == []
 
 
-def test_a_zone_without_a_subnet_of_the_clusters_own_is_not_cut(account: Account, injector: AwsInjector) -> None:
+def test_zone_without_a_cluster_subnet_is_not_cut(account: Account, injector: AwsInjector) -> None:
     before = account.acls()
     with pytest.raises(InjectionError, match="others' are not cut"):
         injector.cut("eu-west-1c", "silent")
@@ -192,12 +198,12 @@ def test_a_zone_without_a_subnet_of_the_clusters_own_is_not_cut(account: Account
 
 
 @pytest.mark.parametrize("how", ["link", "one-way"])
-def test_a_cut_that_a_network_acl_does_not_make_is_refused(injector: AwsInjector, how: str) -> None:
+def test_cut_type_that_network_acls_do_not_support_is_refused(injector: AwsInjector, how: str) -> None:
     with pytest.raises(InjectionError, match="silently only"):
         injector.cut(ZONES[0], how)
 
 
-def test_the_faults_that_are_possible_are_those_that_ec2_can_do(injector: AwsInjector) -> None:
+def test_only_faults_that_ec2_can_inject_are_supported(injector: AwsInjector) -> None:
     declared = fault.load().values()
     possible = {
         one.name
@@ -208,7 +214,7 @@ def test_the_faults_that_are_possible_are_those_that_ec2_can_do(injector: AwsInj
     assert possible.isdisjoint({"zone-cut", "master-silent", "leader-isolated", "etcd-paused", "disk-full"})
 
 
-def test_an_unknown_cluster_is_refused_with_those_that_there_are(account: Account) -> None:
+def test_unknown_cluster_error_lists_the_existing_clusters(account: Account) -> None:
     with pytest.raises(InjectionError, match=rf"kube-ha:cluster=prod-was; there are: {THEIRS}, {OURS}"):
         AwsInjector(account.ec2, "prod-was", dict).machines()
 
@@ -222,7 +228,7 @@ def test_a_kubeconfig_of_another_cluster_is_refused(account: Account) -> None:
     assert account.states(OURS) == ["running", "running"]
 
 
-def test_two_programs_are_told_apart(account: Account, injector: AwsInjector) -> None:
+def test_program_digest_differs_between_clusters(account: Account, injector: AwsInjector) -> None:
     other = AwsInjector(account.ec2, THEIRS, lambda: account.addresses[THEIRS])
     assert injector.program() == injector.program() != other.program()
 
@@ -235,13 +241,13 @@ def listed(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize("harm", [None, THEIRS])
-def test_without_the_flag_that_names_the_cluster_nothing_is_touched(listed: Path, harm: str | None) -> None:
+def test_harm_flag_must_name_the_cluster(listed: Path, harm: str | None) -> None:
     with pytest.raises(DrillError, match=f"--harm {OURS}"):
         location.resolve_location("local", listed, harm)
     assert location.resolve_location("local", listed, OURS) == location.ClusterLocation(OURS, listed)
 
 
-def test_what_is_no_inventory_is_refused_with_what_one_says(tmp_path: Path) -> None:
+def test_invalid_inventory_error_names_the_missing_field(tmp_path: Path) -> None:
     (tmp_path / "x.yaml").write_text("cloud: aws\nregion: eu-west-1\n")
     with pytest.raises(DrillError, match=r"(?s)x\.yaml.*cluster"):
         location.read_inventory(tmp_path / "x.yaml")
@@ -264,7 +270,7 @@ with guarded(place, kubeconfig):
 """
 
 
-def test_the_harm_of_a_drill_that_is_killed_is_undone(account: Account, api: FakeApi, listed: Path) -> None:
+def test_faults_of_a_killed_drill_are_undone(account: Account, api: FakeApi, listed: Path) -> None:
     api.objects["/api/v1/nodes"] = {
         "items": [
             {"metadata": {"name": name}, "status": {"addresses": [{"type": "InternalIP", "address": address}]}}
@@ -284,7 +290,9 @@ def test_the_harm_of_a_drill_that_is_killed_is_undone(account: Account, api: Fak
     assert account.acls() == before
 
 
-def test_the_injector_of_an_inventory_is_of_its_cluster(account: Account, api: FakeApi, listed: Path) -> None:
+def test_injector_from_an_inventory_lists_the_machines_of_its_cluster(
+    account: Account, api: FakeApi, listed: Path
+) -> None:
     api.objects["/api/v1/nodes"] = {"items": []}
     found = location.ClusterLocation(OURS, listed).injector(api.kubeconfig).machines()
     assert {machine.address for machine in found} == set(account.addresses[OURS])

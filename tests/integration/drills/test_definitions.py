@@ -1,4 +1,4 @@
-"""What an overload defines is there as often as it was asked for, and goes again without what others defined."""
+"""Tests of creating and deleting the CRDs of an overload drill."""
 
 from itertools import count
 from unittest.mock import Mock
@@ -24,7 +24,7 @@ def made(api: FakeApi) -> set[str]:
     return {path for path in api.objects if path.startswith(COLLECTION)} - {OTHERS}
 
 
-def test_definitions_are_made_once_and_deleted_without_those_of_others(api: FakeApi, client: Api) -> None:
+def test_crds_are_created_once_and_unrelated_crds_are_kept(api: FakeApi, client: Api) -> None:
     create_crds(client, 50)
     create_crds(client, 50)
     assert len(made(api)) == 50
@@ -33,13 +33,13 @@ def test_definitions_are_made_once_and_deleted_without_those_of_others(api: Fake
     assert OTHERS in api.objects
 
 
-def test_an_api_that_refuses_is_not_asked_again(api: FakeApi, client: Api) -> None:
+def test_forbidden_request_is_not_retried(api: FakeApi, client: Api) -> None:
     api.answers[COLLECTION] = [403]
     with pytest.raises(ApiError, match="403"):
         create_crds(client, 50)
 
 
-def test_a_slow_deletion_is_waited_for_and_a_stuck_one_is_not(monkeypatch):
+def test_slow_deletion_is_awaited_and_stuck_deletion_fails(monkeypatch):
     monkeypatch.setattr(crds, "time", Mock(monotonic=count(step=400).__next__))
 
     def listing(names):

@@ -1,4 +1,4 @@
-"""A power failure loses what was not synced and nothing else; a slow disk is slow until it is not."""
+"""Tests of disk faults: loss of unsynced writes, and throttling."""
 
 import os
 import subprocess
@@ -38,7 +38,7 @@ def synced_write(path: Path, content: str) -> None:
         os.fsync(file.fileno())
 
 
-def test_what_was_synced_is_there_after_a_power_failure_and_what_was_not_is_gone(volume: Path) -> None:
+def test_power_failure_loses_only_unsynced_writes(volume: Path) -> None:
     synced_write(volume / "synced", "x")
     (volume / "written").write_text("x")
     disk.lose_unsynced(volume)
@@ -49,9 +49,7 @@ def test_what_was_synced_is_there_after_a_power_failure_and_what_was_not_is_gone
     assert not (volume / "written").exists()
 
 
-def test_a_pod_that_ends_meanwhile_does_not_keep_other_disks_slow(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_unthrottle_continues_when_a_cgroup_disappears(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(disk, "BLKIO_HIERARCHY", tmp_path)
     for group in ("", "a", "b", "c"):
         (tmp_path / group).mkdir(exist_ok=True)
@@ -62,7 +60,7 @@ def test_a_pod_that_ends_meanwhile_does_not_keep_other_disks_slow(
     assert {(tmp_path / group / disk.THROTTLE).read_text() for group in ("", "a", "c")} == {"7:1 0"}
 
 
-def test_a_folder_that_is_no_volume_is_left_alone(tmp_path: Path) -> None:
+def test_power_failure_ignores_a_directory_that_is_not_a_volume(tmp_path: Path) -> None:
     disk.lose_unsynced(tmp_path)
     (tmp_path / "file").write_text("x")
 

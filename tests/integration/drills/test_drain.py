@@ -1,4 +1,4 @@
-"""A drain moves what kubectl would move, waits for budgets, and is undone on the node that it was for only."""
+"""Tests of the drain fault: eviction, disruption budgets and uncordoning."""
 
 from typing import Any
 
@@ -29,13 +29,13 @@ def client(api: FakeApi) -> Api:
     return Api(kubeconfig.load(api.kubeconfig))
 
 
-def test_static_pods_and_those_of_daemon_sets_stay() -> None:
+def test_static_and_daemon_set_pods_are_not_evicted() -> None:
     assert is_evictable(pod("coredns"))
     assert not is_evictable(pod("kube-proxy", "DaemonSet"))
     assert not is_evictable({"metadata": {"annotations": {"kubernetes.io/config.mirror": "x"}}})
 
 
-def test_a_drained_node_is_unschedulable_until_it_is_undone(api: FakeApi, client: Api) -> None:
+def test_drained_node_is_unschedulable_until_uncordoned(api: FakeApi, client: Api) -> None:
     drain(client, "master-1")
     assert api.objects[NODE]["spec"] == {"unschedulable": True}
     assert [path for method, path in api.requests if method == "POST"] == [EVICTION]
@@ -43,21 +43,21 @@ def test_a_drained_node_is_unschedulable_until_it_is_undone(api: FakeApi, client
     assert api.objects[NODE] == {"metadata": {"name": "master-1", "annotations": {}}, "spec": {}}
 
 
-def test_a_node_that_somebody_else_cordoned_stays_so(api: FakeApi, client: Api) -> None:
+def test_node_cordoned_by_someone_else_stays_cordoned(api: FakeApi, client: Api) -> None:
     api.objects[NODE]["spec"]["unschedulable"] = True
     uncordon(client)
     assert api.objects[NODE]["spec"]["unschedulable"]
     assert CORDONED not in api.objects[NODE]["metadata"]["annotations"]
 
 
-def test_a_budget_is_waited_for(api: FakeApi, client: Api, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_drain_waits_for_a_disruption_budget(api: FakeApi, client: Api, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "RETRY_SECONDS", 0.01)
     api.answers[EVICTION] = [429, 429, 201]
     drain(client, "master-1")
     assert api.answers[EVICTION] == []
 
 
-def test_a_budget_that_never_allows_it_is_named(api: FakeApi, client: Api, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_eviction_timeout_names_the_blocked_pod(api: FakeApi, client: Api, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "EVICTION_SECONDS", 0.0)
     api.answers[EVICTION] = [429]
     with pytest.raises(InjectionError, match="kube-system/coredns"):

@@ -1,4 +1,4 @@
-"""A drill from end to end against a fake API: what the fault did is felt, undone, and read back."""
+"""Tests of a complete drill against a fake API server."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -29,7 +29,7 @@ FAULT = Fault.model_validate({"name": "leader-cut", "title": "A cut", "needs": {
 
 
 def findings(drilled: Sequence[DrillResult]) -> set[Verdict]:
-    return {finding.verdict for finding in judge(FAULT, [one.run for one in drilled], slo_limits("production"))}
+    return {finding.verdict for finding in judge(FAULT, [result.run for result in drilled], slo_limits("production"))}
 
 
 def test_a_cut_fails_requests_while_it_lasts_and_loses_nothing(drill, tmp_path, capsys, monkeypatch):
@@ -40,8 +40,10 @@ def test_a_cut_fails_requests_while_it_lasts_and_loses_nothing(drill, tmp_path, 
     begin, end = drilled.run.marks
     assert HELD_SECONDS < cut.last_failure < end.at - begin.at
     assert cut.longest_gap > HELD_SECONDS
-    during = [one for one in record.read(drilled.records) if begin.done < one.intended and one.end < end.at]
-    assert not any(one.acknowledged for one in during)
+    during = [
+        request for request in record.read(drilled.records) if begin.done < request.intended and request.end < end.at
+    ]
+    assert not any(request.acknowledged for request in during)
     assert heal.failed < heal.requests, "service resumes"
     assert drilled.run.durability.acknowledged > 0
     assert drilled.run.durability.lost == {}
@@ -54,10 +56,10 @@ def test_a_cut_fails_requests_while_it_lasts_and_loses_nothing(drill, tmp_path, 
     # The SLO counts the seconds of the cut, which a busy host makes longer.
     monkeypatch.setattr("kube_ha.drills.judge._check_slos", lambda run, floor: ())
     assert _write_reports(tmp_path / "out") == 0
-    told = capsys.readouterr().out
-    assert "missed a target" in told
-    assert "leader-cut: alert EtcdHasNoLeader after" in told
-    assert "SnapshotIsOld" not in told, "it fired before the fault"
+    output = capsys.readouterr().out
+    assert "missed a target" in output
+    assert "leader-cut: alert EtcdHasNoLeader after" in output
+    assert "SnapshotIsOld" not in output, "it fired before the fault"
     page = (tmp_path / "out" / "report.html").read_text()
     assert "cut (link) master-1" in page
     assert page.count("<svg") == 1
@@ -70,9 +72,7 @@ def test_a_cut_fails_requests_while_it_lasts_and_loses_nothing(drill, tmp_path, 
     assert _write_reports(tmp_path / "out") == 1, "an inconclusive run does not hide a failure"
 
 
-def test_a_fault_that_does_not_say_how_it_ends_is_undone_and_leaves_no_object_behind(
-    drill: Drill, api: FakeApi, tmp_path: Path
-) -> None:
+def test_fault_without_a_heal_step_is_undone_and_leaves_no_objects(drill: Drill, api: FakeApi, tmp_path: Path) -> None:
     drilled = drill.run(FAULT.model_copy(update={"steps": FAULT.steps[:2]}), tmp_path)
     assert api.mode == "serve"
     assert drilled.run.redundancy_seconds is None
@@ -80,18 +80,22 @@ def test_a_fault_that_does_not_say_how_it_ends_is_undone_and_leaves_no_object_be
     assert not [path for path in api.objects if "configmaps" in path]
 
 
-def test_what_leaves_once_more_after_it_had_come_back_is_waited_for_and_counts(
+def test_second_loss_of_redundancy_extends_the_recovery_time(
     drill: Drill, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setattr(drill_module, "POLL_SECONDS", 0.1)
-    said: list[str] = []
-    object.__setattr__(drill, "log", said.append)
-    gone = iter([["pod x is not ready"], ["pod x is not ready"], []])
-    whole = drill.cluster.redundancy_problems
-    over = "reading back what was acknowledged"
-    monkeypatch.setattr(drill.cluster, "redundancy_problems", lambda: next(gone, []) if over in said else whole())
+    messages: list[str] = []
+    object.__setattr__(drill, "log", messages.append)
+    problems = iter([["pod x is not ready"], ["pod x is not ready"], []])
+    real_problems = drill.cluster.redundancy_problems
+    readback_message = "reading back what was acknowledged"
+    monkeypatch.setattr(
+        drill.cluster,
+        "redundancy_problems",
+        lambda: next(problems, []) if readback_message in messages else real_problems(),
+    )
     drilled = drill.run(FAULT, tmp_path)
-    assert "redundancy was lost: pod x is not ready" in said
+    assert "redundancy was lost: pod x is not ready" in messages
     assert drilled.run.missing == ()
     assert drilled.run.redundancy_seconds
     assert drilled.run.redundancy_seconds > drilled.trace.end - drilled.run.marks[-1].at
@@ -102,7 +106,7 @@ def test_a_cluster_that_loses_an_acknowledged_write_fails(drill: Drill, api: Fak
     assert Verdict.FAILED in findings([drill.run(FAULT, tmp_path)])
 
 
-def test_a_cluster_that_is_not_whole_is_not_touched(drill: Drill, api: FakeApi, tmp_path: Path) -> None:
+def test_unhealthy_cluster_is_not_touched(drill: Drill, api: FakeApi, tmp_path: Path) -> None:
     drill.cluster.problems = ["pod x is in crash back-off"]  # type: ignore[attr-defined]
     with pytest.raises(UnreadyError, match="crash back-off"):
         drill.run(FAULT, tmp_path)
@@ -110,7 +114,7 @@ def test_a_cluster_that_is_not_whole_is_not_touched(drill: Drill, api: FakeApi, 
 
 
 @pytest.mark.parametrize(("status", "kind"), [(403, UnreadyError), (500, UnhealthyError)])
-def test_credentials_that_may_not_write_are_told_from_an_api_that_fails_now(
+def test_missing_write_permission_is_distinguished_from_an_api_failure(
     status: int, kind: type[Exception], drill: Drill, api: FakeApi, tmp_path: Path
 ) -> None:
     api.answers["/api/v1/namespaces"] = [status]
@@ -120,7 +124,7 @@ def test_credentials_that_may_not_write_are_told_from_an_api_that_fails_now(
     assert api.mode == "serve"
 
 
-def test_the_last_undoing_is_done_again_when_it_is_interrupted(
+def test_final_heal_is_repeated_when_interrupted(
     drill: Drill, api: FakeApi, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     heal, interrupted = drill.injector.heal, iter([True])
@@ -147,9 +151,7 @@ def test_a_fault_is_undone_when_the_drill_is_interrupted(drill: Drill, api: Fake
     assert api.mode == "serve"
 
 
-def test_each_machine_of_a_roll_has_a_mark_of_its_own(
-    drill: Drill, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
+def test_roll_records_a_mark_for_each_machine(drill: Drill, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     drill.cluster.machines = (MASTER, replace(MASTER, name="master-2"))
     replaced: list[str] = []
     monkeypatch.setattr(Drill, "replace", lambda _, machine: replaced.append(machine))
@@ -160,31 +162,27 @@ def test_each_machine_of_a_roll_has_a_mark_of_its_own(
     assert [mark.label for mark in drilled.run.marks] == ["power off master-1", "power off master-2"]
 
 
-def test_a_machine_that_is_shut_down_is_waited_for_until_another_is_in_its_place(
-    drill: Drill, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_replace_waits_for_the_new_instance(drill: Drill, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(drill_module, "POLL_SECONDS", 0.0)
-    lives = iter(["first", "first", "", "second"])
-    monkeypatch.setattr(drill.injector, "incarnation", lambda _: next(lives), raising=False)
+    incarnations = iter(["first", "first", "", "second"])
+    monkeypatch.setattr(drill.injector, "incarnation", lambda _: next(incarnations), raising=False)
     monkeypatch.setattr(drill.injector, "power_off", lambda _: None, raising=False)
     drill.replace("master-1")
-    assert next(lives, None) is None
+    assert next(incarnations, None) is None
 
 
-def test_a_cloud_that_answers_before_its_machine_stops_does_not_end_the_drill(
-    drill: Drill, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_recovery_wait_allows_for_an_asynchronous_instance_stop(drill: Drill, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("POLL_SECONDS", "NOTICE_SECONDS", "TAIL_SECONDS"):
         monkeypatch.setattr(drill_module, name, 0.0)
-    looks = iter([[], [], ["master-1 is away"], ["master-1 is away"], []])
-    monkeypatch.setattr(drill.cluster, "redundancy_problems", lambda: next(looks))
+    polls = iter([[], [], ["master-1 is away"], ["master-1 is away"], []])
+    monkeypatch.setattr(drill.cluster, "redundancy_problems", lambda: next(polls))
     monkeypatch.setattr(drill.injector, "inside", False)
     stop = Fault.model_validate({**FAULT.model_dump(), "steps": [{"do": "power-off", "target": "master"}]})
     drill._wait_for_recovery(Mock(marks=[Mock(at=0.0)]), stop)
-    assert next(looks, None) is None
+    assert next(polls, None) is None
 
 
-def test_a_machine_that_does_not_come_back_is_said(drill: Drill, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_machine_that_is_not_replaced_is_reported(drill: Drill, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(drill_module, "POLL_SECONDS", 0.0)
     monkeypatch.setattr(drill.injector, "recovery_seconds", 0.05)
     monkeypatch.setattr(drill.injector, "incarnation", lambda _: "first", raising=False)
@@ -193,7 +191,7 @@ def test_a_machine_that_does_not_come_back_is_said(drill: Drill, monkeypatch: py
         drill.replace("master-1")
 
 
-def test_a_failed_clean_up_is_said_and_the_result_stays(drill, tmp_path, monkeypatch):
+def test_failed_cleanup_is_logged_and_the_result_is_kept(drill, tmp_path, monkeypatch):
     monkeypatch.setattr("kube_ha.drills.registers.clear", Mock(side_effect=[None, ApiError("timed out", 500)]))
     told = []
     drilled = replace(drill, tell=told.append).run(FAULT, tmp_path)
@@ -201,7 +199,7 @@ def test_a_failed_clean_up_is_said_and_the_result_stays(drill, tmp_path, monkeyp
     assert f"ConfigMaps stay in namespace {NAMESPACE} until the next drill: timed out" in told
 
 
-def test_at_another_pace_clients_ask_less_often_and_its_runs_are_no_repeats(drill: Drill) -> None:
+def test_slower_pace_lengthens_intervals_and_changes_the_conditions(drill: Drill) -> None:
     slower = replace(drill, pace=3)
     usual, rare = ([stream.interval for stream in one._streams(FAULT, Mock())] for one in (drill, slower))
     assert rare == pytest.approx([3 * interval for interval in usual])

@@ -1,4 +1,4 @@
-"""A drill that is killed leaves nothing behind: its guard undoes what it did."""
+"""Tests of the guard process, which undoes the faults of a killed drill."""
 
 import os
 import signal
@@ -35,7 +35,7 @@ def cordoned(api: FakeApi) -> FakeApi:
 
 
 def start(api: FakeApi, folder: Path, seconds: float, *fails: str) -> subprocess.Popen[str]:
-    # A local cloud without anything in it, so that the guard has only the API to mend.
+    # The local cloud is empty, so the guard only has to undo changes in the API.
     environment = os.environ | {"KUBE_HA_LOCAL_ROOT": str(folder / "cloud")}
     command = [sys.executable, "-c", DRILL, str(api.kubeconfig), str(seconds), *fails]
     return subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True)
@@ -54,11 +54,11 @@ def test_a_killed_drill_is_undone(cordoned: FakeApi, tmp_path: Path) -> None:
     assert wait_until(lambda: healed(cordoned), 60, 0.05)
 
 
-def test_a_drill_that_ends_by_itself_is_left_alone(cordoned: FakeApi, tmp_path: Path) -> None:
+def test_guard_does_nothing_after_a_normal_exit(cordoned: FakeApi, tmp_path: Path) -> None:
     assert start(cordoned, tmp_path, 0).wait(60) == 0
     assert not healed(cordoned)
 
 
-def test_what_a_drill_could_not_undo_itself_is_tried_once_more(cordoned: FakeApi, tmp_path: Path) -> None:
+def test_guard_retries_a_heal_that_failed(cordoned: FakeApi, tmp_path: Path) -> None:
     assert start(cordoned, tmp_path, 0, "heal: no answer").wait(60) == 1
     assert healed(cordoned)

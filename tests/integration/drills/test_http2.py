@@ -1,4 +1,4 @@
-"""Clients of HTTP/2 share one connection, leave it when told to, and find out when it is silent."""
+"""Tests of the HTTP/2 client: connection sharing, GOAWAY and dead connection detection."""
 
 import asyncio
 import ssl
@@ -20,13 +20,13 @@ GET = request("GET", "/thing", "host", {"Authorization": "Bearer x"})
 
 
 class Server:
-    """Answers every request of HTTP/2 with its path, unless told otherwise."""
+    """HTTP/2 server that by default answers each request with its path."""
 
     def __init__(self) -> None:
         self.connections = 0
         self.silent = False
         self.leave = False
-        """Says that it goes away before it answers, as API servers do now and then."""
+        """Whether to send GOAWAY before the response, as API servers sometimes do."""
         self.reset = False
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -51,7 +51,7 @@ class Server:
             state.reset_stream(number)
             return
         if self.leave:
-            # The frame by hand: the library would not answer any more after it.
+            # Write the frame by hand, because the library sends no response after GOAWAY.
             writer.write(state.data_to_send() + bytes.fromhex("0000080700000000007fffffff00000000"))
         state.send_headers(number, [(":status", "200")])
         state.send_data(number, path, end_stream=True)
@@ -74,7 +74,7 @@ async def ask(pool: SharedPool) -> str:
     return answer.body.decode()
 
 
-def test_requests_at_the_same_time_share_one_connection(api: FakeApi) -> None:
+def test_concurrent_requests_share_one_connection(api: FakeApi) -> None:
     server = Server()
 
     async def client() -> list[str]:
@@ -85,7 +85,7 @@ def test_requests_at_the_same_time_share_one_connection(api: FakeApi) -> None:
     assert server.connections == 1
 
 
-def test_a_server_that_goes_away_still_answers_and_the_next_request_goes_elsewhere(api: FakeApi) -> None:
+def test_goaway_completes_the_request_and_the_next_one_reconnects(api: FakeApi) -> None:
     server = Server()
 
     async def client() -> None:
@@ -111,17 +111,17 @@ def gone(change: Callable[[Server], None], api: FakeApi) -> None:
     asyncio.run(client())
 
 
-def test_a_silent_connection_is_given_up(api: FakeApi, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_silent_connection_is_closed(api: FakeApi, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(http2, "READ_IDLE_SECONDS", 0.2)
     monkeypatch.setattr(http2, "PING_SECONDS", 0.1)
     gone(lambda server: setattr(server, "silent", True), api)
 
 
-def test_a_stream_that_is_reset_has_no_answer(api: FakeApi) -> None:
+def test_reset_stream_raises_stream_closed(api: FakeApi) -> None:
     gone(lambda server: setattr(server, "reset", True), api)
 
 
-def test_a_request_that_is_given_up_leaves_the_connection_to_the_others(api: FakeApi) -> None:
+def test_aborted_request_leaves_the_connection_usable(api: FakeApi) -> None:
     server = Server()
 
     async def client() -> None:
@@ -136,7 +136,7 @@ def test_a_request_that_is_given_up_leaves_the_connection_to_the_others(api: Fak
     assert server.connections == 1
 
 
-def test_where_http_2_is_not_offered_it_is_http_1(api: FakeApi) -> None:
+def test_client_falls_back_to_http_1(api: FakeApi) -> None:
     async def client() -> None:
         async with serving(Server(), api, protocol="http/1.1") as pool:
             assert isinstance(await pool.acquire(), HttpConnection)

@@ -1,4 +1,4 @@
-"""A kubeconfig that a drill cannot use is refused with its name and what is missing."""
+"""Tests of loading a kubeconfig for a drill."""
 
 from pathlib import Path
 
@@ -10,7 +10,7 @@ from kube_ha.drills.errors import DrillError
 from tests.support.drills.fake_api import FakeApi
 
 
-def test_endpoint_and_credentials_are_those_of_the_current_context(api: FakeApi) -> None:
+def test_endpoint_and_credentials_come_from_the_current_context(api: FakeApi) -> None:
     access = kubeconfig.load(api.kubeconfig)
     assert (access.host, access.port) == ("127.0.0.1", api.port)
     assert access.tls().get_ca_certs()
@@ -27,7 +27,9 @@ def test_endpoint_and_credentials_are_those_of_the_current_context(api: FakeApi)
         ("users", "client-key", None, "neither"),
     ],
 )
-def test_what_is_missing_is_named(api: FakeApi, section: str, key: str, value: str | None, said: str) -> None:
+def test_error_names_the_missing_or_invalid_field(
+    api: FakeApi, section: str, key: str, value: str | None, said: str
+) -> None:
     document = yaml.safe_load(api.kubeconfig.read_text())
     (entry,) = document[section]
     entry[section.rstrip("s")][key] = value
@@ -37,7 +39,7 @@ def test_what_is_missing_is_named(api: FakeApi, section: str, key: str, value: s
 
 
 @pytest.mark.parametrize("content", ["", "a: b", "[", "current-context: x\ncontexts: []\nclusters: []\nusers: []"])
-def test_what_is_no_kubeconfig_is_refused(tmp_path: Path, content: str) -> None:
+def test_file_that_is_not_a_kubeconfig_is_refused(tmp_path: Path, content: str) -> None:
     path = tmp_path / "config"
     path.write_text(content)
     with pytest.raises(DrillError, match="not a kubeconfig"):

@@ -1,4 +1,4 @@
-"""One load declaration, for our generator and for kube-burner; what was achieved is told."""
+"""Tests of the load generator."""
 
 import asyncio
 import io
@@ -17,7 +17,7 @@ from tests.support.drills.fake_api import FakeApi
 from tests.support.drills.load import DECLARATION, DOCUMENT
 
 
-def test_the_generator_keeps_its_rate_and_counts_what_a_stall_costs(monkeypatch):
+def test_generator_keeps_its_rate_and_counts_requests_missed_in_a_stall(monkeypatch):
     clock, output, sent = SimpleNamespace(now=0.0), io.StringIO(), []
     yield_to_tasks = asyncio.sleep
 

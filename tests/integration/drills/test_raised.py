@@ -1,4 +1,4 @@
-"""A drill says which alerts it raised, as `make monitor` tells them."""
+"""Tests of how a drill reports the alerts that fired in `kube-ha monitor`."""
 
 import json
 import threading
@@ -19,7 +19,7 @@ ALERTS = [alert("EtcdHasNoLeader"), alert("RedundancyLost", "pending"), alert("S
 
 @pytest.fixture
 def monitor(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """Stands in for `make monitor`, on a port of its own."""
+    """Serve a fake `kube-ha monitor` on a free port."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
@@ -39,17 +39,17 @@ def monitor(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         thread.join()
 
 
-def test_alerts_that_fire_for_the_drilled_stack_are_seen(monitor: None) -> None:
+def test_only_firing_alerts_of_the_stack_are_returned(monitor: None) -> None:
     assert fired_alerts.firing("local") == {"EtcdHasNoLeader"}
     assert fired_alerts.firing("local-critical") == set()
 
 
-def test_seconds_count_from_the_fault_and_what_fired_before_is_not_its() -> None:
+def test_alert_delay_counts_from_the_fault_and_ignores_earlier_alerts() -> None:
     seen = [(90.0, "SnapshotIsOld"), (145.2, "EtcdHasNoLeader")]
     assert fired_alerts.alert_delays(100.0, seen) == {"EtcdHasNoLeader": pytest.approx(45.2)}
 
 
-def test_runs_of_a_fault_are_told_on_one_line_for_each_alert() -> None:
+def test_alerts_are_formatted_one_per_line_across_runs() -> None:
     runs = [{"BadRequests": 71.0, "EtcdHasNoLeader": 45.2}, {"EtcdHasNoLeader": 50.6}, {}]
     assert list(fired_alerts.format_alerts(runs)) == [
         "EtcdHasNoLeader after 45, 51 s, in 2 of 3 runs",

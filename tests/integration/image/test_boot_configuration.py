@@ -1,4 +1,4 @@
-"""The units and generators that machines leave out exist in the built image."""
+"""Tests that the masked systemd units and generators exist in the built image."""
 
 from pathlib import Path
 
@@ -23,7 +23,7 @@ def built_root() -> Path | None:
         *(("system-generators", generator) for generator in boot.MASKED_GENERATORS),
     ],
 )
-def test_what_is_left_out_is_something_that_debian_has(folder: str, name: str) -> None:
+def test_masked_unit_or_generator_exists_in_the_image(folder: str, name: str) -> None:
     root = built_root()
     assert root is not None
     assert (root / "usr/lib/systemd" / folder / name).exists()

@@ -1,4 +1,4 @@
-"""What a machine of the local cloud has in its root file system."""
+"""Tests of the root file system of a local machine."""
 
 import os
 from pathlib import Path
@@ -10,7 +10,7 @@ from kube_ha.toolchain.image import libraries, machine_root
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="the image is made with namespaces, which need root")
-def test_the_agents_libraries_are_unpacked_where_the_agent_looks_for_them(tmp_path: Path) -> None:
+def test_agent_libraries_are_unpacked_at_the_artifact_path(tmp_path: Path) -> None:
     (tmp_path / "made/pydantic").mkdir(parents=True)
     (tmp_path / "made/pydantic/main.py").write_text("x = 1\n")
     archive = tmp_path / "libraries.tar"

@@ -1,4 +1,4 @@
-"""A balancer reaches the objects that its agent needs, and no others: the machine API on a loopback port."""
+"""Tests of bucket permissions by role, with the machine API on a loopback port."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -35,14 +35,14 @@ def role() -> str:
 
 @pytest.fixture
 def cloud(bucket: Bucket, role: str) -> Iterator[Local]:
-    with machine_api(NAME, role, bucket, Mock()) as reached:
-        yield reached
+    with machine_api(NAME, role, bucket, Mock()) as client:
+        yield client
 
 
-def test_a_balancer_takes_its_turn_in_a_roll(
+def test_balancer_has_the_access_that_a_rolling_update_needs(
     cloud: Local, bucket: Bucket, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """In a stack that has just given up a member, whose traces it removes."""
+    """The stack has just removed an etcd member, so the balancer also deletes that member's presence record."""
     bucket.put(size.KEY, iter([size.Size(masters=0, members={"master-1": "127.0.0.1"}).encode()]))
     bucket.put(KEYS.presence("gone"), iter([b'{"machine": "gone", "member": true}']))
     instance = Instance("i-1", "balancers", NAME, "z", "127.0.0.1", "old", "new")
@@ -57,7 +57,7 @@ def test_a_balancer_takes_its_turn_in_a_roll(
 
 
 @pytest.mark.parametrize("key", ["agent/0a.tar", "artifacts/0a/envoy", KEYS.record, KEYS.presence("master-1")])
-def test_a_balancer_reads_and_does_not_write(key: str, cloud: Local, bucket: Bucket) -> None:
+def test_balancer_has_read_only_access_to_shared_objects(key: str, cloud: Local, bucket: Bucket) -> None:
     bucket.put(key, iter([b"x"]))
     assert cloud.get(key)[0] == b"x"
     with pytest.raises(AccessDeniedError):
@@ -65,15 +65,15 @@ def test_a_balancer_reads_and_does_not_write(key: str, cloud: Local, bucket: Buc
 
 
 @pytest.mark.parametrize("key", [SNAPSHOT, KEYS.restore, f"{KEYS.audit}lock.json", "clusters/"])
-def test_a_balancer_is_refused_all_else(key: str, cloud: Local) -> None:
-    for ask in (cloud.get, cloud.delete, cloud.list):
+def test_balancer_is_denied_all_other_objects(key: str, cloud: Local) -> None:
+    for operation in (cloud.get, cloud.delete, cloud.list):
         with pytest.raises(AccessDeniedError):
-            ask(key)
+            operation(key)
     with pytest.raises(AccessDeniedError):
         cloud.put(key, b"")
 
 
 @pytest.mark.parametrize("role", [Role.MASTER.value, Role.MEMBER.value])
-def test_masters_and_members_keep_snapshots(cloud: Local) -> None:
+def test_control_plane_and_etcd_roles_can_write_snapshots(cloud: Local) -> None:
     cloud.put(SNAPSHOT, b"x")
     assert [entry.key for entry in cloud.list("")] == [SNAPSHOT]

@@ -1,4 +1,4 @@
-"""Whoever owns the host reaches a stack's buckets as its machines do, and unwraps what they had wrapped."""
+"""Tests of bucket access and key wrapping for the owner of the host."""
 
 import os
 import time
@@ -15,7 +15,7 @@ from tests.support.provider.fixtures import STACK
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="makes a network namespace: needs root")
 
-# Each process of the tests has a cloud of its own, on one host: names of networks are the host's.
+# Each test process has its own cloud, but network names are shared by the whole host.
 PROCESS = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
 NETWORK = f"bucket-{PROCESS}"
 CIDR = f"10.{170 + PROCESS}.0.0/16"
@@ -28,7 +28,7 @@ def bucket(client: Client, put: Callable[..., dict[str, Any]]) -> Iterator[Bucke
     yield BucketClient(client, STACK, "store")
 
 
-def test_what_was_written_is_listed_read_and_deleted(bucket: BucketClient, tmp_path: Path) -> None:
+def test_object_can_be_written_listed_read_and_deleted(bucket: BucketClient, tmp_path: Path) -> None:
     etag = bucket.put("clusters/ä b/1", b"\x00content", {})
     bucket.put("other", b"x", {})
     assert [entry["key"] for entry in bucket.list("clusters/")] == ["clusters/ä b/1"]
@@ -39,7 +39,7 @@ def test_what_was_written_is_listed_read_and_deleted(bucket: BucketClient, tmp_p
     assert bucket.list("clusters/") == []
 
 
-def test_conditions_and_locks_hold_for_the_owner_too(bucket: BucketClient) -> None:
+def test_preconditions_and_retention_locks_apply_to_the_owner(bucket: BucketClient) -> None:
     bucket.put("a", b"1", {"If-None-Match": "*"})
     until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 60))
     bucket.put("locked", b"1", {"X-Retain-Until": until})
@@ -59,7 +59,7 @@ def test_a_stack_has_only_its_own_buckets(bucket: BucketClient, client: Client) 
         BucketClient(client, STACK, "another").list("")
 
 
-def test_what_is_wrapped_is_readable_only_by_its_key(tmp_path: Path) -> None:
+def test_wrapped_data_can_be_unwrapped_only_with_its_key(tmp_path: Path) -> None:
     wrapping = KeyWrapper(tmp_path / "key")
     wrapped = wrapping.wrap(b"secret")
     assert b"secret" not in wrapped

@@ -1,4 +1,4 @@
-"""`make up` names every problem of a host at once, each with the command that fixes it there."""
+"""Tests of the host check that runs before `kube-ha up`."""
 
 import subprocess
 import sys
@@ -12,6 +12,6 @@ from kube_ha.toolchain.environment import REPOSITORY
 def test_the_check_runs_without_any_library_and_only_for_local_stacks(stack, status):
     command = [sys.executable, "-S", "-m", "kube_ha.local.host_check"]
     env = {"STACK": stack, "KUBE_HA_TIMEOUT_FACTOR": "slow"}
-    done = subprocess.run(command, cwd=REPOSITORY, env=env, capture_output=True, text=True, check=False)
-    assert done.returncode == status, done.stderr
-    assert ("KUBE_HA_TIMEOUT_FACTOR=slow: expected a number" in done.stderr) == bool(status)
+    result = subprocess.run(command, cwd=REPOSITORY, env=env, capture_output=True, text=True, check=False)
+    assert result.returncode == status, result.stderr
+    assert ("KUBE_HA_TIMEOUT_FACTOR=slow: expected a number" in result.stderr) == bool(status)

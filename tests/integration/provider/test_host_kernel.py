@@ -1,4 +1,4 @@
-"""The host's kernel is prepared for machines, and gets its own settings back."""
+"""Tests of preparing the host kernel for machines and restoring its settings."""
 
 from types import SimpleNamespace
 
@@ -9,7 +9,7 @@ from kube_ha.local.provider import cgroups, host_kernel, machines
 
 @pytest.fixture
 def settings(tmp_path, monkeypatch):
-    """A /proc/sys, and a modprobe that makes the bridge setting appear in it."""
+    """Return a fake /proc/sys. A fake modprobe creates the bridge setting in it."""
     folder = tmp_path / "sys"
     (folder / "kernel").mkdir(parents=True)
     (folder / "kernel/panic").write_text("0\n")
@@ -26,7 +26,7 @@ def settings(tmp_path, monkeypatch):
     return folder
 
 
-def test_the_bridge_filter_is_loaded_without_filtering_the_hosts_own_bridges(settings):
+def test_bridge_filter_is_loaded_without_filtering_host_bridges(settings):
     host_kernel.prepare()
     assert (settings / host_kernel.BRIDGE_FILTER).read_text() == "0"
     (settings / host_kernel.BRIDGE_FILTER).write_text("1")
@@ -40,7 +40,7 @@ def test_a_kernel_without_the_bridge_filter_is_refused(settings, tmp_path):
         host_kernel.prepare()
 
 
-def test_the_values_from_before_the_first_machine_return_after_the_last(settings, monkeypatch):
+def test_original_settings_are_restored_after_the_last_machine(settings, monkeypatch):
     host_kernel.prepare()
     (settings / "kernel/panic").write_text("10\n")
     host_kernel.prepare()
@@ -54,7 +54,7 @@ def test_the_values_from_before_the_first_machine_return_after_the_last(settings
 
 
 @pytest.mark.parametrize("left", ["unix-export/kha-a.master-1", "kha-a.master-1/unix-export"])
-def test_what_a_killed_nspawn_of_systemd_256_leaves_is_removed(left, tmp_path, monkeypatch):
+def test_runtime_files_of_a_killed_nspawn_256_are_removed(left, tmp_path, monkeypatch):
     monkeypatch.setattr(machines, "NSPAWN_RUN", tmp_path)
     (tmp_path / left).mkdir(parents=True)
     machines.remove_runtime_files(

@@ -1,4 +1,4 @@
-"""Ctrl-C and an engine that ends its plugins come together: however many signals there are, a process ends."""
+"""Tests of signal handling. Ctrl-C and the engine's SIGTERM can reach a plugin at the same time."""
 
 import signal
 import subprocess
@@ -16,7 +16,7 @@ print("ends in order", flush=True)
 RUNS = 20
 
 
-def test_signals_that_come_in_the_middle_of_each_other_end_it_in_order() -> None:
+def test_overlapping_signals_cause_a_clean_exit() -> None:
     for _ in range(RUNS):
         with subprocess.Popen([sys.executable, "-c", ENDS], stdout=subprocess.PIPE, text=True) as process:
             assert process.stdout

@@ -1,4 +1,4 @@
-"""A plugin ends with its engine, also one whose host was gone before it looked."""
+"""Tests that a plugin exits with its engine, even if its parent process exited first."""
 
 import select
 import socket
@@ -13,14 +13,14 @@ from kube_ha.local.provider import lifetime
 from kube_ha.places import PACKAGE
 
 HOST = "import subprocess, sys; subprocess.Popen(sys.argv[1:])"
-"""Starts a plugin and is gone at once: the plugin never sees it."""
+"""Script that starts a plugin and exits before the plugin can see its parent."""
 PORT_SECONDS = 30
 ENDS_SECONDS = 10
 
 
 @pytest.fixture
 def engine() -> Iterator[socket.socket]:
-    """What listens as the engine does for its plugins."""
+    """Yield a listening socket that represents the engine."""
     with socket.create_server(("127.0.0.1", 0)) as listening:
         yield listening
 
@@ -29,25 +29,25 @@ def address(engine: socket.socket) -> str:
     return f"127.0.0.1:{engine.getsockname()[1]}"
 
 
-def test_an_engine_listens_until_it_is_gone(engine: socket.socket) -> None:
-    where = address(engine)
-    assert lifetime.is_listening(where)
+def test_is_listening_is_false_after_the_engine_exits(engine: socket.socket) -> None:
+    engine_address = address(engine)
+    assert lifetime.is_listening(engine_address)
     engine.close()
-    assert not lifetime.is_listening(where)
+    assert not lifetime.is_listening(engine_address)
 
 
-def test_an_engine_that_is_too_busy_to_accept_is_there(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_engine_too_busy_to_accept_counts_as_listening(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(lifetime, "CONNECT_TIMEOUT", 0.05)
     with socket.create_server(("127.0.0.1", 0), backlog=0) as busy, socket.create_connection(busy.getsockname()):
         assert lifetime.is_listening(address(busy))
 
 
-def test_an_interrupt_ends_it_before_the_engine_is_gone(engine: socket.socket) -> None:
+def test_interrupt_ends_the_wait_while_the_engine_runs(engine: socket.socket) -> None:
     lifetime.wait_for_engine_exit(address(engine), lambda _: True)
     assert lifetime.is_listening(address(engine))
 
 
-def test_a_plugin_that_never_saw_its_host_serves_its_engine_and_ends_with_it(engine: socket.socket) -> None:
+def test_orphaned_plugin_runs_until_its_engine_exits(engine: socket.socket) -> None:
     plugin = [sys.executable, "-u", str(PACKAGE / "offline/plugins"), "random", address(engine)]
     with subprocess.Popen([sys.executable, "-c", HOST, *plugin], stdout=subprocess.PIPE, text=True) as host:
         assert host.stdout

@@ -1,4 +1,4 @@
-"""What a network leaves on the host when it is removed."""
+"""Tests of removing a network from the host."""
 
 import os
 import subprocess
@@ -15,12 +15,12 @@ def links() -> str:
     return subprocess.run(["ip", "-brief", "link"], capture_output=True, text=True, check=True).stdout
 
 
-def test_the_hosts_link_goes_while_something_still_keeps_the_routers_namespace() -> None:
+def test_host_link_is_removed_while_the_router_namespace_is_in_use() -> None:
     addresses = Addresses(specs.Network(name="test-link", cidr="10.253.0.0/16", zones=("a",)))
     network.ensure(addresses)
     try:
         assert addresses.host_interface in links()
-        # As the kernel keeps it for a connection whose other end is gone.
+        # The kernel holds the namespace in the same way for a connection whose peer is gone.
         with netns.path(addresses.router_namespace).open():
             network.remove(addresses)
             assert addresses.host_interface not in links()

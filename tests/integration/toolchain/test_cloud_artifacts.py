@@ -1,4 +1,4 @@
-"""What machines of a cloud fetch is got once, whatever the desk is, and then not even read."""
+"""Tests of the cache of artifacts for cloud machines."""
 
 from kube_ha.toolchain import cloud_artifacts
 from tests.support.toolchain.cloud_artifacts import got
@@ -6,11 +6,11 @@ from tests.support.toolchain.cloud_artifacts import got
 __all__ = ["got"]
 
 
-def test_cached_substitutes_serve_only_while_they_are_allowed_and_needed(got, site, capsys) -> None:
+def test_cached_substitutes_are_used_only_while_allowed_and_needed(got, site, capsys) -> None:
     def cache_substitutes() -> None:
-        cloud_artifacts.write_manifest("aws", "amd64", found, [site.url])
+        cloud_artifacts.write_manifest("aws", "amd64", artifacts, [site.url])
 
-    found = cloud_artifacts.provide("aws", "amd64")
+    artifacts = cloud_artifacts.provide("aws", "amd64")
     cache_substitutes()
     cloud_artifacts.provide("aws", "amd64", substitutes=True)
     assert got() == 1

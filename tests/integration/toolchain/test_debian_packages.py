@@ -1,4 +1,4 @@
-"""Debian's packages come by their sha256, from whichever mirror has them, on any desk."""
+"""Tests of downloading Debian packages from mirrors."""
 
 import pytest
 
@@ -9,7 +9,7 @@ from tests.support.toolchain import servers
 from tests.support.toolchain.debian_packages import entry, package
 
 
-def test_newer_packages_than_the_locked_ones_are_a_substitute(site, monkeypatch) -> None:
+def test_packages_newer_than_the_lock_count_as_a_substitute(site, monkeypatch) -> None:
     old, new = entry(b"gone"), entry(package("t"), "pool/main/t/t_2_all.deb")
     new.fields[debian_lock.PURPOSE] = "machines"
     site.start().files["/debian/pool/main/t/t_2_all.deb"] = package("t")
@@ -19,7 +19,7 @@ def test_newer_packages_than_the_locked_ones_are_a_substitute(site, monkeypatch)
     monkeypatch.setattr(debian_lock, "resolve_latest", lambda _: [new])
     with servers.Site() as unreachable:
         monkeypatch.setattr(debian_packages, "OFFICIAL", (unreachable.url,))
-        made = debian_packages.build("amd64", substitutes=Substitutes(allowed=True))
-        assert b"t_2_all.deb" in made.source.read_bytes()
+        artifact = debian_packages.build("amd64", substitutes=Substitutes(allowed=True))
+        assert b"t_2_all.deb" in artifact.source.read_bytes()
         with pytest.raises(InstallMethodError, match="cannot download the locked versions"):
             debian_packages.build("amd64", substitutes=Substitutes(allowed=False))

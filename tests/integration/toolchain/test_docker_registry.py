@@ -1,4 +1,4 @@
-"""Pulls from Debian's docker-registry, which serves an index of two architectures."""
+"""Tests of pulling a two-architecture image from Debian's docker-registry."""
 
 import os
 import shutil
@@ -41,8 +41,8 @@ def registry(tmp_path):
 
 
 def tool(registry, path="/bin/thing"):
-    way = ImageFiles(url=registry.url, files={"thing": ImageFile(image=IMAGE, digest=registry.index, path=path)})
-    return Tool(name="thing", version="1", binaries={"thing": "thing"}, match=Match.NEVER, install_methods=(way,))
+    method = ImageFiles(url=registry.url, files={"thing": ImageFile(image=IMAGE, digest=registry.index, path=path)})
+    return Tool(name="thing", version="1", binaries={"thing": "thing"}, match=Match.NEVER, install_methods=(method,))
 
 
 @pytest.mark.parametrize("architecture", ["amd64", "arm64"])
@@ -52,12 +52,12 @@ def test_a_program_comes_from_the_topmost_layer_of_its_architecture(registry, ar
     assert os.access(program, os.X_OK)
 
 
-def test_a_program_that_the_image_lacks_is_named(registry):
+def test_error_names_the_file_missing_from_the_image(registry):
     with pytest.raises(InstallMethodError, match=f"{IMAGE} has no file /other"):
         Installer().install(tool(registry, "/other"))
 
 
-def test_a_layer_that_was_changed_in_the_registry_stops_the_installation(registry):
+def test_modified_layer_stops_the_installation(registry):
     for blob in registry.storage.glob("**/blobs/sha256/*/*/data"):
         if blob.read_bytes().startswith(b"\x1f\x8b"):
             blob.write_bytes(blob.read_bytes()[:-1] + b"!")

@@ -1,4 +1,4 @@
-"""What `make env` prints can be evaluated by any shell, and leaves alone what is the user's."""
+"""Tests of the environment variables that the toolchain exports."""
 
 import os
 import subprocess
@@ -13,7 +13,7 @@ from kube_ha.toolchain import environment, install_method
 
 
 @given(st.text(st.characters(codec="utf-8", exclude_characters="\0"), max_size=40))
-def test_any_value_survives_a_shell(value: str) -> None:
+def test_any_exported_value_survives_shell_quoting(value: str) -> None:
     script = environment.exports({"VALUE": value}) + '\nprintf "%s" "$VALUE"'
     assert subprocess.run(["sh", "-c", script], capture_output=True, check=True).stdout == value.encode()
 
@@ -22,13 +22,13 @@ def test_the_environment_is_printed_for_eval() -> None:
     path = {"PATH": os.environ["PATH"]}
     text = environment.exports(environment.variables(path, Path.cwd()))
     assert all(line.startswith("export ") for line in text.splitlines())
-    done = subprocess.run(
+    result = subprocess.run(
         ["sh", "-euc", text + '\necho "$PULUMI_BACKEND_URL"'], capture_output=True, text=True, check=True
     )
-    assert done.stdout.strip().endswith("/.state")
+    assert result.stdout.strip().endswith("/.state")
 
 
-def test_uv_trusts_the_systems_cas_unless_its_user_says_otherwise(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_uv_trusts_system_cas_unless_the_user_overrides_it(monkeypatch: pytest.MonkeyPatch) -> None:
     command = [sys.executable, "-m", "uv", "pip", "list", "--show-settings"]
     monkeypatch.delenv("UV_SYSTEM_CERTS", raising=False)
     assert "system_certs: true" in install_method.run(command)

@@ -1,4 +1,4 @@
-"""Downloads from real servers on loopback: what is retried, what is reported, and what counts as unreachable."""
+"""Tests of download retries and errors, with real servers on loopback."""
 
 import hashlib
 import ssl
@@ -24,7 +24,7 @@ def test_a_failure_behind_a_redirect_is_retried(site, tmp_path, failure):
 
 
 @pytest.mark.parametrize("failure", FAILURES)
-def test_a_lasting_failure_is_reported_and_the_host_does_not_count_as_unreachable(site, tmp_path, failure):
+def test_persistent_failure_is_reported_but_not_as_unreachable(site, tmp_path, failure):
     site.files["/file"], site.failures = CONTENT, [failure] * 4
     with pytest.raises(InstallMethodError, match=r"download of http.*/file failed 4 times") as error:
         Fetcher().save(f"{site.start().url}/file", tmp_path / "file")
@@ -37,7 +37,7 @@ def test_a_missing_file_is_not_retried(site, tmp_path):
     assert site.requests == ["/file", "/storage/file"]
 
 
-def test_a_host_that_refuses_every_connection_is_unreachable_for_the_rest_of_the_run(site):
+def test_host_that_refuses_connections_stays_unreachable_for_the_run(site):
     client = Fetcher()
     with pytest.raises(UnreachableError, match=r"127\.0\.0\.1 is unreachable: .*refused"):
         client.read(f"{site.url}/file")
@@ -67,7 +67,7 @@ def test_the_offline_variable_applies_to_official_hosts_but_not_to_mirrors(site,
 
 @pytest.fixture
 def proxy(site, tmp_path, monkeypatch):
-    """A proxy that leads to a TLS site for releases.test, whose certificate is `tmp_path/site.pem`."""
+    """Yield a proxy to a TLS site for releases.test, whose certificate is `tmp_path/site.pem`."""
     pem = tmp_path / "site.pem"
     subject = ["-subj", "/CN=releases.test", "-addext", "subjectAltName=DNS:releases.test"]
     key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", tmp_path / "key.pem"]

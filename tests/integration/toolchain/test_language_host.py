@@ -1,4 +1,4 @@
-"""The Python language host, as the real engine sees it."""
+"""Tests of the Python language host process and its choice of interpreter."""
 
 import signal
 import subprocess
@@ -18,23 +18,21 @@ __all__ = ["configured", "host", "project"]
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_the_host_ends_in_silence_when_it_is_told_to(
-    host: tuple[subprocess.Popen[str], str], number: signal.Signals
-) -> None:
-    # The engine waits 5 s for each plugin that does not, and shows what it prints.
+def test_host_exits_cleanly_on_a_signal(host: tuple[subprocess.Popen[str], str], number: signal.Signals) -> None:
+    # The engine waits 5 s for each plugin that does not exit, and shows the plugin's output.
     process, _ = host
     process.send_signal(number)
     assert process.wait(timeout=30) == 0
 
 
-def test_the_host_answers_cancel_and_ends(host: tuple[subprocess.Popen[str], str]) -> None:
+def test_host_exits_after_a_cancel_request(host: tuple[subprocess.Popen[str], str]) -> None:
     process, address = host
     with grpc.insecure_channel(address) as channel:
         language_pb2_grpc.LanguageRuntimeStub(channel).Cancel(empty_pb2.Empty())
     assert process.wait(timeout=30) == 0
 
 
-def test_a_relative_virtual_environment_is_relative_to_the_projects_folder(tmp_path: Path) -> None:
+def test_relative_virtualenv_is_resolved_from_the_project_directory(tmp_path: Path) -> None:
     python = tmp_path / ".venv/bin/python"
     python.parent.mkdir(parents=True)
     python.touch()
@@ -45,19 +43,19 @@ def test_a_relative_virtual_environment_is_relative_to_the_projects_folder(tmp_p
     assert chosen.env == {"PATH": f"{python.parent}:/usr/bin", "VIRTUAL_ENV": str(tmp_path / ".venv")}
 
 
-def test_a_virtual_environment_that_is_none_is_refused(tmp_path: Path) -> None:
+def test_virtualenv_without_python_is_refused(tmp_path: Path) -> None:
     with pytest.raises(InterpreterError, match=r"virtualenv is '\.venv', but .* has no bin/python"):
         select_interpreter({"virtualenv": ".venv"}, str(tmp_path), {})
 
 
-def test_without_one_paths_python_runs_the_program(tmp_path: Path) -> None:
+def test_python_on_path_is_used_without_a_virtualenv(tmp_path: Path) -> None:
     (tmp_path / "python3").touch(mode=0o755)
     assert select_interpreter({}, "/", {"PATH": str(tmp_path)}).python == str(tmp_path / "python3")
     with pytest.raises(InterpreterError, match="no python3 or python on PATH"):
         select_interpreter({}, "/", {"PATH": str(tmp_path / "empty")})
 
 
-def test_installing_makes_the_programs_environment_and_then_what_it_requires(tmp_path: Path) -> None:
+def test_install_creates_the_virtualenv_and_then_installs_requirements(tmp_path: Path) -> None:
     venv = [["/python3", "-m", "venv", str(tmp_path / ".venv")]]
     assert install_commands({"virtualenv": ".venv"}, str(tmp_path), str(tmp_path), "/python3") == venv
     (tmp_path / "requirements.txt").touch()
@@ -67,7 +65,7 @@ def test_installing_makes_the_programs_environment_and_then_what_it_requires(tmp
     assert second[-2:] == ["-r", "requirements.txt"]
 
 
-def test_what_pulumi_install_gets_is_what_make_gets() -> None:
+def test_pulumi_install_and_make_use_the_same_requirements() -> None:
     required = (REPOSITORY / "requirements.txt").read_text()
     assert {"--require-hashes", "-r requirements.lock", "-r kube_ha/toolchain/uv.txt"} <= set(required.splitlines())
     assert "--require-hashes -r kube_ha/toolchain/uv.txt\n" in (REPOSITORY / "Makefile").read_text()
@@ -82,5 +80,5 @@ def test_what_pulumi_install_gets_is_what_make_gets() -> None:
         "kube_ha/local/provider/PulumiPlugin.yaml",
     ],
 )
-def test_a_lock_file_of_uv_or_poetry_in_a_parent_folder_does_not_choose_the_toolchain(file: str) -> None:
+def test_project_files_pin_pip_so_parent_lock_files_are_ignored(file: str) -> None:
     assert yaml.safe_load((REPOSITORY / file).read_text())["runtime"]["options"]["toolchain"] == "pip"

@@ -1,4 +1,4 @@
-"""What is good enough on PATH."""
+"""Tests of detecting the version of a program on PATH."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""tls and random: the official plugins, or mock providers while their host is unreachable."""
+"""Tests of installing the tls and random plugins, or mock providers when offline."""
 
 import sys
 
@@ -66,7 +66,7 @@ def test_a_running_stack_keeps_the_provider_that_made_its_keys(provide, site, tm
     assert provide() == "official plugin"
 
 
-def test_a_mock_provider_that_an_update_has_moved_is_put_right(provide, tmp_path):
+def test_launcher_with_an_outdated_source_path_is_rewritten(provide, tmp_path):
     provide()
     script = plugins.launcher(tmp_path, "tls", plugins.versions()["tls"])
     script.write_text(plugins.script("tls", tmp_path / "providers"))
@@ -74,7 +74,7 @@ def test_a_mock_provider_that_an_update_has_moved_is_put_right(provide, tmp_path
     assert script.read_text() == plugins.script("tls")
 
 
-def test_a_mock_provider_of_an_older_version_goes_and_the_engines_notes_stay(tmp_path):
+def test_older_mock_provider_is_removed_and_engine_files_are_kept(tmp_path):
     plugins.install_mock(tmp_path, "tls", "5.1.0")
     (plugins.home(tmp_path) / "plugins/resource-tls-v5.2.0.lastused").touch()
     plugins.install_mock(tmp_path, "tls", "5.2.0")

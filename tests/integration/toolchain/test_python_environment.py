@@ -1,4 +1,4 @@
-"""The Makefile repairs a virtual environment that an earlier attempt left broken."""
+"""Tests that the Makefile repairs a broken virtual environment."""
 
 import shutil
 import subprocess
@@ -12,7 +12,7 @@ def without_pip(folder):
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", folder], check=True)
 
 
-def test_an_environment_without_pip_is_made_again_and_a_good_one_is_kept(tmp_path):
+def test_environment_without_pip_is_recreated_and_a_usable_one_is_kept(tmp_path):
     without_pip(tmp_path / ".venv")
     assert not python_environment.is_usable(tmp_path / ".venv")
     assert python_environment.ensure(tmp_path / ".venv") == ""
@@ -22,7 +22,7 @@ def test_an_environment_without_pip_is_made_again_and_a_good_one_is_kept(tmp_pat
     assert (tmp_path / ".venv/installed").exists()
 
 
-def test_a_python_that_is_too_old_is_refused_with_the_way_to_name_another(tmp_path, monkeypatch):
+def test_old_python_error_explains_how_to_choose_another(tmp_path, monkeypatch):
     monkeypatch.setattr(sys, "version_info", (3, 9, 6))
     assert "make PYTHON=python3.12" in python_environment.ensure(tmp_path / ".venv")
     assert not (tmp_path / ".venv").exists()

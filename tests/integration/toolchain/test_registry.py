@@ -1,4 +1,4 @@
-"""Images come as their digest says, from a registry that sends its clients elsewhere, as registry.k8s.io does."""
+"""Tests of pulling images from a registry that redirects its clients, as registry.k8s.io does."""
 
 import hashlib
 import json
@@ -29,7 +29,7 @@ def encoded(content: dict[str, Any]) -> bytes:
 
 
 class Storage(BaseHTTPRequestHandler):
-    """What is behind the registry: manifests for who has a token, layers for everybody."""
+    """Handler of the registry and its storage. Manifests need a token, and layers are public."""
 
     server: "Hub"
 
@@ -46,8 +46,8 @@ class Storage(BaseHTTPRequestHandler):
         if kind.endswith("manifests") and self.headers["Authorization"] != "Bearer anybody":
             realm = f'Bearer realm="http://localhost:{self.server.server_port}/token",service="s",scope="pull"'
             return self.answer(401, b"", **{"WWW-Authenticate": realm})
-        found = self.server.blobs.get(name)
-        return self.answer(200 if found else 404, found or b"")
+        blob = self.server.blobs.get(name)
+        return self.answer(200 if blob else 404, blob or b"")
 
     def answer(self, status: int, content: bytes, **headers: str) -> None:
         self.send_response(status)
@@ -68,7 +68,7 @@ class Hub(ThreadingHTTPServer):
         self.asked: list[tuple[str, dict[str, str]]] = []
         self.blobs: dict[str, bytes] = {}
         self.throttled = 0
-        """How many more requests are too many."""
+        """Number of upcoming requests that get status 429."""
         entries = []
         for architecture in ("arm64", "amd64"):
             config = self.put(encoded({"architecture": architecture, "os": "linux"}), f"{DOCKER_MANIFEST}.config")
@@ -95,7 +95,7 @@ def hub() -> Iterator[Hub]:
         server.shutdown()
 
 
-def test_the_archive_has_the_image_of_the_machines_architecture_under_its_name(hub: Hub, tmp_path: Path) -> None:
+def test_archive_has_the_image_for_the_requested_architecture(hub: Hub, tmp_path: Path) -> None:
     hub.pull(tmp_path / "thing.tar", "arm64")
     assert images.names(tmp_path / "thing.tar") == {REFERENCE}
     with tarfile.open(tmp_path / "thing.tar") as tar:
@@ -115,14 +115,14 @@ def test_the_same_image_gives_the_same_bytes(hub: Hub, tmp_path: Path) -> None:
     assert (tmp_path / "one.tar").read_bytes() == (tmp_path / "two.tar").read_bytes()
 
 
-def test_a_tag_gives_the_image_that_its_digest_does(hub: Hub, tmp_path: Path) -> None:
+def test_pull_by_tag_equals_pull_by_digest(hub: Hub, tmp_path: Path) -> None:
     hub.pull(tmp_path / "by-digest.tar")
     hub.blobs["v1.2.3"], hub.index = hub.blobs[hub.index], "v1.2.3"
     hub.pull(tmp_path / "by-tag.tar")
     assert (tmp_path / "by-tag.tar").read_bytes() == (tmp_path / "by-digest.tar").read_bytes()
 
 
-def test_a_rate_limit_is_waited_for_but_not_for_ever(hub: Hub, tmp_path: Path) -> None:
+def test_rate_limited_request_is_retried_a_limited_number_of_times(hub: Hub, tmp_path: Path) -> None:
     hub.throttled = 3
     hub.pull(tmp_path / "thing.tar")
     hub.throttled = 4
@@ -130,7 +130,7 @@ def test_a_rate_limit_is_waited_for_but_not_for_ever(hub: Hub, tmp_path: Path) -
         hub.pull(tmp_path / "thing.tar")
 
 
-def test_a_token_goes_to_the_host_that_asked_for_it_alone(hub: Hub, tmp_path: Path) -> None:
+def test_token_is_sent_only_to_the_host_that_requested_it(hub: Hub, tmp_path: Path) -> None:
     hub.pull(tmp_path / "thing.tar")
     with_token = {path for path, headers in hub.asked if "Authorization" in headers}
     assert with_token
@@ -138,7 +138,7 @@ def test_a_token_goes_to_the_host_that_asked_for_it_alone(hub: Hub, tmp_path: Pa
 
 
 @pytest.mark.parametrize("size", range(1, 5))
-def test_whatever_was_changed_on_the_way_is_refused(hub: Hub, tmp_path: Path, size: int) -> None:
+def test_modified_blob_is_refused(hub: Hub, tmp_path: Path, size: int) -> None:
     hub.pull(tmp_path / "right.tar")
     with tarfile.open(tmp_path / "right.tar") as tar:
         names = [f"sha256:{name.rpartition('/')[2]}" for name in tar.getnames() if name.startswith("blobs/")]
@@ -147,6 +147,6 @@ def test_whatever_was_changed_on_the_way_is_refused(hub: Hub, tmp_path: Path, si
         hub.pull(tmp_path / "wrong.tar")
 
 
-def test_an_architecture_that_the_image_lacks_is_named(hub: Hub, tmp_path: Path) -> None:
+def test_error_names_the_missing_architecture(hub: Hub, tmp_path: Path) -> None:
     with pytest.raises(InstallMethodError, match=r"group/thing has no image for linux/s390x"):
         hub.pull(tmp_path / "thing.tar", "s390x")

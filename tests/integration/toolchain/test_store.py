@@ -1,4 +1,4 @@
-"""Two runs at once do not collide, whoever dies."""
+"""Tests of concurrent access to the tool cache."""
 
 import os
 import signal
@@ -28,7 +28,7 @@ def line(process: subprocess.Popen[str]) -> str:
     return process.stdout.readline().strip()
 
 
-def test_a_second_run_waits_and_says_for_whom() -> None:
+def test_second_run_waits_and_names_the_lock_holder() -> None:
     with holder(300) as first:
         assert line(first) == "held"
         with holder(0) as second:
@@ -37,7 +37,7 @@ def test_a_second_run_waits_and_says_for_whom() -> None:
             assert line(second) == "held"
 
 
-def test_a_killed_run_holds_nobody_up() -> None:
+def test_killed_run_releases_the_lock() -> None:
     with holder(60) as first:
         assert line(first) == "held"
         os.kill(first.pid, signal.SIGKILL)
@@ -46,7 +46,7 @@ def test_a_killed_run_holds_nobody_up() -> None:
         assert waited_for == []
 
 
-def test_a_link_is_replaced_in_one_step_and_left_alone_when_right(tmp_path: Path) -> None:
+def test_link_is_replaced_atomically_and_kept_when_correct(tmp_path: Path) -> None:
     link = tmp_path / "link"
     store.replace_link(link, tmp_path / "a")
     before = link.lstat().st_ino

@@ -1,4 +1,4 @@
-"""A source build replaces a download only if its host is unreachable and the stack allows it, and never for good."""
+"""Tests of source builds, which replace a download only while its host is unreachable and the stack allows it."""
 
 import hashlib
 
@@ -13,7 +13,7 @@ from kube_ha.toolchain.tool import Download, GoModules, Match, Tool
 
 @pytest.fixture
 def builds(monkeypatch):
-    """The names of the programs that were built from source."""
+    """Return the list of programs that were built from source."""
     built = []
 
     def obtain(way, into, go, target):
@@ -33,8 +33,8 @@ def tools(site, monkeypatch):
     def tool(name):
         site.files[f"/{name}"] = b"official"
         monkeypatch.setitem(checksums.PINNED, f"{site.url}/{name}", hashlib.sha256(b"official").hexdigest())
-        ways = (Download(url=f"{site.url}/{name}"), GoModules(module="m", packages={name: name}))
-        return Tool(name=name, version="1", binaries={name: name}, match=Match.NEVER, install_methods=ways)
+        methods = (Download(url=f"{site.url}/{name}"), GoModules(module="m", packages={name: name}))
+        return Tool(name=name, version="1", binaries={name: name}, match=Match.NEVER, install_methods=methods)
 
     return [tool("first"), tool("second")]
 
@@ -43,7 +43,7 @@ def warnings(capsys):
     return [line for line in capsys.readouterr().err.splitlines() if line.startswith("warning:")]
 
 
-def test_with_internet_nothing_is_built_even_if_the_host_fails_a_few_times(site, tools, builds, capsys):
+def test_nothing_is_built_when_a_download_succeeds_after_retries(site, tools, builds, capsys):
     site.start().failures = [503, 502]
     provisioning.install_tools(tools, quiet=True)
     assert (cache.binary("first").read_text(), builds, warnings(capsys)) == ("official", [], [])
@@ -62,7 +62,7 @@ def test_a_failed_download_stops_the_run(site, tools, builds, *, content, failur
     assert not cache.folder(tools[0]).exists()
 
 
-def test_every_offline_run_says_so_in_one_line_and_the_next_online_run_downloads(site, tools, builds, capsys):
+def test_each_offline_run_warns_once_and_the_next_online_run_downloads(site, tools, builds, capsys):
     for _ in range(2):
         provisioning.install_tools(tools, quiet=True)
         (line,) = warnings(capsys)
@@ -74,7 +74,7 @@ def test_every_offline_run_says_so_in_one_line_and_the_next_online_run_downloads
     assert warnings(capsys) == []
 
 
-def test_a_cloud_stack_takes_no_substitute_not_even_from_the_cache(tools, builds):
+def test_cloud_stack_refuses_substitutes_even_from_the_cache(tools, builds):
     refusal = r"cannot download first 1: 127\.0\.0\.1 is unreachable.*kube-ha:allowSubstitutes: true"
     with pytest.raises(InstallMethodError, match=refusal):
         provisioning.install_tools(tools, quiet=True, substitutes=False)

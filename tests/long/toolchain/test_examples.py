@@ -1,4 +1,4 @@
-"""The examples in other languages than Python, whose tools take minutes to build."""
+"""Tests of the examples in languages other than Python. Their tools take minutes to build."""
 
 import pytest
 

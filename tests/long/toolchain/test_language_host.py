@@ -1,4 +1,4 @@
-"""The real engine runs programs through kube-ha's own language host, which replaces Pulumi's without internet."""
+"""Tests of kube-ha's offline language host with the real Pulumi engine."""
 
 import json
 import os
@@ -35,11 +35,9 @@ our_host_only = pytest.mark.skipif(
 
 
 class TestEngine:
-    """Needs the real engine."""
-
     pytestmark = engine
 
-    def test_a_stack_exports_configuration_keeps_secrets_secret_and_goes(self, project: Project) -> None:
+    def test_stack_lifecycle_exports_config_and_hides_secrets(self, project: Project) -> None:
         assert "1 created" in project.run("up", "--yes", "--skip-preview")
         assert json.loads(project.run("stack", "output", "--json")) == {"greeting": "hello", "token": "[secret]"}
         shown = json.loads(project.run("stack", "output", "--json", "--show-secrets"))
@@ -51,7 +49,7 @@ class TestEngine:
         assert "1 unchanged" in project.run("refresh", "--yes", "--skip-preview")
         assert "1 deleted" in project.run("destroy", "--yes", "--skip-preview")
 
-    def test_a_refused_setting_reaches_the_user_as_its_message_alone(self, project: Project) -> None:
+    def test_invalid_setting_is_reported_without_a_traceback(self, project: Project) -> None:
         project.program(
             f"import sys\nsys.path.insert(0, {str(REPOSITORY)!r})\nfrom kube_ha.program import run\nrun()\n"
         )
@@ -84,7 +82,7 @@ class TestEngine:
             control.communicate(timeout=120)
         assert "pulumi-resource-unused" in site.requests[0]
 
-    def test_an_exception_reaches_the_user_with_the_programs_own_frames_only(self, project: Project) -> None:
+    def test_traceback_shows_only_the_frames_of_the_program(self, project: Project) -> None:
         project.program('def inner():\n    return {}["absent"]\n\ninner()\n')
         output = project.run("up", "--yes", "--skip-preview", status=1)
         assert "Program failed with an unhandled exception" in output
@@ -93,11 +91,11 @@ class TestEngine:
         assert "runpy" not in output
         assert "language_host" not in output
 
-    def test_a_program_that_ends_itself_fails_the_run_with_its_status(self, project: Project) -> None:
+    def test_program_exit_code_fails_the_run(self, project: Project) -> None:
         project.program("import sys\nsys.exit(3)\n")
         assert "non-zero exit code: 3" in project.run("preview", status=1)
 
-    def test_what_runs_later_still_imports_from_the_programs_namespace_package(self, project: Project) -> None:
+    def test_deferred_code_can_import_from_the_namespace_package(self, project: Project) -> None:
         # Pulumi's launcher takes the program's folder off sys.path when the program returns. kube_ha imports lazily.
         (project.folder / "package").mkdir()
         (project.folder / "package/later.py").write_text("VALUE = 'imported later'\n")
@@ -118,19 +116,19 @@ class TestEngine:
         output = project.run("preview", "--policy-pack", str(pack), status=1)
         assert "this stack is refused" in output
 
-    def test_about_names_the_projects_interpreter_and_what_is_installed(self, project: Project) -> None:
+    def test_about_lists_the_interpreter_and_dependencies(self, project: Project) -> None:
         about = json.loads(project.run("about", "--json"))
         assert about["runtime"]["executable"] == str(VIRTUAL_ENVIRONMENT / "bin/python")
         assert "pulumi-policy" in {dependency["name"].replace("_", "-") for dependency in about["dependencies"]}
 
     @our_host_only
-    def test_a_missing_virtual_environment_is_named_with_the_command_that_makes_it(self, project: Project) -> None:
+    def test_missing_virtualenv_error_suggests_pulumi_install(self, project: Project) -> None:
         (project.folder / "Pulumi.yaml").write_text(PROJECT.replace(str(VIRTUAL_ENVIRONMENT), "absent"))
         assert "run `pulumi install`" in project.run("preview", status=1)
         project.run("install", "--no-plugins")
         assert (project.folder / "absent/bin/python").exists()
 
-    def test_an_interrupt_ends_a_hanging_program_at_once_and_the_next_up_works(self, project: Project) -> None:
+    def test_interrupt_stops_a_hanging_program_and_the_next_up_works(self, project: Project) -> None:
         project.program("import time, pathlib\npathlib.Path('started').touch()\ntime.sleep(300)\n")
         with project.start("up", "--yes", "--skip-preview") as process:
             wait_for(project.folder / "started")

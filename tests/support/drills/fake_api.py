@@ -1,4 +1,4 @@
-"""A Kubernetes API for ConfigMaps on loopback, with TLS, client certificates and outages that can be switched."""
+"""Fake Kubernetes API server on loopback, with TLS, client certificates and simulated outages."""
 
 import asyncio
 import contextlib
@@ -19,20 +19,21 @@ from tests.support.agent.authorities import authority_secret
 
 
 class FakeApi:
-    """Runs in a thread of its own; `mode` is what it does with requests and connections from now on."""
+    """API server that runs in its own thread. `mode` controls how it handles requests and connections."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self.mode = "serve"
-        """serve, hang (never answers), refuse (nobody listens), unavailable (503), or close (after a request)."""
+        """One of serve, hang (never responds), refuse (does not listen), unavailable (503) or close (after a request).
+        """
         self.objects: dict[str, Any] = {"/api/v1/nodes": {"items": []}}
         self.requests: list[tuple[str, str]] = []
         self.answers: dict[str, list[int]] = {}
-        """Statuses that requests to a path get, one after another."""
+        """Status codes for the next requests to each path, in order."""
         self.node_port = 0
-        """Of each Service that asks for one."""
+        """Port assigned to each NodePort Service."""
         self.drop_acknowledged = False
-        """Answers a create without keeping the object: the bad cluster that a drill must find out."""
+        """Whether to acknowledge a create without storing the object, to simulate data loss."""
         self._writers: set[asyncio.StreamWriter] = set()
         self._loop = asyncio.new_event_loop()
         self._server: asyncio.Server | None = None
@@ -55,7 +56,7 @@ class FakeApi:
             self._loop.close()
 
     def outage(self, mode: str) -> None:
-        """Change the mode; `refuse` also ends what is connected."""
+        """Change the mode. `refuse` also closes open connections."""
         self.mode = mode
         self._do(self._stop() if mode == "refuse" else self._listen())
 
@@ -112,14 +113,16 @@ class FakeApi:
             return 201, body
         if method == "PATCH" and path in self.objects:
             _merge(self.objects[path], body)
-        wanted = dict(urllib.parse.parse_qsl(query)).get("labelSelector", "")
+        selector = dict(urllib.parse.parse_qsl(query)).get("labelSelector", "")
         if method == "DELETE":
-            for key in [key for key in self.objects if key.startswith(path) and _labelled(self.objects[key], wanted)]:
+            for key in [key for key in self.objects if key.startswith(path) and _labelled(self.objects[key], selector)]:
                 del self.objects[key]
             return 200, {}
         if path == crds.COLLECTION:
             return 200, {
-                "items": [one for key, one in self.objects.items() if key.startswith(path) and _labelled(one, wanted)]
+                "items": [
+                    item for key, item in self.objects.items() if key.startswith(path) and _labelled(item, selector)
+                ]
             }
         return (200, self.objects[path]) if path in self.objects else (404, {})
 
@@ -154,7 +157,7 @@ def _labelled(found: dict[str, Any], selector: str) -> bool:
 
 
 def _merge(target: dict[str, Any], patch: dict[str, Any]) -> None:
-    """A JSON merge patch (RFC 7396), in place."""
+    """Apply a JSON merge patch (RFC 7396) in place."""
     for key, value in patch.items():
         if value is None:
             target.pop(key, None)

@@ -1,4 +1,4 @@
-"""A cluster of one machine that is the API, and the harm that can be done to it."""
+"""Fake cluster and fault injector for drill tests."""
 
 import json
 import time
@@ -17,13 +17,13 @@ from tests.support.agent.processes import eventually
 from tests.support.drills.fake_api import FakeApi
 
 HELD_SECONDS = 0.6
-"""Longer than the target for the last failed request."""
+"""Duration of a cut. It exceeds the target for the last failed request."""
 
 MASTER = Machine("master-1", "master", "zone-a", "127.0.0.1", member=True)
 
 
 class FakeCluster:
-    """One machine that is the API."""
+    """Cluster of one machine, backed by the fake API."""
 
     def __init__(self, api: FakeApi) -> None:
         self.access = kubeconfig.load(api.kubeconfig)
@@ -49,7 +49,7 @@ class FakeCluster:
 
 
 class FakeInjector:
-    """A cut makes the API refuse; members answer with what the API holds."""
+    """Injector whose cut makes the fake API refuse connections. etcdctl output comes from the API's objects."""
 
     inside = True
     recovery_seconds = 1.0
@@ -91,7 +91,10 @@ def hold_cut(drill: Drill, folder: Path, stream: str, monkeypatch: pytest.Monkey
 
         def has_failed() -> bool:
             records = record.read(folder / "records.jsonl")
-            return any(one.stream == stream and one.intended > since and not one.acknowledged for one in records)
+            return any(
+                request.stream == stream and request.intended > since and not request.acknowledged
+                for request in records
+            )
 
         eventually(has_failed, f"a request of {stream} fails")
 

@@ -1,4 +1,4 @@
-"""What several tests of drills start from."""
+"""Shared fixtures for drill tests."""
 
 import math
 import random
@@ -23,15 +23,15 @@ def api(tmp_path: Path) -> Iterator[FakeApi]:
 def drill(api: FakeApi, monkeypatch: pytest.MonkeyPatch) -> Iterator[Drill]:
     monkeypatch.setattr(drill_module, "BASELINE_SECONDS", 1.0)
     monkeypatch.setattr("kube_ha.drills.judge.MIN_BASELINE_SECONDS", 0.5)
-    # These describe the host, which other tests keep busy. test_judge.py covers them with made-up runs.
+    # These limits check the host, which other tests keep busy. test_judge.py covers them with synthetic runs.
     for name, value in (("MAX_TAKEN", 1.0), ("MAX_LATE_SECONDS", math.inf), ("MIN_ACHIEVED", 0.0)):
         monkeypatch.setattr(f"kube_ha.drills.judge.{name}", value)
     monkeypatch.setattr(drill_module, "NOTICE_SECONDS", 0.1)
     monkeypatch.setattr(drill_module, "TAIL_SECONDS", 0.5)
-    # The fake listens on a port of its own, which stands for every master's.
+    # The port of the fake API replaces the API port of every control plane node.
     monkeypatch.setattr(drill_module, "API_PORT", api.port)
     monkeypatch.setattr("kube_ha.drills.registers.API_PORT", api.port)
-    # Instead of a `make monitor`, which may run here for somebody else.
+    # Do not query a real `kube-ha monitor` that may be running on this host.
     firing = "kube_ha.drills.fired_alerts.firing"
     monkeypatch.setattr(
         firing, lambda stack: {"SnapshotIsOld"} | ({"EtcdHasNoLeader"} if api.mode != "serve" else set())

@@ -1,4 +1,4 @@
-"""A local cloud of each test's own: its root, a tiny image, and the real engine with a program."""
+"""Fixtures for a separate local cloud in each test: a root directory, a tiny image and the real Pulumi engine."""
 
 import json
 import os
@@ -26,7 +26,7 @@ STACK = "provider-test"
 
 @pytest.fixture(scope="session")
 def image() -> Iterator[Path]:
-    """A machine image that boots at once."""
+    """Yield a machine image that boots immediately."""
     if os.geteuid():
         pytest.skip("boots machines: needs root")
     if not shutil.which("systemd-nspawn"):
@@ -37,8 +37,8 @@ def image() -> Iterator[Path]:
 
 @pytest.fixture
 def root(monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
-    """The root of an empty local cloud, which is empty again at the end."""
-    # Not pytest's own folder: the path of a unix socket ends at 107 characters.
+    """Yield the root directory of an empty local cloud, and purge it afterwards."""
+    # pytest's tmp_path is too long: a Unix socket path is limited to 107 characters.
     with tempfile.TemporaryDirectory(prefix="kha-") as folder:
         path = Path(folder) / "root"
         monkeypatch.setenv("KUBE_HA_LOCAL_ROOT", str(path))
@@ -50,18 +50,16 @@ def root(monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
 
 @pytest.fixture
 def client(root: Path) -> Client:
-    """A client of that cloud."""
     return Client(root)
 
 
 def owner(name: str, stack: str = STACK) -> dict[str, str]:
-    """The owner of a resource called `name`."""
     return {"stack": stack, "urn": f"urn:pulumi:{stack}::test::local:index:Any::{name}"}
 
 
 @pytest.fixture
 def put(client: Client) -> Callable[..., dict[str, Any]]:
-    """Create a resource straight through the control API."""
+    """Return a function that creates a resource directly through the control API."""
 
     def create(resource_id: str, kind: str, **spec: Any) -> dict[str, Any]:
         return client.put(resource_id, {"kind": kind, "owner": owner(resource_id), "spec": spec})
@@ -99,7 +97,7 @@ class Engine:
         (self.folder / "__main__.py").write_text(head + textwrap.dedent(text))
 
     def start(self, *argv: str) -> subprocess.Popen[str]:
-        """Start a command of the engine in a process group of its own, as a terminal does."""
+        """Start a Pulumi command in its own process group, as a terminal does."""
         return subprocess.Popen(
             [self.pulumi, "--non-interactive", "--color", "never", *argv],
             cwd=self.folder,
@@ -111,7 +109,7 @@ class Engine:
         )
 
     def run(self, *argv: str, fails: bool = False) -> str:
-        """Run a command of the engine; what it prints."""
+        """Run a Pulumi command and return its output."""
         process = self.start(*argv)
         try:
             output, _ = process.communicate(timeout=120)
@@ -122,25 +120,24 @@ class Engine:
         return output
 
     def up(self, program: str | None = None, *, fails: bool = False) -> str:
-        """`pulumi up`, with another program if one is given; what it prints."""
+        """Run `pulumi up`, with `program` if given, and return the output."""
         if program is not None:
             self.program(program)
         return self.run("up", "--yes", "--skip-preview", fails=fails)
 
     def restore(self, state: str) -> None:
-        """Make the stack's state what it once was."""
+        """Import a previously exported stack state."""
         (self.folder / "state.json").write_text(state)
         self.run("stack", "import", "--file", "state.json")
 
     def state(self) -> str:
-        """The stack's state as JSON."""
         return self.run("stack", "export")
 
 
 @pytest.fixture
 def engine(tmp_path: Path, root: Path) -> Engine:
-    """The engine, with an empty stack."""
-    found = shutil.which("pulumi", path=f"{os.environ['PATH']}{os.pathsep}{CACHED_TOOLS}")
-    if not found:
+    """Return an engine with an empty stack."""
+    pulumi = shutil.which("pulumi", path=f"{os.environ['PATH']}{os.pathsep}{CACHED_TOOLS}")
+    if not pulumi:
         pytest.skip("pulumi is not on PATH (run `make tools`)")
-    return Engine(tmp_path, root, str(Path(found)))
+    return Engine(tmp_path, root, str(Path(pulumi)))

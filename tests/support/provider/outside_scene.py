@@ -1,5 +1,5 @@
-"""A network of the local cloud on a host of its own, beside an internet of one machine: `python -m` this, in new
-network and mount namespaces. Prints what a machine of the network sees, as JSON.
+"""Simulate a host with a local cloud network and a one-machine internet, and print what a machine can reach as JSON.
+Run this module with `python -m` in new network and mount namespaces.
 """
 
 import http.server
@@ -28,7 +28,7 @@ MACHINE: Final = Slot(machine="worker-1", zone="zone-a", address=IPv4Address("10
 
 
 class Page(http.server.BaseHTTPRequestHandler):
-    """A web server that says who asked."""
+    """Web server that includes the client address in its response."""
 
     def do_GET(self) -> None:
         self.send_response(200)
@@ -36,15 +36,15 @@ class Page(http.server.BaseHTTPRequestHandler):
         self.wfile.write(PAGE + b" to " + self.client_address[0].encode())
 
     def log_message(self, *_: object) -> None:
-        """Say nothing."""
+        """Suppress request logging."""
 
 
 def make_host(folder: Path) -> None:
-    """A host that forwards nothing, as Docker has it, and asks a name server on its own loopback."""
+    """Set up a host that drops forwarded packets, as with Docker, and has a resolver on loopback."""
     run("mount", "-t", "tmpfs", "none", str(netns.FOLDER))
-    resolving = folder / "resolv.conf"
-    resolving.write_text("nameserver 127.0.0.53\n")
-    run("mount", "--bind", str(resolving), "/etc/resolv.conf")
+    resolv_conf = folder / "resolv.conf"
+    resolv_conf.write_text("nameserver 127.0.0.53\n")
+    run("mount", "--bind", str(resolv_conf), "/etc/resolv.conf")
     run("iptables", "--policy", "FORWARD", "DROP")
     netns.add("world")
     ip(None, ["link set lo up", "link add world type veth peer name eth0 netns world"])
@@ -53,7 +53,7 @@ def make_host(folder: Path) -> None:
 
 
 def serve() -> None:
-    """The world's web server, and the host's resolver, which gives every name the world's address."""
+    """Start the external web server and the host's resolver."""
     server = netns.run_inside("world", lambda: http.server.ThreadingHTTPServer(("", 80), Page))
     threading.Thread(target=server.serve_forever, daemon=True).start()
     names = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -62,32 +62,32 @@ def serve() -> None:
 
 
 def answer(names: socket.socket) -> None:
-    """Answer each question with the same address."""
+    """Answer every DNS query with the web server's address."""
     while True:
-        question, asker = names.recvfrom(512)
+        question, client = names.recvfrom(512)
         head = question[:2] + b"\x81\x80\0\1\0\1\0\0\0\0"
         record = b"\xc0\x0c\0\1\0\1\0\0\0\x3c\0\4" + socket.inet_aton(WORLD)
-        names.sendto(head + question[12:] + record, asker)
+        names.sendto(head + question[12:] + record, client)
 
 
 def resolved(server: str) -> str:
-    """The address of web.example, as a machine asks for it."""
+    """Resolve web.example with the given DNS server."""
     question = b"\0\7\1\0\0\1\0\0\0\0\0\0" + b"\3web\7example\0" + b"\0\1\0\1"
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asking:
-        asking.settimeout(5)
-        asking.sendto(question, (server, 53))
-        return socket.inet_ntoa(asking.recv(512)[-4:])
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client:
+        client.settimeout(5)
+        client.sendto(question, (server, 53))
+        return socket.inet_ntoa(client.recv(512)[-4:])
 
 
 def page(address: str) -> str:
-    """What a web server says; empty where there is no way to it."""
-    with suppress(OSError), urllib.request.urlopen(f"http://{address}/", timeout=5) as found:
-        return str(found.read().decode())
+    """Return the page at `address`, or an empty string if it is unreachable."""
+    with suppress(OSError), urllib.request.urlopen(f"http://{address}/", timeout=5) as response:
+        return str(response.read().decode())
     return ""
 
 
 def main(folder: Path) -> None:
-    """Make it, look, and remove the network again."""
+    """Create the network, run the checks and remove the network."""
     make_host(folder)
     serve()
     before = rules()
@@ -95,7 +95,7 @@ def main(folder: Path) -> None:
     network.ensure(addresses)
     network.plug(addresses, MACHINE)
     machine, gateway = addresses.machine_namespace(MACHINE.machine), str(addresses.zones["zone-a"].gateway)
-    seen = {
+    results = {
         "name": netns.run_inside(machine, lambda: resolved(gateway)),
         "page": netns.run_inside(machine, lambda: page(WORLD)),
         "credentials": netns.run_inside(machine, lambda: page(CREDENTIALS)),
@@ -104,12 +104,12 @@ def main(folder: Path) -> None:
     }
     network.remove(addresses)
     pattern = str(netns.path(addresses.router_namespace))
-    left = subprocess.run(["pgrep", "--full", f"{egress.COMMAND}.*{pattern}"], check=False, capture_output=True)
-    print(json.dumps({**seen, "left": left.stdout.decode()}))
+    leftover = subprocess.run(["pgrep", "--full", f"{egress.COMMAND}.*{pattern}"], check=False, capture_output=True)
+    print(json.dumps({**results, "left": leftover.stdout.decode()}))
 
 
 def rules() -> str:
-    """All that the host's firewall and router are told."""
+    """Return the host's firewall rules and forwarding setting."""
     return run("nft", "list", "ruleset") + Path("/proc/sys/net/ipv4/ip_forward").read_text()
 
 

@@ -1,4 +1,4 @@
-"""Whether a machine answers over the network."""
+"""Network reachability checks for machines."""
 
 import subprocess
 import sys
@@ -16,16 +16,16 @@ except ConnectionRefusedError:
 except OSError as error:
     print(error)
 """
-"""Nothing listens there: a refusal comes from the machine itself, all else from the way to it, or from nobody."""
+"""Script that connects to a closed port. Only a refusal proves that the machine itself responded."""
 
 
 def answers(address: str, namespace: str = "") -> bool:
-    """Whether the machine with this address answers, to the host or to a machine's namespace."""
-    where = ["ip", "netns", "exec", namespace] if namespace else []
-    command = [*where, sys.executable, "-c", KNOCK, address]
+    """Return whether the address responds from the host, or from `namespace` if given."""
+    prefix = ["ip", "netns", "exec", namespace] if namespace else []
+    command = [*prefix, sys.executable, "-c", KNOCK, address]
     return "answers" in subprocess.run(command, capture_output=True, text=True, check=True).stdout
 
 
 def reached(address: str, namespace: str = "") -> bool:
-    """Whether it answers soon: a cable that was just plugged in may lose what comes first."""
+    """Wait until the address responds. A new link can drop its first packets."""
     return wait_until(lambda: answers(address, namespace), REACHED_SECONDS, 0.1)

@@ -1,4 +1,4 @@
-"""A stack of tiny machines in a local cloud: what a test does to them, and what they say."""
+"""A stack of tiny machines in a local cloud, with helpers to control and query them."""
 
 import json
 import subprocess
@@ -23,7 +23,7 @@ MACHINES: list[dict[str, Any]] = [
 
 
 class Stack:
-    """A network with a machine and a volume in one zone, another machine in the other, one on the edge segment."""
+    """Network with a machine and a volume in one zone, a machine in a second zone, and a machine on the edge segment."""
 
     def __init__(self, client: Client, put: Callable[..., dict[str, Any]], image: Path) -> None:
         self.client, self.put, self.image, self.faults = client, put, image, Faults(STACK, client)
@@ -54,7 +54,7 @@ class Stack:
         return views
 
     def ask(self, machine: str, method: str, path: str, body: object = None, *headers: str) -> tuple[int, Any]:
-        """The machine API's answer to a machine: status and content."""
+        """Call the machine API from inside a machine, and return the status and body."""
         argv = ["curl", "-s", "-m", "30", "-X", method, "-w", "\n%{http_code}", f"{API}{path}"]
         if body is not None:
             argv += ["-d", body if isinstance(body, str) else json.dumps(body)]

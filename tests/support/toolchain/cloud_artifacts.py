@@ -1,4 +1,4 @@
-"""A toolchain that records which artifacts it was asked for."""
+"""Fixture that replaces artifact downloads."""
 
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -13,18 +13,18 @@ from kube_ha.toolchain.install import Installer
 
 @pytest.fixture
 def got(tmp_path: Path) -> Iterator[Callable[[], int]]:
-    """How often files were got, by a toolchain that makes one."""
+    """Fake the download of artifacts, and yield a function that returns the number of downloads."""
     calls: list[str] = []
 
     def get(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...]:
         calls.append(architecture)
         source = tmp_path / f"file-{architecture}"
         source.write_text("content")
-        made = Artifact(
+        artifact = Artifact(
             name="f", version="1", source=source, sha256="0", path="/f", executable=False, roles=("master",)
         )
-        cloud_artifacts.write_manifest(cloud, architecture, [made])
-        return (made,)
+        cloud_artifacts.write_manifest(cloud, architecture, [artifact])
+        return (artifact,)
 
     with mock.patch.object(cloud_artifacts, "fetch_all", get):
         yield lambda: len(calls)

@@ -22,9 +22,9 @@ def tar(files: Mapping[str, bytes]) -> bytes:
 
 
 def package(name: str, priority: str = "optional") -> bytes:
-    """A .deb as dpkg-deb makes it."""
-    about = f"Package: {name}\nVersion: 1\nArchitecture: all\nPriority: {priority}\nDescription: none\n".encode()
-    members = {"debian-binary": b"2.0\n", "control.tar.xz": tar({"./control": about}), "data.tar.xz": DATA}
+    """Return a .deb in the format that dpkg-deb writes."""
+    control = f"Package: {name}\nVersion: 1\nArchitecture: all\nPriority: {priority}\nDescription: none\n".encode()
+    members = {"debian-binary": b"2.0\n", "control.tar.xz": tar({"./control": control}), "data.tar.xz": DATA}
     ar = b"!<arch>\n"
     for member, content in members.items():
         ar += f"{member:<16}{0:<12}{0:<6}{0:<6}{100644:<8}{len(content):<10}`\n".encode()

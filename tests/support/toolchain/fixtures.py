@@ -1,4 +1,4 @@
-"""A cache of its own for every test, no pauses between retries, and no proxy of the developer's."""
+"""Fixtures that give each test its own cache, no retry delays and no proxy for loopback."""
 
 from pathlib import Path
 
@@ -10,7 +10,7 @@ from tests.support.toolchain.servers import Site
 
 @pytest.fixture(autouse=True)
 def cache_root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """The root of an empty cache; no test touches the user's."""
+    """Return the root of an empty cache, so that no test touches the user's cache."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     return tmp_path / "cache" / "kube-ha"
 
@@ -25,6 +25,6 @@ def direct_network(monkeypatch):
 
 @pytest.fixture
 def site():
-    """A release site that is unreachable until the test starts it."""
+    """Yield a release site that is unreachable until the test starts it."""
     with Site() as server:
         yield server

@@ -69,7 +69,7 @@ class Project:
 
     @classmethod
     def begun(cls, folder: Path) -> "Project":
-        """A new one with a stack and its configuration."""
+        """Create a project with a configured stack."""
         project = cls(folder)
         (folder / "state").mkdir()
         (folder / "Pulumi.yaml").write_text(PROJECT)
@@ -101,19 +101,19 @@ class Project:
 
 @pytest.fixture(scope="module")
 def configured(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A project whose stack was never up."""
+    """Return the directory of a project whose stack was never deployed."""
     return Project.begun(tmp_path_factory.mktemp("project")).folder
 
 
 @pytest.fixture
 def project(configured: Path, tmp_path: Path) -> Project:
-    """A copy of it."""
+    """Return a copy of the configured project."""
     return Project(shutil.copytree(configured, tmp_path / "project"))
 
 
 @pytest.fixture
 def host() -> Iterator[tuple[subprocess.Popen[str], str]]:
-    """A host whose engine is this test, and its address."""
+    """Yield a language host process and its address. The test acts as the engine."""
     command = [sys.executable, "-m", "kube_ha.offline.plugins.language_host", "127.0.0.1:1"]
     with subprocess.Popen(command, cwd=REPOSITORY, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None

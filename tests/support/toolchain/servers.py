@@ -40,14 +40,14 @@ class Handler(BaseHTTPRequestHandler):
         return self.wfile.write(content[:3] if failure == BREAKS_OFF else content)
 
     def do_CONNECT(self):
-        """Act as a proxy that leads every host name to the port `target` on loopback."""
+        """Act as a proxy that connects every host name to the port `target` on loopback."""
         site = self.server
         site.requests.append(self.path)
         if site.failures:
             return self.answer(site.failures.pop(0))
-        with socket.create_connection(("127.0.0.1", site.target)) as far:
+        with socket.create_connection(("127.0.0.1", site.target)) as upstream:
             self.answer(200)
-            other = {far: self.connection, self.connection: far}
+            other = {upstream: self.connection, self.connection: upstream}
             while (ready := select.select(list(other), [], [], 10)[0]) and (data := ready[0].recv(65536)):
                 other[ready[0]].sendall(data)
         return None
@@ -63,7 +63,9 @@ class Handler(BaseHTTPRequestHandler):
 
 
 class Site(ThreadingHTTPServer):
-    """Redirects each download to a storage host, as GitHub and dl.k8s.io do. It refuses connections until `start`."""
+    """Site that redirects each download to a storage host, as GitHub and dl.k8s.io do. It refuses connections until
+    `start`.
+    """
 
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler, bind_and_activate=False)
@@ -129,12 +131,12 @@ class DockerRegistry:
         entries = []
         for architecture, layers in layers_by_architecture.items():
             platform = {"os": "linux", "architecture": architecture}
-            config = {**platform, "rootfs": {"type": "layers", "diff_ids": [digest(one) for one in layers]}}
+            config = {**platform, "rootfs": {"type": "layers", "diff_ids": [digest(data) for data in layers]}}
             described = manifest(
                 f"{DOCKER_MANIFEST}.v2+json",
                 config=blob(json.dumps(config).encode(), "application/vnd.docker.container.image.v1+json"),
                 layers=[
-                    blob(gzip.compress(one), "application/vnd.docker.image.rootfs.diff.tar.gzip") for one in layers
+                    blob(gzip.compress(data), "application/vnd.docker.image.rootfs.diff.tar.gzip") for data in layers
                 ],
             )
             entries.append({**described, "platform": platform})

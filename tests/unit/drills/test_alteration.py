@@ -1,4 +1,4 @@
-"""Clusters made other on purpose are other in what was meant, and in nothing else."""
+"""Tests that a drill alteration changes only the intended configuration."""
 
 import json
 from pathlib import Path
@@ -16,24 +16,24 @@ BALANCER = document(Role.BALANCER, BALANCERS[0])
 MASTER = document(Role.MASTER, MASTERS[0])
 
 
-def of(wanted: Alteration, machine: Machine, content: str = "{}") -> list[Override]:
-    return list(overrides(wanted, machine, lambda path: content))
+def of(requested: Alteration, machine: Machine, content: str = "{}") -> list[Override]:
+    return list(overrides(requested, machine, lambda path: content))
 
 
-def test_ours_has_no_override() -> None:
+def test_empty_alteration_has_no_overrides() -> None:
     assert of(Alteration(), BALANCER) == of(Alteration(), MASTER) == []
 
 
-def test_options_of_etcd_come_over_ours() -> None:
-    (one,) = of(Alteration(etcd={"election-timeout": 5000}), MASTER, '{"name": "m", "election-timeout": 500}')
-    assert json.loads(one.content) == {"name": "m", "election-timeout": 5000}
+def test_etcd_options_override_the_defaults() -> None:
+    (override,) = of(Alteration(etcd={"election-timeout": 5000}), MASTER, '{"name": "m", "election-timeout": 500}')
+    assert json.loads(override.content) == {"name": "m", "election-timeout": 5000}
     assert of(Alteration(etcd={"election-timeout": 5000}), BALANCER) == []
 
 
-def test_with_one_master_no_other_is_ever_tried() -> None:
-    (one,) = of(Alteration(balancer=Balancer.ONE_MASTER), BALANCER)
-    assert MASTERS[0].address in one.content
-    assert not [peer for peer in MASTERS[1:] if peer.address in one.content]
+def test_one_master_alteration_lists_only_the_first_backend() -> None:
+    (override,) = of(Alteration(balancer=Balancer.ONE_MASTER), BALANCER)
+    assert MASTERS[0].address in override.content
+    assert not [peer for peer in MASTERS[1:] if peer.address in override.content]
 
 
 UNITS = {
@@ -44,14 +44,14 @@ UNITS = {
 
 
 @pytest.mark.parametrize("unit", UNITS)
-def test_a_drop_in_runs_the_same_program_with_the_other_file_only(unit: str) -> None:
-    text, ours = UNITS[unit]
-    one = Override(unit, ours, "")
-    header, empty, command = alteration.drop_in(text, one).splitlines()
+def test_drop_in_changes_only_the_config_file_path(unit: str) -> None:
+    text, original_path = UNITS[unit]
+    override = Override(unit, original_path, "")
+    header, empty, command = alteration.drop_in(text, override).splitlines()
     assert (header, empty) == ("[Service]", "ExecStart=")
-    whole = text.replace("\\\n", "")
-    assert command.replace(one.path, ours) in whole.splitlines()
-    assert ours not in command
+    joined = text.replace("\\\n", "")
+    assert command.replace(override.path, original_path) in joined.splitlines()
+    assert original_path not in command
 
 
 def test_a_unit_that_does_not_name_the_file_is_refused() -> None:
@@ -62,4 +62,4 @@ def test_a_unit_that_does_not_name_the_file_is_refused() -> None:
 def test_every_declared_control_is_valid_and_alters_something() -> None:
     declared = control.load()
     assert list(declared) == ["no-fsync", "tcp-check", "one-master", "slow-election"]
-    assert all(one.alteration != Alteration() for one in declared.values())
+    assert all(definition.alteration != Alteration() for definition in declared.values())

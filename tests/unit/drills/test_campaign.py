@@ -1,4 +1,4 @@
-"""A campaign goes on where it stopped, keeps what is complete, and leaves every run a cluster that is whole."""
+"""Tests of drill sessions: resuming, retrying and keeping finished runs."""
 
 import signal
 from collections.abc import Callable
@@ -30,7 +30,7 @@ def fault(name: str, do: str = "kill") -> Fault:
 
 
 class Stub:
-    """Cluster, injector, drill and alterer in one: what each drill comes to is said beforehand."""
+    """Fake cluster, injector, drill and alterer in one object, with predefined drill outcomes."""
 
     def __init__(self, *outcomes: object) -> None:
         self.outcomes = list(outcomes)
@@ -43,16 +43,16 @@ class Stub:
         self.injector = self
         self.machines = (MASTER,)
 
-    def conditions(self, one: Fault) -> Conditions:
-        return replace(NOW, program=self.program, fault=one.name)
+    def conditions(self, definition: Fault) -> Conditions:
+        return replace(NOW, program=self.program, fault=definition.name)
 
-    def run(self, one: Fault, folder: Path) -> DrillResult:
-        self.drilled.append(one.name)
+    def run(self, definition: Fault, folder: Path) -> DrillResult:
+        self.drilled.append(definition.name)
         outcome = self.outcomes.pop(0) if self.outcomes else run()
         if isinstance(outcome, BaseException):
             raise outcome
         self.clock += 1
-        return DrillResult(outcome, Trace(), folder / "records.jsonl", self.conditions(one), self.clock)  # type: ignore[arg-type]
+        return DrillResult(outcome, Trace(), folder / "records.jsonl", self.conditions(definition), self.clock)  # type: ignore[arg-type]
 
     def view(self) -> View:
         return View([MASTER], "master-1", None)
@@ -70,8 +70,8 @@ class Stub:
         pass
 
     def backed_off_nodes(self) -> list[str]:
-        worn, self.worn_now = self.worn_now, []
-        return worn
+        nodes, self.worn_now = self.worn_now, []
+        return nodes
 
     def replace(self, machine: str) -> None:
         if self.missing:
@@ -86,7 +86,7 @@ def campaign(stub: Stub) -> DrillSession:
 A, B = fault("a"), fault("b")
 
 
-def test_a_campaign_that_was_ended_goes_on_where_it_stopped(tmp_path: Path) -> None:
+def test_interrupted_session_resumes_where_it_stopped(tmp_path: Path) -> None:
     first = Stub(run(), run(), KeyboardInterrupt())
     with pytest.raises(KeyboardInterrupt):
         campaign(first).repeat([A, B], 2, tmp_path)
@@ -107,39 +107,39 @@ def test_runs_of_another_program_do_not_count(tmp_path: Path) -> None:
     assert other.drilled == ["a", "a"]
 
 
-def test_a_void_run_and_one_that_breaks_off_are_done_again(tmp_path: Path) -> None:
+def test_inconclusive_and_aborted_runs_are_repeated(tmp_path: Path) -> None:
     stub = Stub(VOID, InjectionError("no"))
     campaign(stub).repeat([A], 3, tmp_path)
     assert len(stub.drilled) == 5
 
 
-def test_a_fault_that_never_says_anything_is_given_up(tmp_path: Path) -> None:
+def test_fault_without_valid_runs_is_abandoned(tmp_path: Path) -> None:
     stub = Stub(*[InjectionError("no")] * 9)
     assert campaign(stub).repeat([A], 2, tmp_path) == ["a"]
     assert stub.drilled == ["a", "a"]
 
 
-def test_a_cluster_that_cannot_be_drilled_is_not_tried_fault_after_fault(tmp_path: Path) -> None:
+def test_unready_cluster_ends_the_session_at_the_first_fault(tmp_path: Path) -> None:
     stub = Stub(UnreadyError("pod x is in crash back-off"))
     with pytest.raises(UnreadyError, match="crash back-off"):
         campaign(stub).repeat([A, B], 5, tmp_path)
     assert stub.drilled == ["a"]
 
 
-def test_a_fault_that_the_place_cannot_do_is_left_out(tmp_path: Path) -> None:
+def test_unsupported_fault_is_skipped(tmp_path: Path) -> None:
     stub = Stub()
     campaign(stub).repeat([fault("wiped", "wipe"), A], 1, tmp_path)
     assert stub.drilled == ["a"]
 
 
-def test_a_machine_that_many_drills_wore_out_is_replaced_before_the_next(tmp_path: Path) -> None:
+def test_machine_in_restart_backoff_is_replaced_before_the_next_run(tmp_path: Path) -> None:
     stub = Stub()
     stub.worn_now = ["master-1"]
     campaign(stub).repeat([A], 2, tmp_path)
     assert stub.stack_owned == ["master-1"]
 
 
-def test_a_cluster_that_does_not_become_whole_ends_the_campaign(tmp_path: Path) -> None:
+def test_cluster_that_does_not_recover_ends_the_session(tmp_path: Path) -> None:
     stub = Stub()
     stub.worn_now, stub.missing = ["master-1"], ["node master-1 is not Ready"]
     with pytest.raises(UnhealthyError, match="master-1 is not Ready"):
@@ -152,31 +152,33 @@ Refused = Callable[..., str]
 
 @pytest.fixture
 def refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Refused:
-    """The output of a command on a stub's cluster, which must end without success. Results go to `tmp_path / "out"`."""
+    """Return a function that runs a command, expects it to be inconclusive and returns its output. Results go to
+    `tmp_path / "out"`.
+    """
 
     def output(command: Callable[..., None], stub: Stub, *faults: str, repeat: int = 1) -> str:
         monkeypatch.setattr("kube_ha.drills.__main__.drill_session", lambda *_: nullcontext(campaign(stub)))
         monkeypatch.setattr("kube_ha.drills.pages._figure", lambda *_: ("", ""))
-        with pytest.raises(SystemExit) as ended:
+        with pytest.raises(SystemExit) as exit_info:
             command(kubeconfig=tmp_path, fault=faults, repeat=repeat, output=tmp_path / "out")
-        assert ended.value.code == main.EXIT_INCONCLUSIVE
+        assert exit_info.value.code == main.EXIT_INCONCLUSIVE
         return capsys.readouterr().out
 
     return output
 
 
-def test_ctrl_c_keeps_and_judges_what_is_complete(refused: Refused, tmp_path: Path) -> None:
+def test_ctrl_c_keeps_and_judges_finished_runs(refused: Refused, tmp_path: Path) -> None:
     assert "what was finished is kept" in refused(main.run, Stub(run(), KeyboardInterrupt()), "master-kill", repeat=2)
     assert (tmp_path / "out/report.html").exists()
     assert len(store.load(tmp_path / "out")["master-kill"]) == 1
 
 
-def test_a_comparison_that_was_ended_prints_what_is_complete(refused: Refused) -> None:
+def test_interrupted_comparison_prints_finished_runs(refused: Refused) -> None:
     stub = Stub(run(((10.0, 10.5),)), run(((10.0, 19.0),)), KeyboardInterrupt())
     assert "19.9" in refused(main.reference, stub, "master-kill", repeat=2)
 
 
-def test_whoever_is_impatient_does_not_interrupt_the_undoing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_further_signals_are_ignored_during_cleanup(monkeypatch: pytest.MonkeyPatch) -> None:
     for number, raised in ((signal.SIGINT, KeyboardInterrupt), (signal.SIGTERM, SystemExit)):
         handlers: dict[int, object] = {}
         monkeypatch.setattr("kube_ha.drills.drill_session.signal.signal", handlers.__setitem__)
@@ -195,7 +197,7 @@ def test_whoever_is_impatient_does_not_interrupt_the_undoing(monkeypatch: pytest
         ("no-such", "fault: 'no-such' is unknown; one of master-kill, "),
     ],
 )
-def test_a_named_fault_that_cannot_be_drilled_is_refused_and_nothing_is_done(
+def test_unsupported_or_unknown_named_fault_is_refused_before_any_run(
     fault: str, says: str, refused: Refused, tmp_path: Path
 ) -> None:
     stub = Stub()
@@ -204,21 +206,21 @@ def test_a_named_fault_that_cannot_be_drilled_is_refused_and_nothing_is_done(
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_fault_that_was_given_up_is_named_and_is_no_success(refused: Refused) -> None:
-    said = refused(main.run, Stub(run(), InjectionError("no")), "master-kill", "apiserver-killed")
-    assert "fewer than 1 valid runs: apiserver-killed" in said
+def test_abandoned_fault_is_named_and_makes_the_result_inconclusive(refused: Refused) -> None:
+    output = refused(main.run, Stub(run(), InjectionError("no")), "master-kill", "apiserver-killed")
+    assert "fewer than 1 valid runs: apiserver-killed" in output
 
 
-def test_of_nothing_drilled_no_report_is_made(refused: Refused, tmp_path: Path) -> None:
+def test_no_report_is_written_without_runs(refused: Refused, tmp_path: Path) -> None:
     assert "nothing was drilled" in refused(main.run, Stub(InjectionError("no")), "master-kill")
     assert not list(tmp_path.rglob("report*"))
 
 
 @pytest.mark.parametrize("option", ["--repeat", "--times"])
-def test_less_than_once_is_refused(option: str, capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(SystemExit) as ended:
+def test_count_below_one_is_refused(option: str, capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit) as exit_info:
         main.app(["run", "--kubeconfig", "k", option, "0"])
-    assert ended.value.code == main.EXIT_INCONCLUSIVE
+    assert exit_info.value.code == main.EXIT_INCONCLUSIVE
     assert "Must be >= 1" in capsys.readouterr().err.replace("\n", " ")
 
 
@@ -229,11 +231,11 @@ def test_less_than_once_is_refused(option: str, capsys: pytest.CaptureFixture[st
         (lambda here: main.kube_burner(here / "load.yaml", here / "made"), "load.yaml: "),
     ],
 )
-def test_a_folder_or_a_load_that_is_not_there_is_refused_in_a_line(
+def test_missing_results_or_load_file_gives_a_short_error(
     ask: Callable[[Path], None], says: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    with pytest.raises(SystemExit) as ended:
+    with pytest.raises(SystemExit) as exit_info:
         ask(tmp_path)
-    assert ended.value.code == main.EXIT_INCONCLUSIVE
+    assert exit_info.value.code == main.EXIT_INCONCLUSIVE
     assert says in capsys.readouterr().out
     assert list(tmp_path.iterdir()) == []

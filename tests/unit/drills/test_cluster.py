@@ -1,4 +1,4 @@
-"""A cluster is whole only when nothing that it should have is missing."""
+"""Tests of the checks for full redundancy of a cluster."""
 
 from typing import Any
 
@@ -14,12 +14,12 @@ NODE = {"metadata": {"name": "master-1"}, "status": READY}
 POD = {"metadata": {"name": "kube-apiserver-master-1"}, "status": READY | {"phase": "Running"}}
 
 
-def test_nothing_is_missing_in_a_whole_cluster() -> None:
+def test_healthy_cluster_has_no_redundancy_problems() -> None:
     assert redundancy_problems(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True}) == []
 
 
-def not_ready(thing: dict[str, Any], **status: object) -> dict[str, Any]:
-    return thing | {"status": {"conditions": [{"type": "Ready", "status": "False"}]} | status}
+def not_ready(resource: dict[str, Any], **status: object) -> dict[str, Any]:
+    return resource | {"status": {"conditions": [{"type": "Ready", "status": "False"}]} | status}
 
 
 WAITING = {"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "restartCount": 7}
@@ -36,13 +36,13 @@ WAITING = {"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "restartCount":
         ("not ready", WHOLE, {"master-1": None}, [NODE], [not_ready(POD, phase="Pending")]),
     ],
 )
-def test_what_is_missing_is_said(
+def test_each_redundancy_problem_is_reported(
     said: str, members: dict[str, Any], masters: dict[str, Any], nodes: list[Any], pods: list[Any]
 ) -> None:
     assert any(said in problem for problem in redundancy_problems(members, masters, nodes, pods, {}))
 
 
-def test_what_belongs_to_a_worker_is_not_missed_in_the_control_plane() -> None:
+def test_daemon_set_pods_on_workers_are_ignored() -> None:
     proxy = not_ready({"metadata": {"name": "kube-proxy-x", "ownerReferences": [{"kind": "DaemonSet"}]}})
     assert (
         redundancy_problems({}, {"master-1": None}, [NODE], [proxy | {"spec": {"nodeName": "worker-general-1"}}], {})
@@ -52,17 +52,17 @@ def test_what_belongs_to_a_worker_is_not_missed_in_the_control_plane() -> None:
     assert redundancy_problems({}, {"master-1": None}, [NODE], [on_master], {}) == ["pod kube-proxy-x is not ready"]
 
 
-def test_an_add_on_that_the_api_does_without_is_not_waited_for() -> None:
+def test_metrics_server_is_ignored() -> None:
     metadata = {"name": "top", "labels": {"k8s-app": metrics_server.NAME}}
     assert redundancy_problems({}, {"master-1": None}, [NODE], [not_ready({"metadata": metadata})], {}) == []
 
 
-def test_a_balancer_that_does_not_serve_or_could_not_take_the_address_is_missing() -> None:
-    found = redundancy_problems(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True, "balancer-2": False})
-    assert found == ["load balancer balancer-2 does not serve, or could not take the address"]
+def test_unhealthy_balancer_is_a_redundancy_problem() -> None:
+    problems = redundancy_problems(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True, "balancer-2": False})
+    assert problems == ["load balancer balancer-2 does not serve, or could not take the address"]
 
 
-def test_what_a_member_lacks_is_said_in_its_own_words() -> None:
+def test_failed_checks_quotes_the_etcd_response() -> None:
     answer = "[+]data_corruption ok\n[-]non_learner failed: member is learner\n[+]serializable_read ok\n"
     assert failed_checks(answer) == "non_learner failed: member is learner"
 
@@ -79,7 +79,7 @@ def machine(role: str, number: int) -> Machine:
         (["master"] * 3 + ["member"] * 5, "critical"),
     ],
 )
-def test_the_machines_say_which_floors_hold(roles: list[str], expected: str) -> None:
+def test_scenario_is_derived_from_the_machine_roles(roles: list[str], expected: str) -> None:
     assert scenario([machine(role, number) for number, role in enumerate(roles)]) == expected
 
 
@@ -88,7 +88,7 @@ def test_the_machines_say_which_floors_hold(roles: list[str], expected: str) -> 
     [(BACKOFF_RESTARTS, "control-plane", ["m"]), (BACKOFF_RESTARTS - 1, "control-plane", []), (9, "node", [])],
     ids=["often", "seldom", "not of the control plane"],
 )
-def test_a_master_whose_containers_were_restarted_often_is_worn(restarts: int, tier: str, expected: list[str]) -> None:
+def test_node_with_many_control_plane_restarts_is_in_backoff(restarts: int, tier: str, expected: list[str]) -> None:
     statuses = {"containerStatuses": [{"restartCount": 0}, {"restartCount": restarts}]}
     pod = {"metadata": {"labels": {"tier": tier}}, "spec": {"nodeName": "m"}, "status": statuses}
     assert backed_off_nodes([pod]) == expected

@@ -1,4 +1,4 @@
-"""How many times as long clients suffer on the usual cluster."""
+"""Tests of comparing outage times with the kubeadm reference cluster."""
 
 from pathlib import Path
 
@@ -23,11 +23,11 @@ def test_medians_are_compared_per_mark() -> None:
     assert heal.last_failure == 1.0
 
 
-def test_a_fault_that_only_one_had_is_left_out() -> None:
+def test_fault_without_runs_on_both_sides_is_omitted() -> None:
     assert list(compare([FAULT], {"cut": [drilled()]}, {})) == []
 
 
 @given(st.floats(0, 100), st.floats(0, 100))
-def test_a_ratio_is_never_of_what_was_not_seen(usual: float, ours: float) -> None:
+def test_ratio_is_limited_by_the_measurement_resolution(usual: float, ours: float) -> None:
     assert ratio(usual, ours) <= max(usual, RESOLUTION) / RESOLUTION
     assert ratio(usual, ours) * ratio(ours, usual) == pytest.approx(1)

@@ -1,4 +1,4 @@
-"""Runs are repeats of each other only under equal conditions."""
+"""Tests of the conditions that decide whether runs are comparable."""
 
 import json
 from dataclasses import replace
@@ -37,11 +37,11 @@ def user_data(uid: str, agent: str = "a") -> str:
     ],
     ids=["stack", "program", "steps", "probe", "load", "load's rate"],
 )
-def test_another_condition_is_another(other: Conditions) -> None:
+def test_each_input_changes_the_conditions(other: Conditions) -> None:
     assert other != BASE
 
 
-def test_where_the_endpoint_is_and_what_is_expected_change_nothing() -> None:
+def test_endpoint_address_and_expectations_do_not_change_the_conditions() -> None:
     elsewhere = [replace(stream, host="10.9.9.9") for stream in STREAMS]
     steps: list[Any] = [step.model_dump() | ({"expect": None} if "expect" in step.model_dump() else {})
                         for step in FAULT.steps]  # fmt: skip
@@ -50,11 +50,11 @@ def test_where_the_endpoint_is_and_what_is_expected_change_nothing() -> None:
     assert conditions("local", "p", lenient, elsewhere, None) == BASE
 
 
-def test_the_same_program_of_another_cluster_is_the_same() -> None:
+def test_user_data_hash_ignores_the_cluster_uid_and_order() -> None:
     assert user_data_hash([user_data("0123"), user_data("0123", "b")]) == user_data_hash(
         [user_data("4567", "b"), user_data("4567")]
     )
 
 
-def test_another_program_is_another() -> None:
+def test_user_data_hash_changes_with_the_agent() -> None:
     assert user_data_hash([user_data("0123")]) != user_data_hash([user_data("0123", "b")])

@@ -1,4 +1,4 @@
-"""Faults are declared, aimed at what the cluster is at that moment, and refused where they make no sense."""
+"""Tests of fault declarations and target selection."""
 
 import random
 from pathlib import Path
@@ -40,7 +40,7 @@ def test_every_declared_cut_stop_and_fill_is_healed(one: Fault) -> None:
 
 
 @given(st.sampled_from(TargetSelector), st.integers())
-def test_every_aim_finds_what_it_says(target: TargetSelector, seed: int) -> None:
+def test_every_selector_resolves_to_the_expected_targets(target: TargetSelector, seed: int) -> None:
     names = fault.resolve_target(target, VIEW, random.Random(seed))  # noqa: S311
     zones = {
         TargetSelector.ZONE_OF_LEADER: {"zone-b"},
@@ -51,31 +51,31 @@ def test_every_aim_finds_what_it_says(target: TargetSelector, seed: int) -> None
     if target in zones:
         assert len(names) == 1 and names[0] in zones[target]
         return
-    found = [VIEW.machine_named(name) for name in names]
+    machines = [VIEW.machine_named(name) for name in names]
     expected = {
-        TargetSelector.MASTER: lambda: found[0] in MASTERS,
+        TargetSelector.MASTER: lambda: machines[0] in MASTERS,
         TargetSelector.FIRST_MASTER: lambda: names == ("master-1",),
         TargetSelector.ETCD_LEADER: lambda: names == ("master-2",),
-        TargetSelector.ETCD_FOLLOWER: lambda: found[0] in MASTERS and names != ("master-2",),
-        TargetSelector.TWO_MEMBERS: lambda: names[0] == "master-2" and found[0].zone != found[1].zone,
+        TargetSelector.ETCD_FOLLOWER: lambda: machines[0] in MASTERS and names != ("master-2",),
+        TargetSelector.TWO_MEMBERS: lambda: names[0] == "master-2" and machines[0].zone != machines[1].zone,
         TargetSelector.MAJORITY: lambda: names == ("master-2", "master-1"),
-        TargetSelector.MASTERS: lambda: found == MASTERS,
+        TargetSelector.MASTERS: lambda: machines == MASTERS,
         TargetSelector.ACTIVE_BALANCER: lambda: names == ("balancer-1",),
         TargetSelector.STANDBY_BALANCER: lambda: names == ("balancer-2",),
-        TargetSelector.BALANCER_AND_MASTER: lambda: names[0] == "balancer-1" and found[1] in MASTERS,
+        TargetSelector.BALANCER_AND_MASTER: lambda: names[0] == "balancer-1" and machines[1] in MASTERS,
         TargetSelector.MACHINES_IN_ZONE_OF_LEADER: lambda: names == ("master-2", "balancer-2", "worker-2"),
-        TargetSelector.WORKER: lambda: found[0] in WORKERS,
-        TargetSelector.EVERYTHING: lambda: found == VIEW.machines,
+        TargetSelector.WORKER: lambda: machines[0] in WORKERS,
+        TargetSelector.EVERYTHING: lambda: machines == VIEW.machines,
     }
     assert expected[target]()
 
 
-def test_an_aim_that_the_cluster_does_not_have_now_is_refused() -> None:
+def test_selector_without_a_current_target_is_refused() -> None:
     with pytest.raises(DrillError, match="etcd-leader"):
         fault.resolve_target(TargetSelector.ETCD_LEADER, View(MASTERS, None, None), random.Random(0))  # noqa: S311
 
 
-def test_a_fault_says_what_the_cluster_lacks_for_it() -> None:
+def test_unmet_requirement_names_what_the_cluster_lacks() -> None:
     one = fault.load()["two-members-kill"]
     assert fault.unmet_requirement(one, VIEW) == "needs 5 etcd members, the cluster has 3"
     assert fault.unmet_requirement(fault.load()["balancer-kill"], VIEW) is None
@@ -85,18 +85,18 @@ def test_a_fault_says_what_the_cluster_lacks_for_it() -> None:
     )
 
 
-def test_an_unknown_fault_is_refused_with_those_that_there_are() -> None:
+def test_unknown_fault_error_lists_the_known_faults() -> None:
     with pytest.raises(DrillError, match=r"'zone'.*zone-cut"):
         fault.select_faults(["zone"], fault.load())
 
 
-def test_a_fault_that_takes_long_has_to_be_named() -> None:
+def test_long_fault_runs_only_when_named() -> None:
     declared = fault.load()
     assert "overload" not in {one.name for one in fault.select_faults([], declared)}
     assert [one.name for one in fault.select_faults(["overload"], declared)] == ["overload"]
 
 
-def test_a_wrong_declaration_names_its_file_and_key(tmp_path: Path) -> None:
+def test_invalid_declaration_error_names_the_file_and_key(tmp_path: Path) -> None:
     (tmp_path / "1-x.yaml").write_text("name: x\ntitle: X\nsteps: [{do: cut, target: master, how: gently}]")
     with pytest.raises(DrillError, match=r"1-x.yaml: steps.0.cut.how: got 'gently'; Input should be 'link'") as raised:
         fault.load(tmp_path)
@@ -116,7 +116,7 @@ def test_a_step_has_its_own_target_or_the_default_of_its_kind() -> None:
     assert second.last_failure_max == 2.0
 
 
-def test_a_declaration_is_read_as_people_save_it(tmp_path: Path) -> None:
+def test_utf_16_declaration_is_read_and_cp1252_is_refused(tmp_path: Path) -> None:
     text = "name: x\ntitle: Größe\nsteps: []"
     (tmp_path / "1-x.yaml").write_text(text, encoding="utf-16")
     assert fault.load(tmp_path)["x"].title == "Größe"
@@ -125,7 +125,7 @@ def test_a_declaration_is_read_as_people_save_it(tmp_path: Path) -> None:
         fault.load(tmp_path)
 
 
-def test_a_copy_does_not_take_the_place_of_its_original(tmp_path: Path) -> None:
+def test_duplicate_fault_name_is_refused(tmp_path: Path) -> None:
     for name in ("1-x.yaml", "2-y.yaml"):
         (tmp_path / name).write_text("name: x\ntitle: X\nsteps: []")
     with pytest.raises(DrillError, match=r"2-y.yaml: name: another file has x"):

@@ -1,4 +1,4 @@
-"""Nothing that was acknowledged may be missing in any member, and all members hold the same."""
+"""Tests of the check that every etcd member has every acknowledged write."""
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -13,7 +13,7 @@ def record(key: str, outcome: Outcome, operation: Operation = Operation.CREATE) 
     return Record("endpoint", Connection.NEW, operation, key, 1, 0.0, 0.0, 1.0, outcome, "")
 
 
-def test_only_acknowledged_creates_are_owed() -> None:
+def test_only_acknowledged_creates_must_be_present() -> None:
     records = [
         record("entry-1", Outcome.ACKNOWLEDGED),
         record("entry-2", Outcome.UNKNOWN),
@@ -24,14 +24,16 @@ def test_only_acknowledged_creates_are_owed() -> None:
 
 
 @given(NAMES, st.dictionaries(st.sampled_from(["a", "b", "c"]), NAMES))
-def test_lost_is_what_is_owed_and_not_held(owed: frozenset[str], held: dict[str, frozenset[str]]) -> None:
-    found = compare(owed, held, {})
+def test_lost_entries_are_acknowledged_entries_that_a_member_lacks(
+    owed: frozenset[str], held: dict[str, frozenset[str]]
+) -> None:
+    durability = compare(owed, held, {})
     for member, names in held.items():
-        assert set(found.lost.get(member, ())) | (owed & names) == owed
-        assert not set(found.lost.get(member, ())) & names
-    assert found.intact == all(owed <= names for names in held.values())
+        assert set(durability.lost.get(member, ())) | (owed & names) == owed
+        assert not set(durability.lost.get(member, ())) & names
+    assert durability.intact == all(owed <= names for names in held.values())
 
 
-def test_members_that_differ_are_not_whole() -> None:
+def test_different_member_hashes_are_not_intact() -> None:
     assert not compare(frozenset(), {}, {"a": 1, "b": 2}).intact
     assert compare(frozenset(), {}, {"a": 1, "b": 1}).intact

@@ -1,4 +1,4 @@
-"""A floor that does not hold fails a fault, a target only misses, and a run without load is void."""
+"""Tests of verdicts: a broken SLO fails, a missed target only warns, and a run without load is inconclusive."""
 
 from dataclasses import replace
 from typing import Any
@@ -22,7 +22,7 @@ MARKS = (Mark(10.0, 10.1, MarkKind.FAULT, "cut master-1"), Mark(20.0, 20.1, Mark
 
 
 def run(failures: tuple[tuple[float, float], ...] = (), took: float = 0.01, rate: float = 1.0) -> Run:
-    """A run in which the requests to be sent in the stretches `failures` fail."""
+    """Return a run whose requests fail during the intervals in `failures`."""
     records = []
     for kind, operation in ((Connection.NEW, Operation.CREATE), (Connection.NEW, Operation.READ)):
         for number in range(1600):
@@ -53,7 +53,7 @@ def test_a_run_without_a_failure_passes() -> None:
     assert verdict(run()) is Verdict.PASSED
 
 
-def test_a_failure_after_the_target_misses_and_before_it_passes() -> None:
+def test_last_failure_is_compared_with_its_target() -> None:
     assert verdict(run(((10.0, 10.45),))) is Verdict.PASSED
     assert verdict(run(((10.0, 11.7),))) is Verdict.MISSED
 
@@ -64,27 +64,27 @@ def test_the_median_has_a_target_of_its_own() -> None:
     assert verdict(slow, slow, quick) is Verdict.MISSED
 
 
-def test_a_target_of_several_runs_names_no_machine_that_only_one_of_them_hit() -> None:
+def test_finding_across_runs_does_not_name_a_machine() -> None:
     other = replace(run(((10.0, 11.7),)), marks=(replace(MARKS[0], label="cut master-2"), MARKS[1]))
     assert {one.text.split(":")[0] for one in judge(FAULT, [run(), other], FLOOR) if "target 1.5" in one.text} == {
         "cut"
     }
 
 
-def test_a_p99_of_many_runs_is_said_once_with_the_worst() -> None:
+def test_p99_finding_is_reported_once_with_the_worst_value() -> None:
     runs = [
         replace(run(), latency={"create": Latency(p99=seconds, slow=1, allowed=30.0)}) for seconds in (0.6, 0.4, 0.7)
     ]
-    (said,) = (one.text for one in judge(FAULT, runs, FLOOR))
-    assert "in 2 of 3 runs: 700 ms at worst" in said
+    (text,) = (one.text for one in judge(FAULT, runs, FLOOR))
+    assert "in 2 of 3 runs: 700 ms at worst" in text
 
 
-def test_one_bad_repeat_of_many_misses() -> None:
+def test_one_bad_run_of_several_misses_the_target() -> None:
     quick = run(((10.0, 10.2),))
     assert verdict(quick, run(((10.0, 11.7),)), quick) is Verdict.MISSED
 
 
-def test_a_failure_at_a_heal_misses() -> None:
+def test_failure_after_a_heal_misses_the_target() -> None:
     assert verdict(run(((20.2, 20.3),))) is Verdict.MISSED
 
 
@@ -102,11 +102,11 @@ def test_each_machine_of_a_roll_is_judged_by_itself() -> None:
     assert worst_verdict(judge(roll, [run(((21.0, 21.1),))], FLOOR)) is Verdict.MISSED
 
 
-def test_an_outage_beyond_the_floor_fails() -> None:
+def test_outage_beyond_the_slo_fails() -> None:
     assert verdict(run(((20.0, 51.0),))) is Verdict.FAILED
 
 
-def test_slow_answers_fail() -> None:
+def test_slow_responses_fail() -> None:
     assert verdict(run(took=0.6)) is Verdict.FAILED
 
 
@@ -119,9 +119,7 @@ def test_slow_answers_fail() -> None:
     ],
     ids=["the whole allowance", "slow within the drill alone", "more than five minutes allow"],
 )
-def test_the_promised_p99_is_judged_over_five_minutes_and_a_target_over_the_drill(
-    one: Latency, expected: Verdict
-) -> None:
+def test_p99_slo_covers_five_minutes_and_the_target_covers_the_drill(one: Latency, expected: Verdict) -> None:
     assert verdict(replace(run(), latency={"create": one})) is expected
 
 
@@ -135,15 +133,15 @@ def test_the_promised_p99_is_judged_over_five_minutes_and_a_target_over_the_dril
     ],
     ids=["lost write", "members differ", "not linearizable", "not whole again"],
 )
-def test_what_no_scenario_allows_fails_even_without_a_floor(harm: dict[str, Any]) -> None:
+def test_safety_violations_fail_even_without_an_slo(harm: dict[str, Any]) -> None:
     assert verdict(replace(run(), **harm), limit=None) is Verdict.FAILED
 
 
-def test_without_a_floor_an_outage_is_allowed() -> None:
+def test_outage_is_allowed_without_an_slo() -> None:
     assert verdict(run(((10.0, 60.0),)), limit=None) is Verdict.PASSED
 
 
-def test_a_run_without_its_load_is_void() -> None:
+def test_run_with_invalid_measurement_conditions_is_inconclusive() -> None:
     assert verdict(run(rate=0.5)) is Verdict.VOID
     assert verdict(replace(run(), load_share=0.5)) is Verdict.VOID
     assert verdict(replace(run(), baseline_seconds=1.0)) is Verdict.VOID
@@ -152,30 +150,30 @@ def test_a_run_without_its_load_is_void() -> None:
     assert verdict(replace(run(), taken=0.8)) is Verdict.PASSED
 
 
-def test_of_a_void_run_only_what_was_lost_counts() -> None:
+def test_inconclusive_run_counts_only_for_safety_violations() -> None:
     outage = ((20.0, 51.0),)
     assert verdict(run(outage, rate=0.5)) is Verdict.VOID
     assert verdict(replace(run(outage, rate=0.5), missing=("node",))) is Verdict.FAILED
 
 
-def test_void_runs_do_not_count_for_targets() -> None:
+def test_inconclusive_runs_do_not_count_for_targets() -> None:
     texts = [one.text for one in judge(FAULT, [run(), replace(run(((10.0, 11.7),)), probe_late=1.0)], FLOOR)]
     assert [text for text in texts if "target" in text] == []
 
 
-def test_every_repeat_counts() -> None:
+def test_one_failed_run_fails_the_fault() -> None:
     assert verdict(run(), replace(run(), missing=("node",))) is Verdict.FAILED
 
 
-def test_an_unknown_scenario_is_refused_with_those_that_there_are() -> None:
+def test_unknown_scenario_error_lists_the_known_scenarios() -> None:
     with pytest.raises(DrillError, match=r"'prod'.*production"):
         slo_limits("prod")
 
 
 @pytest.mark.parametrize(("quick", "expected"), [(990, Verdict.PASSED), (989, Verdict.MISSED)])
-def test_a_hundredth_of_slow_answers_by_the_servers_own_count_misses(quick: int, expected: Verdict) -> None:
+def test_over_one_percent_slow_in_server_metrics_misses_the_target(quick: int, expected: Verdict) -> None:
     assert verdict(replace(run(), served=(Served("PATCH", 1000, quick),))) is expected
 
 
-def test_a_percentile_of_few_answers_says_nothing() -> None:
+def test_server_percentile_of_too_few_requests_is_ignored() -> None:
     assert verdict(replace(run(), served=(Served("PATCH", 99, 0),))) is Verdict.PASSED

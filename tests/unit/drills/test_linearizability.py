@@ -1,4 +1,4 @@
-"""The checker accepts what a register can do, and nothing else."""
+"""Tests of the linearizability checker for a single register."""
 
 import itertools
 from math import inf
@@ -45,18 +45,18 @@ ACCEPTED = {
 
 
 @pytest.mark.parametrize("name", REFUTED)
-def test_refutes(name: str) -> None:
+def test_non_linearizable_history_is_rejected(name: str) -> None:
     assert not is_linearizable(REFUTED[name])
 
 
 @pytest.mark.parametrize("name", ACCEPTED)
-def test_accepts(name: str) -> None:
+def test_linearizable_history_is_accepted(name: str) -> None:
     assert is_linearizable(ACCEPTED[name])
 
 
 @st.composite
 def from_a_register(draw: st.DrawFn) -> list[Event]:
-    """A history that a real register made: each operation takes effect at its own integer moment."""
+    """Generate the history of a correct register. Each operation takes effect at its own integer time."""
     value: int | None = None
     events = []
     spread = st.floats(0, 6, allow_nan=False)
@@ -73,12 +73,12 @@ def from_a_register(draw: st.DrawFn) -> list[Event]:
 
 
 @given(from_a_register())
-def test_whatever_a_register_does_is_accepted(history: list[Event]) -> None:
+def test_history_of_a_correct_register_is_accepted(history: list[Event]) -> None:
     assert is_linearizable(history)
 
 
 def by_definition(history: list[Event]) -> bool:
-    """The definition, by trying every subset of unknown writes and every order."""
+    """Check linearizability by brute force, over every subset of unknown writes and every order."""
     unknown = [event for event in history if event.end == inf]
     known = [event for event in history if event.end < inf]
     for size in range(len(unknown) + 1):
@@ -103,7 +103,7 @@ def legal(order: tuple[Event, ...]) -> bool:
 
 @st.composite
 def anything(draw: st.DrawFn) -> list[Event]:
-    """Any small history with unique values, right or wrong."""
+    """Generate a small history with unique values, which may or may not be linearizable."""
     times = st.integers(0, 8)
     events = []
     for value in range(draw(st.integers(0, 3))):
@@ -117,11 +117,11 @@ def anything(draw: st.DrawFn) -> list[Event]:
 
 @settings(max_examples=1000, deadline=None)
 @given(anything())
-def test_agrees_with_the_definition(history: list[Event]) -> None:
+def test_checker_agrees_with_brute_force(history: list[Event]) -> None:
     assert is_linearizable(history) == by_definition(history)
 
 
-def test_an_outage_that_makes_thousands_of_writes_overlap_is_checked_at_once() -> None:
+def test_thousands_of_overlapping_writes_are_checked_quickly() -> None:
     writes = [write(0, inf if n % 2 else 10_000, n) for n in range(3000)]
     right = [read(n + 0.1, n + 0.9, n) for n in range(3000)]
     assert is_linearizable([*writes, *right])
@@ -142,5 +142,5 @@ def test_a_failed_write_that_was_sent_may_happen_at_any_later_time(outcome: Outc
     assert histories([record(Operation.WRITE, outcome, 1.0)]) == {"register-0": [write(1.0, inf, 1)]}
 
 
-def test_a_failed_read_says_nothing() -> None:
+def test_failed_read_is_not_in_the_history() -> None:
     assert not histories([record(Operation.READ, Outcome.TIMED_OUT, 1.0)])

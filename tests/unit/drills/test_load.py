@@ -1,4 +1,4 @@
-"""One load declaration, for our generator and for kube-burner; what was achieved is told."""
+"""Tests of load declarations, which serve both the built-in generator and kube-burner."""
 
 import json
 from itertools import islice
@@ -16,20 +16,20 @@ from tests.support.drills.load import COLLECTION, DECLARATION, DOCUMENT
 LOADS = Path(load.__file__).parent / "loads"
 
 
-def test_all_iterations_are_made_and_then_churned() -> None:
+def test_all_objects_are_created_and_then_churned() -> None:
     first = list(islice(load.requests(DECLARATION), 10))
-    assert [one.method for one in first] == ["POST"] * 6 + ["DELETE", "POST"] * 2
-    assert len({one.body["metadata"]["name"] for one in first[:6] if one.body}) == 6
+    assert [request.method for request in first] == ["POST"] * 6 + ["DELETE", "POST"] * 2
+    assert len({request.body["metadata"]["name"] for request in first[:6] if request.body}) == 6
     assert first[6].path == f"{COLLECTION}/c-0-0"
     assert first[7].body == first[0].body
 
 
-def test_an_object_never_exists_twice_and_never_is_deleted_before_it_was_made() -> None:
-    there: set[str] = set()
-    for one in islice(load.requests(DECLARATION), 200):
-        name = one.body["metadata"]["name"] if one.body else one.path.rsplit("/", 1)[1]
-        assert (name in there) == (one.method == "DELETE")
-        there ^= {name}
+def test_creates_and_deletes_of_an_object_alternate() -> None:
+    existing: set[str] = set()
+    for request in islice(load.requests(DECLARATION), 200):
+        name = request.body["metadata"]["name"] if request.body else request.path.rsplit("/", 1)[1]
+        assert (name in existing) == (request.method == "DELETE")
+        existing ^= {name}
 
 
 def test_the_same_load_is_given_to_kube_burner() -> None:
@@ -48,7 +48,7 @@ def test_every_declaration_of_the_repository_is_valid(path: Path) -> None:
     assert load.load(path).name == path.stem
 
 
-def test_a_wrong_declaration_names_its_file_and_key(tmp_path: Path) -> None:
+def test_invalid_declaration_error_names_the_file_and_key(tmp_path: Path) -> None:
     path = tmp_path / "load.yaml"
     path.write_text(yaml.safe_dump(DOCUMENT | {"qps": 0}))
     with pytest.raises(DrillError, match=r"(?s)load.yaml.*qps"):
@@ -56,7 +56,7 @@ def test_a_wrong_declaration_names_its_file_and_key(tmp_path: Path) -> None:
 
 
 @given(st.floats(0, 1000), st.integers(0, 10_000), st.integers(1, 500), st.integers(1, 100))
-def test_never_more_than_a_burst_at_once_and_every_request_is_accounted_for(
+def test_requests_due_respects_the_burst_and_accounts_for_every_request(
     elapsed: float, sent: int, qps: int, burst: int
 ) -> None:
     now, late = generator.requests_due(elapsed, sent, qps, burst)
@@ -66,20 +66,20 @@ def test_never_more_than_a_burst_at_once_and_every_request_is_accounted_for(
         assert now + late == int(elapsed * qps) - sent
 
 
-def test_the_achieved_share_counts_what_was_given_up_and_only_what_was_before() -> None:
+def test_acknowledged_share_counts_dropped_requests_up_to_the_cutoff() -> None:
     lines = [json.dumps(line) for line in ([1.0, 1, 1], [2.0, 1, 0], [3.0, 2, 0], [9.0, 100, 0])]
     assert generator.acknowledged_share(lines, 5.0) == 0.25
     assert generator.acknowledged_share(lines, 0.5) is None
 
 
-def test_a_multiple_of_a_load_is_as_many_times_as_fast_and_the_same_otherwise() -> None:
+def test_scaling_changes_only_rate_and_burst() -> None:
     quick = load.scale(DECLARATION, 4)
     assert (quick.qps, quick.burst, quick.iterations) == (200, 40, 3)
     with pytest.raises(DrillError, match="--times 0"):
         load.scale(DECLARATION, 0)
 
 
-def test_what_else_begins_with_a_dollar_stays_as_it_is() -> None:
+def test_template_keeps_other_dollar_signs() -> None:
     script = "echo $HOME ${PATH} $$ $5 100$"
     kind = load.ObjectTemplate(collection=COLLECTION, template={"name": "${iteration}-${replica}", "script": script})
     assert kind.fill(1, 2) == {"name": "1-2", "script": script}

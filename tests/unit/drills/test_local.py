@@ -1,4 +1,4 @@
-"""What undoes faults of the local cloud, and where."""
+"""Tests of how the local injector undoes faults."""
 
 import re
 from collections.abc import Sequence
@@ -15,7 +15,7 @@ MACHINES = ("master-1", "master-2", "balancer-1")
 
 
 class Cloud:
-    """A local cloud on which every command is only remembered."""
+    """Fake local cloud that only records commands."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.entered: list[str] = []
@@ -38,7 +38,7 @@ class Cloud:
         return ""
 
     def heal(self) -> Sequence[str]:
-        """The machines that a heal enters."""
+        """Heal, and return the machines on which a command ran."""
         self.entered.clear()
         self.injector.heal()
         return sorted(self.entered)
@@ -58,9 +58,7 @@ HARMS: dict[str, Any] = {
 
 
 @pytest.mark.parametrize("harm", HARMS)
-def test_the_first_heal_enters_every_machine_and_the_next_those_that_were_harmed_inside(
-    harm: str, cloud: Cloud
-) -> None:
+def test_first_heal_visits_all_machines_and_later_heals_only_affected_ones(harm: str, cloud: Cloud) -> None:
     HARMS[harm](cloud.injector)
     assert cloud.heal() == sorted(MACHINES)
     HARMS[harm](cloud.injector)
@@ -73,7 +71,7 @@ def test_a_cut_is_healed_without_entering_any_machine(cloud: Cloud) -> None:
     assert cloud.heal() == []
 
 
-def test_a_machine_that_could_not_be_entered_is_entered_by_the_next_heal(cloud: Cloud) -> None:
+def test_unreachable_machine_is_retried_by_the_next_heal(cloud: Cloud) -> None:
     cloud.heal()
     cloud.injector.signal("master-2", "etcd", "STOP")
     cloud.deaf = {"master-2"}
@@ -85,7 +83,7 @@ def test_a_machine_that_could_not_be_entered_is_entered_by_the_next_heal(cloud: 
     assert cloud.heal() == []
 
 
-def test_the_program_that_balances_is_killed_whichever_it_is(cloud: Cloud) -> None:
+def test_haproxy_signal_matches_every_load_balancer_program(cloud: Cloud) -> None:
     cloud.injector.signal("balancer-1", "haproxy", "KILL")
     assert [re.fullmatch(cloud.said[-1], name) is not None for name in ("haproxy", "nginx", "envoy", "etcd")] == [
         True, True, True, False,

@@ -1,4 +1,4 @@
-"""A campaign as Markdown has the figures of all runs, and floors apart from targets."""
+"""Tests of the Markdown report of a drill session."""
 
 from dataclasses import replace
 
@@ -15,19 +15,19 @@ def cells(text: str) -> list[list[str]]:
     ]
 
 
-def test_a_fault_is_one_line_with_its_heal_beside_it() -> None:
+def test_fault_and_its_heal_share_one_row() -> None:
     runs = [run(((10.0, 10.5),)), run(((10.0, 10.5), (20.0, 21.0))), run(), replace(run(), probe_late=9.0)]
     head, row = cells(page([summarize(FAULT, runs, FLOOR)]))
-    found = dict(zip(head, row, strict=True))
+    by_column = dict(zip(head, row, strict=True))
     assert head == list(COLUMNS)
-    assert (found["fault"], found["runs"]) == ("A cut", "3 and 1 void")
-    assert found["last failed new request"] == "0 / 0.45 / 0.45"
-    assert found["after the heal"] == "1 of 3: 0.95"
-    assert found["of five minutes' slow requests"] == "17 / 50 %"
-    assert found["lost"] == "0 of 40"
+    assert (by_column["fault"], by_column["runs"]) == ("A cut", "3 and 1 void")
+    assert by_column["last failed new request"] == "0 / 0.45 / 0.45"
+    assert by_column["after the heal"] == "1 of 3: 0.95"
+    assert by_column["of five minutes' slow requests"] == "17 / 50 %"
+    assert by_column["lost"] == "0 of 40"
 
 
-def test_a_fault_without_a_heal_has_none_and_each_machine_of_a_roll_a_line() -> None:
+def test_roll_has_one_row_per_machine_and_an_empty_heal_column() -> None:
     steps = [{"do": "roll", "target": "everything"}]
     roll = Fault.model_validate({"name": "roll", "title": "A roll", "steps": steps})
     marks = tuple(Mark(mark.at, mark.done, MarkKind.FAULT, f"power off {number}") for number, mark in enumerate(MARKS))
@@ -36,11 +36,11 @@ def test_a_fault_without_a_heal_has_none_and_each_machine_of_a_roll_a_line() -> 
     assert {row[3] for row in rows} == {EMPTY_CELL}
 
 
-def test_floors_are_told_apart_from_targets_and_both_add_up() -> None:
+def test_slo_violations_and_missed_targets_are_listed_separately() -> None:
     cut = summarize(FAULT, [run(((20.0, 51.0),))], FLOOR)
     text = page([cut, summarize(FAULT, [run()], FLOOR)])
-    floors, targets = text.split("Floors that did not hold:")[1].split("Targets that were missed:")
-    assert "floor 30.0 s" in floors
-    assert "failed requests; target 0" not in floors
+    slos, targets = text.split("Floors that did not hold:")[1].split("Targets that were missed:")
+    assert "floor 30.0 s" in slos
+    assert "failed requests; target 0" not in slos
     assert "failed requests; target 0" in targets
     assert "2 runs, 0 void; 0 of 20 acknowledged writes are lost." in text

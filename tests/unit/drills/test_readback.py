@@ -1,4 +1,4 @@
-"""What was acknowledged is read back from each member itself, and members are compared at one revision."""
+"""Tests of reading acknowledged writes back from each etcd member."""
 
 import json
 from collections.abc import Mapping
@@ -22,7 +22,7 @@ def written(number: int, outcome: Outcome = Outcome.ACKNOWLEDGED) -> Record:
 
 
 class Members:
-    """Answers as etcdctl does on each member."""
+    """Fake injector that returns the etcdctl output of each member."""
 
     inside = True
 
@@ -36,10 +36,12 @@ class Members:
             return json.dumps([{"Status": {"header": {"revision": {"a": 5, "b": 9, "c": 7}[machine]}}}])
         if "hashkv" in command:
             self.asked += [word for word in command if word.startswith("--rev")]
-            found, compacted = self.hashes[machine].pop(0) if len(self.hashes[machine]) > 1 else self.hashes[machine][0]
-            if not found:
+            digest, compacted = (
+                self.hashes[machine].pop(0) if len(self.hashes[machine]) > 1 else self.hashes[machine][0]
+            )
+            if not digest:
                 raise InjectionError("mvcc: required revision is a future revision")
-            return json.dumps([{"HashKV": {"hash": found, "compact_revision": compacted}}])
+            return json.dumps([{"HashKV": {"hash": digest, "compact_revision": compacted}}])
         assert "--consistency=s" in command
         return "\n\n".join(PREFIX + str(number) for number in self.held[machine])
 
@@ -57,7 +59,7 @@ def found(held: Mapping[str, list[int]], hashes: Mapping[str, list[tuple[int, in
     return read_back(records, CLUSTER, members), members
 
 
-def test_an_entry_that_one_member_lacks_is_lost_there_and_what_was_never_acknowledged_is_not() -> None:
+def test_only_acknowledged_entries_missing_on_a_member_are_lost() -> None:
     held = {"a": [1, 2], "b": [1], "c": [1, 2]}
     durability, _ = found(
         held, SAME, written(1), written(2), written(3, Outcome.UNKNOWN), written(4, Outcome.TIMED_OUT)
@@ -73,7 +75,7 @@ def test_members_are_compared_at_the_newest_revision_of_all() -> None:
     assert set(members.asked) == {"--rev=9"}
 
 
-def test_a_member_that_lags_or_has_compacted_less_far_is_waited_for() -> None:
+def test_member_behind_in_revision_or_compaction_is_awaited() -> None:
     late = SAME | {"a": [(0, 1), (7, 1)], "b": [(3, 0), (3, 0), (7, 1)]}
     durability, _ = found({name: [] for name in "abc"}, late)
     assert durability.whole

@@ -1,4 +1,4 @@
-"""What a drill wrote is removed, also from a cluster that is still busy."""
+"""Tests of removing the objects that a drill wrote."""
 
 from unittest.mock import Mock
 
@@ -6,7 +6,7 @@ from kube_ha.drills import registers
 from kube_ha.drills.api import ApiError
 
 
-def test_a_deletion_that_etcd_answers_late_is_tried_again() -> None:
+def test_deletion_is_retried_after_an_etcd_timeout() -> None:
     api = Mock()
     api.call.side_effect = [ApiError("etcdserver: request timed out", 500), *[{}] * len(registers.PARTS)]
     registers.clear(api)

@@ -1,4 +1,4 @@
-"""What API servers say of their own latency, over a drill in which some of them restart."""
+"""Tests of API server latency metrics over a drill in which servers restart."""
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -19,11 +19,11 @@ process_start_time_seconds 1.7e+09
 """
 
 
-def test_a_page_is_summed_by_verb_without_what_lasts() -> None:
+def test_metrics_are_summed_by_verb_without_watches() -> None:
     assert parse_counts(PAGE) == Counts(1.7e9, {"GET": 110}, {"GET": 99})
 
 
-def test_only_what_came_in_between_counts() -> None:
+def test_only_requests_between_the_samples_count() -> None:
     before = {"a": Counts(1.0, {"GET": 100}, {"GET": 100})}
     after = {"a": Counts(1.0, {"GET": 150, "PUT": 3}, {"GET": 140, "PUT": 3})}
     assert served_between(before, after) == (Served("GET", 50, 40), Served("PUT", 3, 3))
@@ -35,6 +35,6 @@ def test_a_server_that_restarted_counts_from_zero() -> None:
 
 
 @given(st.lists(st.tuples(st.sampled_from(["GET", "PUT"]), st.integers(1, 99))))
-def test_nothing_is_lost_in_a_sum_over_runs(found: list[tuple[str, int]]) -> None:
+def test_merging_runs_keeps_the_request_total(found: list[tuple[str, int]]) -> None:
     runs = [[Served(verb, count, count)] for verb, count in found]
-    assert sum(one.requests for one in merge_runs(runs)) == sum(count for _, count in found)
+    assert sum(served.requests for served in merge_runs(runs)) == sum(count for _, count in found)

@@ -1,4 +1,4 @@
-"""What a campaign keeps: whole runs only, and of these the ones that are repeats of each other are counted."""
+"""Tests of saving, loading and selecting drill results."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -19,7 +19,7 @@ def drilled(records: Path, at: float, under: Conditions = NOW) -> DrillResult:
     return DrillResult(run(), Trace(), records, under, at)
 
 
-def test_a_run_that_was_not_finished_is_done_again_in_its_place(tmp_path: Path) -> None:
+def test_directory_of_an_unfinished_run_is_reused(tmp_path: Path) -> None:
     first = store.next_run_directory(tmp_path, "cut")
     store.save(drilled(first / "records.jsonl", 1.0))
     unfinished = store.next_run_directory(tmp_path, "cut")
@@ -27,7 +27,7 @@ def test_a_run_that_was_not_finished_is_done_again_in_its_place(tmp_path: Path) 
     assert store.next_run_directory(tmp_path, "cut") == unfinished
 
 
-def test_what_was_saved_is_loaded_the_oldest_first(tmp_path: Path) -> None:
+def test_saved_runs_are_loaded_oldest_first(tmp_path: Path) -> None:
     runs = []
     for at in (3.0, 1.0, 2.0):
         runs.append(drilled(store.next_run_directory(tmp_path, "cut") / "records.jsonl", at))
@@ -36,38 +36,38 @@ def test_what_was_saved_is_loaded_the_oldest_first(tmp_path: Path) -> None:
 
 
 def test_a_drill_is_judged_again_from_its_records(tmp_path: Path) -> None:
-    """What the verdict counts may have changed since it was drilled."""
+    """The rules for a verdict may have changed since the drill ran."""
     records = tmp_path / "records.jsonl"
-    records.write_text("".join(one.line() for one in [*steady(0, 30), request(10.7, Outcome.TIMED_OUT, 1.0)]))
-    then = replace(drilled(records, 1.0), trace=Trace(end=30.0, marks=[FAULT, HEAL]))
-    windows = recompute(then).run.windows("endpoint", "new", "create")
+    records.write_text("".join(record.line() for record in [*steady(0, 30), request(10.7, Outcome.TIMED_OUT, 1.0)]))
+    saved = replace(drilled(records, 1.0), trace=Trace(end=30.0, marks=[FAULT, HEAL]))
+    windows = recompute(saved).run.windows("endpoint", "new", "create")
     assert [window.failed for window in windows] == [1, 0]
 
 
 def test_an_output_folder_that_was_moved_still_has_its_records(tmp_path: Path) -> None:
     store.save(drilled(store.next_run_directory(tmp_path / "then", "cut") / "records.jsonl", 1.0))
     (tmp_path / "then").rename(tmp_path / "now")
-    (found,) = store.load(tmp_path / "now")["cut"]
-    assert found.records == tmp_path / "now" / "cut" / "1" / "records.jsonl"
+    (loaded,) = store.load(tmp_path / "now")["cut"]
+    assert loaded.records == tmp_path / "now" / "cut" / "1" / "records.jsonl"
 
 
-def test_an_output_folder_that_cannot_be_made_is_named(tmp_path: Path) -> None:
+def test_error_names_the_output_directory_that_cannot_be_created(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     with pytest.raises(store.StoreError, match=r"file/cut/1: cannot be made \(Not a directory\)"):
         store.next_run_directory(tmp_path / "file", "cut")
 
 
-def test_a_run_of_another_version_of_the_drills_is_named(tmp_path: Path) -> None:
+def test_error_names_a_run_saved_in_another_format(tmp_path: Path) -> None:
     (store.next_run_directory(tmp_path, "cut") / "run.json").write_text('{"p99": 3}')
     with pytest.raises(store.StoreError, match=r"cut/1/run\.json.*OUTPUT"):
         store.load(tmp_path)
 
 
 def test_only_repeats_under_the_newest_conditions_are_compared() -> None:
-    place = Path("records")
-    old = drilled(place, 1.0, replace(NOW, program="old"))
-    steps = drilled(place, 2.0, replace(NOW, fault="other steps"))
-    kept = drilled(place, 3.0)
-    found = {"cut": [old, steps, kept], "kill": [drilled(place, 0.5), drilled(place, 0.6)], "drain": [old]}
-    assert store.comparable(found) == {"cut": [kept], "kill": found["kill"]}
+    records = Path("records")
+    old = drilled(records, 1.0, replace(NOW, program="old"))
+    steps = drilled(records, 2.0, replace(NOW, fault="other steps"))
+    kept = drilled(records, 3.0)
+    loaded = {"cut": [old, steps, kept], "kill": [drilled(records, 0.5), drilled(records, 0.6)], "drain": [old]}
+    assert store.comparable(loaded) == {"cut": [kept], "kill": loaded["kill"]}
     assert store.comparable({}) == {}

@@ -1,4 +1,4 @@
-"""Figures over repeats are of those that say something; what was lost counts in all."""
+"""Tests of summaries. Statistics use valid runs only, but lost writes count in every run."""
 
 from dataclasses import replace
 
@@ -12,7 +12,7 @@ from tests.unit.drills.test_judge import FAULT, FLOOR, run
 LATE = replace(run(((10.0, 19.0),)), probe_late=1.0)
 
 
-def test_a_void_run_beside_sound_ones_is_counted_and_in_no_figure() -> None:
+def test_inconclusive_run_is_counted_but_excluded_from_statistics() -> None:
     summary = summarize(FAULT, [run(((10.0, 10.3),)), LATE], FLOOR)
     assert format_run_count(summary) == "1 and 1 void"
     assert summary.rows[0].last_failure.high == pytest.approx(0.25)
@@ -20,11 +20,11 @@ def test_a_void_run_beside_sound_ones_is_counted_and_in_no_figure() -> None:
     assert [finding.verdict for finding in summary.findings] == [Verdict.VOID]
 
 
-def test_of_void_runs_alone_nothing_is_said() -> None:
+def test_only_inconclusive_runs_give_an_inconclusive_verdict() -> None:
     assert summarize(FAULT, [LATE], FLOOR).verdict is Verdict.VOID
 
 
-def test_what_a_void_run_lost_fails_the_fault() -> None:
+def test_lost_write_in_an_inconclusive_run_fails_the_fault() -> None:
     lost = replace(LATE, durability=Durability(10, {"a": ("entry-1",)}, {}))
     summary = summarize(FAULT, [run(), lost], FLOOR)
     assert (summary.verdict, summary.lost, summary.acknowledged) == (Verdict.FAILED, 1, 20)
@@ -32,7 +32,7 @@ def test_what_a_void_run_lost_fails_the_fault() -> None:
 
 def test_each_kind_of_client_has_its_reads_and_its_writes() -> None:
     (cut, heal) = summarize(FAULT, [run(((10.0, 10.5),)), run()], FLOOR).rows
-    assert [(one.connection, one.operation) for one in cut.clients] == [("new", "create"), ("new", "read")]
+    assert [(client.connection, client.operation) for client in cut.clients] == [("new", "create"), ("new", "read")]
     writes = cut.clients[0]
     assert writes.failed == pytest.approx(10 / 400)
     assert (writes.in_a_row, writes.last_failure.low) == (10, 0.0)
@@ -41,12 +41,12 @@ def test_each_kind_of_client_has_its_reads_and_its_writes() -> None:
     assert (cut.failing, heal.failing) == (1, 0)
 
 
-def test_what_never_failed_is_not_said_to_have_failed_at_once() -> None:
+def test_last_failure_is_none_when_nothing_failed() -> None:
     (cut, _) = summarize(FAULT, [run()], FLOOR).rows
     assert str(cut.last_failure) == "none"
 
 
-def test_what_failed_is_said_before_what_missed_a_target() -> None:
+def test_failures_are_listed_before_missed_targets() -> None:
     bad = replace(run(((20.2, 20.3),)), missing=("node",))
     found = [one.verdict for one in summarize(FAULT, [run(((20.2, 20.3),)), bad], FLOOR).findings]
     assert found == [Verdict.FAILED, Verdict.MISSED]

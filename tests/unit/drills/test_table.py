@@ -1,4 +1,4 @@
-"""The terminal's table says the worst of a fault's runs, on lines that a log can show."""
+"""Tests of the results table in the terminal."""
 
 import io
 
@@ -12,7 +12,7 @@ from tests.unit.drills.test_judge import FAULT, FLOOR, run
 
 
 @pytest.mark.parametrize("width", [80, 120])
-def test_on_a_narrow_terminal_a_fault_takes_few_lines_and_loses_no_figure(width: int) -> None:
+def test_table_fits_a_narrow_terminal_without_losing_figures(width: int) -> None:
     output = io.StringIO()
     runs = [run(((10.0, 10.2),)), run(((10.0, 13.0),))]
     Console(file=output, width=width).print(table([summarize(FAULT, runs, FLOOR)], width))
@@ -23,12 +23,12 @@ def test_on_a_narrow_terminal_a_fault_takes_few_lines_and_loses_no_figure(width:
     assert {"cut", "heal", "2.95", "none", "100%"} <= set(words)
 
 
-def test_what_was_used_of_five_minutes_is_that_of_the_worst_run_and_fits_a_log() -> None:
+def test_table_shows_the_budget_use_of_the_worst_run() -> None:
     output = io.StringIO()
     Console(file=output, width=WIDTH).print(table([summarize(FAULT, [run(), run(((10.0, 13.0),))], FLOOR)], WIDTH))
     lines = output.getvalue().splitlines()
     cells = [cell.strip() for cell in next(line for line in lines if line.startswith("│ cut ")).split("│")]
-    # 3 s of failures are all that a hundredth of five minutes allows.
+    # 3 s of failures use the whole budget, which is 1% of five minutes.
     assert cells[1:4] == ["cut", "2", "missed a target"]
     assert "100%" in cells
     assert "0 of 20" in cells

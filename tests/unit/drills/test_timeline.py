@@ -1,4 +1,4 @@
-"""What is drawn is what was measured."""
+"""Tests of the data behind the availability and latency charts."""
 
 from itertools import pairwise
 
@@ -17,22 +17,25 @@ def record(at: float, good: bool, took: float = 0.01) -> Record:
 
 
 @given(ANSWERS)
-def test_stretches_are_in_order_and_every_failure_is_in_one_that_shows_it(answers: list[tuple[float, bool]]) -> None:
-    stretches = availability([record(*answer) for answer in answers], 0.0, 10.0)
-    for earlier, later in pairwise(stretches):
+def test_intervals_are_ordered_and_cover_every_request(answers: list[tuple[float, bool]]) -> None:
+    intervals = availability([record(*answer) for answer in answers], 0.0, 10.0)
+    for earlier, later in pairwise(intervals):
         assert earlier.end <= later.begin + 1e-9
         assert earlier.availability is not later.availability or earlier.end < later.begin
     for at, good in answers:
-        around = {one.availability for one in stretches if one.begin - 0.11 <= at <= one.end + 0.11}
+        around = {interval.availability for interval in intervals if interval.begin - 0.11 <= at <= interval.end + 0.11}
         assert around & ({Availability.ALL, Availability.SOME} if good else {Availability.NONE, Availability.SOME})
 
 
-def test_an_outage_is_a_stretch_of_its_length() -> None:
+def test_outage_is_an_interval_of_the_same_length() -> None:
     records = [record(number * 0.05, not 3 <= number * 0.05 < 5) for number in range(200)]
-    shown = [(round(one.begin, 1), round(one.end, 1), str(one.availability)) for one in availability(records, 0, 10)]
+    shown = [
+        (round(interval.begin, 1), round(interval.end, 1), str(interval.availability))
+        for interval in availability(records, 0, 10)
+    ]
     assert shown == [(0, 3, "all"), (3, 5, "none"), (5, 10, "all")]
 
 
-def test_latencies_leave_out_what_was_not_acknowledged() -> None:
-    found = latencies([record(0.1, True, 0.2), record(0.2, False, 9.0), record(0.7, False)], 0.0, 1.0)
-    assert [(one.at, round(one.p99, 3)) for one in found] == [(0.0, 0.2)]
+def test_latencies_exclude_unacknowledged_requests() -> None:
+    points = latencies([record(0.1, True, 0.2), record(0.2, False, 9.0), record(0.7, False)], 0.0, 1.0)
+    assert [(interval.at, round(interval.p99, 3)) for interval in points] == [(0.0, 0.2)]

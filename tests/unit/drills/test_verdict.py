@@ -1,4 +1,4 @@
-"""The verdict says what clients felt: in gaps, shares and times of failures, from the intended send on."""
+"""Tests of client-visible outage figures, which are timed from the intended send time."""
 
 from itertools import pairwise
 
@@ -21,9 +21,9 @@ def steady(begin: float, end: float, every: float = 0.05) -> list[Record]:
     return [request(begin + number * every) for number in range(round((end - begin) / every))]
 
 
-def test_without_a_failure_nothing_was_felt() -> None:
-    (one,) = stream_results(steady(0, 30), [FAULT, HEAL], 30.0)
-    for window in one.windows:
+def test_run_without_failures_shows_no_outage() -> None:
+    (stream,) = stream_results(steady(0, 30), [FAULT, HEAL], 30.0)
+    for window in stream.windows:
         assert (window.failed, window.last_failure, window.in_flight_failed) == (0, 0.0, 0)
         assert window.longest_gap == pytest.approx(0.05)
         assert window.p99 == pytest.approx(0.01)
@@ -43,14 +43,14 @@ def test_failures_in_a_row_are_counted_by_stream_and_intended_time() -> None:
     assert stream_results([*bad, *steady(0, 30)], [FAULT], 30.0)[0].windows[0].in_a_row == 2
 
 
-def test_what_was_open_at_the_mark_is_told_apart() -> None:
+def test_requests_in_flight_at_a_mark_are_counted_separately() -> None:
     records = [*steady(0, 30), request(9.95, Outcome.UNKNOWN, 7.5)]
     fault, heal = stream_results(records, [FAULT, HEAL], 30.0)[0].windows
     assert (fault.in_flight, fault.in_flight_failed, fault.failed) == (7.5, 1, 0)
     assert heal.in_flight == 0.0
 
 
-def test_what_was_open_when_a_second_fault_struck_is_not_a_failure_of_the_heal_before_it() -> None:
+def test_request_in_flight_at_a_second_fault_is_not_charged_to_the_heal() -> None:
     again = Mark(25.0, 25.1, MarkKind.FAULT, "kill master-2")
     records = [*steady(0, 30), request(24.9, Outcome.UNKNOWN, 0.7), request(23.0, Outcome.TIMED_OUT, 2.5)]
     _, heal, second = stream_results(records, [FAULT, HEAL, again], 30.0)[0].windows
@@ -86,21 +86,21 @@ def test_a_gap_is_never_shorter_than_any_silence_inside_the_window(
 
 
 @given(st.lists(st.floats(0, 1e6), min_size=1), st.floats(0.01, 1))
-def test_a_percentile_is_a_value_that_at_least_that_share_does_not_exceed(values: list[float], share: float) -> None:
-    found = percentile(values, share)
-    assert found in values
-    assert sum(value <= found for value in values) >= share * len(values) - 1e-9
+def test_percentile_is_a_sample_that_covers_the_share(values: list[float], share: float) -> None:
+    result = percentile(values, share)
+    assert result in values
+    assert sum(value <= result for value in values) >= share * len(values) - 1e-9
 
 
-def test_the_baseline_is_what_was_achieved_before_the_first_mark() -> None:
+def test_baseline_is_the_rate_before_the_first_mark() -> None:
     half = [request(at, Outcome.ACKNOWLEDGED if index % 2 else Outcome.REFUSED)
             for index, at in enumerate(record.intended for record in steady(0, 10))]  # fmt: skip
-    (one,) = stream_results([*half, *steady(10, 30)], [FAULT], 30.0)
-    assert one.baseline.intended_rate == pytest.approx(20)
-    assert achieved_rates([one]) == {"endpoint/new/create": pytest.approx(0.5)}
+    (stream,) = stream_results([*half, *steady(10, 30)], [FAULT], 30.0)
+    assert stream.baseline.intended_rate == pytest.approx(20)
+    assert achieved_rates([stream]) == {"endpoint/new/create": pytest.approx(0.5)}
 
 
 @pytest.mark.parametrize("marks", [[], [HEAL, FAULT]])
-def test_marks_that_make_no_windows_are_refused(marks: list[Mark]) -> None:
+def test_missing_or_unordered_marks_are_refused(marks: list[Mark]) -> None:
     with pytest.raises(ValueError, match="marks must be"):
         stream_results(steady(0, 1), marks, 30.0)

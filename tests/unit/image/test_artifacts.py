@@ -1,4 +1,4 @@
-"""The description of what was built says what is there, or which command makes it."""
+"""Tests of the manifest of built artifacts."""
 
 import json
 from pathlib import Path
@@ -30,12 +30,12 @@ def built(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Artifacts:
     return Artifacts(image=image, artifacts=(etcd,))
 
 
-def test_what_is_saved_is_what_is_loaded(built: Artifacts) -> None:
+def test_saved_manifest_loads_unchanged(built: Artifacts) -> None:
     artifacts.save(built)
     assert artifacts.load() == built
 
 
-def test_nothing_built_names_the_command(built: Artifacts) -> None:
+def test_missing_manifest_error_names_the_build_command(built: Artifacts) -> None:
     with pytest.raises(MissingArtifactsError, match="run `make tools`"):
         artifacts.load()
 
@@ -47,14 +47,14 @@ def test_a_file_of_another_format_is_not_read(built: Artifacts) -> None:
         artifacts.load()
 
 
-def test_a_file_that_is_gone_is_named(built: Artifacts) -> None:
+def test_error_names_a_missing_file(built: Artifacts) -> None:
     artifacts.save(built)
     built.named("etcd").source.unlink()
     with pytest.raises(MissingArtifactsError, match="/etcd: gone"):
         artifacts.load()
 
 
-def test_an_unknown_artifact_is_told_what_there_is(built: Artifacts) -> None:
+def test_unknown_artifact_error_lists_the_known_artifacts(built: Artifacts) -> None:
     with pytest.raises(KeyError, match="there are etcd"):
         built.named("etcdctl")
 
@@ -62,7 +62,7 @@ def test_an_unknown_artifact_is_told_what_there_is(built: Artifacts) -> None:
 @pytest.mark.parametrize(
     "other", [(RELEASES[-1].kubernetes,), (RELEASES[0].kubernetes, list(ETCD)[-1])], ids=["Kubernetes", "etcd"]
 )
-def test_what_was_built_for_each_version_stays(built: Artifacts, other: tuple[str, ...]) -> None:
+def test_manifest_and_image_of_each_release_are_kept(built: Artifacts, other: tuple[str, ...]) -> None:
     artifacts.save(built)
     with versions.use_release(*other):
         assert artifacts.manifest_path().name != "artifacts.json"
@@ -70,9 +70,9 @@ def test_what_was_built_for_each_version_stays(built: Artifacts, other: tuple[st
             "a build for one version must not remove the other's image"
         )
         artifacts.save(built)
-    gone = artifacts.manifest_path().with_name("artifacts-1.1.1.json")
-    gone.write_text("{}")
+    obsolete = artifacts.manifest_path().with_name("artifacts-1.1.1.json")
+    obsolete.write_text("{}")
     artifacts.prune_manifests()
-    assert not gone.exists()
+    assert not obsolete.exists()
     with versions.use_release(*other):
         assert artifacts.load() == built

@@ -1,4 +1,4 @@
-"""What is left out of the boot is left out by its right name, and what user data may use is there."""
+"""Tests of the masked units and the cloud-init configuration of the machine image."""
 
 import yaml
 

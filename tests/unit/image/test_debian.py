@@ -1,4 +1,4 @@
-"""Debian comes from the mirrors that this machine is set up with, with the settings that reach them."""
+"""Tests that the image build uses the host's Debian mirrors and APT settings."""
 
 from kube_ha.toolchain.image import debian
 
@@ -24,7 +24,7 @@ Acquire::Languages "none";
 """
 
 
-def test_the_suite_its_updates_and_its_security_fixes_come_from_this_machines_mirrors() -> None:
+def test_suite_updates_and_security_mirrors_come_from_the_host() -> None:
     assert debian.mirrors(TARGETS) == [
         "deb http://mirror.example/debian/ bookworm main",
         "deb http://mirror.example/debian/ bookworm-updates main",
@@ -37,7 +37,7 @@ def test_another_distribution_has_no_mirror_of_the_suite() -> None:
     assert debian.mirrors("") == []
 
 
-def test_proxies_certificates_and_clock_checks_are_carried_over_and_nothing_else() -> None:
+def test_only_proxy_ca_and_date_settings_are_inherited() -> None:
     assert debian.inherited_apt_settings(CONFIGURATION) == [
         'Acquire::http::Proxy "http://proxy.example:3128"',
         'Acquire::https::CAInfo "/etc/ssl/company.pem"',

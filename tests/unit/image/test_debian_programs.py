@@ -1,4 +1,4 @@
-"""An image has every library that Debian's programs load."""
+"""Tests of finding the shared libraries of Debian programs."""
 
 from pathlib import Path
 
@@ -26,12 +26,12 @@ def test_libraries_and_the_loader_are_found_once_under_merged_usr() -> None:
     ]
 
 
-def test_a_library_that_is_missing_ends_the_build() -> None:
+def test_missing_library_fails_the_build() -> None:
     with pytest.raises(ImageError, match=r"libmnl\.so\.0 => not found"):
         debian_programs.shared_libraries("\tlibmnl.so.0 => not found\n")
 
 
-def test_a_link_of_the_root_is_followed_in_the_root(tmp_path: Path) -> None:
+def test_absolute_symlink_is_resolved_inside_the_root(tmp_path: Path) -> None:
     (tmp_path / "usr/lib").mkdir(parents=True)
     (tmp_path / "usr/lib/real.so.1.2").touch()
     (tmp_path / "usr/lib/real.so.1").symlink_to("real.so.1.2")

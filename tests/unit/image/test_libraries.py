@@ -1,4 +1,4 @@
-"""The agent's libraries are the locked ones, all of them, in an archive that does not change by itself."""
+"""Tests of the reproducible archive of the agent's locked libraries."""
 
 import os
 import re
@@ -34,7 +34,7 @@ def names(requirements: str) -> list[str]:
     return re.findall(r"^([\w-]+)==", requirements, re.MULTILINE)
 
 
-def test_what_is_required_brings_what_it_needs_and_nothing_else() -> None:
+def test_subset_has_only_the_requirement_and_its_dependencies() -> None:
     assert names(libraries.locked_requirements(LOCK, ("delta",))) == ["alpha", "beta", "delta"]
 
 
@@ -44,15 +44,17 @@ def test_versions_markers_and_hashes_stay_as_locked() -> None:
     assert "--hash=sha256:ab" in subset
 
 
-def test_a_requirement_that_is_not_locked_is_named() -> None:
+def test_error_names_a_requirement_missing_from_the_lock() -> None:
     with pytest.raises(ValueError, match="omega not in it"):
         libraries.locked_requirements(LOCK, ("omega", "alpha"))
 
 
 def test_the_projects_own_lock_has_what_the_agent_needs() -> None:
-    found = names(libraries.locked_requirements(LOCK_FILE.read_text()))
-    assert {"cryptography", "cffi", "pydantic", "pydantic-core", "annotated-types", "typing-extensions"} <= set(found)
-    assert not {"pulumi", "grpcio", "pytest"} & set(found)
+    packages = names(libraries.locked_requirements(LOCK_FILE.read_text()))
+    assert {"cryptography", "cffi", "pydantic", "pydantic-core", "annotated-types", "typing-extensions"} <= set(
+        packages
+    )
+    assert not {"pulumi", "grpcio", "pytest"} & set(packages)
 
 
 def installed(folder: Path) -> Path:

@@ -1,4 +1,4 @@
-"""An image archive is what OCI says it is, and the same content gives the same bytes."""
+"""Tests that image archives follow the OCI format and are reproducible."""
 
 import hashlib
 import io
@@ -47,34 +47,34 @@ def manifest(archive: Path) -> tuple[dict[str, Any], dict[str, bytes]]:
     return json.loads(content[oci.blob_path(index["manifests"][0]["digest"])]), content
 
 
-def test_every_blob_has_the_name_and_size_that_refer_to_it(image: oci.Image, tmp_path: Path) -> None:
+def test_every_blob_matches_its_descriptor(image: oci.Image, tmp_path: Path) -> None:
     oci.write(image, tmp_path / "image.tar")
-    found, content = manifest(tmp_path / "image.tar")
-    for described in (found["config"], *found["layers"]):
-        blob = content[oci.blob_path(described["digest"])]
-        assert len(blob) == described["size"]
-        assert f"sha256:{hashlib.sha256(blob).hexdigest()}" == described["digest"]
+    image_manifest, content = manifest(tmp_path / "image.tar")
+    for descriptor in (image_manifest["config"], *image_manifest["layers"]):
+        blob = content[oci.blob_path(descriptor["digest"])]
+        assert len(blob) == descriptor["size"]
+        assert f"sha256:{hashlib.sha256(blob).hexdigest()}" == descriptor["digest"]
 
 
-def test_containerd_learns_the_images_name_from_the_index(image: oci.Image, tmp_path: Path) -> None:
+def test_index_has_the_image_name_for_containerd(image: oci.Image, tmp_path: Path) -> None:
     oci.write(image, tmp_path / "image.tar")
     index = json.loads(blobs(tmp_path / "image.tar")["index.json"])
     assert index["manifests"][0]["annotations"]["io.containerd.image.name"] == "registry.k8s.io/thing:v1"
 
 
-def test_the_configuration_says_what_starts_and_as_whom(image: oci.Image, tmp_path: Path) -> None:
+def test_config_has_the_entrypoint_user_and_layer_digests(image: oci.Image, tmp_path: Path) -> None:
     oci.write(image, tmp_path / "image.tar")
-    found, content = manifest(tmp_path / "image.tar")
-    config = json.loads(content[oci.blob_path(found["config"]["digest"])])
+    image_manifest, content = manifest(tmp_path / "image.tar")
+    config = json.loads(content[oci.blob_path(image_manifest["config"]["digest"])])
     assert config["config"]["Entrypoint"] == ["/usr/bin/thing", "-P"]
     assert config["config"]["User"] == "65532:65532"
-    assert config["rootfs"]["diff_ids"] == [found["layers"][0]["digest"]]
+    assert config["rootfs"]["diff_ids"] == [image_manifest["layers"][0]["digest"]]
 
 
 def test_the_layer_has_the_files_links_and_modes(image: oci.Image, tmp_path: Path) -> None:
     oci.write(image, tmp_path / "image.tar")
-    found, content = manifest(tmp_path / "image.tar")
-    with tarfile.open(fileobj=io.BytesIO(content[oci.blob_path(found["layers"][0]["digest"])])) as layer:
+    image_manifest, content = manifest(tmp_path / "image.tar")
+    with tarfile.open(fileobj=io.BytesIO(content[oci.blob_path(image_manifest["layers"][0]["digest"])])) as layer:
         members = {member.name: member for member in layer.getmembers()}
     assert members["usr/bin/thing"].mode == 0o755
     assert members["etc/thing.conf"].mode == 0o644
@@ -82,7 +82,7 @@ def test_the_layer_has_the_files_links_and_modes(image: oci.Image, tmp_path: Pat
     assert members["usr"].isdir()
 
 
-def test_the_same_content_gives_the_same_bytes_in_any_order_and_at_any_time(image: oci.Image, tmp_path: Path) -> None:
+def test_archive_does_not_depend_on_order_or_modification_time(image: oci.Image, tmp_path: Path) -> None:
     oci.write(image, tmp_path / "one.tar")
     (tmp_path / "program").touch()
     shuffled = oci.Image(**{**vars(image), "content": tuple(reversed(image.content))})
@@ -91,7 +91,7 @@ def test_the_same_content_gives_the_same_bytes_in_any_order_and_at_any_time(imag
 
 
 @given(paths=st.lists(PATHS, min_size=1))
-def test_a_folder_comes_before_what_is_in_it(paths: list[str]) -> None:
+def test_parent_directories_come_before_their_children(paths: list[str]) -> None:
     random.shuffle(paths)
     seen: set[str] = set()
     for folder in oci.parent_directories(paths):
@@ -100,6 +100,6 @@ def test_a_folder_comes_before_what_is_in_it(paths: list[str]) -> None:
     assert {str(Path(path).parent) for path in paths} <= seen | {"."}
 
 
-def test_nothing_is_left_beside_the_archive(image: oci.Image, tmp_path: Path) -> None:
+def test_write_leaves_no_temporary_files(image: oci.Image, tmp_path: Path) -> None:
     oci.write(image, tmp_path / "image.tar")
     assert {path.name for path in tmp_path.iterdir()} == {"image.tar", "program"}

@@ -1,4 +1,4 @@
-"""What was built is kept under its inputs' name; what was half built is not; what runs is not removed."""
+"""Tests of the cache of build stages, which is keyed by their inputs."""
 
 import os
 from pathlib import Path
@@ -27,14 +27,14 @@ def test_the_same_inputs_are_built_once() -> None:
     assert len(log) == 1
 
 
-def test_other_inputs_are_built_beside() -> None:
+def test_different_inputs_get_a_separate_result() -> None:
     log: list[object] = []
     assert built({"a": 1}, log) != built({"a": 2}, log)
     assert len(log) == 2
 
 
 @pytest.mark.parametrize("end", [RuntimeError, KeyboardInterrupt])
-def test_an_interrupted_build_leaves_nothing_and_is_begun_again(end: type[BaseException]) -> None:
+def test_interrupted_build_leaves_nothing_and_is_repeated(end: type[BaseException]) -> None:
     def interrupted(folder: Path) -> None:
         (folder / "half").touch()
         raise end
@@ -45,13 +45,13 @@ def test_an_interrupted_build_leaves_nothing_and_is_begun_again(end: type[BaseEx
     assert (built({"a": 1}, []) / "result").exists()
 
 
-def test_what_a_killed_build_left_is_no_result_and_does_not_get_into_one() -> None:
+def test_leftovers_of_a_killed_build_are_discarded() -> None:
     (stage.folder() / "thing.partial").mkdir(parents=True)
     (stage.folder() / "thing.partial" / "half").touch()
     assert [path.name for path in built({"a": 1}, []).iterdir()] == ["result"]
 
 
-def test_an_old_image_goes_unless_a_machine_runs_on_it() -> None:
+def test_old_image_is_removed_unless_a_machine_uses_it() -> None:
     old, used, kept = (built({"a": number}, []) for number in range(3))
     mounts = f"36 35 0:30 / /m rw - overlay overlay rw,lowerdir={used}/root,upperdir=/u,workdir=/w\n"
     assert stage.outdated_results([kept], mounts) == [old]
@@ -59,9 +59,7 @@ def test_an_old_image_goes_unless_a_machine_runs_on_it() -> None:
     assert {path.name for path in stage.folder().iterdir()} == {used.name, kept.name}
 
 
-def test_an_old_image_stays_while_the_local_cloud_would_boot_machines_from_it(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_old_image_is_kept_while_the_local_cloud_refers_to_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     old = built({"a": 1}, [])
     monkeypatch.setattr(stage, "LOCAL_CLOUD", tmp_path)
     assert stage.outdated_results([], stage.references_in_use()) == [old]
@@ -69,7 +67,7 @@ def test_an_old_image_stays_while_the_local_cloud_would_boot_machines_from_it(
     assert stage.outdated_results([], stage.references_in_use()) == []
 
 
-def test_a_name_that_begins_alike_does_not_keep_an_image() -> None:
+def test_path_with_the_same_prefix_does_not_keep_an_image() -> None:
     old = built({"a": 1}, [])
     assert stage.outdated_results([], f"lowerdir={old}0/root") == [old]
 
@@ -86,7 +84,7 @@ def test_an_image_is_readable_by_its_services_whatever_the_users_umask(tmp_path,
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     before = os.umask(0o077)
     try:
-        made = stage.cached("strict", "a test", {}, lambda folder: (folder / "opt").mkdir())
+        result = stage.cached("strict", "a test", {}, lambda folder: (folder / "opt").mkdir())
     finally:
         assert os.umask(before) == 0o077
-    assert (made / "opt").stat().st_mode & 0o777 == 0o755
+    assert (result / "opt").stat().st_mode & 0o777 == 0o755

@@ -7,7 +7,7 @@ from kube_ha.local.provider import cgroups
 
 @pytest.fixture
 def unified(tmp_path, monkeypatch):
-    """A folder that is listed as the only cgroup hierarchy."""
+    """Return a directory that is listed as the only cgroup hierarchy."""
     (tmp_path / "mounts").write_text(f"proc /proc proc rw 0 0\ncgroup2 {tmp_path} cgroup2 rw,nsdelegate 0 0\n")
     monkeypatch.setattr(cgroups, "MOUNTS", tmp_path / "mounts")
     return tmp_path

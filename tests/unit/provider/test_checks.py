@@ -1,4 +1,4 @@
-"""What does not fit is refused before anything is made, and the reason says what to change."""
+"""Tests of the conflict and host checks that run before a resource is created."""
 
 from ipaddress import IPv4Network
 from pathlib import Path
@@ -47,22 +47,22 @@ VOLUME = resource(Kind.VOLUME, "vol", name="vol", network="net", zone="zone-a", 
         ([slot(volume="vol"), slot("m2", address="10.1.1.22", volume="vol")], "slots[1].volume", "another machine's"),
     ],
 )
-def test_a_slot_that_does_not_fit_is_named(slots: list[dict[str, Any]], named: str, reason: str) -> None:
-    found = list(find_conflicts(group("g", *slots), [NETWORK, VOLUME]))
-    assert any(name == named and reason in text for name, text in found), found
+def test_invalid_slot_error_names_the_property(slots: list[dict[str, Any]], named: str, reason: str) -> None:
+    conflicts = list(find_conflicts(group("g", *slots), [NETWORK, VOLUME]))
+    assert any(name == named and reason in text for name, text in conflicts), conflicts
 
 
-def test_what_fits_is_not_refused() -> None:
+def test_valid_slots_have_no_conflicts() -> None:
     assert not list(
         find_conflicts(group("g", slot(volume="vol"), slot("b", address="10.1.0.11", edge=True)), [NETWORK, VOLUME])
     )
 
 
-def test_a_taken_name_says_whose_it_is() -> None:
+def test_name_conflict_names_the_owner() -> None:
     other = resource(Kind.NETWORK, "theirs", name="net", cidr="10.2.0.0/16", zones=["a"])
-    found = dict(find_conflicts(NETWORK, [other]))
-    assert other.owner.urn in found["name"]
-    assert "purge --stack s" in found["name"]
+    conflicts = dict(find_conflicts(NETWORK, [other]))
+    assert other.owner.urn in conflicts["name"]
+    assert "purge --stack s" in conflicts["name"]
 
 
 def test_overlapping_networks_are_refused() -> None:
@@ -70,30 +70,30 @@ def test_overlapping_networks_are_refused() -> None:
     assert "10.1.0.0/16 of network 'other'" in dict(find_conflicts(NETWORK, [other]))["cidr"]
 
 
-def test_a_network_that_is_not_there_is_named() -> None:
+def test_error_names_a_missing_network() -> None:
     assert "'net'" in dict(find_conflicts(VOLUME, []))["network"]
 
 
-def test_what_is_used_is_not_removed_under_its_users() -> None:
+def test_dependents_lists_the_resources_that_use_a_resource() -> None:
     user = group("g", slot(volume="vol"))
     assert dependents(NETWORK, [NETWORK, VOLUME, user]) == [VOLUME, user]
     assert dependents(VOLUME, [NETWORK, VOLUME, user]) == [user]
     assert dependents(user, [NETWORK, VOLUME, user]) == []
 
 
-def test_a_host_route_is_not_taken_over() -> None:
+def test_network_that_overlaps_a_host_route_is_refused() -> None:
     wide = resource(Kind.NETWORK, "n", name="n", cidr="192.168.0.0/16", zones=["a"])
     assert "192.168.0.0/24" in dict(unmet_requirements(wide, [], [], HOST))["cidr"]
 
 
-def test_without_root_the_first_resource_says_so() -> None:
+def test_missing_root_and_tools_are_reported_for_the_network() -> None:
     host = Host(is_root=False, memory_mb=1, disk_mb=1, routes=(), missing=("nft",))
     reasons = [reason for _, reason in unmet_requirements(NETWORK, [], [], host)]
     assert any("root" in reason for reason in reasons)
     assert any("nft" in reason and "make tools" in reason for reason in reasons)
 
 
-def test_too_little_memory_says_how_much_all_planned_machines_need(tmp_path: Path) -> None:
+def test_memory_error_gives_the_total_for_all_planned_machines(tmp_path: Path) -> None:
     (tmp_path / "root").mkdir()
     first = group("a", slot(), image=str(tmp_path), memory=3000)
     second = group("b", slot("m2", address="10.1.1.22"), image=str(tmp_path), memory=2000)
@@ -102,16 +102,16 @@ def test_too_little_memory_says_how_much_all_planned_machines_need(tmp_path: Pat
     assert not list(unmet_requirements(second, [first], [first, second], HOST)), "machines that run need nothing more"
 
 
-def test_too_little_disk_says_how_much_all_planned_volumes_need() -> None:
+def test_disk_error_gives_the_total_for_all_planned_volumes() -> None:
     large = [resource(Kind.VOLUME, name, name=name, network="net", zone="zone-a", sizeMb=10240) for name in "ab"]
     assert "5120 MiB" in dict(unmet_requirements(large[0], [VOLUME, large[1]], [], HOST))["sizeMb"]
     assert not list(unmet_requirements(large[0], [VOLUME, large[1]], large, HOST))
 
 
-def test_a_volume_needs_room_for_what_is_written_not_for_its_whole_size() -> None:
+def test_sparse_volume_does_not_need_its_full_size() -> None:
     large = resource(Kind.VOLUME, "large", name="large", network="net", zone="zone-a", sizeMb=1024**2)
     assert not list(unmet_requirements(large, [VOLUME], [], HOST))
 
 
-def test_a_missing_image_says_what_to_run() -> None:
+def test_missing_image_error_names_the_build_command() -> None:
     assert "make tools" in dict(unmet_requirements(group("g", slot()), [], [], HOST))["image"]

@@ -1,4 +1,4 @@
-"""Which cables a cut takes, and that healing undoes every kind of it."""
+"""Tests of which links a network cut affects, and of the commands that cut and heal them."""
 
 from ipaddress import IPv4Address
 
@@ -35,13 +35,13 @@ def test_a_machine_is_cut_at_its_own_port() -> None:
     assert cables(ADDRESSES, SLOTS, "b2") == [Cable("kha-n.edge", "port12")]
 
 
-def test_an_unknown_target_is_told_what_there_is() -> None:
+def test_unknown_target_error_lists_the_known_targets() -> None:
     with pytest.raises(UnknownTargetError, match="zone-a, zone-b, m1, m2, b1, b2"):
         cables(ADDRESSES, SLOTS, "zone-c")
 
 
 @pytest.mark.parametrize("target", ["zone-a", "b1"])
-def test_what_has_no_peers_is_not_cut_from_them(target: str) -> None:
+def test_peer_cut_is_refused_for_a_target_without_peers(target: str) -> None:
     with pytest.raises(UnknownTargetError, match=f"'{target}' has no peers .* accepted is a machine with a volume"):
         validate_cut(cables(ADDRESSES, SLOTS, target), target, CutKind.PEERS)
 
@@ -54,5 +54,5 @@ def test_every_command_works_inside_the_namespace_of_its_cable(kind: CutKind) ->
 
 
 @pytest.mark.parametrize(("deaths", "seconds"), [(0, 0), (1, 0), (2, 1), (3, 2), (4, 4), (7, 30), (99, 30)])
-def test_a_machine_that_does_not_boot_is_tried_less_and_less(deaths: int, seconds: float) -> None:
+def test_boot_retries_back_off_exponentially(deaths: int, seconds: float) -> None:
     assert back_off(deaths) == seconds

@@ -1,4 +1,4 @@
-"""A change is an update where the thing can change, and a replacement where it cannot."""
+"""Tests of property diffs: which changes update a resource, and which replace it."""
 
 from typing import Any
 
@@ -25,13 +25,13 @@ PROPERTIES = st.dictionaries(st.text("abcdef", min_size=1, max_size=5), VALUES, 
 
 
 @given(PROPERTIES)
-def test_properties_survive_the_way_to_the_engine_and_back(properties: dict[str, Any]) -> None:
+def test_properties_survive_a_protobuf_round_trip(properties: dict[str, Any]) -> None:
     assert to_dict(to_struct(properties)) == properties
     assert to_dict(to_struct(properties, frozenset(properties))) == properties
 
 
 @given(PROPERTIES)
-def test_what_did_not_change_is_no_change(properties: dict[str, Any]) -> None:
+def test_equal_properties_have_no_diff(properties: dict[str, Any]) -> None:
     assert changed_properties(properties, to_dict(to_struct(properties))) == []
 
 
@@ -40,22 +40,22 @@ def test_every_difference_is_found(old: dict[str, Any], new: dict[str, Any]) -> 
     assert (changed_properties(old, new) == []) == (old == new)
 
 
-def test_an_unknown_is_a_change_wherever_it_hides() -> None:
+def test_nested_unknown_value_counts_as_a_change() -> None:
     new = to_dict(to_struct({"slots": [{"address": UNKNOWN_TEXT}]}))
     assert has_unknown(new)
     assert changed_properties({"slots": [{"address": "10.1.1.1"}]}, new) == ["slots"]
     assert to_dict(to_struct({"name": UNKNOWN_TEXT}))["name"] is UNKNOWN
 
 
-def test_marks_of_secrets_survive_what_is_added() -> None:
-    whole = merge_properties(to_struct({"value": "x", "name": "n"}, frozenset({"value"})), {"url": "u"})
-    assert whole.fields["value"].WhichOneof("kind") == "struct_value"
-    assert whole.fields["name"] == struct_pb2.Value(string_value="n")
-    assert to_dict(whole) == {"value": "x", "name": "n", "url": "u"}
+def test_merge_keeps_secret_markers() -> None:
+    merged = merge_properties(to_struct({"value": "x", "name": "n"}, frozenset({"value"})), {"url": "u"})
+    assert merged.fields["value"].WhichOneof("kind") == "struct_value"
+    assert merged.fields["name"] == struct_pb2.Value(string_value="n")
+    assert to_dict(merged) == {"value": "x", "name": "n", "url": "u"}
 
 
 @pytest.mark.parametrize("kind", list(Kind))
-def test_replacing_properties_are_properties(kind: Kind) -> None:
+def test_immutable_properties_exist_in_the_spec(kind: Kind) -> None:
     names = {field.alias or name for name, field in SPECS[kind].model_fields.items()}
     assert IMMUTABLE_PROPERTIES[kind] <= names
 

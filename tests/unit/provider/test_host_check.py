@@ -1,4 +1,4 @@
-"""`make up` names every problem of a host at once, each with the command that fixes it there."""
+"""Tests of the host check, which lists every problem at once with the command that fixes it."""
 
 import gzip
 from dataclasses import replace
@@ -18,7 +18,7 @@ def fixes(host, stack_file=LOCAL):
     return [problem.fix for problem in problems.find(host, "local", stack_file)]
 
 
-def test_root_on_debian_or_ubuntu_may_lack_packages_because_make_up_installs_them():
+def test_missing_packages_are_no_problem_for_root_on_debian_or_ubuntu():
     assert fixes(replace(UBUNTU, missing_packages=("mmdebstrap", "nftables"))) == []
 
 
@@ -46,7 +46,7 @@ def test_all_problems_are_listed_at_once():
         assert part in fix
 
 
-def test_fedora_gets_its_own_package_names_and_is_told_what_it_cannot_install():
+def test_fedora_gets_its_package_names_and_a_hint_for_unavailable_ones():
     host = Facts(distributions=("fedora",), missing_packages=("mmdebstrap", "iproute2", "systemd-container"))
     assert fixes(host) == [
         f"use a virtual machine with {problems.SUPPORTED}",
@@ -54,7 +54,7 @@ def test_fedora_gets_its_own_package_names_and_is_told_what_it_cannot_install():
     ]
 
 
-def test_macos_gets_one_answer():
+def test_macos_is_reported_as_a_single_problem():
     (problem,) = problems.find(Facts(system="Darwin", is_root=False), "local", LOCAL)
     assert problem.description == "local stacks need Linux, and this is macOS"
 
@@ -64,7 +64,7 @@ def test_the_memory_of_a_running_stack_is_not_demanded_again():
 
 
 @pytest.mark.parametrize("stack", ["local", "local-development", "local-critical"])
-def test_the_memory_is_that_of_the_stacks_machines(stack):
+def test_required_memory_is_the_sum_over_the_machines(stack):
     settings = settings_of(stack)
     topology = settings.topology
     machines = {
@@ -85,7 +85,7 @@ def test_the_memory_is_that_of_the_stacks_machines(stack):
     ],
 )
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
-def test_a_stack_file_is_read_as_people_save_it(text, encoding, tmp_path, monkeypatch):
+def test_stack_file_is_read_in_any_common_style_and_encoding(text, encoding, tmp_path, monkeypatch):
     (tmp_path / "stacks").mkdir()
     (tmp_path / "stacks/Pulumi.mine.yaml").write_bytes(text.encode(encoding))
     monkeypatch.setattr(report, "find_project", lambda: tmp_path)

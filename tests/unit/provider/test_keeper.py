@@ -1,4 +1,4 @@
-"""When a machine of this host leaves the processors to the others, and that it does not do so for ever."""
+"""Tests of when a local machine gets idle CPU priority, and when that ends."""
 
 import math
 from pathlib import Path
@@ -14,31 +14,31 @@ from kube_ha.local.provider.keeper import BOOT_IDLE_SECONDS, HEAL_IDLE_SECONDS, 
 
 @pytest.mark.parametrize("age", [0.0, BOOT_IDLE_SECONDS - 1, BOOT_IDLE_SECONDS, 3600.0])
 @pytest.mark.parametrize("ready", [False, True])
-def test_a_machine_that_is_cut_off_leaves_the_processors_to_the_others(ready: bool, age: float) -> None:
+def test_cut_machine_has_idle_priority(ready: bool, age: float) -> None:
     assert needs_idle_priority(cut_off=True, seconds_since_heal=math.inf, ready=ready, age=age, crowded=False)
 
 
 @pytest.mark.parametrize("age", [0.0, BOOT_IDLE_SECONDS - 1, BOOT_IDLE_SECONDS, 3600.0])
-def test_a_machine_leaves_the_processors_to_the_others_until_it_is_ready(age: float) -> None:
+def test_booting_machine_has_idle_priority_until_ready_or_timed_out(age: float) -> None:
     assert needs_idle_priority(cut_off=False, seconds_since_heal=math.inf, ready=False, age=age, crowded=False) == (
         age < BOOT_IDLE_SECONDS
     )
     assert not needs_idle_priority(cut_off=False, seconds_since_heal=math.inf, ready=True, age=age, crowded=False)
 
 
-def test_a_machine_boots_with_its_share_where_so_many_run_that_nothing_is_left_idle() -> None:
+def test_booting_machine_has_normal_priority_on_a_crowded_host() -> None:
     assert not needs_idle_priority(cut_off=False, seconds_since_heal=math.inf, ready=False, age=0.0, crowded=True)
     assert needs_idle_priority(cut_off=True, seconds_since_heal=math.inf, ready=False, age=0.0, crowded=True)
 
 
-def test_the_kernels_own_files_are_no_machines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_cgroup_control_files_are_not_listed_as_machines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cgroups, "hierarchies", lambda: [tmp_path])
     (tmp_path / cgroups.PARENT / "kha-local.m1").mkdir(parents=True)
     (tmp_path / cgroups.PARENT / "cgroup.procs").touch()
     assert cgroups.names() == {"kha-local.m1"}
 
 
-def test_a_machine_that_was_healed_leaves_the_processors_to_the_others_for_a_moment() -> None:
+def test_healed_machine_keeps_idle_priority_briefly() -> None:
     assert needs_idle_priority(cut_off=False, seconds_since_heal=0.0, ready=True, age=3600.0, crowded=False)
     assert not needs_idle_priority(
         cut_off=False, seconds_since_heal=HEAL_IDLE_SECONDS, ready=True, age=3600.0, crowded=False
@@ -46,7 +46,7 @@ def test_a_machine_that_was_healed_leaves_the_processors_to_the_others_for_a_mom
 
 
 class Clock:
-    """Time that goes by only while somebody waits."""
+    """Fake clock that advances only during a wait."""
 
     now = 1000.0
 
@@ -56,24 +56,26 @@ class Clock:
     monotonic = time
 
 
-def test_a_machine_that_does_not_become_ready_gets_its_share_in_the_end(monkeypatch: pytest.MonkeyPatch) -> None:
-    clock, shares = Clock(), []
+def test_machine_that_never_becomes_ready_gets_normal_priority(monkeypatch: pytest.MonkeyPatch) -> None:
+    clock, priority_changes = Clock(), []
     monkeypatch.setattr(keeper, "time", clock)
     monkeypatch.setattr(keeper, "os", MagicMock())  # eventfd exists only on Linux
     monkeypatch.setattr(cgroups, "names", list)
     monkeypatch.setattr(keeper.processors, "is_overloaded", lambda machines: False)
     monkeypatch.setattr(
-        cgroups, "set_idle_priority", lambda name, *, only_idle: shares.append((clock.now - Clock.now, only_idle))
+        cgroups,
+        "set_idle_priority",
+        lambda name, *, only_idle: priority_changes.append((clock.now - Clock.now, only_idle)),
     )
 
     def wait(seconds: float, wake: int) -> bool:
         clock.now += seconds
         return clock.now > Clock.now + BOOT_IDLE_SECONDS + 1
 
-    place = SimpleNamespace(label="m", disk=SimpleNamespace(limit_console=lambda: None))
-    kept = Keeper(cast(Any, place), None, None, cast(Hooks, SimpleNamespace(cut_off=lambda: False)))
-    kept.started = True
+    placement = SimpleNamespace(label="m", disk=SimpleNamespace(limit_console=lambda: None))
+    machine_keeper = Keeper(cast(Any, placement), None, None, cast(Hooks, SimpleNamespace(cut_off=lambda: False)))
+    machine_keeper.started = True
     machine = SimpleNamespace(container=SimpleNamespace(wait=wait), init=SimpleNamespace(pid=0), booted=clock.now)
-    kept.incarnation = cast(Any, machine)
-    kept._watch(cast(Any, machine))
-    assert [(round(age), only_idle) for age, only_idle in shares] == [(BOOT_IDLE_SECONDS, False)]
+    machine_keeper.incarnation = cast(Any, machine)
+    machine_keeper._watch(cast(Any, machine))
+    assert [(round(age), only_idle) for age, only_idle in priority_changes] == [(BOOT_IDLE_SECONDS, False)]

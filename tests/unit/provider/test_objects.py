@@ -1,4 +1,4 @@
-"""Buckets keep what was acknowledged, hold conditions, and refuse to lose what is locked."""
+"""Tests of local buckets: durability, preconditions and retention locks."""
 
 import shutil
 import tempfile
@@ -25,7 +25,7 @@ def read(bucket: Bucket, key: str) -> bytes:
 
 
 class BucketMachine(RuleBasedStateMachine):
-    """A bucket beside a dictionary, opened anew at any time as after a crash."""
+    """State machine that compares a bucket with a dictionary, and reopens the bucket to simulate crashes."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -118,13 +118,13 @@ def test_a_locked_object_is_neither_deleted_nor_overwritten(bucket: Bucket, tmp_
     assert read(Bucket(tmp_path), "snapshot") == b"x"
 
 
-def test_a_lock_ends(bucket: Bucket) -> None:
+def test_object_can_be_deleted_after_its_lock_expires(bucket: Bucket) -> None:
     bucket.put("snapshot", iter([b"x"]), retain_until=time.time() - 1)
     bucket.delete("snapshot")
     assert bucket.list() == []
 
 
-def test_a_write_that_breaks_off_leaves_the_old_object(bucket: Bucket, tmp_path: Path) -> None:
+def test_interrupted_write_keeps_the_old_object(bucket: Bucket, tmp_path: Path) -> None:
     bucket.put("a", iter([b"old"]))
 
     def broken() -> object:
@@ -137,7 +137,7 @@ def test_a_write_that_breaks_off_leaves_the_old_object(bucket: Bucket, tmp_path:
     assert len(list((tmp_path / "contents").iterdir())) == 1
 
 
-def test_a_reader_keeps_what_it_opened(bucket: Bucket) -> None:
+def test_open_reader_is_unaffected_by_an_overwrite(bucket: Bucket) -> None:
     bucket.put("a", iter([b"old"]))
     _, file = bucket.open("a")
     bucket.put("a", iter([b"new"]))
@@ -145,7 +145,7 @@ def test_a_reader_keeps_what_it_opened(bucket: Bucket) -> None:
         assert file.read() == b"old"
 
 
-def test_a_file_is_in_the_bucket_without_a_second_copy(tmp_path: Path) -> None:
+def test_put_file_uses_a_hard_link(tmp_path: Path) -> None:
     source = tmp_path / "source"
     source.write_bytes(b"x" * 100)
     bucket = Bucket(tmp_path / "bucket")

@@ -1,4 +1,4 @@
-"""Two clones of a repository have stacks of the same names; none touches the other's."""
+"""Tests that two clones of the repository do not touch each other's stacks of the same name."""
 
 from pathlib import Path
 
@@ -23,10 +23,10 @@ def clone(folder: Path) -> str:
 
 
 def has(root: Path, *resources: Resource) -> None:
-    state.save(State(resources={one.id: one for one in resources}), root / "state.json")
+    state.save(State(resources={resource.id: resource for resource in resources}), root / "state.json")
 
 
-def test_a_stack_that_another_clone_made_is_named_and_left_alone(tmp_path: Path) -> None:
+def test_stack_of_another_clone_is_refused_with_its_path(tmp_path: Path) -> None:
     first, second = clone(tmp_path / "first clone"), clone(tmp_path / "second")
     has(tmp_path, volume(first))
     ownership.check_ownership(tmp_path, "local", first)
@@ -35,12 +35,12 @@ def test_a_stack_that_another_clone_made_is_named_and_left_alone(tmp_path: Path)
         ownership.check_ownership(tmp_path, "local", second)
 
 
-def test_a_clone_that_is_gone_owns_nothing(tmp_path: Path) -> None:
+def test_deleted_clone_owns_nothing(tmp_path: Path) -> None:
     has(tmp_path, volume(f"file://{tmp_path}/gone/.state"))
     ownership.check_ownership(tmp_path, "local", clone(tmp_path / "mine"))
 
 
-def test_what_does_not_say_whose_it_is_belongs_to_who_has_it_in_their_state(tmp_path: Path) -> None:
+def test_resource_without_a_backend_belongs_to_the_clone_that_tracks_it(tmp_path: Path) -> None:
     has(tmp_path, volume(None))
     mine = clone(tmp_path / "mine")
     ownership.check_ownership(tmp_path, "local", mine, known=True)
@@ -48,17 +48,17 @@ def test_what_does_not_say_whose_it_is_belongs_to_who_has_it_in_their_state(tmp_
         ownership.check_ownership(tmp_path, "local", mine, known=False)
 
 
-def test_records_of_an_older_version_open_unchanged(tmp_path: Path) -> None:
+def test_state_without_the_backend_field_still_loads(tmp_path: Path) -> None:
     has(tmp_path, volume(None))
     text = (tmp_path / "state.json").read_text()
     (tmp_path / "state.json").write_text(text.replace('"backend":null,', "").replace('"backend": null,', ""))
     assert state.load(tmp_path / "state.json").resources["v"].backend is None
 
 
-def test_the_refusal_of_a_name_that_another_clone_has_advises_no_purge() -> None:
+def test_conflict_with_another_clone_does_not_suggest_purge() -> None:
     mine, theirs = volume("file:///mine/.state"), volume("file:///theirs/.state").model_copy(update={"id": "other"})
-    said = first_conflict(mine, [theirs])
-    assert said is not None
-    assert "of file:///theirs/.state. Two clones cannot have the same stack on one machine" in said
-    assert "purge" not in said
+    message = first_conflict(mine, [theirs])
+    assert message is not None
+    assert "of file:///theirs/.state. Two clones cannot have the same stack on one machine" in message
+    assert "purge" not in message
     assert "purge --stack local" in str(first_conflict(mine, [theirs.model_copy(update={"backend": mine.backend})]))

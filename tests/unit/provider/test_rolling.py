@@ -1,4 +1,4 @@
-"""Workers get a new template one after the other, after the control plane, and not after one that does not work."""
+"""Tests of the order of rolling worker updates."""
 
 import pytest
 
@@ -38,9 +38,9 @@ OLD = machine("worker-2", "old")
         "one leaves", "one boots", "the control plane is old", "the control plane is not well",
     ],
 )  # fmt: skip
-def test_the_next_machine(machines: list[MachineView], expected: str | None) -> None:
+def test_next_outdated_selects_a_worker_only_when_safe(machines: list[MachineView], expected: str | None) -> None:
     assert next_outdated(machines) == expected
 
 
-def test_a_worker_that_its_user_added_is_left_alone() -> None:
+def test_worker_added_by_the_user_is_not_replaced() -> None:
     assert next_outdated([OLD.model_copy(update={"rolling": False})]) is None

@@ -1,4 +1,4 @@
-"""What may be asked for, and where it is put."""
+"""Tests of resource specs and address allocation."""
 
 from ipaddress import IPv4Network
 from pathlib import Path
@@ -20,7 +20,7 @@ CIDRS = st.integers(0, 255).map(lambda n: f"10.{n}.0.0/16")
 
 
 @given(name=NAMES, cidr=CIDRS, zones=st.lists(NAMES, min_size=1, max_size=9, unique=True))
-def test_segments_lie_apart_inside_the_network(name: str, cidr: str, zones: list[str]) -> None:
+def test_segments_are_disjoint_subnets_of_the_network(name: str, cidr: str, zones: list[str]) -> None:
     addresses = Addresses(Network(name=name, cidr=cidr, zones=tuple(zones)))
     cidrs = [segment.cidr for segment in addresses.segments]
     assert all(block.subnet_of(IPv4Network(cidr)) for block in cidrs)
@@ -50,7 +50,7 @@ def test_interface_names_fit_the_kernel(name: str, number: int, host: int) -> No
 
 
 @given(st.ip_addresses(v=4), st.ip_addresses(v=4))
-def test_a_hardware_address_is_of_one_ip_address_only(first: object, second: object) -> None:
+def test_hardware_address_is_unique_per_ip_address(first: object, second: object) -> None:
     a, b = (Slot.model_validate({"machine": "m", "zone": "z", "address": str(ip)}) for ip in (first, second))
     assert (hardware_address(a) == hardware_address(b)) == (first == second)
 
@@ -67,7 +67,7 @@ def test_a_hardware_address_is_of_one_ip_address_only(first: object, second: obj
         (Kind.BUCKET_OBJECT, {"bucket": "b", "key": "/k", "source": "s", "sha256": "0" * 64}, "key", "not start with"),
     ],
 )
-def test_a_wrong_property_is_named_with_what_is_accepted(
+def test_invalid_property_error_names_the_accepted_values(
     kind: Kind, properties: dict[str, object], named: str, accepted: str
 ) -> None:
     with pytest.raises(ValidationError) as error:
@@ -76,12 +76,12 @@ def test_a_wrong_property_is_named_with_what_is_accepted(
 
 
 @pytest.mark.parametrize("kind", list(Kind))
-def test_every_property_has_one_name_in_python_and_one_outside(kind: Kind) -> None:
+def test_property_names_survive_a_camel_case_round_trip(kind: Kind) -> None:
     for name in specs.SPECS[kind].model_fields:
         assert snake(camel(name)) == name
 
 
-def test_a_template_is_all_that_a_machine_boots_with_and_nothing_of_its_slot() -> None:
+def test_template_depends_on_boot_settings_but_not_on_slots() -> None:
     slot: dict[str, object] = {"machine": "m", "zone": "a", "address": "10.1.1.21"}
     base: dict[str, object] = {
         "name": "g",

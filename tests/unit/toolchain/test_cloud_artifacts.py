@@ -1,4 +1,4 @@
-"""What machines of a cloud fetch is got once, whatever the desk is, and then not even read."""
+"""Tests of downloading and caching the artifacts for cloud machines."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -32,28 +32,28 @@ def online() -> Installer:
     return Installer(fetcher=mock.Mock(spec=Fetcher))
 
 
-def test_the_second_time_nothing_is_got_or_read(got: Callable[[], int]) -> None:
+def test_cached_artifacts_are_not_downloaded_or_hashed_again(got: Callable[[], int]) -> None:
     first = cloud_artifacts.provide("aws", "amd64")
     with mock.patch.object(catalogue, "sha256", side_effect=AssertionError("a gigabyte is read in every run")):
         assert cloud_artifacts.provide("aws", "amd64") == first
     assert got() == 1
 
 
-def test_each_architecture_has_its_own(got: Callable[[], int]) -> None:
+def test_each_architecture_has_its_own_artifacts(got: Callable[[], int]) -> None:
     assert cloud_artifacts.provide("aws", "amd64") != cloud_artifacts.provide("aws", "arm64")
     assert got() == 2
 
 
-def test_a_file_that_is_gone_or_changed_is_got_again(got: Callable[[], int]) -> None:
-    (made,) = cloud_artifacts.provide("aws", "amd64")
-    made.source.write_text("changed")
+def test_missing_or_changed_file_is_downloaded_again(got: Callable[[], int]) -> None:
+    (artifact,) = cloud_artifacts.provide("aws", "amd64")
+    artifact.source.write_text("changed")
     cloud_artifacts.provide("aws", "amd64")
-    made.source.unlink()
+    artifact.source.unlink()
     cloud_artifacts.provide("aws", "amd64")
     assert got() == 3
 
 
-def test_a_new_version_is_got(got: Callable[[], int]) -> None:
+def test_new_version_is_downloaded(got: Callable[[], int]) -> None:
     cloud_artifacts.provide("aws", "amd64")
     with mock.patch.dict(cloud_images.DIGESTS, {"registry.k8s.io/pause:3.11": "0" * 64}):
         cloud_artifacts.provide("aws", "amd64")
@@ -61,9 +61,9 @@ def test_a_new_version_is_got(got: Callable[[], int]) -> None:
 
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.kubernetes)
-def test_every_image_that_is_made_here_has_an_official_one_of_its_version(release: Release) -> None:
-    asked = {reference.rpartition("/")[2] for reference in cloud_images.release_images(release)}
-    assert asked == {
+def test_every_locally_built_image_has_an_official_counterpart(release: Release) -> None:
+    official = {reference.rpartition("/")[2] for reference in cloud_images.release_images(release)}
+    assert official == {
         *(f"{name}:v{release.kubernetes}" for name in (*container_images.CONTROL_PLANE, "kube-proxy")),
         f"coredns:v{release.coredns}",
         f"pause:{container_images.PAUSE}",
@@ -72,19 +72,19 @@ def test_every_image_that_is_made_here_has_an_official_one_of_its_version(releas
     }
 
 
-def test_the_images_of_add_ons_are_pulled_from_their_registries_for_the_machines_architecture() -> None:
+def test_add_on_images_are_pulled_for_the_machine_architecture() -> None:
     def pull(registry: Registry, reference: str, digest: str, architecture: str, archive: Path) -> None:
         archive.write_text(f"{registry.address} {digest} {architecture}")
 
     with mock.patch.object(Registry, "pull", pull):
-        pulled = {one.name: one.source.read_text() for one in cloud_images.build(OTHER, online())}
+        pulled = {artifact.name: artifact.source.read_text() for artifact in cloud_images.build(OTHER, online())}
     digest = cloud_images.DIGESTS.get(autoscaler.IMAGE)
     assert pulled["image-cluster-autoscaler"] == f"https://registry.k8s.io sha256:{digest} {OTHER}"
     for name, reference in {"aws-ebs-csi-driver": ebs.DRIVER_IMAGE, **ebs.SIDECARS}.items():
         assert pulled[f"image-{name}"] == f"https://public.ecr.aws {reference.rpartition(':')[2]} {OTHER}"
 
 
-def test_without_a_registry_the_images_of_add_ons_are_left_out_and_not_built(monkeypatch) -> None:
+def test_add_on_images_are_skipped_offline(monkeypatch) -> None:
     monkeypatch.setenv("KUBE_HA_OFFLINE", "1")
     with mock.patch.object(plain_images, "build", return_value={}) as build:
         assert cloud_images.build(OTHER, Installer()) == []
@@ -102,7 +102,7 @@ def test_a_failed_pull_stops_the_run_even_where_substitutes_are_allowed(image) -
         cloud_images.build(OTHER, online())
 
 
-def test_a_cloud_stack_gets_no_home_made_image(monkeypatch) -> None:
+def test_cloud_stack_refuses_locally_built_images(monkeypatch) -> None:
     monkeypatch.setenv("KUBE_HA_OFFLINE", "1")
     strict = Installer(substitutes=Substitutes(allowed=False))
     with pytest.raises(InstallMethodError, match=r"cannot download the control plane's images.*allowSubstitutes"):
@@ -111,7 +111,7 @@ def test_a_cloud_stack_gets_no_home_made_image(monkeypatch) -> None:
         cloud_controller.build("aws", OTHER, strict)
 
 
-def test_machines_of_another_kind_get_binaries_of_their_own_and_the_desk_keeps_its(cache_root: Path) -> None:
+def test_binaries_for_another_architecture_are_not_linked_on_path(cache_root: Path) -> None:
     tried: list[str] = []
 
     class Fake(Installer):
@@ -127,7 +127,7 @@ def test_machines_of_another_kind_get_binaries_of_their_own_and_the_desk_keeps_i
     assert not (cache_root / etcd.links).exists(), "what this desk cannot run must not be on its PATH"
 
 
-def test_what_can_be_had_in_no_way_is_said_with_every_way(capsys: pytest.CaptureFixture[str]) -> None:
+def test_failed_download_is_printed_and_exits_with_status_1(capsys: pytest.CaptureFixture[str]) -> None:
     with mock.patch.object(
         cloud_artifacts, "fetch_all", side_effect=InstallMethodError("runc 1.5.2: no way to get it worked")
     ):
@@ -135,7 +135,7 @@ def test_what_can_be_had_in_no_way_is_said_with_every_way(capsys: pytest.Capture
     assert "runc 1.5.2: no way" in capsys.readouterr().err
 
 
-def test_a_preview_downloads_nothing_and_takes_checksums_from_the_last_update_on_aws(got, monkeypatch):
+def test_aws_preview_downloads_nothing_and_uses_saved_checksums(got, monkeypatch):
     monkeypatch.setattr(downloads, "needs_files", lambda: False)
     versions = (NEWEST.kubernetes, NEWEST_ETCD, "amd64")
     first = user_data.provisions(*versions)

@@ -1,4 +1,4 @@
-"""A cloud's controller manager as an artifact: made for that cloud alone, and named as its project names it."""
+"""Tests of the locally built cloud-controller-manager image."""
 
 from pathlib import Path
 
@@ -6,12 +6,12 @@ from kube_ha.offline.images import cloud_controller
 from kube_ha.toolchain.versions import TOOLS
 
 
-def test_nobody_builds_it_who_has_no_such_cloud() -> None:
-    wanted = {cloud_controller.controller_tool(cloud).name for cloud in cloud_controller.TOOLS}
-    assert wanted <= {tool.name for tool in TOOLS if tool.on_demand}
+def test_cloud_controller_is_built_only_on_demand() -> None:
+    controllers = {cloud_controller.controller_tool(cloud).name for cloud in cloud_controller.TOOLS}
+    assert controllers <= {tool.name for tool in TOOLS if tool.on_demand}
 
 
-def test_its_image_runs_without_privilege_and_knows_whom_to_trust(tmp_path: Path) -> None:
+def test_image_runs_as_non_root_and_has_ca_certificates(tmp_path: Path) -> None:
     image = cloud_controller.image("aws", tmp_path / "binary", tmp_path / "certificates", "arm64")
     assert image.architecture == "arm64"
     assert image.reference.startswith("registry.k8s.io/provider-aws/cloud-controller-manager:v1.")

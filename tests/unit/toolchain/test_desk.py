@@ -1,4 +1,4 @@
-"""A stack's commands get what they need on this machine: for a cloud's no image, no root and nobody to wait for."""
+"""Tests of preparing the workstation for a stack. A cloud stack needs no machine image and no root."""
 
 from pathlib import Path
 from types import SimpleNamespace
@@ -17,14 +17,14 @@ from kube_ha.toolchain.tool import Tool
 @pytest.mark.parametrize(
     ("stack", "local"), [("local", True), ("local-critical", True), ("prod-aws", False), ("small-eks", False)]
 )
-def test_stacks_are_told_apart_by_their_file(stack: str, local: bool) -> None:
+def test_stack_file_decides_whether_local_tools_are_needed(stack: str, local: bool) -> None:
     assert workstation.is_local(stack) is local
     names = {tool.name for tool in workstation.tools(stack)}
     assert ("mmdebstrap" in names) is local
     assert {"pulumi", "kubectl"} <= names
 
 
-def test_a_file_as_people_save_it_is_read_and_a_missing_one_left_to_the_next_command(
+def test_stack_file_with_a_bom_is_read_and_a_bad_one_is_not_local(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(workstation, "STACKS", tmp_path)
@@ -37,11 +37,11 @@ def test_a_file_as_people_save_it_is_read_and_a_missing_one_left_to_the_next_com
 
 @pytest.fixture
 def all_there(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """A cache that has every tool; the names of those that were looked for."""
-    asked: list[str] = []
+    """Fake a cache that has every tool, and return the list of tools that are looked up."""
+    calls: list[str] = []
 
     def present(installer: Installer, tool: Tool) -> Installed:
-        asked.append(tool.name)
+        calls.append(tool.name)
         return Installed(tool=tool, version="1", source="cache", binaries={}, new=False)
 
     monkeypatch.setattr(Installer, "present", present)
@@ -49,10 +49,10 @@ def all_there(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     monkeypatch.setattr(plugins, "should_use_mocks", lambda *_: False)
     monkeypatch.setattr(plugins, "ensure", lambda *_, mocks: [])
     monkeypatch.setattr(store, "lock", lambda _: pytest.fail("waits for whoever installs"))
-    return asked
+    return calls
 
 
-def test_who_has_all_of_a_cloud_stacks_tools_waits_for_nobody_and_needs_no_image(
+def test_cloud_stack_with_cached_tools_takes_no_lock_and_builds_no_image(
     all_there: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(build, "build", lambda: pytest.fail("builds the local cloud's machines"))
@@ -60,11 +60,9 @@ def test_who_has_all_of_a_cloud_stacks_tools_waits_for_nobody_and_needs_no_image
     assert set(all_there) == {"pulumi", "kubectl"}
 
 
-def test_a_local_stack_whose_machines_are_made_waits_for_nobody(
-    all_there: list[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    made = SimpleNamespace(image="there")
-    monkeypatch.setattr(build, "run_stages", lambda: made)
+def test_local_stack_with_a_built_image_takes_no_lock(all_there: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    built = SimpleNamespace(image="there")
+    monkeypatch.setattr(build, "run_stages", lambda: built)
     monkeypatch.setattr(facts, "collect", lambda _: facts.Facts())
     assert command_line.main(["ready", "local"]) == 0
     assert "etcd" in all_there
@@ -78,25 +76,25 @@ def test_a_local_stack_whose_machines_are_made_waits_for_nobody(
 def test_a_cloud_stack_allows_substitutes_only_if_it_asks_or_is_emulated(
     setting, words, allowed, tmp_path, monkeypatch
 ):
-    asked = []
+    calls = []
     monkeypatch.setattr(workstation, "STACKS", tmp_path)
-    monkeypatch.setattr(command_line, "install_tools", lambda _, quiet, substitutes: asked.append(substitutes))
+    monkeypatch.setattr(command_line, "install_tools", lambda _, quiet, substitutes: calls.append(substitutes))
     line = f"  kube-ha:allowSubstitutes: {setting}\n" if setting else ""
     (tmp_path / "Pulumi.mine.yaml").write_text(f"config:\n  kube-ha:cloud: aws\n{line}")
     assert command_line.main(["ready", "mine", *words]) == 0
-    assert asked == [allowed]
+    assert calls == [allowed]
 
 
-def test_what_needs_root_says_so_before_any_tool_is_built(
+def test_missing_root_is_reported_before_any_tool_is_built(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    said = []
+    errors = []
     monkeypatch.setattr("os.geteuid", lambda: 1000)
     monkeypatch.setattr("signal.signal", lambda *_: None)
-    monkeypatch.setattr(command_line, "install_tools", lambda *_, **__: said.append(capsys.readouterr().err))
+    monkeypatch.setattr(command_line, "install_tools", lambda *_, **__: errors.append(capsys.readouterr().err))
     monkeypatch.setattr(facts, "collect", lambda _: facts.Facts(is_root=False))
     assert command_line.main(["ready", "local"]) == 1
     assert "fix: sudo make up" in capsys.readouterr().err
-    assert not said
+    assert not errors
     command_line.main(["all"])
-    assert "needs root" in said[0]
+    assert "needs root" in errors[0]

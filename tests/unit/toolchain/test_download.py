@@ -1,4 +1,4 @@
-"""Downloads are checked and unpacked."""
+"""Tests of verifying and unpacking downloads."""
 
 import hashlib
 import io
@@ -44,7 +44,7 @@ def archive(*members: tuple[str, bytes]) -> bytes:
 
 @pytest.fixture
 def site(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Site]:
-    """A site with one file, whose sha256 is pinned, or another one."""
+    """Return a factory for a site with one file. The pinned SHA-256 is the file's own unless `digest` is given."""
 
     def made(content: bytes, digest: str | None = None) -> Site:
         monkeypatch.setitem(checksums.PINNED, URL, digest or hashlib.sha256(content).hexdigest())
@@ -53,7 +53,9 @@ def site(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Site]:
     return made
 
 
-def test_what_matches_the_pinned_checksum_is_unpacked_and_executable(tmp_path: Path, site: Callable[..., Site]) -> None:
+def test_download_with_the_pinned_checksum_is_unpacked_and_executable(
+    tmp_path: Path, site: Callable[..., Site]
+) -> None:
     content = archive(("t-1.0.0/t", b"program"), ("t-1.0.0/README", b"text"))
     assert "example.org" in download.obtain(WAY, TOOL, tmp_path, site(content))
     assert (tmp_path / "t").read_bytes() == b"program"
@@ -67,7 +69,7 @@ def test_a_wrong_checksum_is_refused_before_anything_is_unpacked(tmp_path: Path,
     assert not (tmp_path / "t").exists()
 
 
-def test_what_nobody_pinned_is_not_even_fetched(tmp_path: Path) -> None:
+def test_url_without_a_pinned_checksum_is_not_fetched(tmp_path: Path) -> None:
     with pytest.raises(
         InstallMethodError, match=r"toolchain/checksums\.py has no sha256 of https://example\.org/1\.0\.0/t"
     ):

@@ -1,4 +1,4 @@
-"""What `make env` prints can be evaluated by any shell, and leaves alone what is the user's."""
+"""Tests of the environment variables that the toolchain exports."""
 
 from pathlib import Path
 
@@ -8,13 +8,13 @@ from kube_ha.toolchain import cache, environment, plugins
 from tests.support.program.stacks import settings_of
 
 
-def test_the_tools_come_first_on_path_once_however_often_it_is_evaluated(tmp_path: Path) -> None:
+def test_tools_are_put_first_on_path_only_once(tmp_path: Path) -> None:
     once = environment.variables({"PATH": "/usr/bin:/bin"}, tmp_path)
     assert once["PATH"] == f"{cache.bin_dir()}:/usr/bin:/bin"
     assert environment.variables(once, tmp_path)["PATH"] == once["PATH"]
 
 
-def test_the_backend_is_a_private_folder_of_this_clone_that_exists(tmp_path: Path) -> None:
+def test_backend_is_a_private_directory_in_the_clone(tmp_path: Path) -> None:
     assert environment.variables({}, tmp_path)["PULUMI_BACKEND_URL"] == f"file://{tmp_path}/.state"
     assert (tmp_path / ".state").stat().st_mode & 0o777 == 0o700
 
@@ -31,7 +31,7 @@ def test_the_users_own_passphrase_is_never_replaced(name: str, tmp_path: Path) -
     assert "PULUMI_CONFIG_PASSPHRASE" in environment.variables({}, tmp_path)
 
 
-def test_plugins_are_acquired_by_the_engine_only_where_no_stand_ins_are(tmp_path: Path) -> None:
+def test_automatic_plugin_downloads_are_disabled_only_with_mocks(tmp_path: Path) -> None:
     name = "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"
     before = environment.variables({}, tmp_path)
     assert name not in before
@@ -41,7 +41,7 @@ def test_plugins_are_acquired_by_the_engine_only_where_no_stand_ins_are(tmp_path
     assert (after[name], after["PULUMI_HOME"]) == ("true", str(plugins.mock_home(tmp_path)))
 
 
-def test_a_cloud_stack_gets_the_official_plugins_also_in_a_shell_that_ran_make_env(tmp_path: Path) -> None:
+def test_cloud_stack_gets_official_plugins_in_a_shell_set_up_for_mocks(tmp_path: Path) -> None:
     plugins.install_mock(tmp_path, "tls", "5.2.0")
     shell = environment.variables({}, tmp_path)
     cloud = shell | environment.variables(shell, tmp_path, mocks=False)

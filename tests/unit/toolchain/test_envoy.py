@@ -1,4 +1,4 @@
-"""Balancers get the binary of Envoy's own release, whichever way it came."""
+"""Tests that load balancers get the official Envoy release binary."""
 
 import hashlib
 import io
@@ -14,7 +14,7 @@ from kube_ha.toolchain.install_method import InstallMethodError
 URL = expand_url(versions.ENVOY_RELEASE.url, versions.tool("envoy"))
 
 
-def test_the_release_is_fetched_once_and_no_other_binary_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_release_is_downloaded_once_and_a_modified_binary_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(checksums.PINNED, URL, hashlib.sha256(b"release").hexdigest())
     monkeypatch.setattr("kube_ha.toolchain.packages.run", mock.Mock(side_effect=InstallMethodError("no index")))
     monkeypatch.setattr(Fetcher, "reach", lambda *_: None)

@@ -1,4 +1,4 @@
-"""The order in which a tool is looked for, and what is left when a way fails or a run is interrupted."""
+"""Tests of the order of install methods, and of failed or interrupted installations."""
 
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -20,7 +20,7 @@ Outcome = str | BaseException
 
 
 class Fake(Installer):
-    """Ways that do what a test says, and remember that they were tried."""
+    """Installer with predefined outcomes that records the methods it tried."""
 
     def __init__(
         self, outcomes: Mapping[str, Outcome], found: Callable[[Tool], on_path.FoundTool] | None = None
@@ -48,30 +48,30 @@ def nothing(tool: Tool) -> on_path.FoundTool:
     raise on_path.UnsuitableToolError(f"no {tool.name}")
 
 
-def test_a_good_one_on_path_is_used_and_linked(tmp_path: Path) -> None:
-    there = tmp_path / "t"
-    there.touch()
-    installer = Fake({}, found=lambda _: on_path.FoundTool({"t": there}, "1.0.0"))
-    done = installer.install(TOOL)
-    assert (done.source, done.new, installer.tried) == (f"PATH: {there}", False, [])
-    assert cache.binary("t") == there
+def test_suitable_tool_on_path_is_used_and_linked(tmp_path: Path) -> None:
+    program = tmp_path / "t"
+    program.touch()
+    installer = Fake({}, found=lambda _: on_path.FoundTool({"t": program}, "1.0.0"))
+    result = installer.install(TOOL)
+    assert (result.source, result.new, installer.tried) == (f"PATH: {program}", False, [])
+    assert cache.binary("t") == program
 
 
-def test_without_one_on_path_the_official_download_comes_first() -> None:
+def test_official_download_is_tried_first_when_path_has_no_tool() -> None:
     installer = Fake({DOWNLOAD.label: "official"})
-    done = installer.install(TOOL)
-    assert (installer.tried, done.source, done.new) == ([DOWNLOAD.label], f"made by {DOWNLOAD.label}", True)
+    result = installer.install(TOOL)
+    assert (installer.tried, result.source, result.new) == ([DOWNLOAD.label], f"made by {DOWNLOAD.label}", True)
     assert cache.binary("t").read_text() == "official"
 
 
-def test_what_the_cache_has_is_not_got_again() -> None:
+def test_cached_tool_is_not_installed_again() -> None:
     Fake({DOWNLOAD.label: "official"}).install(TOOL)
     again = Fake({})
-    done = again.install(TOOL)
-    assert (again.tried, done.new, done.source) == ([], False, f"made by {DOWNLOAD.label}")
+    result = again.install(TOOL)
+    assert (again.tried, result.new, result.source) == ([], False, f"made by {DOWNLOAD.label}")
 
 
-def test_another_version_is_another_folder_and_the_link_follows() -> None:
+def test_new_version_gets_its_own_directory_and_the_link() -> None:
     Fake({DOWNLOAD.label: "old"}).install(TOOL)
     newer = Tool(name="t", version="2.0.0", binaries={"t": "t"}, match=Match.AT_LEAST, install_methods=(DOWNLOAD,))
     Fake({DOWNLOAD.label: "new"}).install(newer)
@@ -79,7 +79,7 @@ def test_another_version_is_another_folder_and_the_link_follows() -> None:
     assert (cache.folder(TOOL) / "t").read_text() == "old"
 
 
-def test_an_interrupted_build_leaves_nothing_that_looks_complete_and_is_done_again() -> None:
+def test_interrupted_install_leaves_no_receipt_and_is_repeated() -> None:
     with pytest.raises(KeyboardInterrupt):
         Fake({DOWNLOAD.label: KeyboardInterrupt()}).install(TOOL)
     assert store.read_receipt(TOOL) is None
@@ -89,12 +89,12 @@ def test_an_interrupted_build_leaves_nothing_that_looks_complete_and_is_done_aga
     assert cache.binary("t").read_text() == "official"
 
 
-def test_what_a_killed_run_left_is_not_used(cache_root: Path) -> None:
-    left = cache_root / "tools/.t-1.0.0.partial"
-    left.mkdir(parents=True)
-    (left / "rest").write_text("half of it")
+def test_leftovers_of_a_killed_run_are_discarded(cache_root: Path) -> None:
+    partial = cache_root / "tools/.t-1.0.0.partial"
+    partial.mkdir(parents=True)
+    (partial / "rest").write_text("half of it")
     Fake({DOWNLOAD.label: "official"}).install(TOOL)
-    assert not left.exists()
+    assert not partial.exists()
     assert not (cache.folder(TOOL) / "rest").exists()
 
 
@@ -113,11 +113,11 @@ def test_a_debian_package_is_looked_for_on_path_after_it_was_installed(monkeypat
 
     installer = Fake({}, found=find)
     monkeypatch.setattr(installer.apt, "obtain", lambda way: installed.append(way.package))
-    done = installer.install(tool)
-    assert (done.version, done.source, installed) == ("2.6.12", "Debian package h", ["h"])
+    result = installer.install(tool)
+    assert (result.version, result.source, installed) == ("2.6.12", "Debian package h", ["h"])
 
 
-def test_without_go_a_build_says_how_go_was_looked_for(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_build_error_explains_why_go_is_unavailable(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KUBE_HA_OFFLINE", "1")
     installer = Installer(find=nothing)
     monkeypatch.setattr(installer, "obtain", Mock(side_effect=InstallMethodError("no index")))

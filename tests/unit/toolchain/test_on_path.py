@@ -1,4 +1,4 @@
-"""What is good enough on PATH."""
+"""Tests of which programs on PATH are acceptable."""
 
 from pathlib import Path
 
@@ -16,7 +16,7 @@ VERSIONS = st.tuples(st.integers(0, 3), st.integers(0, 50), st.integers(0, 20))
 
 @pytest.fixture
 def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """The only folder on PATH."""
+    """Return the only directory on PATH."""
     folder = tmp_path / "path"
     folder.mkdir()
     monkeypatch.setenv("PATH", str(folder))
@@ -47,32 +47,32 @@ def program(folder: Path, name: str = "t", content: bytes = b"") -> Path:
         ("error: unknown flag", None),
     ],
 )
-def test_the_version_is_read_from_what_each_tool_really_prints(printed: str, version: str | None) -> None:
+def test_version_is_extracted_from_real_tool_output(printed: str, version: str | None) -> None:
     assert extract_version(printed) == version
 
 
 @given(VERSIONS)
-def test_at_least_takes_newer_ones_of_the_same_major_version_only(found: tuple[int, ...]) -> None:
+def test_at_least_accepts_newer_versions_of_the_same_major_only(found: tuple[int, ...]) -> None:
     assert is_acceptable_version(AT_LEAST, ".".join(map(str, found))) == (found[0] == 1 and found >= (1, 37, 2))
 
 
-def test_a_tool_that_prints_no_version_is_not_good_enough_where_the_version_matters() -> None:
+def test_missing_version_is_accepted_only_if_any_version_matches() -> None:
     assert not is_acceptable_version(AT_LEAST, None)
     assert is_acceptable_version(ANY, None)
 
 
-def test_a_good_one_is_found_where_it_is(path: Path) -> None:
-    there = program(path)
-    assert on_path.find(AT_LEAST, get_version=lambda _: "1.37.2") == on_path.FoundTool({"t": there}, "1.37.2")
+def test_suitable_tool_is_found(path: Path) -> None:
+    binary = program(path)
+    assert on_path.find(AT_LEAST, get_version=lambda _: "1.37.2") == on_path.FoundTool({"t": binary}, "1.37.2")
 
 
-def test_one_that_is_too_old_is_refused_with_both_versions(path: Path) -> None:
+def test_old_tool_error_names_both_versions(path: Path) -> None:
     program(path)
     with pytest.raises(on_path.UnsuitableToolError, match=r"1\.32\.3, want at least.* 1\.37\.2"):
         on_path.find(AT_LEAST, get_version=lambda _: "1.32.3")
 
 
-def test_our_own_links_are_not_taken_for_the_systems(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_links_in_the_tool_cache_are_ignored(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     program(cache.bin_dir())
     monkeypatch.setenv("PATH", f"{cache.bin_dir()}:{path}")
     with pytest.raises(on_path.UnsuitableToolError, match="no t"):
@@ -94,12 +94,12 @@ def test_the_users_own_kubectl_serves_the_workstation_but_not_the_machines(path:
     assert (cache.binary("kubectl"), cache.pinned("kubectl")) == (path / "kubectl", pinned)
 
 
-def test_haproxy_3_will_do(path: Path) -> None:
-    there = program(path, "haproxy")
-    assert on_path.find(versions.tool("haproxy"), get_version=lambda _: "3.0.11").binaries == {"haproxy": there}
+def test_haproxy_3_is_accepted(path: Path) -> None:
+    binary = program(path, "haproxy")
+    assert on_path.find(versions.tool("haproxy"), get_version=lambda _: "3.0.11").binaries == {"haproxy": binary}
 
 
-def test_pulumi_without_its_python_host_beside_it_will_not_do(path: Path) -> None:
+def test_tool_without_its_required_sibling_is_refused(path: Path) -> None:
     tool = Tool(
         name="p", version="3.0.0", binaries={"p": "p"}, match=Match.AT_LEAST, required_siblings=("p-language-python",)
     )
@@ -110,7 +110,7 @@ def test_pulumi_without_its_python_host_beside_it_will_not_do(path: Path) -> Non
     assert on_path.find(tool, get_version=lambda _: "3.0.1").binaries == {"p": path / "p"}
 
 
-def test_the_host_beside_what_a_link_points_to_counts(path: Path, tmp_path: Path) -> None:
+def test_sibling_is_looked_up_next_to_the_symlink_target(path: Path, tmp_path: Path) -> None:
     tool = Tool(
         name="p", version="3.0.0", binaries={"p": "p"}, match=Match.AT_LEAST, required_siblings=("p-language-python",)
     )

@@ -1,4 +1,4 @@
-"""What is newer than a pinned version, as its registry lists it."""
+"""Tests of finding releases that are newer than the pinned versions."""
 
 import json
 from collections.abc import Sequence
@@ -23,14 +23,14 @@ from kube_ha.toolchain.versions import KUBERNETES, TOOLS, tool
         ("any", ["v1.0.0"], None),
     ],
 )
-def test_the_newest_fix_is_of_the_pinned_minor_version_and_previews_are_none(
+def test_newest_patch_stays_in_the_minor_and_prereleases_are_ignored(
     pinned: str, released: Sequence[str], found: Upgrade | None
 ) -> None:
     assert find_upgrade("t", pinned, released) == found
 
 
-def test_every_tool_that_go_builds_is_asked_for_by_its_own_module() -> None:
-    modules = {each.name: outdated.go_module(each) for each in TOOLS}
+def test_go_module_is_derived_for_each_tool() -> None:
+    modules = {entry.name: outdated.go_module(entry) for entry in TOOLS}
     assert modules["kubelet"] == "k8s.io/kubernetes"
     assert modules["etcd"] == "go.etcd.io/etcd/server/v3"
     assert modules["pulumi"] == "github.com/pulumi/pulumi/pkg/v3"
@@ -38,18 +38,19 @@ def test_every_tool_that_go_builds_is_asked_for_by_its_own_module() -> None:
     assert modules["nftables"] is None
 
 
-def test_what_the_module_proxy_says_is_told_for_each_tool(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_module_proxy_versions_are_reported_for_each_tool(monkeypatch: pytest.MonkeyPatch) -> None:
     def proxy(command: Sequence[Any], *, cwd: Path) -> str:
-        asked = [one.removesuffix("@latest") for one in command if str(one).endswith("@latest")]
+        modules = [item.removesuffix("@latest") for item in command if str(item).endswith("@latest")]
         listed = {"k8s.io/kubernetes": [f"v{KUBERNETES}", "v1.99.0"]}
         return "\n".join(
-            json.dumps({"Path": one, "Versions": listed.get(one)} if one in listed else {"Path": one}) for one in asked
+            json.dumps({"Path": item, "Versions": listed.get(item)} if item in listed else {"Path": item})
+            for item in modules
         )
 
     monkeypatch.setattr(outdated, "run", proxy)
-    found = [one for one in outdated.outdated_tools(Path("go")) if one]
-    assert {one.name for one in found} == {
-        each.name for each in TOOLS if outdated.go_module(each) == "k8s.io/kubernetes"
+    found = [item for item in outdated.outdated_tools(Path("go")) if item]
+    assert {item.name for item in found} == {
+        entry.name for entry in TOOLS if outdated.go_module(entry) == "k8s.io/kubernetes"
     }
-    assert {one.newest for one in found} == {"1.99.0"}
-    assert tool("kubelet").name in {one.name for one in found}
+    assert {item.newest for item in found} == {"1.99.0"}
+    assert tool("kubelet").name in {item.name for item in found}

@@ -1,4 +1,4 @@
-"""What the user is told is what was said."""
+"""Tests of console output."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from kube_ha.toolchain.progress import console, print_error
 SAID = "such as [zone-a], trusted [1, 2], [urn=urn:pulumi:s::p], in [/var/lib]"
 
 
-def test_what_is_in_brackets_is_no_markup(capsys: pytest.CaptureFixture[str]) -> None:
+def test_brackets_are_not_interpreted_as_markup(capsys: pytest.CaptureFixture[str]) -> None:
     print_error(SAID)
     console.print(SAID, soft_wrap=True)
     assert capsys.readouterr().err.splitlines() == [f"error: {SAID}", SAID]

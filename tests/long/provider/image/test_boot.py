@@ -1,4 +1,4 @@
-"""A machine boots from the image: user data runs at once, and what the agent needs is there."""
+"""Tests that boot a machine from the image and check what the agent needs."""
 
 import os
 import shutil
@@ -60,7 +60,7 @@ def image() -> Path:
 
 
 def link_or_copy(source: str, target: str) -> None:
-    """A hard link, except of containerd's databases, which it writes to."""
+    """Create a hard link, but copy containerd's databases because containerd writes to them."""
     if source.endswith(".db"):
         shutil.copy2(source, target)
         return
@@ -71,7 +71,7 @@ def link_or_copy(source: str, target: str) -> None:
 
 
 def seeded(folder: Path) -> Path:
-    """The upper directory of a machine's root, with its user data."""
+    """Create the overlay's upper directory with the user data, and return it."""
     seed = folder / "upper/var/lib/cloud/seed/nocloud"
     seed.mkdir(parents=True)
     (seed / "meta-data").write_text("instance-id: test\n")
@@ -92,7 +92,7 @@ def booted(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Booted]:
     shutil.copytree(lower / "containerd", folder / "containerd", symlinks=True, copy_function=link_or_copy)
     overlay = f"lowerdir={lower}/root,upperdir={upper},workdir={folder}/work"
     joins = " ".join(map(str, cgroups.create(NAME, MEMORY_MB)))
-    # No machine serves beside it.
+    # No other machine needs the CPU.
     cgroups.set_idle_priority(NAME, only_idle=False)
     boot = (
         f"for group in {joins}; do echo $$ > $group; done; "
@@ -103,7 +103,7 @@ def booted(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Booted]:
     console = folder / "console"
     began = time.time()
     with console.open("w") as output:
-        # Mounts and processes are the namespaces', which end with the first process.
+        # The mounts and processes belong to the namespaces, which end with the first process.
         machine = subprocess.Popen(
             ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", boot],
             stdin=subprocess.DEVNULL,
@@ -127,7 +127,7 @@ def test_user_data_wrote_its_files_before_its_commands_ran(booted: Booted) -> No
     assert booted.checks["document"].strip() == "a document"
 
 
-def test_no_unit_failed_and_no_package_brought_a_service_that_starts(booted: Booted) -> None:
+def test_no_unit_failed_and_only_cloud_init_is_enabled(booted: Booted) -> None:
     assert booted.checks["failed"].strip() == ""
     assert booted.checks["enabled"].split() == ["cloud-init-all-stages.service", "enabled", "enabled"]
 
@@ -139,7 +139,7 @@ def test_the_agents_libraries_import(booted: Booted) -> None:
 @pytest.mark.parametrize(
     "program", ["nft", "conntrack", "haproxy", "keepalived", "socat", "ethtool", "mkfs.ext4", "blkid"]
 )
-def test_what_the_agent_starts_is_installed(booted: Booted, program: str) -> None:
+def test_programs_that_the_agent_runs_are_installed(booted: Booted, program: str) -> None:
     assert booted.checks[program].startswith("/")
 
 
@@ -152,6 +152,6 @@ def test_containerd_has_every_image_of_the_artifacts(booted: Booted) -> None:
         assert f"/{name}:" in booted.checks["images"]
 
 
-def test_what_a_machine_says_on_its_console_is_seen(booted: Booted) -> None:
+def test_console_output_is_captured(booted: Booted) -> None:
     assert END in booted.console
     assert "running 'modules:final'" in booted.console

@@ -1,4 +1,4 @@
-"""nft, with nothing but what kube-proxy's image has, lists a Service as kube-proxy wrote it."""
+"""Tests that nft works with only the files in the kube-proxy image."""
 
 import os
 import shutil

@@ -1,4 +1,4 @@
-"""The provider through the real Pulumi engine."""
+"""Tests of the local provider with the real Pulumi engine."""
 
 import json
 import os
@@ -43,7 +43,7 @@ def program(image: Path, user_data: str = "one", size: int = 64, cidr: str = CID
 
 
 def awaiting(seconds: int) -> str:
-    """What waits for these machines in vain: they have no agent that would say that they are ready."""
+    """Return code for a Readiness resource that times out, because these machines have no agent."""
     return f"""
 machines = ["m1", "m2"]
 Readiness("ready", ReadinessArgs(network=network.name, machines=machines, templates={{}}, timeout_seconds={seconds}),
@@ -64,7 +64,7 @@ def test_create_then_no_change_then_destroy(engine: Engine, image: Path, client:
     assert client.resources() == [] if client.socket.exists() else True
 
 
-def test_a_secret_is_nowhere_in_the_state_in_clear(engine: Engine, image: Path) -> None:
+def test_secret_is_not_in_the_state_in_plain_text(engine: Engine, image: Path) -> None:
     output = engine.up(program(image))
     assert "hush-hush" not in output
     assert "hush-hush" not in engine.state()
@@ -79,14 +79,14 @@ def test_new_user_data_updates_the_group_and_restarts_no_machine(engine: Engine,
     assert all(view.template != view.desired_template for view in after)
 
 
-def test_a_change_of_what_cannot_change_replaces(engine: Engine, image: Path, client: Client) -> None:
+def test_changing_an_immutable_property_replaces_the_resource(engine: Engine, image: Path, client: Client) -> None:
     engine.up(program(image))
     output = engine.up(program(image).replace("10.199.", "10.198."))
     assert "replaced" in output
     assert {view.address for view in client.machines(stack=STACK)} == {"10.198.1.21", "10.198.2.21"}
 
 
-def test_refresh_sees_what_vanished_and_up_makes_it_anew(engine: Engine, image: Path, client: Client) -> None:
+def test_refresh_detects_a_deleted_resource_and_up_recreates_it(engine: Engine, image: Path, client: Client) -> None:
     engine.up(program(image))
     (group,) = (resource for resource in client.resources() if resource["kind"] == "MachineGroup")
     client.remove(group["id"])
@@ -95,13 +95,13 @@ def test_refresh_sees_what_vanished_and_up_makes_it_anew(engine: Engine, image: 
     assert len(client.machines(stack=STACK)) == 2
 
 
-def test_refresh_of_what_is_as_it_was_changes_nothing(engine: Engine, image: Path) -> None:
+def test_refresh_without_drift_changes_nothing(engine: Engine, image: Path) -> None:
     engine.up(program(image))
     engine.run("refresh", "--yes", "--skip-preview", "--expect-no-changes")
     engine.run("up", "--yes", "--skip-preview", "--expect-no-changes")
 
 
-def test_a_name_that_is_taken_is_refused_and_says_by_whom(engine: Engine, client: Client) -> None:
+def test_name_conflict_error_names_the_owner(engine: Engine, client: Client) -> None:
     other = {"stack": "other", "urn": "urn:pulumi:other::p::local:index:Network::theirs"}
     client.put("theirs", {"kind": "Network", "owner": other, "spec": {"name": "n", "cidr": CIDR, "zones": ["a"]}})
     try:
@@ -113,7 +113,7 @@ def test_a_name_that_is_taken_is_refused_and_says_by_whom(engine: Engine, client
         purge(client, "other")
 
 
-def test_a_failed_create_says_why_and_leaves_nothing(
+def test_failed_create_reports_the_cause_and_leaves_nothing(
     engine: Engine, image: Path, client: Client, tmp_path: Path
 ) -> None:
     broken = tmp_path / "broken"
@@ -125,7 +125,7 @@ def test_a_failed_create_says_why_and_leaves_nothing(
     assert "MachineGroup" not in kinds
 
 
-def test_readiness_fails_with_what_each_machine_said_last(engine: Engine, image: Path) -> None:
+def test_readiness_error_shows_the_last_output_of_each_machine(engine: Engine, image: Path) -> None:
     output = engine.up(program(image) + awaiting(2), fails=True)
     assert re.search(r"2 machines are not ready after \d+ s", output), output
     assert "m1: running" in output
@@ -138,34 +138,34 @@ def up_until_something_exists(engine: Engine, client: Client) -> subprocess.Pope
     return process
 
 
-def test_what_an_interrupted_engine_never_wrote_down_is_taken_over(engine: Engine, image: Path, client: Client) -> None:
-    nothing = engine.state()
+def test_resources_unrecorded_by_an_interrupted_engine_are_adopted(engine: Engine, image: Path, client: Client) -> None:
+    empty_state = engine.state()
     engine.up(program(image))
     before = {view.machine: view.instance for view in client.machines(stack=STACK)}
-    engine.restore(nothing)
+    engine.restore(empty_state)
     engine.up()
     assert {view.machine: view.instance for view in client.machines(stack=STACK)} == before
     assert len(client.resources()) == 5
 
 
-def test_what_an_engine_knew_and_forgot_is_not_taken_over(engine: Engine, image: Path) -> None:
-    nothing = engine.state()
+def test_resources_removed_from_the_state_are_not_adopted(engine: Engine, image: Path) -> None:
+    empty_state = engine.state()
     engine.up(program(image))
     engine.up()
-    engine.restore(nothing)
+    engine.restore(empty_state)
     assert "kube_ha.local.provider purge --stack" in engine.up(fails=True)
 
 
-def test_what_another_backend_made_is_not_taken_over(engine: Engine, image: Path, tmp_path: Path) -> None:
+def test_resources_of_another_backend_are_not_adopted(engine: Engine, image: Path, tmp_path: Path) -> None:
     engine.up(program(image))
     elsewhere = tmp_path / "elsewhere"
     elsewhere.mkdir()
-    stranger = Engine(elsewhere, engine.root, engine.pulumi)
-    assert "Two clones cannot have the same stack" in stranger.up(program(image), fails=True)
+    other_engine = Engine(elsewhere, engine.root, engine.pulumi)
+    assert "Two clones cannot have the same stack" in other_engine.up(program(image), fails=True)
 
 
 def test_after_an_interrupted_up_the_next_one_works(engine: Engine, image: Path, client: Client) -> None:
-    # However late the interrupt comes, there is something to interrupt.
+    # The Readiness resource keeps the update running until the interrupt arrives.
     engine.program(program(image) + awaiting(100))
     process = up_until_something_exists(engine, client)
     os.killpg(process.pid, signal.SIGINT)
@@ -175,20 +175,20 @@ def test_after_an_interrupted_up_the_next_one_works(engine: Engine, image: Path,
     assert len(client.machines(stack=STACK)) == 2
 
 
-def test_a_provider_that_is_killed_while_it_creates_leaves_nothing(
+def test_provider_killed_during_create_leaves_nothing(
     client: Client, put: Callable[..., dict[str, Any]], image: Path
 ) -> None:
     put("net", "Network", name="kha-test", cidr=CIDR, zones=["zone-a"])
     with subprocess.Popen(["sleep", "600"]) as creator:
         spec = {"name": "v", "network": "kha-test", "zone": "zone-a", "sizeMb": 8}
-        born = processes.process(creator.pid).model_dump()
-        client.put("vol", {"kind": "Volume", "owner": owner("vol"), "spec": spec, "creator": born})
+        creator_process = processes.process(creator.pid).model_dump()
+        client.put("vol", {"kind": "Volume", "owner": owner("vol"), "spec": spec, "creator": creator_process})
         creator.kill()
     assert wait_until(lambda: client.read("vol") is None, 60, 0.05)
     assert client.read("net") is not None
 
 
-def test_destroy_of_what_was_purged_works(engine: Engine, image: Path, client: Client) -> None:
+def test_destroy_succeeds_after_purge(engine: Engine, image: Path, client: Client) -> None:
     engine.up(program(image))
     purge(client, STACK)
     engine.run("destroy", "--yes", "--skip-preview")

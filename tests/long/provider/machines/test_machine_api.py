@@ -1,4 +1,4 @@
-"""The local cloud's API as real machines call it: secrets, objects and routes, each for the roles that may."""
+"""Tests of the local cloud's machine API from real machines: secrets, objects, routes and role permissions."""
 
 import subprocess
 from collections.abc import Callable
@@ -19,7 +19,7 @@ def stack(client: Client, put: Callable[..., dict[str, Any]], image: Path) -> St
     return Stack(client, put, image)
 
 
-def test_a_machine_api_knows_its_caller(stack: Stack) -> None:
+def test_machine_api_identifies_its_caller(stack: Stack) -> None:
     assert stack.ask("m1", "GET", "/instance")[1]["machine"] == "m1"
     assert stack.ask("m1", "GET", "/secrets/key") == (200, "hush")
     stack.put("sec", "Secret", name="key", network=NETWORK, value="hush", readers=["member"])
@@ -27,7 +27,7 @@ def test_a_machine_api_knows_its_caller(stack: Stack) -> None:
     assert stack.ask("m1", "GET", "/secrets/other")[0] == 404
 
 
-def test_an_object_store_keeps_conditions_and_locks(stack: Stack) -> None:
+def test_object_store_enforces_preconditions_and_retention_locks(stack: Stack) -> None:
     path = "/buckets/kha-test-bucket/objects/a/b%20c"
     assert stack.ask("m1", "PUT", path, "one", "If-None-Match: *")[0] == 200
     assert stack.ask("m2", "PUT", path, "two", "If-None-Match: *")[0] == 412
@@ -40,7 +40,7 @@ def test_an_object_store_keeps_conditions_and_locks(stack: Stack) -> None:
     assert stack.ask("m1", "GET", "/buckets/other/objects")[0] == 404
 
 
-def test_a_route_sends_a_machine_its_pods(stack: Stack) -> None:
+def test_route_delivers_pod_traffic_to_its_machine(stack: Stack) -> None:
     assert stack.ask("m1", "PUT", "/routes", {"cidr": "10.244.1.0/24"})[0] == 200
     namespace = f"kha-{NETWORK}.m.m1"
     subprocess.run(["ip", "-n", namespace, "address", "add", "10.244.1.1/24", "dev", "lo"], check=True)
@@ -48,30 +48,30 @@ def test_a_route_sends_a_machine_its_pods(stack: Stack) -> None:
     assert stack.ask("m1", "PUT", "/routes", {"cidr": "10.199.1.0/24"})[0] == 400
 
 
-def test_a_pod_without_a_route_is_not_looked_for_outside(stack: Stack) -> None:
-    look = ["ip", "-n", f"kha-{NETWORK}.router", "route", "get", "10.245.9.1"]
-    assert "dev outside" in subprocess.run(look, capture_output=True, text=True, check=False).stdout
+def test_blackhole_keeps_unrouted_pod_traffic_inside_the_network(stack: Stack) -> None:
+    route_lookup = ["ip", "-n", f"kha-{NETWORK}.router", "route", "get", "10.245.9.1"]
+    assert "dev outside" in subprocess.run(route_lookup, capture_output=True, text=True, check=False).stdout
     assert stack.ask("m1", "PUT", "/blackholes", {"cidr": "10.245.0.0/16"})[0] == 200
-    assert subprocess.run(look, capture_output=True, check=False).returncode != 0
+    assert subprocess.run(route_lookup, capture_output=True, check=False).returncode != 0
     assert "10.245" not in str(stack.ask("m1", "GET", "/routes")[1])
     assert stack.ask("m1", "PUT", "/blackholes", {"cidr": "10.0.0.0/8"})[0] == 400
 
 
-def test_a_master_keeps_the_routes_of_machines_that_do_not(stack: Stack) -> None:
+def test_control_plane_node_manages_routes_of_other_machines(stack: Stack) -> None:
     cidr = "10.244.2.0/24"
     assert stack.ask("m1", "PUT", "/routes", {"cidr": cidr, "via": "10.199.2.21"})[0] == 200
     assert {"cidr": cidr, "via": "10.199.2.21"} in stack.ask("m1", "GET", "/routes")[1]
     subprocess.run(["ip", "-n", f"kha-{NETWORK}.m.m2", "address", "add", "10.244.2.1/24", "dev", "lo"], check=True)
     assert reached("10.244.2.1", f"kha-{NETWORK}.m.m1")
     assert stack.ask("m1", "PUT", "/routes", {"cidr": cidr, "via": "10.199.2.99"})[0] == 404
-    # Somebody else's by now: whoever ends it had an older one in mind.
+    # The route now points at another machine, so this outdated request must not delete it.
     assert stack.ask("m1", "DELETE", f"/routes?cidr={cidr}&via=10.199.1.21")[0] == 200
     assert stack.ask("m1", "GET", "/routes")[1] != []
     assert stack.ask("m1", "DELETE", f"/routes?cidr={cidr}&via=10.199.2.21")[0] == 200
     assert stack.ask("m1", "GET", "/routes")[1] == []
 
 
-def test_a_worker_gets_neither_routes_nor_the_stores(stack: Stack) -> None:
+def test_worker_is_denied_routes_buckets_and_secrets(stack: Stack) -> None:
     stack.group(role="worker")
     assert stack.ask("m1", "GET", "/instance")[0] == 200
     assert stack.ask("m1", "PUT", "/routes", {"cidr": "10.244.1.0/24"})[0] == 403
@@ -82,7 +82,7 @@ def test_a_worker_gets_neither_routes_nor_the_stores(stack: Stack) -> None:
     assert stack.ask("m1", "POST", "/wrap", "x")[0] == 403
 
 
-def test_masters_write_the_secret_that_is_theirs_to_write_and_workers_read_it(stack: Stack) -> None:
+def test_secret_permissions_follow_its_readers_and_writers(stack: Stack) -> None:
     spec = {"name": "token", "network": NETWORK, "value": "", "readers": ["worker"], "writers": ["master"]}
     stack.put("token", "Secret", **spec)
     assert stack.ask("m1", "PUT", "/secrets/token", "abc")[0] == 200

@@ -1,4 +1,4 @@
-"""The supervisor with real machines: what dies comes back, what is cut is cut, and nothing is left at the end."""
+"""Tests of the supervisor with real machines: replacement, network cuts and cleanup."""
 
 import os
 import signal
@@ -42,7 +42,7 @@ def idle(machine: str) -> bool:
 
 
 def heavy() -> bool:
-    """Whether what else the host runs leaves the processors to the machines."""
+    """Return whether the machines have CPU priority over other processes on the host."""
     weights = {"cpu.weight": cgroups.HEAVY, "cpu.shares": cgroups.HEAVY * 1024 // cgroups.DEFAULT}
     groups = [folder / cgroups.PARENT for folder in cgroups.hierarchies()]
     return any(
@@ -61,7 +61,7 @@ def stack(client: Client, put: Callable[..., dict[str, Any]], image: Path) -> St
     return Stack(client, put, image)
 
 
-def test_a_machine_that_boots_takes_no_processor_from_those_that_serve(stack: Stack) -> None:
+def test_booting_machine_has_idle_cpu_priority(stack: Stack) -> None:
     assert (idle("m1"), idle("m2"), heavy()) == (True, True, False)
     assert stack.ask("m1", "PUT", "/instance/status", READY)[0] == 200
     assert (idle("m1"), idle("m2"), heavy()) == (False, True, False)
@@ -70,8 +70,8 @@ def test_a_machine_that_boots_takes_no_processor_from_those_that_serve(stack: St
     assert heavy()
 
 
-def test_a_machine_that_is_cut_off_takes_no_processor_from_those_that_serve(stack: Stack) -> None:
-    """An API server that is cut off from its etcd spins."""
+def test_cut_machine_has_idle_cpu_priority(stack: Stack) -> None:
+    """An API server that cannot reach etcd uses a lot of CPU."""
     for machine in ("m1", "m2"):
         assert stack.ask(machine, "PUT", "/instance/status", READY)[0] == 200
     stack.faults.cut("m2", CutKind.SILENT)
@@ -81,7 +81,7 @@ def test_a_machine_that_is_cut_off_takes_no_processor_from_those_that_serve(stac
     eventually(lambda: not idle("m2"), "m2 has its share")
 
 
-def test_a_machine_that_dies_comes_back_fresh_as_itself(stack: Stack) -> None:
+def test_dead_machine_is_replaced_with_the_same_address_and_a_new_disk(stack: Stack) -> None:
     before = stack.views()["m1"]
     stack.inside("m1", "touch /tmp/trace")
     assert before.init_pid
@@ -93,8 +93,8 @@ def test_a_machine_that_dies_comes_back_fresh_as_itself(stack: Stack) -> None:
     assert reached(after.address)
 
 
-def test_a_machine_that_is_killed_does_not_take_leave(stack: Stack) -> None:
-    """As one without power: who has a connection to it is not told, or drills would flatter the control plane."""
+def test_killed_machine_does_not_close_its_connections(stack: Stack) -> None:
+    """Peers must get no notice, as in a power failure. Otherwise drill results would be too good."""
     init = stack.views()["m2"].init_pid
     greet = ["nsenter", f"--target={init}", "--net", "--pid", "--", sys.executable, "-c", GREET]
     with subprocess.Popen(greet, stdout=subprocess.PIPE, text=True) as server:
@@ -128,7 +128,7 @@ def test_a_volume_outlives_its_machine_and_a_wiped_one_is_empty(stack: Stack) ->
 
 
 @pytest.mark.parametrize("kind", [CutKind.LINK, CutKind.SILENT, CutKind.ONE_WAY])
-def test_a_cut_zone_is_unreachable_until_healed_and_the_rest_is_not(stack: Stack, kind: CutKind) -> None:
+def test_only_the_cut_zone_is_unreachable_until_healed(stack: Stack, kind: CutKind) -> None:
     others, cut = ["10.199.1.21"], ["10.199.2.21", "10.199.0.11"]
     assert all(reached(address) for address in others + cut)
     stack.faults.cut("zone-b", kind)
@@ -138,7 +138,7 @@ def test_a_cut_zone_is_unreachable_until_healed_and_the_rest_is_not(stack: Stack
     assert all(reached(address) for address in others + cut)
 
 
-def test_a_machine_that_is_cut_from_its_peers_is_reached_by_all_others_and_yields_its_processors(stack: Stack) -> None:
+def test_peer_cut_blocks_only_peers_and_lowers_cpu_priority(stack: Stack) -> None:
     stack.put("vol2", "Volume", name="b2", network=NETWORK, zone="zone-b", sizeMb=16)
     edge = {"machine": "b2", "zone": "zone-b", "address": "10.199.0.11", "edge": True, "volume": "b2"}
     stack.group(slots=[*MACHINES[:2], edge])
@@ -173,8 +173,8 @@ def test_a_cut_outlives_the_machine_and_the_supervisor(stack: Stack) -> None:
 
 
 @pytest.mark.parametrize("kind", [CutKind.LINK, CutKind.ONE_WAY])
-def test_a_machine_between_two_boots_is_cut_and_healed_like_any_other(stack: Stack, kind: CutKind) -> None:
-    # It has no cable then.
+def test_machine_between_boots_can_be_cut_and_healed(stack: Stack, kind: CutKind) -> None:
+    # A machine has no network link between boots.
     subprocess.run(["ip", "-n", f"kha-{NETWORK}.m.m2", "link", "delete", "eth0"], check=True)
     stack.faults.cut("m2", kind)
     stack.faults.cut("m1", kind)
@@ -195,7 +195,7 @@ def end_supervisor(client: Client, number: signal.Signals) -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
-def test_a_new_supervisor_adopts_what_runs_and_keeps_it(stack: Stack, number: signal.Signals) -> None:
+def test_new_supervisor_adopts_running_machines(stack: Stack, number: signal.Signals) -> None:
     stack.ask("m1", "PUT", "/instance/status", {"ready": True, "phase": "up", "message": "fine"})
     before = stack.views()
     end_supervisor(stack.client, number)
@@ -207,10 +207,10 @@ def test_a_new_supervisor_adopts_what_runs_and_keeps_it(stack: Stack, number: si
     assert stack.until(lambda views: views["m1"].incarnation == 2)
 
 
-def test_what_vanished_with_the_host_is_made_anew(stack: Stack) -> None:
+def test_machines_and_network_are_recreated_after_a_host_reboot(stack: Stack) -> None:
     end_supervisor(stack.client, signal.SIGKILL)
     for pid in containers():
-        # One may take another with it.
+        # Killing one process can end another.
         with suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)
     for name in netns.names(f"kha-{NETWORK}."):
@@ -220,12 +220,12 @@ def test_what_vanished_with_the_host_is_made_anew(stack: Stack) -> None:
 
 
 def containers() -> list[int]:
-    """Pids of the network's machines' containers."""
+    """Return the PIDs of the containers of the network's machines."""
     pids = [int(folder.name) for folder in Path("/proc").iterdir() if folder.name.isdigit()]
     return [pid for pid in pids if any(word.startswith(f"--machine=kha-{NETWORK}.") for word in arguments(pid))]
 
 
-def test_new_user_data_is_the_next_machines(stack: Stack) -> None:
+def test_new_user_data_applies_to_the_replacement_machine(stack: Stack) -> None:
     first = stack.views()["m1"].template
     second = stack.group("two")["template"]
     status, instance = stack.ask("m1", "GET", "/instance")
@@ -240,7 +240,7 @@ def test_new_user_data_is_the_next_machines(stack: Stack) -> None:
     assert stack.views()["m2"].incarnation == 1
 
 
-def test_a_worker_leaves_in_order_as_long_as_there_is_a_control_plane(stack: Stack) -> None:
+def test_worker_shuts_down_gracefully_only_while_a_control_plane_exists(stack: Stack) -> None:
     def last_words() -> str:
         slots = [{"machine": "w1", "zone": "zone-b", "address": "10.199.2.41"}]
         spec = {"name": "w", "network": NETWORK, "role": "worker", "rolling": True, "slots": slots}
@@ -255,7 +255,7 @@ def test_a_worker_leaves_in_order_as_long_as_there_is_a_control_plane(stack: Sta
     assert "powering off" not in last_words()
 
 
-def test_slots_come_and_go_with_the_group(stack: Stack) -> None:
+def test_changing_slots_adds_and_replaces_machines(stack: Stack) -> None:
     stack.group(
         slots=[
             {"machine": "m1", "zone": "zone-a", "address": "10.199.1.21", "volume": "m1"},
@@ -270,7 +270,7 @@ def test_slots_come_and_go_with_the_group(stack: Stack) -> None:
     assert views["m1"].incarnation == 1
 
 
-def test_a_machine_that_does_not_boot_is_tried_less_and_less(stack: Stack) -> None:
+def test_machine_that_does_not_boot_is_retried_with_backoff(stack: Stack) -> None:
     (stack.image / "root/sbin/init").rename(stack.image / "root/sbin/init.away")
     try:
         stack.faults.kill("m2")
@@ -281,7 +281,7 @@ def test_a_machine_that_does_not_boot_is_tried_less_and_less(stack: Stack) -> No
     stack.until(lambda views: views["m2"].started)
 
 
-def test_purge_leaves_nothing_even_of_what_no_record_has(stack: Stack) -> None:
+def test_purge_removes_everything_even_without_a_state_file(stack: Stack) -> None:
     stack.ask("m1", "POST", "/instance/volume")
     stack.faults.cut("zone-a", CutKind.ONE_WAY)
     root = stack.client.root
