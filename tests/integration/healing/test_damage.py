@@ -1,4 +1,4 @@
-"""Data that is damaged, databases and disks that are full: found, and repaired where a quorum is left without."""
+"""Detection and repair of corrupt data, full databases and full disks in a real etcd cluster."""
 
 import os
 import signal
@@ -23,7 +23,7 @@ __all__ = ["_frequent_checks", "small"]
 pytestmark = pytest.mark.timeout(240)
 
 
-def test_a_value_changed_under_a_running_member_is_found_and_the_member_rebuilt(three: Machines) -> None:
+def test_member_with_an_altered_value_is_detected_and_rebuilt(three: Machines) -> None:
     name = three.follower()
     before = three.listed(name)[name]
     mark(three, name)
@@ -37,7 +37,7 @@ def test_a_value_changed_under_a_running_member_is_found_and_the_member_rebuilt(
     assert three.value("marker", by=name) == MARKER.decode()
 
 
-def test_a_database_file_of_garbage_is_rebuilt(three: Machines) -> None:
+def test_member_with_an_unreadable_database_is_rebuilt(three: Machines) -> None:
     name = three.follower()
     before = three.listed(name)[name]
     with case(three, "three voters", "a dead member's database is garbage", "etcd cannot open it, rebuilt"):
@@ -47,7 +47,7 @@ def test_a_database_file_of_garbage_is_rebuilt(three: Machines) -> None:
         rebuilt(three, name, before)
 
 
-def test_a_corruption_that_nobody_can_be_blamed_for_is_left_to_people(three: Machines) -> None:
+def test_corruption_without_an_identified_member_is_left_to_the_operator(three: Machines) -> None:
     with case(three, "three voters", "CORRUPT without a majority that agrees", "said, nobody rebuilt, cleared by hand"):
         before = three.listed("member-1")
         with three.client() as client:
@@ -70,7 +70,7 @@ def test_the_alarm_of_a_removed_member_is_cleared(three: Machines) -> None:
         three.heal()
 
 
-def test_defragmentation_takes_the_leader_last(three: Machines, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_defragmentation_never_runs_on_the_current_leader(three: Machines, monkeypatch: pytest.MonkeyPatch) -> None:
     order: list[bool] = []
     defragment = type(cluster(three.machines["member-1"]).etcdctl).defragment
 
@@ -80,7 +80,7 @@ def test_defragmentation_takes_the_leader_last(three: Machines, monkeypatch: pyt
 
     monkeypatch.setattr("kube_ha.node.agent.etcd.etcdctl.Etcdctl.defragment", recorded)
     with three.client() as client:
-        # The alarm of the test before is disarmed at every member a moment after it is at one.
+        # The previous test's alarm takes a moment to clear on all members.
         eventually(lambda: client.put("first", b"x", timeout=10), "writes are taken")
         assert all(client.put(f"bulk{number}", b"x" * 400_000, timeout=10) for number in range(60))
     three.etcdctl("member-1", "del", "--prefix", "bulk")
@@ -93,13 +93,13 @@ def test_defragmentation_takes_the_leader_last(three: Machines, monkeypatch: pyt
     assert not any(order)
 
 
-def test_a_database_full_of_history_makes_room_by_itself(small: Machines) -> None:
+def test_nospace_alarm_is_resolved_by_compaction_and_defragmentation(small: Machines) -> None:
     with case(
         small, "three voters, 16 MiB quota", "history fills it: NOSPACE", "compacted, defragmented, cleared"
-    ) as w:
+    ) as writer:
         fill(small, keys=3)
-        served = len(w.acknowledged)
-        eventually(lambda: small.whole() and len(w.acknowledged) > served, "there is room again")
+        served = len(writer.acknowledged)
+        eventually(lambda: small.whole() and len(writer.acknowledged) > served, "there is room again")
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="mounts a small disk: needs root")
@@ -139,7 +139,7 @@ def test_a_full_disk_stops_one_member_until_there_is_space(tmp_path: Path) -> No
         '{"level":"fatal","msg":"failed to repair WAL","error":"unexpected EOF"}',
     ],
 )
-def test_etcds_own_words_for_damage_are_understood(line: str) -> None:
+def test_etcd_corruption_log_lines_are_recognized(line: str) -> None:
     assert repair.find_corruption_error(f"start\n{line}\ngoroutine 1 [running]:") == line
 
 
@@ -152,12 +152,12 @@ def test_etcds_own_words_for_damage_are_understood(line: str) -> None:
         '{"msg":"failed to open WAL","error":"open /var/lib/etcd/u-1-a/member/wal: permission denied"}',
     ],
 )
-def test_what_a_rebuild_would_not_repair_is_no_damage(line: str) -> None:
+def test_errors_that_a_rebuild_cannot_fix_are_not_corruption(line: str) -> None:
     assert repair.find_corruption_error(line) is None
 
 
-def test_health_without_alarms_is_what_quorums_are_counted_by(three: Machines) -> None:
-    """Else an alarm, which all members have at once, would keep each of them from being repaired."""
+def test_quorum_health_check_ignores_alarms(three: Machines) -> None:
+    """An alarm applies to all members at once, so counting it would block every repair."""
     with three.client() as client:
         client.raise_alarm(0, AlarmKind.CORRUPT)
     address = three.members[1].address

@@ -1,4 +1,4 @@
-"""Members that die, lose their disks, are away, come back: each heals by itself and no acknowledged write is lost."""
+"""Self-healing of etcd members after crashes and disk loss, without losing acknowledged writes."""
 
 import signal
 import threading
@@ -35,7 +35,7 @@ def test_empty_disks_form_one_cluster(tmp_path_factory: pytest.TempPathFactory) 
 
 
 @pytest.mark.parametrize(("whose", "find"), [("a follower's", Machines.follower), ("the leader's", Machines.leader)])
-def test_a_machine_that_dies_comes_back_as_itself(three: Machines, whose: str, find: Callable[[Machines], str]) -> None:
+def test_restarted_machine_keeps_its_member_id(three: Machines, whose: str, find: Callable[[Machines], str]) -> None:
     before, name = three.listed("member-1"), find(three)
     with case(three, "three voters", f"{whose} machine dies", "same member, same ID"):
         three.die(name)
@@ -44,13 +44,13 @@ def test_a_machine_that_dies_comes_back_as_itself(three: Machines, whose: str, f
     assert three.listed("member-1") == before
 
 
-def test_etcd_alone_that_dies_is_started(three: Machines) -> None:
+def test_killed_etcd_process_is_restarted(three: Machines) -> None:
     with case(three, "three voters", "one etcd process is killed", "started by its agent"):
         three.kill("member-2")
         three.heal()
 
 
-def test_a_member_that_hangs_is_carried_and_catches_up(three: Machines) -> None:
+def test_cluster_serves_while_a_member_hangs_and_the_member_catches_up(three: Machines) -> None:
     before = three.listed("member-1")
     with case(three, "three voters", "one etcd hangs for 6 s (silent)", "the others serve, it catches up") as writer:
         three.signal("member-3", signal.SIGSTOP)
@@ -63,7 +63,7 @@ def test_a_member_that_hangs_is_carried_and_catches_up(three: Machines) -> None:
     assert three.listed("member-1") == before
 
 
-def test_a_dead_machine_with_a_blank_volume_is_replaced(three: Machines) -> None:
+def test_member_that_lost_its_disk_is_replaced(three: Machines) -> None:
     before = three.listed("member-1")
     with case(three, "three voters", "a machine and its disk are lost", "new ID, three voters"):
         three.lose_disk("member-3")
@@ -73,14 +73,14 @@ def test_a_dead_machine_with_a_blank_volume_is_replaced(three: Machines) -> None
     assert after["member-1"] == before["member-1"]
 
 
-def test_the_leaders_blank_volume_is_replaced(three: Machines) -> None:
+def test_leader_that_lost_its_disk_is_replaced(three: Machines) -> None:
     name = three.leader()
     with case(three, "three voters", "the leader and its disk are lost", "new ID, three voters"):
         three.lose_disk(name)
         three.heal()
 
 
-def test_a_disk_wiped_under_a_running_member_never_votes_again(three: Machines) -> None:
+def test_member_wiped_while_running_rejoins_with_a_new_id(three: Machines) -> None:
     before = three.listed("member-1")
     with case(three, "three voters", "a disk is wiped under its etcd", "process ended, joined under a new ID"):
         three.wipe("member-2")
@@ -90,8 +90,8 @@ def test_a_disk_wiped_under_a_running_member_never_votes_again(three: Machines) 
     assert three.listed("member-1")["member-2"] != before["member-2"]
 
 
-def test_a_disk_emptied_under_a_running_member_is_noticed_while_it_runs(three: Machines) -> None:
-    """Its process goes on without its files until it ends, and two of those would be a quorum lost."""
+def test_wiped_disk_is_detected_while_etcd_still_runs(three: Machines) -> None:
+    """etcd keeps running without its files. If two such members stopped, quorum would be lost."""
     before, name = three.listed("member-1"), three.leader()
     with case(three, "three voters", "the leader's disk is emptied, etcd runs on", "joined under a new ID"):
         three.wipe(name)
@@ -112,7 +112,7 @@ def test_the_volume_of_another_cluster_is_set_aside(three: Machines) -> None:
     assert (kept / "member" / "wal").is_dir()
 
 
-def test_a_member_replaced_while_it_was_away_comes_back_as_nobody(three: Machines) -> None:
+def test_replaced_member_that_returns_sets_its_old_data_aside(three: Machines) -> None:
     with case(three, "three voters", "hung, replaced meanwhile, old disk back", "old disk set aside, joined anew"):
         three.signal("member-3", signal.SIGSTOP)
         time.sleep(1)
@@ -129,7 +129,7 @@ def test_a_member_replaced_while_it_was_away_comes_back_as_nobody(three: Machine
     assert list((three.volume("member-3") / "set-aside").iterdir())
 
 
-def test_a_learner_that_dies_before_it_caught_up_is_replaced_by_the_next(three: Machines) -> None:
+def test_learner_that_dies_before_catching_up_is_replaced(three: Machines) -> None:
     with case(three, "three voters", "blank machine dies as a learner, blank again", "three voters, no learner left"):
         three.lose_disk("member-3")
         eventually(lambda: three.processes("member-3").active(UNIT), "the learner starts")
@@ -138,23 +138,23 @@ def test_a_learner_that_dies_before_it_caught_up_is_replaced_by_the_next(three: 
     assert len(three.etcdctl("member-1", "member", "list").splitlines()) == 3
 
 
-def test_a_learner_whose_join_was_cut_short_is_promoted(three: Machines, monkeypatch: pytest.MonkeyPatch) -> None:
-    promote, cut = EtcdCluster.promote, threading.Event()
+def test_learner_is_promoted_after_an_interrupted_join(three: Machines, monkeypatch: pytest.MonkeyPatch) -> None:
+    promote, interrupted = EtcdCluster.promote, threading.Event()
 
     def silent_store(self: EtcdCluster, member_id: int) -> None:
-        if not cut.is_set():
-            cut.set()
+        if not interrupted.is_set():
+            interrupted.set()
             raise CloudError("the store is silent right before the promotion")
         promote(self, member_id)
 
     monkeypatch.setattr(EtcdCluster, "promote", silent_store)
     with case(three, "three voters", "a blank machine's join ends before its promotion", "three voters"):
         three.lose_disk("member-3")
-        eventually(cut.is_set, "it is a learner")
+        eventually(interrupted.is_set, "it is a learner")
         three.heal()
 
 
-def test_a_machine_that_died_in_the_middle_of_a_change_keeps_nobody_waiting(three: Machines) -> None:
+def test_lock_held_by_a_crashed_machine_does_not_block_repairs(three: Machines) -> None:
     with case(three, "three voters", "one dies holding the lock, is back; a disk is lost", "three voters"):
         three.die("member-2")
         dead = three.machine("member-2")
@@ -164,7 +164,7 @@ def test_a_machine_that_died_in_the_middle_of_a_change_keeps_nobody_waiting(thre
         three.heal()
 
 
-def test_a_learner_of_a_machine_that_never_comes_keeps_nobody_out(three: Machines) -> None:
+def test_stale_learner_does_not_block_a_replacement(three: Machines) -> None:
     address = three.members[0].address.rsplit(".", 1)[0] + ".77"
     with case(three, "three voters", "a learner that never catches up, a lost disk", "replaced beside the learner"):
         endpoint = client_url(three.members[0].address)
@@ -184,7 +184,7 @@ def test_a_learner_of_a_machine_that_never_comes_keeps_nobody_out(three: Machine
     etcdctl.remove((endpoint,), learners[0])
 
 
-def test_quorum_lost_is_regained_with_the_data(three: Machines) -> None:
+def test_quorum_returns_when_members_restart_with_their_data(three: Machines) -> None:
     with case(three, "three voters", "two machines die, come back", "quorum again, nothing formed anew"):
         three.die("member-1", "member-2")
         eventually(lambda: not three.serving("member-3"), "no quorum")
@@ -193,7 +193,7 @@ def test_quorum_lost_is_regained_with_the_data(three: Machines) -> None:
     assert three.record().generation == 1
 
 
-def test_all_machines_restarted_at_once_go_on(three: Machines) -> None:
+def test_cluster_recovers_when_all_machines_restart_at_once(three: Machines) -> None:
     before = three.listed("member-1")
     with case(three, "three voters", "all machines die at once, come back", "same members, same IDs"):
         three.die(*three.names)
@@ -202,7 +202,7 @@ def test_all_machines_restarted_at_once_go_on(three: Machines) -> None:
     assert three.listed("member-1") == before
 
 
-def test_a_blank_disk_without_a_quorum_waits_for_one(three: Machines) -> None:
+def test_member_with_a_blank_disk_waits_for_quorum(three: Machines) -> None:
     with case(three, "three voters", "all die, one disk is lost, it boots first", "forms nothing, then is replaced"):
         three.die(*three.names)
         three.wipe("member-1")
@@ -213,7 +213,7 @@ def test_a_blank_disk_without_a_quorum_waits_for_one(three: Machines) -> None:
         three.heal()
 
 
-def test_a_disk_lost_while_another_member_is_away_waits_for_it(three: Machines) -> None:
+def test_replacement_waits_while_another_member_is_down(three: Machines) -> None:
     with case(three, "three voters", "one disk lost while another is away", "removed only when a quorum is left"):
         three.die("member-1", "member-2")
         three.wipe("member-1")
@@ -223,7 +223,7 @@ def test_a_disk_lost_while_another_member_is_away_waits_for_it(three: Machines) 
         three.heal()
 
 
-def test_without_the_object_store_a_member_starts_with_its_data(three: Machines) -> None:
+def test_member_with_data_starts_without_the_object_store(three: Machines) -> None:
     with case(three, "three voters, store away", "a machine dies, comes back", "starts with its data"):
         three.die("member-3")
         three.boot("member-3")
@@ -233,7 +233,7 @@ def test_without_the_object_store_a_member_starts_with_its_data(three: Machines)
         three.heal()
 
 
-def test_without_the_object_store_a_blank_disk_waits(three: Machines) -> None:
+def test_member_with_a_blank_disk_waits_for_the_object_store(three: Machines) -> None:
     with case(three, "three voters, store away", "a machine and its disk are lost", "waits, then is replaced"):
         three.die("member-3")
         three.wipe("member-3")
@@ -258,11 +258,11 @@ def test_a_new_member_joins_as_a_learner_and_is_promoted(three: Machines) -> Non
 
 @pytest.fixture(scope="module")
 def five(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
-    with Machines(tmp_path_factory.mktemp("five"), 5).running() as made:
-        yield made
+    with Machines(tmp_path_factory.mktemp("five"), 5).running() as machines:
+        yield machines
 
 
-def test_two_of_five_die_at_once_and_come_back(five: Machines) -> None:
+def test_five_members_survive_two_simultaneous_crashes(five: Machines) -> None:
     with case(five, "five voters", "two machines die, come back", "served all the time, five voters") as writer:
         five.die("member-1", "member-4")
         eventually(lambda: len(writer.acknowledged) > 5, "three serve")
@@ -270,7 +270,7 @@ def test_two_of_five_die_at_once_and_come_back(five: Machines) -> None:
         five.heal()
 
 
-def test_two_of_five_lose_their_disks_at_once(five: Machines) -> None:
+def test_five_members_survive_two_simultaneous_disk_losses(five: Machines) -> None:
     before = five.listed("member-1")
     with case(five, "five voters", "two machines and their disks are lost", "replaced one at a time, five voters"):
         five.die("member-2", "member-5")
@@ -278,11 +278,14 @@ def test_two_of_five_lose_their_disks_at_once(five: Machines) -> None:
         five.wipe("member-5")
         five.boot("member-2", "member-5")
         five.heal(SLOW * 2)
-    assert {name for name, one in five.listed("member-1").items() if one != before[name]} == {"member-2", "member-5"}
+    assert {name for name, member_id in five.listed("member-1").items() if member_id != before[name]} == {
+        "member-2",
+        "member-5",
+    }
 
 
 def unreadable(cloud: Any) -> Any:
-    """Secrets are there, the bucket is not."""
+    """Make the bucket unreachable but keep secrets readable."""
     secrets = cloud.secrets
     cloud.secret = lambda name: secrets[name]
     cloud.down = True

@@ -26,12 +26,12 @@ OWN = "member-3"
 
 @pytest.fixture
 def endpoint(three: Machines, tmp_path: Path) -> Iterator[str]:
-    """Of a proxy that prefers `OWN`."""
+    """Yield the URL of a local etcd proxy that prefers `OWN`."""
     with ExitStack() as stack:
         yield f"https://127.0.0.1:{start_passthrough(three.machines[OWN].machine, tmp_path, stack)}"
 
 
-def test_a_learner_gets_no_client_until_it_is_promoted(
+def test_proxy_sends_no_clients_to_a_learner_until_it_is_promoted(
     three: Machines, endpoint: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     etcdctl, held = cluster(three.machines["member-1"]).etcdctl, threading.Event()
@@ -57,8 +57,8 @@ def test_a_learner_gets_no_client_until_it_is_promoted(
     eventually(preferred, "the voter is preferred again")
 
 
-def test_a_member_without_a_leader_passes_the_check(three: Machines) -> None:
-    """Else an election would take all members out."""
+def test_member_without_a_leader_passes_the_proxy_health_check(three: Machines) -> None:
+    """Otherwise a leader election would mark all members as down."""
     three.die("member-1", "member-2")
     eventually(lambda: not three.serving(OWN), "the quorum is lost")
     passes = responds_ok(metrics_url(three.machines[OWN].machine.address, local_proxy.CHECK), timeout=2)

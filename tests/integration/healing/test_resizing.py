@@ -1,4 +1,4 @@
-"""A stack gets fewer members, or more: real ones leave and join under load, and no acknowledged write is lost."""
+"""Scaling a real etcd cluster up and down under load, without losing acknowledged writes."""
 
 from collections.abc import Iterator
 
@@ -24,21 +24,21 @@ def _impatient(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def machines(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
-    made = Machines(tmp_path_factory.mktemp("resized"), request.param)
-    resize(made, request.param)
-    with made.running():
-        yield made
+    machines = Machines(tmp_path_factory.mktemp("resized"), request.param)
+    resize(machines, request.param)
+    with machines.running():
+        yield machines
 
 
 def resize(machines: Machines, members: int) -> tuple[str, ...]:
-    """The program says that the stack has so many members from now on; their names."""
-    addresses = {one.name: one.address for one in machines.members[:members]}
+    """Write the desired member count to the store, as the Pulumi program does. Return the member names."""
+    addresses = {peer.name: peer.address for peer in machines.members[:members]}
     machines.objects[size.KEY] = (size.Size(masters=members, members=addresses).encode(), f"size-{members}")
     return tuple(addresses)
 
 
 def end(machines: Machines, *names: str) -> list[str]:
-    """The cloud is about to end these machines, all at once, and waits until each has left; who has."""
+    """Start terminating the machines at once. Return a list to which each name is added when that member has left."""
     left: list[str] = []
     for name in names:
         leave(machines, name, left)
@@ -56,19 +56,19 @@ def leave(machines: Machines, name: str, left: list[str]) -> None:
     roll = Rolling(context, leaving)
 
     def tick() -> str | None:
-        said = step.tick(context)
+        status = step.tick(context)
         try:
             roll.tick(healthy=False)
         except SystemExit:
             agent.closed = True
-        return said
+        return status
 
     agent.tick = tick
     context.cloud.is_ending = True  # type: ignore[attr-defined]
 
 
 @pytest.mark.parametrize("machines", [3], indirect=True)
-def test_two_of_three_are_ended_at_once_and_two_new_ones_join(machines: Machines) -> None:
+def test_scaling_from_three_members_to_one_and_back(machines: Machines) -> None:
     others = machines.names[1:]
     before = machines.listed("member-1")
     with case(machines, "three voters", "the stack keeps one, both others end at once", "one voter"):
@@ -90,7 +90,7 @@ def test_two_of_three_are_ended_at_once_and_two_new_ones_join(machines: Machines
 
 
 @pytest.mark.parametrize("machines", [5], indirect=True)
-def test_one_that_died_before_it_left_is_taken_out_by_the_others(machines: Machines) -> None:
+def test_member_that_dies_during_scale_down_is_removed_by_the_others(machines: Machines) -> None:
     with case(machines, "five voters", "the stack keeps three; one dies at once, one runs on", "three voters"):
         machines.die("member-5")
         kept = resize(machines, 3)

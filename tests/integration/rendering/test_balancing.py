@@ -1,4 +1,4 @@
-"""HAProxy and Keepalived: accepted by themselves, and what clients are promised when something dies."""
+"""Validation of load balancer configuration by HAProxy, Keepalived and nginx, and Keepalived's stop command."""
 
 import re
 import subprocess
@@ -14,13 +14,17 @@ from tests.support.rendering.fixtures import BALANCERS, MASTERS, STACKS, Judge, 
 
 
 @pytest.mark.parametrize("peer", BALANCERS, ids=lambda peer: peer.name)
-def test_haproxy_accepts_the_front(peer: Peer, accepted: Judge, tool: Tool, tmp_path: Path) -> None:
+def test_haproxy_accepts_the_api_load_balancer_configuration(
+    peer: Peer, accepted: Judge, tool: Tool, tmp_path: Path
+) -> None:
     configuration = haproxy.render(document(Role.BALANCER, peer))
     accepted(scripted(configuration, tmp_path), tool("haproxy"), "-c", "-f", "{}")
 
 
 @pytest.mark.parametrize("scenario", STACKS)
-def test_haproxy_accepts_the_passthrough(scenario: str, accepted: Judge, tool: Tool, tmp_path: Path) -> None:
+def test_haproxy_accepts_the_local_etcd_proxy_configuration(
+    scenario: str, accepted: Judge, tool: Tool, tmp_path: Path
+) -> None:
     configuration = scripted(local_proxy.render(STACKS[scenario]), tmp_path, local_proxy.BACKEND)
     accepted(configuration, tool("haproxy"), "-c", "-f", "{}")
 
@@ -32,13 +36,13 @@ def test_keepalived_accepts_its_configuration(peer: Peer, accepted: Judge, tool:
 
 
 def farewell(balancer: Machine) -> str:
-    """The shell's words of the unit's ExecStop."""
-    (words,) = re.findall(r"^ExecStop=/bin/sh -c '(.*)'$", keepalived.service(balancer), re.M)
-    return str(words)
+    """Return the shell script in the Keepalived unit's ExecStop."""
+    (script,) = re.findall(r"^ExecStop=/bin/sh -c '(.*)'$", keepalived.service(balancer), re.M)
+    return str(script)
 
 
 def in_a_network_of_its_own(tool: Tool, script: str) -> str:
-    """What a shell script with a balancer's interface and address prints."""
+    """Run a script in a new network namespace that has a load balancer's interface and address. Return its output."""
     begin = "ip link add eth0 type veth peer name segment; ip address add 10.77.0.10/24 dev eth0"
     return subprocess.run(
         [tool("unshare"), "--user", "--map-root-user", "--net", "sh", "-c", f"{begin}; {script}"],
@@ -46,25 +50,23 @@ def in_a_network_of_its_own(tool: Tool, script: str) -> str:
     ).stdout  # fmt: skip
 
 
-def test_haproxy_is_stopped_when_the_address_has_left_the_segment_and_can_still_speak_from_it(
-    balancer: Machine, tool: Tool
-) -> None:
+def test_stopping_keepalived_moves_the_virtual_address_to_loopback(balancer: Machine, tool: Tool) -> None:
     keepalived_is_slow = (
         "trap 'sleep 0.3; ip address delete 10.77.0.10/24 dev eth0; exit' TERM; sleep 9 >/dev/null 2>&1 & wait"
     )
-    left = in_a_network_of_its_own(
+    addresses = in_a_network_of_its_own(
         tool, f'sh -c "{keepalived_is_slow}" & MAINPID=$!; sleep 0.1; {farewell(balancer)}; ip -oneline -4 address'
     )
-    assert [line.split()[1:4] for line in left.splitlines()] == [["lo", "inet", "10.77.0.10/32"]]
+    assert [line.split()[1:4] for line in addresses.splitlines()] == [["lo", "inet", "10.77.0.10/32"]]
 
 
-def test_a_keepalived_that_has_ended_by_itself_is_not_waited_for(balancer: Machine, tool: Tool) -> None:
-    left = in_a_network_of_its_own(tool, f"(MAINPID=; {farewell(balancer)}); ip -oneline -4 address")
-    assert [line.split()[1] for line in left.splitlines()] == ["eth0"]
+def test_stop_command_does_not_wait_if_keepalived_has_already_exited(balancer: Machine, tool: Tool) -> None:
+    addresses = in_a_network_of_its_own(tool, f"(MAINPID=; {farewell(balancer)}); ip -oneline -4 address")
+    assert [line.split()[1] for line in addresses.splitlines()] == ["eth0"]
 
 
 @pytest.mark.parametrize("up", [["master-1", "master-3"], []])
-def test_nginx_accepts_the_front_and_leads_to_the_masters_that_are_up_or_else_to_all(
+def test_nginx_routes_to_healthy_masters_or_to_all_if_none_is_healthy(
     up: list[str], balancer: Machine, accepted: Judge, tool: Tool
 ) -> None:
     program, module = tool("nginx"), Path("/usr/lib/nginx/modules/ngx_stream_module.so")
@@ -72,5 +74,5 @@ def test_nginx_accepts_the_front_and_leads_to_the_masters_that_are_up_or_else_to
         pytest.skip("nginx has no stream module")
     configuration = nginx.render(balancer, up)
     accepted(configuration.replace(nginx.MODULE, str(module)), program, "-t", "-c", "{}")
-    led = {words[1].partition(":")[0] for words in options(configuration, "server") if len(words) > 2}
-    assert led == {master.address for master in MASTERS if master.name in up or not up}
+    upstreams = {words[1].partition(":")[0] for words in options(configuration, "server") if len(words) > 2}
+    assert upstreams == {master.address for master in MASTERS if master.name in up or not up}

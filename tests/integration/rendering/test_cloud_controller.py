@@ -1,4 +1,4 @@
-"""The cloud's controller manager, and what kubelets say for it: where a cloud has one, as its project has it."""
+"""Validation of the cloud controller manager's flags and the kubelet's cloud flags by the real binaries."""
 
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.kubernetes import cloud_controller, kubeadm, kubelet
@@ -9,14 +9,14 @@ MASTER = document(Role.MASTER, MASTERS[0]).model_copy(
 )
 
 
-def test_the_program_knows_its_flags(tool: Tool, accepted: Judge) -> None:
+def test_cloud_controller_manager_accepts_its_flags(tool: Tool, accepted: Judge) -> None:
     flags = [f"--{name}={value}" for name, value in cloud_controller.flags(MASTER).items()]
     accepted("", tool("aws-cloud-controller-manager"), *flags, "--version=raw")
 
 
-def test_the_kubelet_knows_what_it_says_of_its_machine(tool: Tool, accepted: Judge) -> None:
+def test_kubelet_accepts_the_cloud_provider_flags(tool: Tool, accepted: Judge) -> None:
     flags = [f"--{name}={value}" for name, value in kubelet.cloud_flags(MASTER.provider_id).items()]
     assert len(flags) == 2
     accepted("", tool("kubelet"), *flags, "--version=raw")
-    given = kubeadm.init_configuration(MASTER, None)["nodeRegistration"]["kubeletExtraArgs"]
-    assert {"name": "provider-id", "value": "aws:///eu-west-1a/i-0abc"} in given
+    extra_args = kubeadm.init_configuration(MASTER, None)["nodeRegistration"]["kubeletExtraArgs"]
+    assert {"name": "provider-id", "value": "aws:///eu-west-1a/i-0abc"} in extra_args

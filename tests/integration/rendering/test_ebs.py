@@ -1,4 +1,4 @@
-"""Volumes of pods on AWS: the driver and its sidecars know the options that they get."""
+"""Validation of the flags of the EBS CSI driver and its sidecars by the real binaries."""
 
 from typing import Any
 
@@ -19,15 +19,15 @@ CONTAINERS = [container for pod in PODS.values() for container in pod["container
 
 
 @pytest.mark.parametrize("container", CONTAINERS, ids=lambda one: "-".join([*one["args"][:1], one["name"]])[:30])
-def test_the_program_knows_its_flags(container: dict[str, Any], accepted: Judge) -> None:
+def test_container_binary_accepts_its_flags(container: dict[str, Any], accepted: Judge) -> None:
     name = next((one for one in PACKAGES if f"/{one}:" in container["image"]), "")
     program = cache.folder(TOOL) / name
     if not program.exists():
         pytest.skip(f"{program} is not there: `make rehearse STACK=dev-aws BOOT=1` builds it")
     mode = container["args"][:1] if name == DRIVER else []
     flags = container["args"][len(mode) :]
-    known = accepted("", str(program), *mode, "--help")
-    offered = (known.stdout + known.stderr).split()
+    result = accepted("", str(program), *mode, "--help")
+    offered = (result.stdout + result.stderr).split()
     unknown = [flag for flag in flags if not {flag.partition("=")[0], flag.partition("=")[0][1:]} & set(offered)]
     assert flags
     assert unknown == []

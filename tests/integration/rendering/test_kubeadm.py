@@ -1,4 +1,4 @@
-"""kubeadm's configuration: accepted by kubeadm, and what it promises of the control plane."""
+"""Validation of the rendered kubeadm configuration by kubeadm."""
 
 import itertools
 import json
@@ -22,14 +22,16 @@ HOSTS = [
 
 @pytest.mark.parametrize("scenario", STACKS)
 @pytest.mark.parametrize("host", HOSTS, ids=str)
-def test_kubeadm_accepts_it_on_every_kind_of_machine(scenario: str, host: Host, accepted: Judge, tool: Tool) -> None:
+def test_kubeadm_accepts_the_configuration_for_every_host_type(
+    scenario: str, host: Host, accepted: Judge, tool: Tool
+) -> None:
     configuration = kubeadm.render(STACKS[scenario], host, "abcdef.0123456789abcdef")
     accepted(configuration, tool("kubeadm"), "config", "validate", "--config", "{}")
 
 
 @pytest.fixture
 def api_server_pod(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, tool: Tool) -> Callable[[Machine], str]:
-    """The manifest that kubeadm makes, with what is in the folder `patches`."""
+    """Return a function that renders the API server manifest with kubeadm, applying the `patches` directory."""
     monkeypatch.setenv("KUBEADM_INIT_DRYRUN_DIR", str(tmp_path))
     (tmp_path / "patches").mkdir()
 
@@ -43,7 +45,7 @@ def api_server_pod(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, tool: Tool) 
     return made
 
 
-def test_an_api_server_insists_on_verified_kubelets_where_it_is_told_to(
+def test_patch_makes_the_api_server_verify_kubelet_certificates(
     master: Machine, tmp_path: Path, api_server_pod: Callable[[Machine], str]
 ) -> None:
     path, patch = kubeadm.VERIFYING_KUBELETS
@@ -51,7 +53,7 @@ def test_an_api_server_insists_on_verified_kubelets_where_it_is_told_to(
     assert f"--kubelet-certificate-authority={kubeadm.PKI}/ca.crt" in api_server_pod(master)
 
 
-def test_the_first_issuer_of_an_api_server_is_the_one_that_aws_knows(
+def test_s3_issuer_is_the_first_service_account_issuer_on_aws(
     master: Machine, api_server_pod: Callable[[Machine], str]
 ) -> None:
     made = api_server_pod(

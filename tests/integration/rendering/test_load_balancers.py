@@ -1,4 +1,4 @@
-"""Configuration for load balancers that teams have already: their own tools or their makers' schemas accept it."""
+"""Validation of the configuration for external load balancers by their own tools or vendor schemas."""
 
 import json
 import subprocess
@@ -11,7 +11,7 @@ from tests.support.rendering.fixtures import Judge, Tool
 from tests.support.rendering.load_balancers import written
 
 F5_MODULE = "github.com/F5Networks/k8s-bigip-ctlr/v2@v2.20.2"
-"""F5's own controller for Kubernetes, which has the schema of AS3."""
+"""F5's Kubernetes controller, which contains the AS3 schema."""
 F5_SUM = "h1:QyEs7el2INrys40wwF5jIW5+q5uBa7rNsNEsUtroRvw="
 
 
@@ -28,13 +28,13 @@ def test_envoy_accepts_its_configuration(accepted: Judge) -> None:
     accepted(written("envoy"), str(envoy), "--mode", "validate", "--config-path", "{}", name="envoy.yaml")
 
 
-def test_f5_accepts_its_declaration_by_the_schema_of_as3(tool: Tool) -> None:
+def test_f5_declaration_matches_the_as3_schema(tool: Tool) -> None:
     download = [tool("go"), "mod", "download", "-json", F5_MODULE]
     module = json.loads(subprocess.run(download, cwd="/", capture_output=True, text=True, check=True).stdout)
     assert module["Sum"] == F5_SUM
     (schema,) = Path(module["Dir"], "schemas").glob("as3-schema-*.json")
-    judge = Draft7Validator(json.loads(schema.read_text()))
+    validator = Draft7Validator(json.loads(schema.read_text()))
     declaration = json.loads(written("f5"))
-    assert [error.message for error in judge.iter_errors(declaration)] == []
+    assert [error.message for error in validator.iter_errors(declaration)] == []
     declaration["kube_ha_local"]["kubernetes"]["ready"]["interval"] = "often"
-    assert not judge.is_valid(declaration)
+    assert not validator.is_valid(declaration)

@@ -1,4 +1,4 @@
-"""Volumes of local stacks: what makes them runs where its image is, and takes what it is given."""
+"""Tests of the local-path provisioner, which provides volumes on local stacks."""
 
 import subprocess
 from pathlib import Path
@@ -11,31 +11,33 @@ from kube_ha.toolchain import add_ons
 from tests.support.rendering.fixtures import Judge, Tool
 
 
-def test_its_version_is_the_one_that_is_built() -> None:
+def test_provisioner_version_matches_the_built_version() -> None:
     assert local_storage.VERSION == add_ons.LOCAL_PATH_PROVISIONER
 
 
-def test_claims_that_name_no_class_get_a_volume_where_their_pod_runs() -> None:
-    made = local_storage.storage_class()
-    assert default_class_names([made]) == {"local-path"}
-    assert made["volumeBindingMode"] == "WaitForFirstConsumer"
+def test_default_storage_class_binds_on_first_consumer() -> None:
+    manifest = local_storage.storage_class()
+    assert default_class_names([manifest]) == {"local-path"}
+    assert manifest["volumeBindingMode"] == "WaitForFirstConsumer"
 
 
-def test_no_registry_is_asked_for_its_image() -> None:
+def test_provisioner_image_is_never_pulled() -> None:
     (container,) = local_storage.deployment()["spec"]["template"]["spec"]["containers"]
     (helper,) = local_storage.helper()["spec"]["containers"]
-    assert {(one["image"], one["imagePullPolicy"]) for one in (container, helper)} == {(local_storage.IMAGE, "Never")}
+    assert {(spec["image"], spec["imagePullPolicy"]) for spec in (container, helper)} == {
+        (local_storage.IMAGE, "Never")
+    }
 
 
-def test_the_program_knows_its_flags(tool: Tool, accepted: Judge) -> None:
+def test_provisioner_accepts_its_flags(tool: Tool, accepted: Judge) -> None:
     (container,) = local_storage.deployment()["spec"]["template"]["spec"]["containers"]
     command, *flags = container["args"]
-    known = accepted("", tool("local-path-provisioner"), command, "--help").stdout
-    assert [flag for flag in flags if flag.partition("=")[0] not in known] == []
+    help_text = accepted("", tool("local-path-provisioner"), command, "--help").stdout
+    assert [flag for flag in flags if flag.partition("=")[0] not in help_text] == []
 
 
 @pytest.mark.parametrize("name", ["a", "with space"])
-def test_folders_are_anybodys_and_go_with_what_is_in_them(tmp_path: Path, name: str) -> None:
+def test_volume_directory_is_world_writable_and_removed_on_teardown(tmp_path: Path, name: str) -> None:
     folder = tmp_path / name
 
     def run(script: str) -> None:

@@ -1,4 +1,4 @@
-"""What a machine boots from: cloud-init's user data, systemd's units, containerd's configuration."""
+"""Validation of cloud-init user data, systemd units, containerd configuration and the bootstrap script."""
 
 import hashlib
 import itertools
@@ -24,7 +24,7 @@ def test_cloud_init_accepts_the_user_data(kind: str, accepted: Judge, tool: Tool
 
 @pytest.mark.parametrize("unit", UNITS)
 def test_systemd_accepts_the_unit(unit: str, accepted: Judge, tool: Tool) -> None:
-    # systemd also looks whether the programs are there; ours are on the machine.
+    # systemd also checks that the executables exist, but they are installed only on cluster machines.
     content = re.sub(r"(/opt/kube-ha/bin/[\w-]+|/usr/local/sbin/kube-ha-\w+|/usr/sbin/\w+)", "/bin/true", UNITS[unit])
     accepted(content, tool("systemd-analyze"), "verify", "--man=no", "{}", name=unit)
 
@@ -41,7 +41,7 @@ def test_containerd_accepts_its_configuration(container: bool, cgroup_v1: bool, 
 
 
 class Bootstrap:
-    """The bootstrap script in a folder of its own, with a bucket that is a folder."""
+    """The bootstrap script, run in a temporary directory with a local directory as its bucket."""
 
     def __init__(self, folder: Path, machine: Machine) -> None:
         self.root, self.bucket = folder / "root", folder / "bucket"
@@ -68,26 +68,26 @@ def bootstrap(tmp_path: Path, master: Machine) -> Bootstrap:
     return Bootstrap(tmp_path, master)
 
 
-def test_the_agent_and_its_libraries_are_unpacked_where_the_unit_looks(bootstrap: Bootstrap) -> None:
-    answer = bootstrap.run()
-    assert answer.returncode == 0, answer.stderr
+def test_bootstrap_unpacks_the_agent_and_its_libraries(bootstrap: Bootstrap) -> None:
+    result = bootstrap.run()
+    assert result.returncode == 0, result.stderr
     assert (bootstrap.root / "agent/hello.txt").read_text() == "bundle"
     assert (bootstrap.root / "libraries" / bootstrap.sha256["libraries"] / "hello.txt").read_text() == "libraries"
 
 
-def test_what_the_image_has_already_is_not_fetched(bootstrap: Bootstrap) -> None:
+def test_bootstrap_does_not_download_libraries_already_in_the_image(bootstrap: Bootstrap) -> None:
     (bootstrap.root / "libraries" / bootstrap.sha256["libraries"]).mkdir(parents=True)
     (bootstrap.bucket / "libraries").unlink()
     assert bootstrap.run().returncode == 0
 
 
-def test_an_archive_of_another_content_is_not_unpacked(bootstrap: Bootstrap) -> None:
+def test_bootstrap_rejects_an_archive_with_a_wrong_checksum(bootstrap: Bootstrap) -> None:
     (bootstrap.bucket / "bundle").write_bytes(archive("hello.txt", "other"))
     assert bootstrap.run().returncode != 0
     assert not (bootstrap.root / "agent").exists()
 
 
-def test_a_fetch_that_failed_leaves_nothing_behind_that_a_later_one_trips_over(bootstrap: Bootstrap) -> None:
+def test_bootstrap_succeeds_after_a_failed_download(bootstrap: Bootstrap) -> None:
     content = (bootstrap.bucket / "bundle").read_bytes()
     (bootstrap.bucket / "bundle").write_bytes(content[:20])
     assert bootstrap.run().returncode != 0

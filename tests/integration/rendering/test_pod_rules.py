@@ -1,4 +1,4 @@
-"""The rules for pods, with packets: a machine, a pod on it, and what is outside, each a network namespace."""
+"""Packet tests of the nftables rules for pods. The machine, a pod and the outside are network namespaces."""
 
 import sys
 from pathlib import Path
@@ -45,13 +45,13 @@ done
 
 
 def reached(folder: Path, rules: str) -> set[str]:
-    """Who reaches what."""
+    """Return "<source> <address>" for each connection that succeeds under the rules."""
     (folder / "rules.nft").write_text(rules)
     return set(in_namespaces("bash", "-c", WORLD, "-", sys.executable, folder / "rules.nft"))
 
 
-def test_pods_reach_what_is_outside_with_their_machines_address_but_not_its_metadata(tmp_path: Path) -> None:
-    """Nor does anybody reach the stranger who has the address of a Service that kube-proxy does not know yet."""
+def test_pods_reach_external_hosts_but_not_instance_metadata(tmp_path: Path) -> None:
+    """A Service IP that kube-proxy does not know yet must also not reach an external host with that address."""
     assert reached(tmp_path, cni.rules(PODS, SERVICES)) == {
         "machine 10.77.0.1",
         "pod 10.77.0.1",
@@ -59,9 +59,9 @@ def test_pods_reach_what_is_outside_with_their_machines_address_but_not_its_meta
     }
 
 
-def test_where_the_user_brings_a_network_plugin_no_address_is_translated(tmp_path: Path) -> None:
+def test_pod_traffic_is_not_masqueraded_with_a_custom_cni_plugin(tmp_path: Path) -> None:
     assert reached(tmp_path, cni.rules(None, SERVICES)) == {"machine 10.77.0.1", "machine 169.254.169.254"}
 
 
-def test_a_service_that_kube_proxy_knows_leads_to_another_machine(tmp_path: Path) -> None:
+def test_service_known_to_kube_proxy_is_routed_to_another_machine(tmp_path: Path) -> None:
     assert {"machine 10.96.0.1", "pod 10.96.0.1"} <= reached(tmp_path, cni.rules(PODS, SERVICES) + KUBE_PROXY)

@@ -1,4 +1,4 @@
-"""Two Keepalived with the configurations of balancers, each in a network of its own: who has the address when."""
+"""Handover of the virtual address between two real Keepalived processes in separate network namespaces."""
 
 import os
 import signal
@@ -51,16 +51,16 @@ def hand_over(tool: Tool, folder: Path) -> str:
     command = [tool("unshare"), "--user", "--map-root-user", "--net", "--mount", "sh", "-euc", script]
     with subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True
-    ) as running:
+    ) as process:
         try:
-            said, wrong = running.communicate(timeout=120)
+            stdout, stderr = process.communicate(timeout=120)
         finally:
-            os.killpg(running.pid, signal.SIGKILL)
-    assert running.returncode == 0, wrong
-    return said
+            os.killpg(process.pid, signal.SIGKILL)
+    assert process.returncode == 0, stderr
+    return stdout
 
 
-def test_a_balancer_that_listens_is_given_the_address_and_does_not_wait_for_silence(tool: Tool, tmp_path: Path) -> None:
+def test_standby_takes_the_virtual_address_without_waiting_for_a_timeout(tool: Tool, tmp_path: Path) -> None:
     assert keepalived.vrrp_sockets(hand_over(tool, tmp_path))
     # Priority 0 is how VRRP gives the address away (RFC 5798, section 6.4.2).
     assert "received priority 0 advertisement" in (tmp_path / "second.log").read_text()

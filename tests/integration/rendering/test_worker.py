@@ -1,4 +1,4 @@
-"""A worker's cloud-init: accepted by the tools that read it, and alike the masters where it must be."""
+"""Validation of a worker's cloud-init files by the tools that read them."""
 
 import hashlib
 import json
@@ -20,18 +20,18 @@ from tests.support.rendering.worker import TOKEN, files
 
 
 @pytest.mark.parametrize("host", [LOCAL, CLOUD], ids=str)
-def test_kubeadm_accepts_how_it_joins(host: Host, accepted: Judge, tool: Tool) -> None:
+def test_kubeadm_accepts_the_join_configuration(host: Host, accepted: Judge, tool: Tool) -> None:
     accepted(files(host)[worker.JOIN], tool("kubeadm"), "config", "validate", "--config", "{}")
 
 
 @pytest.mark.parametrize("host", [LOCAL, CLOUD], ids=str)
-def test_a_shell_accepts_the_preparation(host: Host, accepted: Judge) -> None:
+def test_prepare_script_is_valid_shell(host: Host, accepted: Judge) -> None:
     accepted(files(host)[worker.PREPARE], "sh", "-n", "{}")
 
 
 @pytest.mark.parametrize("unit", [containerd.UNIT, kubelet.UNIT, worker.PREPARE_UNIT, worker.JOIN_UNIT, failover.UNIT])
 def test_systemd_accepts_the_units(unit: str, accepted: Judge, tool: Tool) -> None:
-    # What it starts is the worker's, not this machine's.
+    # The unit's executables exist only on workers.
     text = re.sub(r"(?m)^(ExecStart=)\S+", r"\1/bin/true", files()[f"/etc/systemd/system/{unit}"])
     accepted(text, tool("systemd-analyze"), "verify", "--recursive-errors=no", "{}", name=unit)
 
@@ -48,45 +48,41 @@ kubeadm join phase preflight --config {{}} 2>&1 | grep -c FileAvailable || true
 
 @needs_root
 @pytest.mark.parametrize("cleaned", [False, True])
-def test_kubeadm_begins_anew_where_its_first_join_failed_half_way(
-    tmp_path: Path, accepted: Judge, tool: Tool, *, cleaned: bool
-) -> None:
-    """It writes these files, asks for the Node once, and from then on refuses because of them."""
+def test_kubeadm_can_retry_after_a_partial_join(tmp_path: Path, accepted: Judge, tool: Tool, *, cleaned: bool) -> None:
+    """kubeadm writes these files before it waits for the Node. If the wait fails, the files block every retry."""
     program(tmp_path / "systemctl", 'echo "$*" >> "$0.asked"')
-    own = files()
-    before = re.findall(r"(?m)^ExecStartPre=(.*)$", own[f"/etc/systemd/system/{worker.JOIN_UNIT}"])
+    rendered = files()
+    before = re.findall(r"(?m)^ExecStartPre=(.*)$", rendered[f"/etc/systemd/system/{worker.JOIN_UNIT}"])
     script = JOIN.format(before="\n".join(before) if cleaned else "").replace("kubeadm", tool("kubeadm"))
     path = f"PATH={tmp_path}:{os.environ['PATH']}"
-    found = accepted(own[worker.JOIN], "unshare", "--mount", "--net", "env", path, "sh", "-c", script)
-    assert found.stdout == ("0\n" if cleaned else "3\n")
+    result = accepted(rendered[worker.JOIN], "unshare", "--mount", "--net", "env", path, "sh", "-c", script)
+    assert result.stdout == ("0\n" if cleaned else "3\n")
     assert ((tmp_path / "systemctl.asked").read_text().startswith(f"stop {kubelet.UNIT}\n")) == cleaned
 
 
 ON_AWS: dict[str, Any] = {"token": "", "cloud": "aws", "secret": "kube-ha/0123/worker-token"}
 
 
-def test_a_worker_on_aws_reads_the_token_as_it_joins_and_no_user_data_holds_one(
-    tmp_path: Path, accepted: Judge, tool: Tool
-) -> None:
-    own = files(**ON_AWS)
-    assert worker.JOIN not in own
-    assert f"ExecStartPre={worker.COMPLETE}\n" in own[f"/etc/systemd/system/{worker.JOIN_UNIT}"]
-    stock = {
+def test_aws_worker_reads_the_join_token_from_secrets_manager(tmp_path: Path, accepted: Judge, tool: Tool) -> None:
+    rendered = files(**ON_AWS)
+    assert worker.JOIN not in rendered
+    assert f"ExecStartPre={worker.COMPLETE}\n" in rendered[f"/etc/systemd/system/{worker.JOIN_UNIT}"]
+    fake_commands = {
         "aws": f'[ "$*" = "{ASKED}" ] && [ "$AWS_DEFAULT_REGION" = eu-west-1 ] && echo {TOKEN}',
         "cloud-init": "case $2 in region) echo eu-west-1;; availability_zone) echo eu-west-1a;; *) echo i-0abc;; esac",
     }
-    for name, answer in stock.items():
+    for name, answer in fake_commands.items():
         program(tmp_path / name, answer)
-    # A stock image has no folder of Kubernetes' own.
+    # A stock image has no Kubernetes directory.
     join = tmp_path / "kubernetes" / "join.json"
-    script = own[worker.COMPLETE].replace(worker.JOIN, str(join))
+    script = rendered[worker.COMPLETE].replace(worker.JOIN, str(join))
     subprocess.run(["sh", "-c", script], env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, check=True)
     assert join.stat().st_mode & 0o777 == 0o600
     written = join.read_text()
     accepted(written, tool("kubeadm"), "config", "validate", "--config", "{}")
-    joining = json.loads(written)
-    assert joining["discovery"]["bootstrapToken"]["token"] == TOKEN
-    flags = {flag["name"]: flag["value"] for flag in joining["nodeRegistration"]["kubeletExtraArgs"]}
+    join_config = json.loads(written)
+    assert join_config["discovery"]["bootstrapToken"]["token"] == TOKEN
+    flags = {flag["name"]: flag["value"] for flag in join_config["nodeRegistration"]["kubeletExtraArgs"]}
     assert (flags["cloud-provider"], flags["provider-id"]) == ("external", "aws:///eu-west-1a/i-0abc")
 
 
@@ -103,29 +99,29 @@ KUBELET = Artifact(name="kubelet", key=f"artifacts/{SHA256}/kubelet", sha256=SHA
 
 @pytest.fixture
 def bucket(tmp_path: Path) -> Path:
-    """What `aws s3 cp` copies from; the first time that it is asked it fails."""
+    """Return the source directory of a fake `aws s3 cp`, whose first call fails."""
     folder = tmp_path / "s3:" / "stack"
     (folder / KUBELET.key).parent.mkdir(parents=True)
     (folder / KUBELET.key).write_bytes(FILE)
     copied = f"[ -e {tmp_path}/asked ] || {{ touch {tmp_path}/asked; exit 1; }}; cp {tmp_path}/s3:/${{8#s3://}} $9"
-    stock = {"aws": copied, "cloud-init": "echo eu-west-1", "sleep": ":"}
-    for name, does in stock.items():
-        program(tmp_path / name, does)
+    fake_commands = {"aws": copied, "cloud-init": "echo eu-west-1", "sleep": ":"}
+    for name, script in fake_commands.items():
+        program(tmp_path / name, script)
     return folder
 
 
 def obtain(folder: Path, artifact: Artifact, **changes: Any) -> None:
     wanted = artifact.model_copy(update={"path": str(folder / "bin" / artifact.path)})
-    own = files(**ON_AWS, bucket="stack", files=(wanted,), **changes)
-    command = ["timeout", "2", "sh", "-c", own[worker_files.OBTAIN]]
+    rendered = files(**ON_AWS, bucket="stack", files=(wanted,), **changes)
+    command = ["timeout", "2", "sh", "-c", rendered[worker_files.OBTAIN]]
     subprocess.run(command, env={"PATH": f"{folder}:/usr/bin:/bin"}, check=True, stderr=subprocess.DEVNULL)
 
 
 @pytest.mark.usefixtures("bucket")
-def test_what_the_image_lacks_is_fetched_until_it_is_there_and_not_again(tmp_path: Path) -> None:
+def test_missing_file_is_downloaded_with_retries_and_only_once(tmp_path: Path) -> None:
     obtain(tmp_path, KUBELET)
-    there = tmp_path / "bin" / "kubelet"
-    assert (there.read_bytes(), there.stat().st_mode & 0o777) == (FILE, 0o755)
+    installed = tmp_path / "bin" / "kubelet"
+    assert (installed.read_bytes(), installed.stat().st_mode & 0o777) == (FILE, 0o755)
     (tmp_path / "aws").write_text("#!/bin/sh\nexit 1\n")
     obtain(tmp_path, KUBELET)
 
@@ -135,19 +131,19 @@ def test_what_the_image_lacks_is_fetched_until_it_is_there_and_not_again(tmp_pat
     ("pod_cidr", "path", "stays"),
     [(None, "cni/portmap", True), ("10.244.0.0/16", "cni/portmap", False), (None, "kubelet", False)],
 )
-def test_cni_binaries_that_the_users_plugin_replaced_stay_at_a_reboot(
+def test_binaries_replaced_by_a_custom_cni_plugin_survive_a_reboot(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, pod_cidr: str | None, path: str, stays: bool
 ) -> None:
     monkeypatch.setattr(cni, "BINARIES", str(tmp_path / "bin/cni"))
-    artifact, there = KUBELET.model_copy(update={"path": path}), tmp_path / "bin" / path
+    artifact, installed = KUBELET.model_copy(update={"path": path}), tmp_path / "bin" / path
     obtain(tmp_path, artifact, pod_cidr=pod_cidr)
-    assert there.read_bytes() == FILE
-    there.write_bytes(b"Calico's")
+    assert installed.read_bytes() == FILE
+    installed.write_bytes(b"Calico's")
     obtain(tmp_path, artifact, pod_cidr=pod_cidr)
-    assert there.read_bytes() == (b"Calico's" if stays else FILE)
+    assert installed.read_bytes() == (b"Calico's" if stays else FILE)
 
 
-def test_a_file_of_another_content_is_not_put_in_place(tmp_path: Path, bucket: Path) -> None:
+def test_file_with_a_wrong_checksum_is_not_installed(tmp_path: Path, bucket: Path) -> None:
     (bucket / KUBELET.key).write_bytes(b"another")
     with pytest.raises(subprocess.CalledProcessError):
         obtain(tmp_path, KUBELET)

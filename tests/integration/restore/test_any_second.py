@@ -1,4 +1,4 @@
-"""`make restore` to a second between two snapshots, on real etcd."""
+"""Point-in-time restore between two snapshots, on real etcd."""
 
 import time
 from collections.abc import Iterator
@@ -19,7 +19,7 @@ KEYS = ChangeKeys(UID)
 
 @pytest.fixture
 def writing(machines: Restorable, monkeypatch: pytest.MonkeyPatch) -> Iterator[Restorable]:
-    """Member 2 keeps changes."""
+    """Yield a cluster in which member-2 uploads the change log."""
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", 0.3)
     machines.snapshot()
     with uploading(machines.machines["member-2"]):
@@ -33,10 +33,10 @@ def segments(machines: Restorable) -> list[Segment]:
 def await_kept(machines: Restorable, key: str) -> None:
     machines.put(key)
     now = int(machines.etcdctl("member-1", "get", key, "-w=fields").split('"Revision" : ')[1].split()[0])
-    eventually(lambda: max((one.last for one in segments(machines)), default=0) >= now, f"{key} is kept")
+    eventually(lambda: max((segment.last for segment in segments(machines)), default=0) >= now, f"{key} is kept")
 
 
-def test_the_second_before_a_deletion_comes_back(writing: Restorable, capsys: pytest.CaptureFixture[str]) -> None:
+def test_restore_to_the_second_before_a_deletion(writing: Restorable, capsys: pytest.CaptureFixture[str]) -> None:
     writing.put("shop/a", "1")
     writing.put("shop/a", "2")
     time.sleep(1.1)
@@ -51,34 +51,34 @@ def test_the_second_before_a_deletion_comes_back(writing: Restorable, capsys: py
     assert writing.value("after") == ""
 
 
-def test_without_a_time_nothing_that_was_kept_is_lost(writing: Restorable) -> None:
+def test_restore_without_a_time_replays_all_uploaded_changes(writing: Restorable) -> None:
     await_kept(writing, "late")
     assert writing.restore(yes=True) == 0
     writing.heal()
     assert writing.value("late") == "x"
 
 
-def test_what_follows_a_gap_is_left_out_and_said(writing: Restorable, capsys: pytest.CaptureFixture[str]) -> None:
+def test_changes_after_a_gap_are_skipped_and_reported(writing: Restorable, capsys: pytest.CaptureFixture[str]) -> None:
     for number in range(3):
         await_kept(writing, f"k{number}")
-    gone = sorted(segments(writing), key=lambda one: one.first)[1]
-    writing.store.delete(KEYS.segment(gone))
+    deleted = sorted(segments(writing), key=lambda segment: segment.first)[1]
+    writing.store.delete(KEYS.segment(deleted))
     assert writing.restore(dry_run=True) == 0
-    words = " ".join(capsys.readouterr().err.split())
-    assert f"revisions {gone.first} to {gone.last} were not kept" in words
+    output = " ".join(capsys.readouterr().err.split())
+    assert f"revisions {deleted.first} to {deleted.last} were not kept" in output
 
 
-def test_what_is_damaged_ends_it_and_what_lacks_a_revision_is_refused(
+def test_replay_stops_at_a_corrupt_segment_and_refuses_a_missing_revision(
     writing: Restorable, capsys: pytest.CaptureFixture[str]
 ) -> None:
     for number in range(3):
         await_kept(writing, f"k{number}")
-    first, second, *_ = sorted(segments(writing), key=lambda one: one.first)
+    first, second, *_ = sorted(segments(writing), key=lambda segment: segment.first)
     content = writing.store.get(KEYS.segment(first))[0]
     writing.store.put(KEYS.segment(second), content[:-9])
     assert writing.restore(dry_run=True) == 0
-    words = " ".join(capsys.readouterr().err.split())
-    assert f"revision {first.last}; {second.name} is damaged" in words
+    output = " ".join(capsys.readouterr().err.split())
+    assert f"revision {first.last}; {second.name} is damaged" in output
     writing.store.put(KEYS.segment(second), content)
     with pytest.raises(RefusedError, match=f"revision {second.first} is missing"):
         writing.restore(dry_run=True)

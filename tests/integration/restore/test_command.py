@@ -1,4 +1,4 @@
-"""`make restore` on real etcd, from the command to its last word: it loses what it said, and refuses what it must."""
+"""The restore command on real etcd: reported data loss, and refusals."""
 
 import re
 import time
@@ -24,15 +24,15 @@ def said(capsys: pytest.CaptureFixture[str]) -> str:
     return " ".join((out + err).split())
 
 
-def test_the_loss_is_exactly_what_the_dry_run_said(machines: Restorable, capsys: pytest.CaptureFixture[str]) -> None:
+def test_data_loss_matches_the_dry_run(machines: Restorable, capsys: pytest.CaptureFixture[str]) -> None:
     machines.put("k", "before")
     snapshot = machines.snapshot()
     for number in range(5):
         machines.put(f"after-{number}")
     capsys.readouterr()
     assert machines.restore(dry_run=True) == 0
-    foretold = re.search(r"lost (\d+) revisions", words := said(capsys))
-    assert foretold is not None, words
+    predicted = re.search(r"lost (\d+) revisions", words := said(capsys))
+    assert predicted is not None, words
     assert "nothing was changed" in words
     assert snapshot.name in words
     with pytest.raises(CloudError):
@@ -40,7 +40,7 @@ def test_the_loss_is_exactly_what_the_dry_run_said(machines: Restorable, capsys:
     assert machines.restore(yes=True) == 0
     lost = re.search(r"lost (\d+) revisions; kept aside", words := said(capsys))
     assert lost is not None, words
-    assert lost[1] == foretold[1] == "5"
+    assert lost[1] == predicted[1] == "5"
     machines.heal()
     machines.put("after the restore")
     assert machines.restore(dry_run=True) == 0
@@ -49,7 +49,7 @@ def test_the_loss_is_exactly_what_the_dry_run_said(machines: Restorable, capsys:
     assert machines.etcdctl("member-1", "get", "--prefix", "after-", "--keys-only") == ""
 
 
-def test_a_restore_while_another_runs_is_refused_until_it_is_superseded(machines: Restorable) -> None:
+def test_second_restore_is_refused_unless_it_supersedes_the_first(machines: Restorable) -> None:
     machines.put("k", "v")
     with restoring(machines, "two of three without the store", "SUPERSEDE=1", "the later order") as snapshot:
         others = [machines.machines[name].cloud for name in ("member-2", "member-3")]
@@ -67,7 +67,7 @@ def test_a_restore_while_another_runs_is_refused_until_it_is_superseded(machines
     assert machines.record().generation == 3
 
 
-def test_a_snapshot_that_no_majority_can_restore_ends_the_command_and_nothing_else(
+def test_restore_of_a_corrupt_snapshot_fails_without_affecting_the_cluster(
     machines: Restorable, capsys: pytest.CaptureFixture[str]
 ) -> None:
     machines.put("k", "v")
@@ -81,7 +81,7 @@ def test_a_snapshot_that_no_majority_can_restore_ends_the_command_and_nothing_el
     assert machines.restore(dry_run=True) == 0, "an order that is void is in nobody's way"
 
 
-def test_what_is_wrong_is_said_before_anything_is_ordered(
+def test_invalid_restore_is_refused_before_the_order_is_written(
     machines: Restorable, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with pytest.raises(RefusedError, match="there is no snapshot to restore"):

@@ -1,4 +1,4 @@
-"""A member that loses power at any step of a restore goes on with it, and so does the cluster when all of them do."""
+"""A restore resumes after a member loses power."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from tests.support.restore.machines import Restorable
 pytestmark = pytest.mark.timeout(240)
 
 
-def test_a_member_that_crashes_between_its_old_data_and_its_new_goes_on(
+def test_restore_resumes_after_a_crash_while_swapping_data_directories(
     machines: Restorable, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     survives(machines, {"member-2"}, "old set aside", monkeypatch)

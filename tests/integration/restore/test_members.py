@@ -1,4 +1,4 @@
-"""Restores of real etcd clusters by machines that look after themselves."""
+"""Restores of real etcd clusters, carried out by the agents."""
 
 import shutil
 from unittest.mock import Mock
@@ -15,7 +15,7 @@ from tests.support.restore.machines import UID, Restorable
 pytestmark = pytest.mark.timeout(240)
 
 
-def test_etcd_becomes_what_the_snapshot_holds_and_nothing_is_deleted(machines: Restorable) -> None:
+def test_restore_loads_the_snapshot_and_sets_old_data_aside(machines: Restorable) -> None:
     machines.put("k", "before")
     machines.put("/registry/masterleases/10.0.0.1")
     with restoring(machines, "three voters", "restore", "the snapshot's content, old data kept aside") as snapshot:
@@ -29,22 +29,22 @@ def test_etcd_becomes_what_the_snapshot_holds_and_nothing_is_deleted(machines: R
     for name in machines.names:
         (kept,) = (machines.volume(name) / "set-aside").iterdir()
         assert f"-{UID}-1-" in kept.name
-        said = machines.processes(name).output_end(UNIT, 0)
-        assert "initial corruption check" not in said, "all have the same, and would wait for each other"
+        log = machines.processes(name).output_end(UNIT, 0)
+        assert "initial corruption check" not in log, "all have the same, and would wait for each other"
 
 
-def test_members_whose_databases_are_all_damaged_say_so_and_are_restored(machines: Restorable) -> None:
+def test_cluster_with_all_databases_corrupt_reports_it_and_is_restored(machines: Restorable) -> None:
     machines.put("k", "before")
     machines.snapshot()
     machines.die(*machines.names)
     for name in machines.names:
         (machines.data(name) / "member/snap/db").write_bytes(b"?" * 1024**2)
     machines.boot()
-    silent = set(machines.names)
+    pending = set(machines.names)
 
     def all_said_so() -> bool:
-        silent.difference_update(name for name, agent in machines.agents.items() if "data is damaged" in agent.said)
-        return not silent
+        pending.difference_update(name for name, agent in machines.agents.items() if "data is damaged" in agent.said)
+        return not pending
 
     eventually(all_said_so, "each names the damage")
     assert machines.restore(yes=True) == 0
@@ -52,7 +52,7 @@ def test_members_whose_databases_are_all_damaged_say_so_and_are_restored(machine
     assert machines.values("k") == {"before"}
 
 
-def test_the_same_snapshot_restored_twice_gives_no_revision_twice(machines: Restorable) -> None:
+def test_restoring_a_snapshot_twice_does_not_reuse_revisions(machines: Restorable) -> None:
     with restoring(machines, "three voters", "restore, and again the same snapshot", "no revision twice") as snapshot:
         machines.await_finished(machines.order(snapshot))
         machines.heal()
@@ -63,7 +63,7 @@ def test_the_same_snapshot_restored_twice_gives_no_revision_twice(machines: Rest
     assert machines.status("member-1").revision > seen, "a client's watch would go on where it never was"
 
 
-def test_a_member_that_comes_late_rewinds_nothing(machines: Restorable) -> None:
+def test_late_member_does_not_undo_writes_made_after_the_restore(machines: Restorable) -> None:
     machines.put("k", "before")
     with restoring(machines, "three voters, one away", "restore; it comes late", "a voter, none rewound") as snapshot:
         machines.die("member-3")
@@ -77,7 +77,7 @@ def test_a_member_that_comes_late_rewinds_nothing(machines: Restorable) -> None:
 
 
 @pytest.mark.parametrize("damage", ["changed", "truncated", "gone", "another"])
-def test_a_snapshot_that_was_damaged_stops_nobody(machines: Restorable, damage: str) -> None:
+def test_corrupt_snapshot_does_not_stop_any_member(machines: Restorable, damage: str) -> None:
     machines.put("k", "v")
     before = machines.listed("member-1"), [machines.pid(name) for name in machines.names]
     another = machines.content(machines.snapshot())
@@ -87,7 +87,7 @@ def test_a_snapshot_that_was_damaged_stops_nobody(machines: Restorable, damage: 
 
     with restoring(machines, f"three voters, snapshot {damage}", "restore", "refused, nobody stopped") as snapshot:
         content = machines.content(snapshot)
-        # Before anybody can fetch it.
+        # Corrupt the snapshot before any member can download it.
         machines.damage(snapshot, {
             "changed": content[:5000] + b"?" + content[5001:], "truncated": content[: len(content) // 2], "gone": None,
             "another": another,
@@ -101,7 +101,7 @@ def test_a_snapshot_that_was_damaged_stops_nobody(machines: Restorable, damage: 
     assert not machines.progress(order).left
 
 
-def test_when_every_disk_is_lost_a_restore_brings_all_back(machines: Restorable) -> None:
+def test_restore_recovers_the_cluster_after_all_disks_are_lost(machines: Restorable) -> None:
     machines.put("k", "v")
     with restoring(machines, "three voters", "every disk is lost; restore", "three voters again") as snapshot:
         machines.die(*machines.names)
@@ -115,7 +115,7 @@ def test_when_every_disk_is_lost_a_restore_brings_all_back(machines: Restorable)
     assert machines.value("k", by="member-3") == "v"
 
 
-def test_a_store_that_falls_silent_in_the_middle_delays_a_restore(machines: Restorable) -> None:
+def test_restore_resumes_after_an_object_store_outage(machines: Restorable) -> None:
     machines.put("k", "before")
     with restoring(machines, "three voters", "restore; the store is silent a while", "done when it speaks") as snapshot:
         machines.put("k", "after")
@@ -134,12 +134,12 @@ def test_a_store_that_falls_silent_in_the_middle_delays_a_restore(machines: Rest
 
 
 @pytest.mark.parametrize("copies", [0.5, 1.5])
-def test_a_volume_needs_room_for_one_copy_and_says_so(
+def test_restore_needs_space_for_one_copy_of_the_snapshot(
     machines: Restorable, monkeypatch: pytest.MonkeyPatch, copies: float
 ) -> None:
     snapshot = machines.snapshot()
     size = len(machines.content(snapshot))
-    volumes, usage = {one.paths.etcd_volume for one in machines.machines.values()}, shutil.disk_usage
+    volumes, usage = {context.paths.etcd_volume for context in machines.machines.values()}, shutil.disk_usage
 
     def tight(path):
         if path not in volumes:
@@ -153,13 +153,15 @@ def test_a_volume_needs_room_for_one_copy_and_says_so(
     assert "set-aside" in refusals if copies < 1 else not refusals
 
 
-def test_a_full_disk_is_said_and_stops_nobody(machines: Restorable, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_full_disk_is_reported_and_does_not_stop_any_member(
+    machines: Restorable, monkeypatch: pytest.MonkeyPatch
+) -> None:
     machines.put("k", "v")
 
     with restoring(machines, "three voters, disks full", "restore", "refused, nobody stopped") as snapshot:
         monkeypatch.setattr(type(machines.store), "download", Mock(side_effect=OSError(28, "No space left on device")))
         order = machines.order(snapshot)
         eventually(lambda: machines.progress(order).is_impossible, "they say that they cannot")
-        assert all("No space left on device" in why for why in machines.progress(order).failed.values())
+        assert all("No space left on device" in reason for reason in machines.progress(order).failed.values())
         machines.heal()
     assert machines.value("k") == "v"

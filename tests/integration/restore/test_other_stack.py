@@ -1,4 +1,4 @@
-"""A snapshot leaves one stack as a file and goes into another, with the keys that reading it takes."""
+"""Restore of a snapshot file from another stack, and the encryption keys that the file needs."""
 
 import base64
 import json
@@ -19,7 +19,7 @@ from tests.support.restore.other_stack import BOX, BOX_KEY, KEYS
 
 
 @pytest.mark.timeout(240)
-def test_a_file_is_restored_where_its_cluster_never_was(machines: Restorable, tmp_path: Path) -> None:
+def test_snapshot_file_of_another_stack_is_restored(machines: Restorable, tmp_path: Path) -> None:
     file = tmp_path / "brought.db"
     machines.put("k", "of the old stack")
     with restoring(machines, "three voters", "restore of another stack's file", "its content") as snapshot:
@@ -28,7 +28,7 @@ def test_a_file_is_restored_where_its_cluster_never_was(machines: Restorable, tm
         with pytest.raises(RefusedError, match="already exists"):
             fetch(machines.memory, None, file)
         machines.put("k", "of the new stack")
-        # As in another stack: its store knows nothing of that snapshot.
+        # Simulate another stack, whose store does not contain the snapshot.
         for key in (SnapshotKeys(UID).database(snapshot.name), SnapshotKeys(UID).metadata(snapshot.name)):
             machines.store.delete(key)
         assert machines.restore(source=file, dry_run=True) == 0
@@ -38,7 +38,7 @@ def test_a_file_is_restored_where_its_cluster_never_was(machines: Restorable, tm
     assert machines.values("k") == {"of the old stack"}
 
 
-def test_a_damaged_file_and_a_damaged_snapshot_are_refused(machines: Restorable, tmp_path: Path) -> None:
+def test_corrupt_file_and_corrupt_snapshot_are_refused(machines: Restorable, tmp_path: Path) -> None:
     file = tmp_path / "brought.db"
     snapshot = machines.snapshot()
     content = machines.content(snapshot)
@@ -55,10 +55,10 @@ def test_a_damaged_file_and_a_damaged_snapshot_are_refused(machines: Restorable,
     assert [path.name for path in tmp_path.iterdir() if "fetched" in path.name] == []
 
 
-def test_a_file_whose_secrets_need_another_key_is_refused_before_anything_stops(
+def test_file_encrypted_with_an_unknown_key_is_refused_before_any_change(
     machines: Restorable, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Also by a dry run, which names what else comes along."""
+    """A dry run also refuses the file. With the right key, it lists the Nodes in the file."""
     file = tmp_path / "brought.db"
     put_bytes(machines, "/registry/secrets/default/login", b"k8s:enc:secretbox:v1:key1:" + BOX)
     machines.put("/registry/minions/old-worker")
@@ -74,23 +74,23 @@ def test_a_file_whose_secrets_need_another_key_is_refused_before_anything_stops(
     keep_key(machines, BOX_KEY)
     capsys.readouterr()
     assert machines.restore(source=file, dry_run=True) == 0
-    said = capsys.readouterr().err
-    assert "the stack's own open its Secrets" in said
-    assert "Nodes: old-worker\n" in said
+    stderr = capsys.readouterr().err
+    assert "the stack's own open its Secrets" in stderr
+    assert "Nodes: old-worker\n" in stderr
     keep_key(machines, bytes(32), key1=BOX_KEY, key2=bytes(32))
     assert machines.restore(source=file, dry_run=True) == 0, "the file is from before a rotation"
 
 
 def keep_key(machines: Restorable, key: bytes, **every: bytes) -> None:
-    """The stack's key for Secrets, and those of all generations after a rotation, as its masters keep them."""
-    generations = {name: base64.b64encode(one).decode() for name, one in {"key": key, **every}.items()}
-    kept = {**KEYS, "encryption-at-rest": generations}
+    """Store recovery keys with this encryption key and, after a rotation, the keys of all generations."""
+    generations = {name: base64.b64encode(value).decode() for name, value in {"key": key, **every}.items()}
+    recovery_keys = {**KEYS, "encryption-at-rest": generations}
     name = SnapshotKeys(UID).recovery_keys("2027-01", f"{key.hex()[:4]}{len(every)}")
-    machines.store.put(name, machines.store.wrap(json.dumps(kept).encode()))
+    machines.store.put(name, machines.store.wrap(json.dumps(recovery_keys).encode()))
 
 
 def put_bytes(machines: Restorable, key: str, value: bytes) -> None:
-    """Put what no command line can hold."""
+    """Write a binary value, which cannot be passed as a command-line argument."""
     context = machines.machines["member-1"]
     tool = cluster(context).etcdctl
     command = [

@@ -1,4 +1,4 @@
-"""The disks of a majority are lost, and the one that is left has what no snapshot has."""
+"""Restore from the last surviving member, which has writes that no snapshot contains."""
 
 import shutil
 import time
@@ -16,15 +16,17 @@ from tests.support.restore.machines import UID, Restorable
 pytestmark = pytest.mark.timeout(400)
 
 
-def test_a_restore_takes_what_the_member_that_is_left_has(
+def test_restore_uses_the_data_of_the_surviving_member(
     machines: Restorable, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Without a word of what to take: the member has saved it. Its etcd was restarted, and answers no client."""
+    """The survivor's etcd was restarted and serves no clients. Its agent saves a snapshot, which restore picks by
+    default.
+    """
     monkeypatch.setattr(snapshots, "NO_QUORUM_SECONDS", 1.0)
     machines.snapshot()
     machines.put("k", "since the snapshot")
     before = machines.record().cluster_id
-    # Until then followers do not know that it is committed.
+    # Give the followers time to learn that the write is committed.
     time.sleep(0.5)
     machines.die(*machines.names)
     for name in ("member-2", "member-3"):

@@ -1,4 +1,4 @@
-"""An undelete asks a real API server for no more than it needs."""
+"""Undelete keeps its requests to a real API server few and small."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -31,26 +31,26 @@ def kubectl(api: ApiServer) -> Iterator[Kubectl]:
 
 @pytest.fixture
 def answers(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """All that kubectl prints."""
-    found, call = list[str](), Kubectl.__call__
+    """Record the output of every kubectl call."""
+    outputs, call = list[str](), Kubectl.__call__
 
     def recorded(self: Kubectl, *arguments: str, stdin: str | None = None) -> str:
-        found.append(call(self, *arguments, stdin=stdin))
-        return found[-1]
+        outputs.append(call(self, *arguments, stdin=stdin))
+        return outputs[-1]
 
     monkeypatch.setattr(Kubectl, "__call__", recorded)
-    return found
+    return outputs
 
 
-def test_no_call_fetches_all_definitions(kubectl: Kubectl, answers: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_crds_are_listed_in_pages(kubectl: Kubectl, answers: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(discovery, "CRDS_PER_PAGE", 2)
     old, needed = deleted.read(kubectl, Request(id="r", namespace="default", object="carts.example.com/first"))
-    assert [one["spec"]["versions"][0]["schema"] for one in needed] == [shop.ANYTHING]
+    assert [item["spec"]["versions"][0]["schema"] for item in needed] == [shop.ANYTHING]
     assert object_recovery.plan(old + needed, deleted.live_objects(kubectl, old + needed), []).objects == []
-    assert max(answer.count('"storedVersions"') for answer in answers) == 2
+    assert max(output.count('"storedVersions"') for output in answers) == 2
 
 
-def test_a_deletion_is_watched_with_one_call_a_round(
+def test_waiting_for_deletion_makes_one_call_per_poll(
     kubectl: Kubectl, answers: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(deleted, "DELETION_TIMEOUT_SECONDS", 0)
@@ -63,24 +63,26 @@ def test_a_deletion_is_watched_with_one_call_a_round(
     assert len(answers) == 1
 
 
-def test_an_object_whose_definition_is_gone_has_ended(kubectl: Kubectl) -> None:
+def test_object_whose_crd_is_gone_counts_as_deleted(kubectl: Kubectl) -> None:
     kubectl("delete", "crd/carts.a.example")
     for group in ("a.example", "never.example"):
         assert deleted.live_object(kubectl, {**shop.cart("default"), "apiVersion": f"{group}/v1"}) is None
 
 
-def test_a_released_volume_forgets_its_claim_with_one_list_of_volumes(kubectl: Kubectl, answers: list[str]) -> None:
+def test_released_volume_is_unbound_with_one_list_call(kubectl: Kubectl, answers: list[str]) -> None:
     name, size, modes = {"namespace": "default", "name": "kept"}, {"storage": "1Gi"}, {"accessModes": ["ReadWriteOnce"]}
-    offered = {**modes, "capacity": size, "hostPath": {"path": "/kept"}, "claimRef": {**name, "uid": "old"}}
-    asked = {**modes, "resources": {"requests": size}, "volumeName": "kept"}
-    volume = {"apiVersion": "v1", "kind": object_recovery.VOLUME, "metadata": {"name": "kept"}, "spec": offered}
-    claim = {"apiVersion": "v1", "kind": object_recovery.CLAIM, "metadata": name, "spec": asked}
+    volume_spec = {**modes, "capacity": size, "hostPath": {"path": "/kept"}, "claimRef": {**name, "uid": "old"}}
+    claim_spec = {**modes, "resources": {"requests": size}, "volumeName": "kept"}
+    volume = {"apiVersion": "v1", "kind": object_recovery.VOLUME, "metadata": {"name": "kept"}, "spec": volume_spec}
+    claim = {"apiVersion": "v1", "kind": object_recovery.CLAIM, "metadata": name, "spec": claim_spec}
     kubectl.apply([volume])
     kubectl("patch", "pv/kept", "--subresource=status", '--patch={"status": {"phase": "Released"}}')
     live = list(deleted.live_objects(kubectl, [claim, volume]))
-    found = object_recovery.plan([claim, volume], live, [one for one in live if one["kind"] == object_recovery.VOLUME])
+    found = object_recovery.plan(
+        [claim, volume], live, [item for item in live if item["kind"] == object_recovery.VOLUME]
+    )
     assert list(deleted.write(kubectl, found)) == []
-    assert sum('"/kept"' in answer for answer in answers) == 1
+    assert sum('"/kept"' in output for output in answers) == 1
     assert kubectl("get", "pv/kept", "--output=jsonpath={.spec.claimRef.uid}") == ""
     kubectl.delete([claim, volume])
     kubectl("patch", "pv/kept", "pvc/kept", '--patch={"metadata": {"finalizers": null}}')

@@ -1,4 +1,4 @@
-"""kubectl names the kinds that it found, and fails for those of an aggregated API that it did not."""
+"""kubectl prints the resources that it discovered, but exits with an error if an aggregated API is unavailable."""
 
 from pathlib import Path
 
@@ -14,7 +14,7 @@ def failing(folder: Path, words: str) -> Kubectl:
     return Kubectl(program, folder / "kubeconfig", "https://127.0.0.1")
 
 
-def test_an_aggregated_api_that_does_not_answer_is_left_out_and_nothing_else(tmp_path: Path) -> None:
+def test_discovery_ignores_only_unavailable_aggregated_apis(tmp_path: Path) -> None:
     stale = "unable to retrieve the complete list of server APIs: metrics.k8s.io/v1beta1: stale GroupVersion discovery"
     assert resources(failing(tmp_path, stale)) == ["secrets"]
     with pytest.raises(KubectlError, match="connection refused"):

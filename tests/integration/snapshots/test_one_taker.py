@@ -1,4 +1,4 @@
-"""Who takes a snapshot, and what counts as one: without etcd, so that every step in between can be seen."""
+"""Timeouts of snapshot file inspection, with a fake etcdutl."""
 
 from pathlib import Path
 
@@ -9,7 +9,7 @@ from kube_ha.node.agent.backup.snapshot_file import TookTooLongError
 from tests.support.rendering.fixtures import program
 
 
-def test_a_slow_disk_is_no_damage_and_a_large_file_has_more_time(
+def test_inspection_timeout_is_not_corruption_and_grows_with_file_size(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     slow, file = tmp_path / "etcdutl", tmp_path / "snapshot.db"

@@ -1,4 +1,4 @@
-"""The restore drill with a real etcd, a real API server that serves it, and a throwaway pair beside them."""
+"""Restore drills and undelete, with a real etcd and API server and a temporary copy of both."""
 
 import base64
 import json
@@ -9,12 +9,13 @@ from pathlib import Path
 
 import pytest
 
+from kube_ha.cli import secretbox
 from kube_ha.cli.etcd_file import summarize
 from kube_ha.node.agent.backup import restore_drill, throwaway, undelete
 from kube_ha.node.agent.backup.throwaway import ControlPlaneInputs
 from kube_ha.node.agent.base.kubectl import KubectlError
 from kube_ha.node.etcd.snapshots import Request
-from kube_ha.node.kubernetes import encryption, secretbox
+from kube_ha.node.kubernetes import encryption
 from tests.support.snapshots.live_cluster import KEYS, Live, flipped, live, stored
 
 __all__ = ["live", "stored"]
@@ -22,7 +23,7 @@ __all__ = ["live", "stored"]
 pytestmark = pytest.mark.timeout(400)
 
 
-def test_a_good_snapshot_is_proven_with_its_secrets_and_nothing_is_left_of_the_drill(live: Live) -> None:
+def test_drill_verifies_a_valid_snapshot_and_cleans_up(live: Live) -> None:
     proof = live.proof(live.filled)
     assert proof.proven, proof.message
     assert "changed since" in proof.message
@@ -30,48 +31,48 @@ def test_a_good_snapshot_is_proven_with_its_secrets_and_nothing_is_left_of_the_d
     assert "proof" not in live.context.warnings
 
     assert list((live.context.paths.state / "snapshots").iterdir()) == []
-    everything = subprocess.run(["ps", "-eo", "args"], capture_output=True, text=True, check=True).stdout
-    assert str(live.context.paths.state / "snapshots") not in everything
+    processes = subprocess.run(["ps", "-eo", "args"], capture_output=True, text=True, check=True).stdout
+    assert str(live.context.paths.state / "snapshots") not in processes
 
 
 @pytest.mark.parametrize(
     "damage", [lambda content: content[:-5000], flipped, lambda _: b""], ids=["truncated", "bit flipped", "empty"]
 )
-def test_a_snapshot_that_was_damaged_in_the_store_is_found(live: Live, damage: Callable[[bytes], bytes]) -> None:
+def test_drill_detects_a_corrupt_snapshot(live: Live, damage: Callable[[bytes], bytes]) -> None:
     proof = live.proof(live.damaged(live.filled, damage))
     assert not proof.proven
     assert "sha256" in proof.message
 
 
-def test_a_snapshot_of_another_cluster_is_found(live: Live) -> None:
+def test_drill_detects_a_snapshot_of_another_cluster(live: Live) -> None:
     proof = live.proof(live.empty)
     assert not proof.proven
     assert "of another cluster" in proof.message
 
 
-def test_a_lost_encryption_key_is_found(live: Live, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_drill_detects_a_lost_encryption_key(live: Live, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     other = tmp_path / "encryption.json"
     other.write_text(json.dumps(encryption.render({"key1": base64.b64encode(os.urandom(32)).decode()})))
-    kit = ControlPlaneInputs(**{**live.kit.__dict__, "encryption": other})
-    monkeypatch.setattr(restore_drill, "control_plane_inputs", lambda context: kit)
+    inputs = ControlPlaneInputs(**{**live.kit.__dict__, "encryption": other})
+    monkeypatch.setattr(restore_drill, "control_plane_inputs", lambda context: inputs)
     proof = live.proof(live.filled)
     assert not proof.proven
     assert "secrets" in proof.message
 
 
-def test_the_key_that_opens_a_snapshots_secrets_is_known_without_an_api_server(live: Live, tmp_path: Path) -> None:
+def test_encryption_key_of_a_snapshot_is_verified_without_an_api_server(live: Live, tmp_path: Path) -> None:
     snapshot = tmp_path / "snapshot.db"
     snapshot.write_bytes(live.context.cloud.get(KEYS.database(live.filled))[0])
     secret = summarize(snapshot).secret
     assert secret is not None
     prefix, box = b"k8s:enc:secretbox:v1:key1:", secret.removeprefix(b"k8s:enc:secretbox:v1:key1:")
     assert secret.startswith(prefix)
-    (kept,) = json.loads(live.kit.encryption.read_text())["resources"][0]["providers"][0]["secretbox"]["keys"]
-    assert secretbox.verify_key(base64.b64decode(kept["secret"]), box)
+    (key,) = json.loads(live.kit.encryption.read_text())["resources"][0]["providers"][0]["secretbox"]["keys"]
+    assert secretbox.verify_key(base64.b64decode(key["secret"]), box)
     assert not secretbox.verify_key(bytes(32), box)
 
 
-def test_the_api_server_of_a_drill_writes_for_nobody(live: Live, tmp_path: Path) -> None:
+def test_temporary_api_server_is_read_only(live: Live, tmp_path: Path) -> None:
     snapshot = tmp_path / "snapshot.db"
     snapshot.write_bytes(live.context.cloud.get(KEYS.database(live.filled))[0])
     with throwaway.open_snapshot(live.kit, snapshot, tmp_path) as restored:
@@ -80,7 +81,7 @@ def test_the_api_server_of_a_drill_writes_for_nobody(live: Live, tmp_path: Path)
             restored("create", "configmap", "mine")
 
 
-def test_a_bad_newest_snapshot_is_a_concern_of_the_machine(live: Live) -> None:
+def test_corrupt_newest_snapshot_raises_a_warning(live: Live) -> None:
     cloud = live.context.cloud
     content = cloud.get(KEYS.database(live.filled))[0]
     cloud.put(KEYS.database(live.filled), flipped(content))
@@ -92,20 +93,20 @@ def test_a_bad_newest_snapshot_is_a_concern_of_the_machine(live: Live) -> None:
     assert "proof" not in live.context.warnings
 
 
-def test_a_deleted_namespace_comes_back_and_nothing_else_changes(live: Live) -> None:
-    for what in ("secret/login", "configmap/settings"):
-        live.kubectl("delete", what)
+def test_undelete_restores_missing_objects_and_keeps_existing_ones(live: Live) -> None:
+    for resource in ("secret/login", "configmap/settings"):
+        live.kubectl("delete", resource)
     live.kubectl("create", "configmap", "settings", "--from-literal=k=mine")
-    context, ask = live.context, Request(id="r", namespace="default", snapshot=live.filled)
-    planned = undelete.handle_request(context, ask)
+    context, request = live.context, Request(id="r", namespace="default", snapshot=live.filled)
+    planned = undelete.handle_request(context, request)
     assert planned.error is None
     assert planned.report[0] == "brings back 1 Secret"
     assert live.kubectl.get("secret", "login") is None, "nothing is made before it was confirmed"
-    done = undelete.handle_request(context, ask.model_copy(update={"carry_out": True}))
+    done = undelete.handle_request(context, request.model_copy(update={"carry_out": True}))
     assert done.report == ("brought back 1 Secret",)
     assert live.kubectl("get", "secret", "login", "--output=jsonpath={.data.password}") == "dg=="
     assert live.kubectl("get", "configmap", "settings", "--output=jsonpath={.data.k}") == "mine"
-    assert undelete.handle_request(context, ask).report == ("brings back nothing",)
+    assert undelete.handle_request(context, request).report == ("brings back nothing",)
 
 
 @pytest.mark.parametrize(
@@ -117,6 +118,6 @@ def test_a_deleted_namespace_comes_back_and_nothing_else_changes(live: Live) -> 
         ({"namespace": "never-there"}, "namespace never-there: not in "),
     ],
 )
-def test_what_cannot_come_back_is_told_whoever_asked(live: Live, asked: dict[str, str], words: str) -> None:
-    answer = undelete.handle_request(live.context, Request(id="r", snapshot=live.filled, **asked))
-    assert words in str(answer.error)
+def test_invalid_undelete_request_returns_an_error(live: Live, asked: dict[str, str], words: str) -> None:
+    response = undelete.handle_request(live.context, Request(id="r", snapshot=live.filled, **asked))
+    assert words in str(response.error)

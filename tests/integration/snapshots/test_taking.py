@@ -1,4 +1,4 @@
-"""Snapshots of real etcd processes: on schedule, once, verified, and nothing where something is wrong."""
+"""Scheduling, verification and failure handling of snapshots of real etcd processes."""
 
 import time
 from collections.abc import Callable
@@ -26,7 +26,7 @@ KEYS = SnapshotKeys("u1")
 
 
 def snapshots(world: SnapshotWorld) -> list[str]:
-    return [one.name for one in SnapshotStore(world.store_of("member-1"), "u1").catalogue().snapshots]
+    return [snapshot.name for snapshot in SnapshotStore(world.store_of("member-1"), "u1").catalogue().snapshots]
 
 
 def leader(world: SnapshotWorld) -> str:
@@ -35,11 +35,11 @@ def leader(world: SnapshotWorld) -> str:
 
 @pytest.fixture
 def name(world: SnapshotWorld) -> str:
-    """Of a follower."""
+    """Return the name of a follower."""
     return next(member.name for member in world.members if member.name != leader(world))
 
 
-def test_the_first_snapshot_is_taken_at_once_and_says_what_is_in_it(world: SnapshotWorld, name: str) -> None:
+def test_first_snapshot_is_taken_immediately_with_correct_metadata(world: SnapshotWorld, name: str) -> None:
     world.round(name)
     (taken,) = snapshots(world)
     metadata = SnapshotStore(world.store_of(name), "u1").metadata(taken)
@@ -51,7 +51,7 @@ def test_the_first_snapshot_is_taken_at_once_and_says_what_is_in_it(world: Snaps
     assert (contents.sha256, contents.bytes, contents.revision) == (metadata.sha256, metadata.bytes, metadata.revision)
 
 
-def test_a_new_cluster_has_a_moment_to_get_something_worth_saving(
+def test_new_cluster_delays_its_first_snapshot(
     world: SnapshotWorld, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("kube_ha.node.agent.backup.snapshots.FIRST_ROUNDS", 2)
@@ -62,14 +62,14 @@ def test_a_new_cluster_has_a_moment_to_get_something_worth_saving(
     assert len(snapshots(world)) == 1
 
 
-def test_all_members_together_take_one(world: SnapshotWorld) -> None:
+def test_only_one_member_takes_the_snapshot(world: SnapshotWorld) -> None:
     for _ in range(4):
         for member in world.members:
             world.round(member.name)
     assert len(snapshots(world)) == 1
 
 
-def test_the_leader_takes_it_only_when_nobody_else_does(world: SnapshotWorld) -> None:
+def test_leader_takes_the_snapshot_only_if_no_follower_does(world: SnapshotWorld) -> None:
     name = leader(world)
     for _ in range(2):
         world.round(name)
@@ -78,7 +78,7 @@ def test_the_leader_takes_it_only_when_nobody_else_does(world: SnapshotWorld) ->
     assert len(snapshots(world)) == 1
 
 
-def test_the_next_one_is_taken_when_the_interval_is_over(world: SnapshotWorld, name: str) -> None:
+def test_next_snapshot_is_taken_after_the_interval(world: SnapshotWorld, name: str) -> None:
     world.round(name)
     age(world.bucket, snapshots(world)[0], "u1", 2 * PLAN.interval_seconds)
     world.snapshots.clear()
@@ -93,7 +93,7 @@ def test_the_next_one_is_taken_when_the_interval_is_over(world: SnapshotWorld, n
     assert len(snapshots(world)) == 3
 
 
-def test_what_is_too_old_goes_when_a_new_one_has_come(world: SnapshotWorld, name: str) -> None:
+def test_expired_snapshot_is_deleted_after_a_new_one_is_taken(world: SnapshotWorld, name: str) -> None:
     world.round(name)
     old = age(world.bucket, snapshots(world)[0], "u1", 31 * 86400)
     world.snapshots.clear()
@@ -102,38 +102,38 @@ def test_what_is_too_old_goes_when_a_new_one_has_come(world: SnapshotWorld, name
     assert len(snapshots(world)) == 1
 
 
-def test_a_locked_snapshot_cannot_be_deleted_before_its_end(world: SnapshotWorld, name: str) -> None:
+def test_locked_snapshot_cannot_be_deleted_before_it_expires(world: SnapshotWorld, name: str) -> None:
     world.round(name, PLAN.model_copy(update={"locked": True}))
     (taken,) = snapshots(world)
     metadata = SnapshotStore(world.store_of(name), "u1").metadata(taken)
-    # The first of its day lives as long as the last tier keeps one.
+    # The first snapshot of a day is retained for the duration of the last tier.
     assert abs(metadata.retain_until - metadata.time - 30 * 86400) < 2
     for key in (KEYS.database(taken), KEYS.metadata(taken)):
         with pytest.raises(CloudError, match="locked until"):
             world.store_of(name).delete(key)
 
 
-def test_a_request_is_served_once_and_answered(world: SnapshotWorld, name: str) -> None:
+def test_snapshot_request_is_handled_once_and_gets_a_response(world: SnapshotWorld, name: str) -> None:
     world.round(name)
     world.store_of("member-1").put(KEYS.request(RequestKind.SNAPSHOT), Request(id="r1").encode())
     time.sleep(1.1)
     for member in world.members:
         world.round(member.name)
-    answer = Response.model_validate_json(world.store_of("member-1").get(KEYS.response(RequestKind.SNAPSHOT))[0])
-    assert (answer.id, answer.error) == ("r1", None)
-    assert answer.snapshot == snapshots(world)[-1]
+    response = Response.model_validate_json(world.store_of("member-1").get(KEYS.response(RequestKind.SNAPSHOT))[0])
+    assert (response.id, response.error) == ("r1", None)
+    assert response.snapshot == snapshots(world)[-1]
     assert len(snapshots(world)) == 2
 
 
-def test_a_full_store_is_answered_to_who_asked_and_leaves_no_snapshot(world: SnapshotWorld, name: str) -> None:
+def test_full_store_is_reported_to_the_requester_and_leaves_no_snapshot(world: SnapshotWorld, name: str) -> None:
     world.round(name)
     world.store_of(name).full = True
     world.store_of(name).put(KEYS.request(RequestKind.SNAPSHOT), Request(id="r2").encode())
     background = Background(world.context(name), "snapshots", lambda: world.round(name), 1)
     background.once()
-    answer = Response.model_validate_json(world.store_of(name).get(KEYS.response(RequestKind.SNAPSHOT))[0])
-    assert answer.error is not None
-    assert "the store is full" in answer.error
+    response = Response.model_validate_json(world.store_of(name).get(KEYS.response(RequestKind.SNAPSHOT))[0])
+    assert response.error is not None
+    assert "the store is full" in response.error
     assert "the store is full" in world.context(name).warnings["snapshots"]
     assert len(snapshots(world)) == 1
     world.store_of(name).full = False
@@ -141,7 +141,7 @@ def test_a_full_store_is_answered_to_who_asked_and_leaves_no_snapshot(world: Sna
     assert "snapshots" not in world.context(name).warnings
 
 
-def test_a_holder_that_died_is_taken_over(world: SnapshotWorld, name: str) -> None:
+def test_expired_snapshot_lock_is_taken_over(world: SnapshotWorld, name: str) -> None:
     ClusterLock(world.store_of("member-1"), KEYS.lock, "dead").acquire("snapshot", 0.1)
     world.round(name)
     assert snapshots(world) == []
@@ -150,13 +150,13 @@ def test_a_holder_that_died_is_taken_over(world: SnapshotWorld, name: str) -> No
     assert len(snapshots(world)) == 1
 
 
-def test_a_member_in_an_election_takes_none(world: SnapshotWorld, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_member_takes_no_snapshot_during_an_election(world: SnapshotWorld, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kube_ha.node.agent.backup.snapshots.is_serving", lambda address: False)
     world.round("member-1")
     assert snapshots(world) == []
 
 
-def test_a_snapshot_comes_before_a_change_unless_there_is_a_fresh_one(world: SnapshotWorld) -> None:
+def test_snapshot_is_taken_before_a_change_unless_a_recent_one_exists(world: SnapshotWorld) -> None:
     context = world.context("member-1")
     addresses = ["127.0.0.254", *(member.address for member in world.members)]
     snapshot_before_change(context, addresses)
@@ -166,7 +166,7 @@ def test_a_snapshot_comes_before_a_change_unless_there_is_a_fresh_one(world: Sna
     assert snapshots(world) == [taken]
 
 
-def test_a_change_does_not_wait_for_a_store_that_is_away(world: SnapshotWorld, monkeypatch) -> None:
+def test_change_does_not_wait_for_an_unavailable_store(world: SnapshotWorld, monkeypatch) -> None:
     store = world.store_of("member-1")
     store.down = True
     with monkeypatch.context() as patch:
@@ -176,7 +176,7 @@ def test_a_change_does_not_wait_for_a_store_that_is_away(world: SnapshotWorld, m
     assert snapshots(world) == []
 
 
-def test_a_full_disk_is_refused_before_anything_is_written(
+def test_snapshot_is_refused_if_the_disk_is_full(
     world: SnapshotWorld, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(take_snapshot, "RESERVE_BYTES", 1 << 60)
@@ -185,7 +185,7 @@ def test_a_full_disk_is_refused_before_anything_is_written(
     assert snapshots(world) == []
 
 
-def test_a_clock_that_jumped_neither_dates_nor_deletes(
+def test_clock_skew_prevents_taking_and_deleting_snapshots(
     world: SnapshotWorld, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     world.round(name)
@@ -193,7 +193,7 @@ def test_a_clock_that_jumped_neither_dates_nor_deletes(
     now = time.time
     monkeypatch.setattr("kube_ha.node.agent.backup.snapshots.time.time", lambda: now() + 365 * 86400)
     world.snapshots.clear()
-    # The bucket is in the same process and has its own clock in a real cloud.
+    # The test's bucket shares this process's clock. A real bucket has its own.
     monkeypatch.setattr(SnapshotStore, "clock", lambda self, written: now())
     world.round(name)
     assert snapshots(world) == before
@@ -207,7 +207,7 @@ def test_a_clock_that_jumped_neither_dates_nor_deletes(
 
 @pytest.fixture
 def saved(world: SnapshotWorld, name: str, tmp_path: Path) -> Path:
-    """A snapshot as a file."""
+    """Return the path of a downloaded snapshot."""
     world.round(name)
     path = tmp_path / "snapshot.db"
     world.store_of("member-1").download(KEYS.database(snapshots(world)[0]), str(path))
@@ -224,7 +224,7 @@ DAMAGE: dict[str, Callable[[bytes], bytes]] = {
 
 
 @pytest.mark.parametrize("damage", DAMAGE)
-def test_a_damaged_file_is_found(saved: Path, damage: str) -> None:
+def test_inspection_detects_a_corrupt_file(saved: Path, damage: str) -> None:
     inspect(cache.binary("etcdutl"), saved)
     saved.write_bytes(DAMAGE[damage](saved.read_bytes()))
     with pytest.raises(DamagedError, match=r"snapshot\.db"):

@@ -1,4 +1,4 @@
-"""One line of the table."""
+"""Run a fault under write load and record the result in the healing table."""
 
 import time
 from collections.abc import Iterator
@@ -11,12 +11,12 @@ from tests.support.healing.writer import Writer
 
 @contextmanager
 def case(machines: Machines, start: str, action: str, end: str) -> Iterator[Writer]:
-    """Under load, from the action to the end state; no acknowledged write may be lost."""
+    """Write continuously while the block runs, then assert that no acknowledged write was lost."""
     writer = Writer(machines)
-    begun = time.monotonic()
+    started = time.monotonic()
     try:
         yield writer
-        seconds = time.monotonic() - begun
+        seconds = time.monotonic() - started
     finally:
         writer.stop()
     lost = writer.lost()

@@ -18,7 +18,7 @@ CHANGED = b"a value that nobody else writes 0002"
 
 @pytest.fixture(scope="module", autouse=True)
 def _frequent_checks() -> Iterator[None]:
-    """etcd compares the hashes of compactions every second instead of every minute."""
+    """Make etcd compare compaction hashes every second instead of every minute."""
     original = processes._on_loopback
 
     def adapted(configuration: Path) -> Path:
@@ -36,7 +36,7 @@ def database(machines: Machines, name: str) -> Path:
 
 
 def mark(machines: Machines, name: str) -> None:
-    """Write the value, and so much after it that its page is not the one that every commit copies from memory."""
+    """Write the marker, then enough other keys that later commits do not rewrite the marker's page from memory."""
     with machines.client(name) as client:
         assert client.put("marker", MARKER, timeout=10)
         assert all(client.put(f"after{number}", b"x" * 100, timeout=10) for number in range(300))
@@ -45,19 +45,19 @@ def mark(machines: Machines, name: str) -> None:
 
 
 def alter(path: Path) -> None:
-    """Change a value where it lies; no checksum of bbolt's covers it."""
+    """Overwrite the marker in the database file. No bbolt checksum covers values."""
     content = path.read_bytes()
     assert MARKER in content
     with path.open("r+b") as file:
-        at = content.find(MARKER)
-        while at >= 0:
-            file.seek(at)
+        offset = content.find(MARKER)
+        while offset >= 0:
+            file.seek(offset)
             file.write(CHANGED)
-            at = content.find(MARKER, at + 1)
+            offset = content.find(MARKER, offset + 1)
 
 
 def compared(machines: Machines, name: str, before: int) -> bool:
-    """Compact, as API servers do every five minutes; whether a member is not `before` any more."""
+    """Compact, as API servers do every five minutes. Return whether the member's ID is no longer `before`."""
     try:
         machines.etcdctl(machines.leader(), "compact", str(machines.status(name).revision))
         time.sleep(4)
@@ -74,15 +74,15 @@ def rebuilt(machines: Machines, name: str, before: int) -> None:
 
 @pytest.fixture
 def small(tmp_path: Path) -> Iterator[Machines]:
-    """Three members whose databases may have 16 MiB."""
-    made = Machines(tmp_path)
-    made.quota = 16 * 1024**2
-    with made.running():
-        yield made
+    """Yield three members with a 16 MiB database quota."""
+    machines = Machines(tmp_path)
+    machines.quota = 16 * 1024**2
+    with machines.running():
+        yield machines
 
 
 def fill(machines: Machines, keys: int) -> None:
-    """Write until etcd refuses; 10 keys again and again, or ever new ones."""
+    """Write to `keys` keys in rotation until etcd refuses."""
     name = machines.leader()
     with machines.client(name) as client:
         number = 0

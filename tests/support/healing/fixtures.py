@@ -1,4 +1,4 @@
-"""Machines whose members heal, and look often."""
+"""Fixtures for self-healing etcd clusters with short check intervals."""
 
 from collections.abc import Iterator
 
@@ -10,7 +10,7 @@ from tests.support.healing.machines import Machines
 
 @pytest.fixture(scope="package", autouse=True)
 def _impatient() -> Iterator[None]:
-    """Members ask sooner whether they are still what they should be, and do not wait long for those that are dead."""
+    """Shorten the membership check intervals and the timeout for unreachable members."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(member, "RECONSIDER_SECONDS", 4.0)
         patch.setattr(member, "REVIEW_SECONDS", 2.0)
@@ -20,14 +20,14 @@ def _impatient() -> Iterator[None]:
 
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
-    """Three machines that the tests of a module break in turn."""
-    with Machines(tmp_path_factory.mktemp("machines")).running() as made:
-        yield made
+    """Yield three machines that all tests of a module share."""
+    with Machines(tmp_path_factory.mktemp("machines")).running() as machines:
+        yield machines
 
 
 @pytest.fixture
 def three(shared: Machines) -> Machines:
-    """Three machines, whole."""
+    """Return the three shared machines after all are healthy."""
     for name in shared.names:
         if shared.agents[name].closed:
             shared.boot(name)

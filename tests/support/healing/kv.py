@@ -1,4 +1,4 @@
-"""Writes to etcd over one kept connection per member: the few messages that tests need."""
+"""A minimal gRPC client for etcd, with one persistent connection per member."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -16,14 +16,14 @@ ACTIVATE = 1
 
 @dataclass(frozen=True)
 class Acknowledged:
-    """What etcd says of a write."""
+    """The cluster ID and revision of an acknowledged write."""
 
     cluster_id: int
     revision: int
 
 
 class Kv:
-    """One member, by the client certificate of `context`'s machine."""
+    """A client for one member. It uses the client certificate of the machine in `context`."""
 
     def __init__(self, context: Context, address: str) -> None:
         files = Files(context.paths.etcd_configuration)
@@ -35,25 +35,25 @@ class Kv:
         self._channel = grpc.secure_channel(f"{address}:{CLIENT_PORT}", credentials, options)
 
     def put(self, key: str, value: bytes, timeout: float = 1.0) -> bool:
-        """Whether the write was acknowledged in time."""
+        """Return whether the write was acknowledged in time."""
         return self.acknowledged(key, value, timeout) is not None
 
     def acknowledged(self, key: str, value: bytes, timeout: float = 1.0) -> Acknowledged | None:
-        """Where the write is, if it was acknowledged in time."""
-        answer = self._call(PUT, field(1, key.encode()) + field(2, value), timeout)
-        if answer is None:
+        """Write a key. Return None if the write was not acknowledged in time."""
+        response = self._call(PUT, field(1, key.encode()) + field(2, value), timeout)
+        if response is None:
             return None
-        said = dict(fields(dict(fields(answer))[1]))
-        return Acknowledged(int(said[1]), int(said[3]))
+        header = dict(fields(dict(fields(response))[1]))
+        return Acknowledged(int(header[1]), int(header[3]))
 
     def fill(self, prefix: str, count: int, value: bytes, at_once: int = 200) -> None:
-        """Write so many keys, fast."""
+        """Write `count` keys in concurrent batches."""
         call: Any = self._channel.unary_unary(PUT)
         for begin in range(0, count, at_once):
             numbers = range(begin, min(begin + at_once, count))
             calls = [call.future(field(1, f"{prefix}{n}".encode()) + field(2, value), timeout=60) for n in numbers]
-            for one in calls:
-                one.result()
+            for future in calls:
+                future.result()
 
     def raise_alarm(self, member_id: int, kind: int) -> bool:
         """Raise an alarm for a member, as the leader's corruption check does."""

@@ -1,4 +1,4 @@
-"""Machines whose agents look after real etcd processes by themselves."""
+"""Simulated machines whose agents manage real etcd processes."""
 
 import os
 import signal
@@ -25,12 +25,12 @@ from tests.support.healing.kv import Kv
 
 TICK_SECONDS = 0.3
 SLOW = 90.0
-"""Seconds that a heal may take on a busy machine; the table says how long it took."""
+"""Timeout in seconds for self-healing on a busy host."""
 
 
 @dataclass
 class Agent:
-    """The agent's loop on one machine, as far as etcd goes."""
+    """The etcd part of one machine's agent loop."""
 
     context: Context
     tick: Callable[[], object]
@@ -58,7 +58,7 @@ class Agent:
 
 
 class Machines(World):
-    """Machines that boot, die, lose disks, and heal by themselves."""
+    """Machines that can boot, crash and lose disks, and that repair their etcd cluster."""
 
     def __init__(self, folder: Path, count: int = 3) -> None:
         super().__init__(folder, count)
@@ -83,21 +83,21 @@ class Machines(World):
             self.agents[name] = Agent(context, partial(step.tick, context), partial(step.run, context))
 
     def die(self, *names: str) -> None:
-        """As a power failure: the agent ends where it is."""
+        """Simulate a power failure."""
         for name in names:
             self.agents[name].closed = True
             self.machines[name].cloud.down = True  # type: ignore[attr-defined]
             self.kill(name)
         for name in names:
             self.agents[name].thread.join(30)
-            # What the agent started between the two.
+            # The agent may have restarted etcd before its thread stopped.
             self.kill(name)
 
     def volume(self, name: str) -> Path:
         return self.machines[name].paths.etcd_volume
 
     def lose_disk(self, name: str) -> None:
-        """The machine is replaced, without its disk."""
+        """Replace the machine and give it an empty disk."""
         self.die(name)
         self.wipe(name)
         self.boot(name)
@@ -109,12 +109,12 @@ class Machines(World):
         eventually(lambda: words in self.agents[name].said, f"{name} says {words!r}")
 
     def data(self, name: str) -> Path:
-        """etcd's data folder."""
-        (found,) = [path for path in self.volume(name).iterdir() if (path / "member").is_dir()]
-        return found
+        """Return etcd's data directory."""
+        (directory,) = [path for path in self.volume(name).iterdir() if (path / "member").is_dir()]
+        return directory
 
     def pid(self, name: str) -> int:
-        """Of etcd."""
+        """Return etcd's process ID."""
         return self.processes(name)._running[UNIT].pid
 
     def signal(self, name: str, number: signal.Signals) -> None:
@@ -125,18 +125,18 @@ class Machines(World):
         return cluster(context).etcdctl.status(client_url(context.machine.address))
 
     def leader(self) -> str:
-        """Who leads; waits for an election to end."""
-        found: list[str] = []
+        """Return the leader's name, waiting for an election if necessary."""
+        leaders: list[str] = []
 
         def leads() -> bool:
             for name in self.names:
                 with suppress(EtcdctlError):
                     if (status := self.status(name)).leader_id == status.member_id:
-                        found.append(name)
-            return bool(found)
+                        leaders.append(name)
+            return bool(leaders)
 
         eventually(leads, "somebody leads")
-        return found[0]
+        return leaders[0]
 
     def follower(self) -> str:
         leader = self.leader()
@@ -152,7 +152,7 @@ class Machines(World):
         return set()
 
     def whole(self, names: Sequence[str] = ()) -> bool:
-        """Whether all members serve, are voters, have data on their disks, and their agents have nothing to say."""
+        """Return whether all members serve, vote and have data on disk, and no agent reports a problem."""
         wanted = set(names or self.names)
         return (
             all(self.agents[name].done and not self.agents[name].said for name in wanted)
@@ -161,15 +161,15 @@ class Machines(World):
         )
 
     def has_data(self, name: str) -> bool:
-        """Whether etcd's log is on the disk: a process runs on without it."""
+        """Return whether etcd's WAL is on disk. A running process survives its deletion."""
         return Folders(self.volume(name)).data(self.machines[name].machine.uid) is not None
 
     def heal(self, seconds: float = SLOW) -> None:
-        """Wait until all is well, with no hand on it."""
+        """Wait until the cluster has repaired itself."""
         assert wait_until(self.whole, seconds, 0.1), f"not whole within {seconds:g} s: {self.words()}"
 
     def words(self) -> str:
-        """What there is to say of each machine."""
+        """Describe the state of each machine, for failure messages."""
         return "; ".join(
             f"{name}: {agent.said or 'well'}, {'serves' if self.serving(name) else 'does not serve'},"
             f" has {sorted(path.name for path in self.volume(name).iterdir())}"
@@ -185,7 +185,7 @@ class Machines(World):
 
     @contextmanager
     def running(self) -> Iterator[Self]:
-        """All have booted and are whole; they end with the context."""
+        """Boot all machines and wait until they are healthy. Stop them on exit."""
         try:
             self.boot()
             self.heal()

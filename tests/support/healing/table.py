@@ -1,4 +1,4 @@
-"""What was broken under load, how that ended, how long it took, what was lost: printed at the end of a run."""
+"""The healing table, printed after a test run: each fault, its outcome, its duration and the writes lost."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -6,28 +6,25 @@ from dataclasses import dataclass
 
 @dataclass
 class Row:
-    """A line of the table."""
-
     start: str
     action: str
     end: str
     seconds: float
-    """From the action to the end state."""
+    """Time from the fault to the end state."""
     acknowledged: int
-    """Writes of the client that wrote all the time."""
+    """Number of writes acknowledged during the test."""
     lost: int
     after_snapshot: int | None = None
-    """Of a restore: acknowledged after its snapshot, so that they have to be lost. None where nothing may be."""
+    """Number of writes acknowledged after the restored snapshot, which must be lost. None without a restore."""
 
 
 TABLE: list[Row] = []
-"""Of the test that runs."""
+"""Rows recorded by the current test."""
 
 LINE = "{:<34} {:<50} {:<48} {:>7} {:>6} {:>5}"
 
 
 def lines(rows: Sequence[Row]) -> Iterator[str]:
-    """The table of a run."""
     yield LINE.format("start", "action", "end", "seconds", "acked", "lost")
     for row in rows:
         lost = f"{row.lost}" if row.after_snapshot is None else f"{row.lost}*"

@@ -1,4 +1,4 @@
-"""A client that writes all the time."""
+"""An etcd client that writes continuously."""
 
 import itertools
 import threading
@@ -8,17 +8,17 @@ from tests.support.healing.kv import Acknowledged, Kv
 from tests.support.healing.machines import Machines
 
 NUMBERS = itertools.count()
-"""Of the writers: clusters outlive tests, and no writer's keys are another's."""
+"""Source of unique key prefixes, because tests share clusters."""
 
 
 class Writer:
-    """Writes numbered keys to whichever member takes them; knows which writes were acknowledged."""
+    """Writes numbered keys to any available member and records the acknowledged writes."""
 
     def __init__(self, machines: Machines, pause_seconds: float = 0.05) -> None:
         self.machines, self.prefix = machines, f"writer-{next(NUMBERS)}-"
         self.acknowledged: dict[int, Acknowledged] = {}
         self.times: list[float] = []
-        """When each of them was, by the monotonic clock."""
+        """Monotonic time of each acknowledged write."""
         self._pause = pause_seconds
         self._clients = [Kv(machines.machines[member.name], member.address) for member in machines.members]
         self._ended = False
@@ -29,10 +29,10 @@ class Writer:
         number = 0
         while not self._ended:
             for client in self._clients:
-                # A number of its own for each try: one that failed may still be written, and at any revision.
+                # Use a new key for each attempt: a failed write may still be applied, at any revision.
                 number += 1
-                if (said := client.acknowledged(f"{self.prefix}{number}", b"x")) is not None:
-                    self.acknowledged[number] = said
+                if (write := client.acknowledged(f"{self.prefix}{number}", b"x")) is not None:
+                    self.acknowledged[number] = write
                     self.times.append(time.monotonic())
                     break
             time.sleep(self._pause)
@@ -44,11 +44,11 @@ class Writer:
             client.close()
 
     def longest_gap(self) -> float:
-        """The longest time between two acknowledged writes, seconds."""
+        """Return the longest time between two acknowledged writes, in seconds."""
         return max((after - before for before, after in itertools.pairwise(self.times)), default=0.0)
 
     def lost(self) -> set[int]:
-        """Acknowledged writes that are not there any more."""
+        """Return the numbers of the acknowledged writes that are missing from etcd."""
         name = next(name for name in self.machines.names if self.machines.serving(name))
-        answer = self.machines.etcdctl(name, "get", "--prefix", self.prefix, "--keys-only")
-        return self.acknowledged.keys() - {int(key.removeprefix(self.prefix)) for key in answer.split()}
+        output = self.machines.etcdctl(name, "get", "--prefix", self.prefix, "--keys-only")
+        return self.acknowledged.keys() - {int(key.removeprefix(self.prefix)) for key in output.split()}

@@ -1,8 +1,7 @@
-"""A small world for membership: disks, an object store, a network that can be cut, and etcd reduced to its logs.
-
-etcd here is Raft as far as membership can break it: a log per disk, a configuration in the log, a leader wherever one
-reaches a majority of its configuration's voters whose logs are no longer than its own. Every leader that could be must
-have all that was ever committed in its generation; that alone shows two quorums as well as a rewound write.
+"""A model of an etcd cluster for membership tests: disks, an object store, network partitions and Raft logs. Each disk
+has a log that contains the configuration. A member can lead if it reaches a majority of its voters whose logs are no
+longer than its own. Every possible leader must have all entries committed in its generation. This one invariant detects
+both split brain and lost writes.
 """
 
 import itertools
@@ -20,13 +19,13 @@ UID = "u"
 EXPECTED = (NotYetError, CloudError, EtcdctlError, LockLostError)
 
 
-class Crash(Exception):  # noqa: N818 it is what happens, not what is wrong
-    """The machine dies here."""
+class Crash(Exception):  # noqa: N818 a simulated event, not an error
+    """A simulated machine crash."""
 
 
 @dataclass(frozen=True)
 class Configuration:
-    """A configuration entry of a log."""
+    """A membership entry in a Raft log."""
 
     voters: frozenset[int]
     learners: frozenset[int]
@@ -35,7 +34,7 @@ class Configuration:
 
 @dataclass(frozen=True)
 class Write:
-    """A write, or all of a snapshot's."""
+    """One write, or all writes in a snapshot."""
 
     numbers: tuple[int, ...]
 
@@ -45,9 +44,9 @@ Log = tuple[Configuration | Write, ...]
 
 @dataclass
 class Disk:
-    """A volume (`joining.Disk`); its machine may crash at every touch."""
+    """A fake `joining.Disk`. The machine may crash at any operation."""
 
-    public_source: "World"
+    world: "World"
     owner: str
     logs: dict[Data, Log] = field(default_factory=dict)
     nonces: dict[Data, str] = field(default_factory=dict)
@@ -57,119 +56,119 @@ class Disk:
         return max(self.logs, key=lambda data: data.generation, default=None)
 
     def cluster_id(self, data: Data) -> int:
-        return self.public_source.cluster_ids[data.generation]
+        return self.world.cluster_ids[data.generation]
 
     def nonce(self, data: Data) -> str | None:
         return self.nonces.get(data)
 
     def prepare(self, data: Data) -> str:
-        self.public_source.touch(self.owner)
-        return self.nonces.setdefault(data, f"nonce-{next(self.public_source.counter)}")
+        self.world.touch(self.owner)
+        return self.nonces.setdefault(data, f"nonce-{next(self.world.counter)}")
 
     def spend(self, data: Data) -> None:
-        self.public_source.touch(self.owner)
+        self.world.touch(self.owner)
         self.nonces.pop(data, None)
 
     def set_aside(self, data: Data) -> None:
-        self.public_source.touch(self.owner)
+        self.world.touch(self.owner)
         self.nonces.pop(data, None)
         del self.logs[data]
 
     def adopt_restored(self, data: Data) -> None:
-        self.public_source.touch(self.owner)
+        self.world.touch(self.owner)
         self.logs[data] = self.restored.pop(data)
 
 
 @dataclass
 class View:
-    """The object store as one machine reaches it (`lock.Store`)."""
+    """A fake `lock.Store`: the object store as seen from one machine."""
 
-    public_source: "World"
+    world: "World"
     owner: str
 
     def get(self, key: str) -> tuple[bytes, str]:
         self._reach()
-        if key not in self.public_source.objects:
+        if key not in self.world.objects:
             raise NotFoundError(key)
-        return self.public_source.objects[key]
+        return self.world.objects[key]
 
     def put(
         self, key: str, content: bytes, *, if_absent: bool = False, if_match: str | None = None,
         retain_until: float | None = None,
     ) -> str:  # fmt: skip
         self._reach()
-        present = self.public_source.objects.get(key)
+        present = self.world.objects.get(key)
         if (if_absent and present) or (if_match is not None and (not present or present[1] != if_match)):
             raise ConflictError(key)
-        etag = str(next(self.public_source.counter))
-        self.public_source.objects[key] = (content, etag)
-        if self.public_source.answer_is_lost(self.owner):
+        etag = str(next(self.world.counter))
+        self.world.objects[key] = (content, etag)
+        if self.world.answer_is_lost(self.owner):
             raise CloudError("written, but the answer was lost")
         return etag
 
     def _reach(self) -> None:
-        self.public_source.touch(self.owner)
-        if self.public_source.store_down or self.owner in self.public_source.cut:
+        self.world.touch(self.owner)
+        if self.world.store_down or self.owner in self.world.cut:
             raise CloudError("the store does not answer")
 
 
 @dataclass
 class Etcd:
-    """etcd on one machine (`joining.Cluster`)."""
+    """A fake `joining.Cluster`: etcd on one machine."""
 
-    public_source: "World"
+    world: "World"
     owner: str
     generation: int = 0
-    """Of the quorum that answered last, which is asked for changes."""
+    """Generation of the last quorum that responded. Membership changes go to that quorum."""
 
     def quorum(self, static: Static) -> Quorum | None:
-        if self.public_source.group(self.owner, static.generation) == {self.owner}:
+        if self.world.group(self.owner, static.generation) == {self.owner}:
             return None
         return self.own_quorum(static)
 
     def own_quorum(self, static: Static) -> Quorum | None:
-        group = self.public_source.group(self.owner, static.generation)
-        leader = self.public_source.leader(static.generation, group)
-        here = self.public_source.cluster_ids.get(static.generation)
-        if leader is None or here != static.cluster_id:
+        group = self.world.group(self.owner, static.generation)
+        leader = self.world.leader(static.generation, group)
+        cluster_id = self.world.cluster_ids.get(static.generation)
+        if leader is None or cluster_id != static.cluster_id:
             return None
         self.generation = static.generation
-        running = {self.public_source.running[name].member_id for name in group}
-        names = {url: name for name, url in self.public_source.urls.items()}
-        learners = self.public_source.configuration(leader).learners
+        running = {self.world.running[name].member_id for name in group}
+        names = {url: name for name, url in self.world.urls.items()}
+        learners = self.world.configuration(leader).learners
         return Quorum(
             tuple(
                 Voter(member_id, url, member_id in learners, member_id in running, names[url])
-                for member_id, url in self.public_source.configuration(leader).urls
+                for member_id, url in self.world.configuration(leader).urls
             )
         )
 
     def start(self, data: Data, static: Static, initial_cluster: str, *, existing: bool) -> None:
-        self.public_source.touch(self.owner)
-        disk = self.public_source.disks[self.owner]
+        self.world.touch(self.owner)
+        disk = self.world.disks[self.owner]
         if data not in disk.logs:
             assert data in disk.nonces, "etcd must not start on a disk that was not prepared for it"
             if not existing:
-                self.public_source.begin(static)
+                self.world.begin(static)
             disk.logs[data] = () if existing else (initial(static),)
-        self.public_source.running[self.owner] = data
-        self.public_source.replicate()
+        self.world.running[self.owner] = data
+        self.world.replicate()
 
     def stop(self) -> None:
-        self.public_source.touch(self.owner)
-        self.public_source.running.pop(self.owner, None)
+        self.world.touch(self.owner)
+        self.world.running.pop(self.owner, None)
 
     def abandon(self) -> None:
         self.stop()
 
     def take_lead(self, member: Voter) -> None:
-        """Whoever can leads."""
+        """Do nothing: the model has no fixed leader."""
 
     def remove(self, member_id: int) -> None:
         now, generation = self._configuration()
         voters = now.voters - {member_id}
         alive = {
-            self.public_source.running[name].member_id for name in self.public_source.group(self.owner, generation)
+            self.world.running[name].member_id for name in self.world.group(self.owner, generation)
         }
         if len(voters & alive) <= len(voters) // 2:
             raise NotYetError("unhealthy cluster")
@@ -180,7 +179,7 @@ class Etcd:
         now, _ = self._configuration()
         if peer_url in dict(now.urls).values():
             raise EtcdctlError("Peer URLs already exists")
-        member_id = 1000 + next(self.public_source.counter)
+        member_id = 1000 + next(self.world.counter)
         self._propose(Configuration(now.voters, now.learners | {member_id}, (*now.urls, (member_id, peer_url))))
         return member_id, ""
 
@@ -191,28 +190,28 @@ class Etcd:
         self._propose(Configuration(now.voters | {member_id}, now.learners - {member_id}, now.urls))
 
     def disarm(self) -> None:
-        """There are no alarms here."""
+        """Do nothing: the model has no alarms."""
 
     def restore(self, order: RestoreOrder, data: Data, member: str) -> None:
-        self.public_source.touch(self.owner)
-        self.public_source.cluster_ids.setdefault(order.generation, order.cluster_id)
-        snapshot = Write(self.public_source.snapshots[order.snapshot])
-        self.public_source.disks[self.owner].restored[data] = (initial(order), snapshot)
+        self.world.touch(self.owner)
+        self.world.cluster_ids.setdefault(order.generation, order.cluster_id)
+        snapshot = Write(self.world.snapshots[order.snapshot])
+        self.world.disks[self.owner].restored[data] = (initial(order), snapshot)
 
     def _configuration(self) -> tuple[Configuration, int]:
-        self.public_source.touch(self.owner)
-        leader = self.public_source.leader(self.generation, self.public_source.group(self.owner, self.generation))
+        self.world.touch(self.owner)
+        leader = self.world.leader(self.generation, self.world.group(self.owner, self.generation))
         if leader is None:
             raise EtcdctlError("no leader")
-        return self.public_source.configuration(leader), self.generation
+        return self.world.configuration(leader), self.generation
 
     def _propose(self, configuration: Configuration) -> None:
-        self.public_source.commit(self.generation, self.public_source.group(self.owner, self.generation), configuration)
-        self.public_source.touch(self.owner)
+        self.world.commit(self.generation, self.world.group(self.owner, self.generation), configuration)
+        self.world.touch(self.owner)
 
 
 class World:
-    """Everything, and the invariants."""
+    """The state of the model, with assertions for its invariants."""
 
     def __init__(self, members: int) -> None:
         self.counter = itertools.count()
@@ -225,10 +224,10 @@ class World:
         self.cut: set[str] = set()
         self.store_down = False
         self.stack: dict[str, str] | None = None
-        """Members that the stack has, as its program said last."""
+        """Desired members, as last written by the Pulumi program."""
         self.committed: dict[int, Log] = {}
         self.acknowledged: dict[int, list[int]] = {}
-        """Generation → writes that a client was told of."""
+        """Acknowledged writes by generation."""
         self.cluster_ids: dict[int, int] = {}
         self.clock = 0.0
         self.locks = {name: self._lock(name) for name in self.urls}
@@ -244,10 +243,9 @@ class World:
         self, name: str, crash_at: int | None = None, lost_at: int | None = None,
         meanwhile: tuple[int | None, str] = (None, ""), deletes: tuple[int | None, int] = (None, 0),
     ) -> str:  # fmt: skip
-        """The agent of a machine settles its membership; what came of it.
-
-        At a touch of the world it may crash, lose the store's answer, have another machine settle in between, or
-        somebody deletes an object.
+        """Run one membership reconciliation on a machine and return the outcome. The optional arguments inject a fault
+        at the nth operation: a crash, a lost response from the store, a reconciliation on another machine, or a deleted
+        object.
         """
         self._crash_at, self._lost_at, self._meanwhile, self._touched = crash_at, lost_at, meanwhile, 0
         self._deletes = deletes
@@ -279,7 +277,7 @@ class World:
         return self.stack
 
     def resize(self, members: int) -> None:
-        """The program says that the stack has so many members from now on."""
+        """Set the desired number of members, as the Pulumi program does."""
         self.stack = dict(list(self.urls.items())[:members])
 
     def kill(self, name: str) -> None:
@@ -303,16 +301,16 @@ class World:
             raise Crash(name)
 
     def delete(self, number: int) -> None:
-        """Somebody deletes an object, whichever."""
+        """Delete the object that `number` selects."""
         if self.objects:
             del self.objects[sorted(self.objects)[number % len(self.objects)]]
 
     def begin(self, static: Static) -> None:
-        """A member begins a cluster, or its part in it. Nobody may have data of another one then."""
+        """Record that a member bootstraps a cluster. Assert that no machine has data of another cluster."""
         if self.cluster_ids.get(static.generation) == static.cluster_id:
             return
-        having = [name for name, disk in self.disks.items() if disk.logs]
-        assert not having, f"a second cluster begins while {having} have data"
+        with_data = [name for name, disk in self.disks.items() if disk.logs]
+        assert not with_data, f"a second cluster begins while {with_data} have data"
         self.cluster_ids = {static.generation: static.cluster_id}
         self.old_disks = {name: [] for name in self.urls}
         self.committed, self.acknowledged = {}, {}
@@ -328,7 +326,7 @@ class World:
         self.replicate()
 
     def order_restore(self, generation: int, writes: tuple[int, ...]) -> None:
-        """An operator orders a snapshot that holds these writes, as a generation that never was."""
+        """Order a restore, as a new generation, of a snapshot that contains these writes."""
         snapshot = f"snapshot-{generation}"
         self.snapshots[snapshot] = writes
         order = RestoreOrder(
@@ -339,16 +337,16 @@ class World:
     # -- Raft ----------------------------------------------------------------------------------------------------
 
     def group(self, name: str, generation: int) -> set[str]:
-        """Who runs this generation and reaches `name`; two sides at most, and cut ones reach each other."""
+        """Return the running members of this generation on the same side of the partition as `name`."""
         return self.sides(generation)[name in self.cut]
 
     def leader(self, generation: int, group: set[str]) -> str | None:
-        """Any that can lead the group; all that can must have everything that was committed."""
-        able = [name for name in sorted(group) if self._wins(name, group)]
-        for name in able:
-            has = self._log(name)[: len(self.committed.get(generation, ()))]
-            assert has == self.committed.get(generation, ()), f"{name} leads without all that was committed"
-        return max(able, key=lambda name: len(self._log(name)), default=None)
+        """Return a possible leader of the group. Assert that every possible leader has all committed entries."""
+        candidates = [name for name in sorted(group) if self._wins(name, group)]
+        for name in candidates:
+            prefix = self._log(name)[: len(self.committed.get(generation, ()))]
+            assert prefix == self.committed.get(generation, ()), f"{name} leads without all that was committed"
+        return max(candidates, key=lambda name: len(self._log(name)), default=None)
 
     def configuration(self, name: str) -> Configuration:
         return [entry for entry in self._log(name) if isinstance(entry, Configuration)][-1]
@@ -363,14 +361,14 @@ class World:
         return True
 
     def replicate(self) -> None:
-        """Leaders bring everybody that they reach up to date."""
+        """Copy each leader's log to the members that it can reach."""
         for generation in {data.generation for data in self.running.values()}:
             for group in self.sides(generation):
                 if leader := self.leader(generation, group):
                     self._spread(leader, group, self._log(leader))
 
     def sides(self, generation: int) -> list[set[str]]:
-        """Who runs this generation: those that are not cut, and those that are."""
+        """Return the running members of this generation on each side of the partition."""
         running = {name for name, data in self.running.items() if data.generation == generation}
         return [running - self.cut, running & self.cut]
 
@@ -396,6 +394,6 @@ class World:
 
 
 def initial(static: Static) -> Configuration:
-    """The configuration that a static bootstrap starts with."""
+    """Return the initial configuration of a static bootstrap."""
     urls = tuple(sorted((static.member_id(name), url) for name, url in static.members.items()))
     return Configuration(frozenset(member_id for member_id, _ in urls), frozenset(), urls)

@@ -1,4 +1,4 @@
-"""Machine documents to render from: what the local stacks write, by hand and small."""
+"""Small hand-written machine documents like those of local stacks, and fixtures that run validation tools."""
 
 import os
 import shutil
@@ -34,7 +34,7 @@ Tool = Callable[[str], str]
 
 
 def document(role: Role, peer: Peer, *, external: bool = False, development: bool = False) -> Machine:
-    """The document of one machine: production by default."""
+    """Return a machine document, by default for the production scenario."""
     members = MEMBERS if external else MASTERS[:1] if development else MASTERS
     return Machine(
         cloud="local",
@@ -67,13 +67,13 @@ def document(role: Role, peer: Peer, *, external: bool = False, development: boo
 
 
 def with_kubernetes(machine: Machine, **changes: Any) -> Machine:
-    """The same machine, with other settings of its Kubernetes."""
+    """Return a copy of the machine document with changed Kubernetes settings."""
     return machine.model_copy(update={"kubernetes": machine.kubernetes.model_copy(update=changes)})
 
 
 @pytest.fixture
 def master() -> Machine:
-    """The second master of production, which carries a member."""
+    """Return the second control plane node of the production scenario, which also runs etcd."""
     return document(Role.MASTER, MASTERS[1])
 
 
@@ -87,11 +87,11 @@ STACKS = {
     "production": document(Role.MASTER, MASTERS[1]),
     "critical": document(Role.MASTER, MASTERS[2], external=True),
 }
-"""A master of each scenario."""
+"""A control plane node of each scenario."""
 
 
 def scripted(configuration: str, folder: Path, backend: str = haproxy.BACKEND) -> str:
-    """A configuration whose script is in `folder`."""
+    """Write the Lua script to `folder` and return the configuration with that path."""
     script = folder / "dead-sessions.lua"
     waits = {} if backend == haproxy.BACKEND else {"connecting": 0, "finishing": 0}
     script.write_text(dead_sessions.render(backend, **waits))
@@ -99,7 +99,7 @@ def scripted(configuration: str, folder: Path, backend: str = haproxy.BACKEND) -
 
 
 def program(file: Path, script: str) -> None:
-    """A shell script in the place of a program."""
+    """Write an executable shell script."""
     file.write_text(f"#!/bin/sh\n{script}\n")
     file.chmod(0o755)
 
@@ -115,22 +115,24 @@ exec chroot "IMAGE" cloud-init "$1" "$2" "/mnt/$(basename "$3")"
 
 @pytest.fixture
 def tool(tmp_path: Path) -> Tool:
-    """The path of a tool that judges what we rendered; a test without its judge is skipped and says which."""
+    """Return a function that finds a validation tool, or skips the test if the tool is missing."""
 
     def find(name: str) -> str:
         try:
             return str(cache.binary(name))
         except cache.MissingToolError as error:
-            found = shutil.which(name) or (machines_cloud_init(tmp_path) if name == "cloud-init" else None)
-            if found is None:
+            path = shutil.which(name) or (machines_cloud_init(tmp_path) if name == "cloud-init" else None)
+            if path is None:
                 pytest.skip(str(error))
-            return found
+            return path
 
     return find
 
 
 def machines_cloud_init(folder: Path) -> str | None:
-    """The cloud-init of the machines' own image, which takes root; a host that has one installed would run it."""
+    """Return a wrapper for cloud-init in the machine image. Needs root. Installing cloud-init on the host would run it
+    at boot.
+    """
     try:
         image = artifacts.load().image
     except artifacts.MissingArtifactsError:
@@ -145,17 +147,17 @@ def machines_cloud_init(folder: Path) -> str | None:
 
 @pytest.fixture
 def accepted(tmp_path: Path) -> Judge:
-    """Run a judge over a file with this content; its complaint is the failure's message."""
+    """Return a function that runs a validation command on the given content and asserts that it succeeds."""
 
     def judge(content: str, *command: str, name: str = "file") -> subprocess.CompletedProcess[str]:
         path = tmp_path / name
         path.write_text(content)
         path.chmod(0o644)
-        answer = subprocess.run(
+        result = subprocess.run(
             [part.replace("{}", str(path)) for part in command],
             capture_output=True, text=True, check=False, timeout=60,
         )  # fmt: skip
-        assert answer.returncode == 0, f"{' '.join(command)}\n{answer.stdout}{answer.stderr}\n{content}"
-        return answer
+        assert result.returncode == 0, f"{' '.join(command)}\n{result.stdout}{result.stderr}\n{content}"
+        return result
 
     return judge

@@ -16,9 +16,9 @@ def own(endpoint: str = ADDRESS, **said: Any) -> Settings:
 
 
 def text(settings: Settings, kind: str, address: str = "") -> str:
-    front = balancer.build_frontend("local", settings, kind, address)
+    frontend = balancer.build_frontend("local", settings, kind, address)
     nodes = balancer.backend_nodes(cast(Engine, None), settings)
-    return balancer.KINDS[kind](replace(front, nodes=nodes))
+    return balancer.KINDS[kind](replace(frontend, nodes=nodes))
 
 
 def written(kind: str, **said: Any) -> str:

@@ -29,7 +29,7 @@ UNITS = {
 
 
 def archive(file: str, text: str, mode: str = "w:gz") -> bytes:
-    """Of one file."""
+    """Return a tar archive that contains one file."""
     content, info = io.BytesIO(), tarfile.TarInfo(file)
     info.size = len(text)
     with tarfile.open(fileobj=content, mode=mode) as tar:

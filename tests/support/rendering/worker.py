@@ -7,18 +7,18 @@ from kube_ha.node.boot import worker
 from kube_ha.node.kubernetes.kubelet import Host
 from tests.support.rendering.fixtures import CLOUD
 
-TOKEN = "abcdef.0123456789abcdef"  # noqa: S105 nobody's
+TOKEN = "abcdef.0123456789abcdef"  # noqa: S105 not a real token
 
 
 def described(host: Host = CLOUD, **own: Any) -> worker.Worker:
     zone = {"topology.kubernetes.io/region": "local", "topology.kubernetes.io/zone": "zone-a"}
-    given = {"token": TOKEN, "pod_cidr": "10.244.0.0/16", "labels": zone, **own}
+    fields = {"token": TOKEN, "pod_cidr": "10.244.0.0/16", "labels": zone, **own}
     return worker.Worker(
         endpoint="10.77.0.10:6443",
         authority_hash="sha256:" + "0" * 64,
         service_cidr="10.96.0.0/16",
         host=host,
-        **given,
+        **fields,
     )
 
 

@@ -1,4 +1,4 @@
-"""One line of the table of healing whose action is a restore, or should have been one."""
+"""Run a restore under write load and record the result in the healing table."""
 
 import time
 from collections.abc import Iterator
@@ -11,13 +11,13 @@ from tests.support.healing.writer import Writer
 from tests.support.restore.machines import Restorable
 
 SOME = 5
-"""Writes before the snapshot, and after it."""
+"""Minimum number of writes before and after the snapshot."""
 
 
 @contextmanager
 def restoring(machines: Restorable, start: str, action: str, end: str) -> Iterator[Snapshot]:
-    """A snapshot is taken under load; from then on to the end state. Where the cluster is another one afterwards, what
-    was acknowledged between the snapshot and that is lost, and nothing else.
+    """Yield a snapshot taken under load. If the block restores it, assert that exactly the writes between the snapshot
+    and the restore are lost. Otherwise assert that no write is lost.
     """
     writer, old = Writer(machines), machines.record().cluster_id
     try:
@@ -25,19 +25,19 @@ def restoring(machines: Restorable, start: str, action: str, end: str) -> Iterat
         snapshot = machines.snapshot()
         before = len(writer.acknowledged)
         eventually(lambda: len(writer.acknowledged) >= before + SOME, "writes after the snapshot")
-        begun = time.monotonic()
+        started = time.monotonic()
         yield snapshot
-        seconds = time.monotonic() - begun
-        eventually(lambda: bool(writer.times) and writer.times[-1] > begun + seconds, "writes at the end")
+        seconds = time.monotonic() - started
+        eventually(lambda: bool(writer.times) and writer.times[-1] > started + seconds, "writes at the end")
     finally:
         writer.stop()
     lost, now = writer.lost(), machines.record().cluster_id
-    doomed = {
+    expected_lost = {
         number
         for number, write in writer.acknowledged.items()
         if write.cluster_id != now and not (write.cluster_id == old and write.revision <= snapshot.revision)
     }
     TABLE.append(Row(start, action, end, seconds, len(writer.acknowledged), len(lost),
-                     None if now == old else len(doomed)))  # fmt: skip
-    assert not lost - doomed, f"acknowledged writes are lost: {sorted(lost - doomed)}"
-    assert not doomed - lost, f"writes of another history are there: {sorted(doomed - lost)}"
+                     None if now == old else len(expected_lost)))  # fmt: skip
+    assert not lost - expected_lost, f"acknowledged writes are lost: {sorted(lost - expected_lost)}"
+    assert not expected_lost - lost, f"writes of another history are there: {sorted(expected_lost - lost)}"

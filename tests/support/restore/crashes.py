@@ -25,30 +25,30 @@ STEPS = {
     "started": (EtcdCluster, "start"),
     "mark spent": (Folders, "spend"),
 }
-"""What a restore does on a member, in order: (class, method)."""
+"""The steps of a restore on a member, in order, as (class, method)."""
 
 
 class PowerCutError(Exception):
-    """The machine is off."""
+    """A simulated power failure."""
 
 
 def cut_power(machines: Restorable, names: set[str], step: str, monkeypatch: pytest.MonkeyPatch) -> threading.Event:
-    """Cut the power of `names` right before the step, once each; set when all of them are off."""
+    """Cut the power of each named machine once, just before the step. Return an event that is set when all are off."""
     owner, method = STEPS[step]
     original: Callable[..., Any] = getattr(owner, method)
-    left, off = set(names), threading.Event()
+    pending, off = set(names), threading.Event()
 
-    def wrapped(*arguments: Any, **named: Any) -> Any:
-        here = next((name for name in left if machines.agents[name].thread is threading.current_thread()), None)
-        if here is None:
-            return original(*arguments, **named)
-        left.discard(here)
-        machines.agents[here].closed = True
-        machines.machines[here].cloud.down = True  # type: ignore[attr-defined]
-        machines.kill(here)
-        if not left:
+    def wrapped(*arguments: Any, **keywords: Any) -> Any:
+        current = next((name for name in pending if machines.agents[name].thread is threading.current_thread()), None)
+        if current is None:
+            return original(*arguments, **keywords)
+        pending.discard(current)
+        machines.agents[current].closed = True
+        machines.machines[current].cloud.down = True  # type: ignore[attr-defined]
+        machines.kill(current)
+        if not pending:
             off.set()
-        raise PowerCutError(here)
+        raise PowerCutError(current)
 
     monkeypatch.setattr(owner, method, wrapped)
     return off

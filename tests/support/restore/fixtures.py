@@ -1,4 +1,4 @@
-"""Machines of real etcd processes that look for orders more often than on a cloud."""
+"""Fixtures for real etcd clusters that poll for restore orders at short intervals."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -12,9 +12,9 @@ from tests.support.restore.machines import Restorable
 
 @pytest.fixture
 def machines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Restorable]:
-    """Three whole members; the command line knows their object store."""
+    """Yield three healthy members, with the CLI connected to their object store."""
     monkeypatch.setattr(member, "RECONSIDER_SECONDS", 4.0)
     monkeypatch.setattr(cluster, "LIST_SECONDS", 0.7)
     monkeypatch.setattr(restore, "ORDER_SECONDS", 0.3)
-    with Restorable(tmp_path).owned(monkeypatch) as made:
-        yield made
+    with Restorable(tmp_path).owned(monkeypatch) as restorable:
+        yield restorable

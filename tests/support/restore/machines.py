@@ -1,4 +1,4 @@
-"""Machines whose etcd is restored: by `make restore` on one side, by their agents on the other."""
+"""Simulated machines for restore tests, which run both the CLI and the agents."""
 
 import json
 import secrets
@@ -31,7 +31,7 @@ ENGINE: Any = SimpleNamespace(stack="test", cluster="test", resources=list)
 
 
 class Restorable(Machines):
-    """Machines with a bucket, which is also their owner's to read."""
+    """Machines with a bucket that the CLI can also access."""
 
     def __init__(self, folder: Path, count: int = 3) -> None:
         super().__init__(folder, count)
@@ -46,16 +46,16 @@ class Restorable(Machines):
         return ClusterStorage(UID, self.store)  # type: ignore[arg-type]
 
     def present(self) -> None:
-        """Machines say that they are there, as their step `rolling` does."""
+        """Write each machine's presence record, as the agent's `rolling` step does."""
         for member in self.members:
-            said = {"machine": member.name, "role": "member", "address": member.address}
-            self.store.put(Keys(UID).presence(member.name), json.dumps(said).encode())
+            presence = {"machine": member.name, "role": "member", "address": member.address}
+            self.store.put(Keys(UID).presence(member.name), json.dumps(presence).encode())
 
     @contextmanager
     def owned(self, monkeypatch: pytest.MonkeyPatch) -> Iterator[Self]:
-        """They run, and the command line knows their object store."""
+        """Run the machines and connect the CLI to their object store."""
         monkeypatch.setattr(command, "open_storage", lambda engine: self.memory)
-        # There is no API server here.
+        # These machines run no API server.
         monkeypatch.setattr(command, "await_ready", lambda engine, begun: 0)
         with self.running():
             self.present()
@@ -65,29 +65,29 @@ class Restorable(Machines):
         return self.store.get(SnapshotKeys(UID).database(snapshot.name))[0]
 
     def values(self, key: str) -> set[str]:
-        """What all members have."""
+        """Return the distinct values of the key across all members."""
         return {self.value(key, by=name) for name in self.names}
 
     def damage(self, snapshot: Snapshot, content: bytes | None) -> None:
-        """Put something else where the snapshot's content was; None: nothing."""
+        """Replace the snapshot's content, or delete it if `content` is None."""
         key = SnapshotKeys(UID).database(snapshot.name)
         self.store.delete(key)
         if content is not None:
             self.store.put(key, content)
 
     def order(self, snapshot: Snapshot) -> RestoreOrder:
-        """Order a restore and leave: the machines do it by themselves."""
+        """Write a restore order without waiting for the agents to carry it out."""
         previous, _ = command.read_last_order(self.memory)
         generation = plan.next_generation(self.record(), previous, time.time())
         metadata = SnapshotStore(self.store, UID).metadata(snapshot.name)
         bump = plan.revision_bump(metadata.revision, previous)
-        made = RestoreOrder(
+        order = RestoreOrder(
             generation=generation, token=secrets.token_hex(8), members=self.record().members,
             snapshot=SnapshotKeys(UID).database(snapshot.name), sha256=metadata.sha256,
             begins_at=metadata.revision + bump, bump=bump,
         )  # fmt: skip
-        self.store.put(Keys(UID).restore, made.encode())
-        return made
+        self.store.put(Keys(UID).restore, order.encode())
+        return order
 
     def progress(self, order: RestoreOrder) -> Progress:
         return read_progress(self.memory, order)
@@ -96,5 +96,5 @@ class Restorable(Machines):
         eventually(lambda: self.progress(order).finished, f"generation {order.generation} serves")
 
     def restore(self, **wanted: Any) -> int:
-        """`make restore`; its exit status."""
+        """Run `kube-ha restore` and return its exit status."""
         return command.restore(ENGINE, RestoreOptions(**wanted))

@@ -8,6 +8,6 @@ BOX = bytes.fromhex(
     "332ea7164d96a4476fb8c531a1186ac0dfc17c98dce87b4da7f011ec48c97271d2c20f9b928fe2270d6fb863d51738b48eeee314a7cc8ab932"
     "164548e526ae90224368517acfeabd6bb3732bc0e9da99832b61ca01b6de56244a9e88d5f9b37973f622a43d14a6599b1f654cb45a74e355a5"
 )
-"""NaCl's own example of a secretbox: nonce, tag, text."""
+"""NaCl's secretbox test vector: nonce, tag and ciphertext."""
 
 KEYS = {name: {field: f"{name}'s {field}" for field in fields} for name, fields in recovery.FIELDS.items()}

@@ -27,19 +27,19 @@ PAUSE_SECONDS = 0.02
 
 
 class History:
-    """Which writes must be there: those of the cluster that is, and those that its snapshots held."""
+    """The lineage of the current cluster, which determines the writes that must exist."""
 
     def __init__(self, cluster_id: int) -> None:
         self.current = cluster_id
         self.parents: dict[int, tuple[int, int]] = {}
-        """Cluster → the one that its snapshot was of, and the snapshot's revision."""
+        """For each restored cluster ID, the source cluster ID and the revision of its snapshot."""
 
     def branch(self, cluster_id: int, parent: int, revision: int) -> None:
         self.parents[cluster_id] = (parent, revision)
         self.current = cluster_id
 
     def holds(self, write: Acknowledged) -> bool:
-        """Whether a write that was acknowledged is part of the history of the cluster that is."""
+        """Return whether an acknowledged write belongs to the current cluster's history."""
         cluster_id, limit = self.current, float("inf")
         while cluster_id != write.cluster_id:
             if cluster_id not in self.parents:
@@ -51,17 +51,15 @@ class History:
 
 @dataclass
 class Run:
-    """One run."""
-
     machines: Rough
     draw: random.Random
     taken: list[tuple[Snapshot, int]] = field(default_factory=list)
-    """Snapshots, and the cluster that each is of."""
+    """Snapshots, each with the ID of its cluster."""
     lost_disks: set[str] = field(default_factory=set)
-    """Since all were whole last."""
+    """Machines that lost their disk since the cluster was last healthy."""
     restores: int = 0
     done: list[str] = field(default_factory=list)
-    """In this episode."""
+    """Actions of the current episode."""
     history: History = field(init=False)
 
     def __post_init__(self) -> None:
@@ -72,7 +70,7 @@ class Run:
         self.snapshot()
 
     def episode(self) -> str:
-        """A few faults at once, then none: all must become whole by themselves, unless the data is gone for good."""
+        """Inject a few faults, then wait for self-healing. Restore if a majority of the disks is lost."""
         self.done = []
         for _ in range(self.draw.randint(1, 4)):
             self.done.append(self.fault())
@@ -91,12 +89,12 @@ class Run:
         return f"{time.monotonic() - begun:5.1f} s to whole after: {'; '.join(self.done)}"
 
     def fault(self) -> str:
-        """Something happens, and a while after it."""
-        name, what = self.draw.choice(self.machines.names), self.draw.choice(tuple(FAULTS))
-        FAULTS[what](self, name)
+        """Inject one random fault and pause for a random time."""
+        name, fault = self.draw.choice(self.machines.names), self.draw.choice(tuple(FAULTS))
+        FAULTS[fault](self, name)
         pause = self.draw.choice([0.0, 0.3, 1.0, 3.0])
         time.sleep(pause)
-        return f"{what} {name}, {pause:g} s"
+        return f"{fault} {name}, {pause:g} s"
 
     def lose(self, name: str, how: Callable[[str], None]) -> None:
         self.lost_disks.add(name)
@@ -109,7 +107,7 @@ class Run:
         self.taken.append((self.machines.snapshot(), self.history.current))
 
     def restore(self) -> None:
-        """Order one of the last snapshots; some machine may have a fault meanwhile."""
+        """Restore a recent snapshot, and possibly restart a machine during the restore."""
         snapshot, parent = self.draw.choice(self.taken[-3:])
         order: RestoreOrder = self.machines.order(snapshot)
         self.restores += 1
@@ -120,7 +118,7 @@ class Run:
         self.history.branch(order.cluster_id, parent, snapshot.revision)
 
     def check(self, writer: Writer) -> None:
-        """Exactly the writes of the history that is are there, among those that were acknowledged."""
+        """Assert that etcd has exactly the acknowledged writes that belong to the current history."""
         present = writer.acknowledged.keys() - writer.lost()
         wanted = {number for number, write in writer.acknowledged.items() if self.history.holds(write)}
         assert not wanted - present, f"acknowledged writes are lost: {sorted(wanted - present)}"
@@ -141,7 +139,7 @@ FAULTS: dict[str, Callable[[Run, str], None]] = {
 
 
 def main(seed: int, seconds: float) -> None:
-    """Run episodes for so long; raises at the first promise that is broken."""
+    """Run episodes for `seconds`. Raise AssertionError at the first violated invariant."""
     member.RECONSIDER_SECONDS = 4.0  # type: ignore[misc]
     member.REVIEW_SECONDS = 2.0  # type: ignore[misc]
     cluster.LIST_SECONDS = 0.7  # type: ignore[misc]

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 SETTLING_SECONDS = 240
-"""The last episode begins before the time is over, and runs to its end."""
+"""Extra time for the last episode, which may start just before the deadline."""
 
 
 def run_random_faults(seed, seconds):

@@ -1,4 +1,4 @@
-"""Machines in a network of their own, with all that may happen to them."""
+"""Simulated machines in their own network namespace, with fault injection."""
 
 import itertools
 import shutil
@@ -15,11 +15,11 @@ from tests.support.agent.recorded import cloud_of
 from tests.support.restore.machines import Restorable
 
 TCP_RETRIES = "net.ipv4.tcp_retries2=4"
-"""As etcd's unit sets it before etcd starts."""
+"""The value that etcd's systemd unit sets before etcd starts."""
 
 
 class Rough(Restorable):
-    """Three machines. The process has to be in a network namespace of its own, in which it is root."""
+    """Three machines. The process must run as root in its own network namespace."""
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
@@ -41,36 +41,36 @@ class Rough(Restorable):
         context.cloud.down = self.silent or name in self.cuts  # type: ignore[attr-defined]
         return context
 
-    # -- what may happen -----------------------------------------------------------------------------------------
+    # Faults
 
     def restart(self, name: str) -> None:
-        """The machine is replaced, with its disk."""
+        """Replace the machine and keep its disk."""
         if not self.agents[name].closed:
             self.die(name)
         self.boot(name)
 
     def lose_disk(self, name: str) -> None:
-        """The machine is replaced, without its disk."""
+        """Replace the machine and give it an empty disk."""
         self.die(name)
         self.put_away(name)
         self.boot(name)
 
     def find_disk(self, name: str) -> None:
-        """The machine is replaced, with the disk that it had before the last one."""
+        """Replace the machine and give it a disk that it had earlier."""
         self.die(name)
-        found = self.old_disks[name].pop() if self.old_disks[name] else None
+        old_disk = self.old_disks[name].pop() if self.old_disks[name] else None
         self.put_away(name)
-        if found is not None:
-            found.rename(self.volume(name))
+        if old_disk is not None:
+            old_disk.rename(self.volume(name))
         self.boot(name)
 
     def wipe_running(self, name: str) -> None:
-        """The disk is emptied under the running process."""
+        """Empty the disk while etcd runs."""
         shutil.rmtree(self.volume(name), ignore_errors=True)
         self.volume(name).mkdir(exist_ok=True)
 
     def cut(self, name: str) -> None:
-        """Nobody reaches the machine and it reaches nobody, its object store included."""
+        """Isolate the machine from its peers and from the object store."""
         self.cuts.add(name)
         self.machines[name].cloud.down = True  # type: ignore[attr-defined]
         self._filter("--append", name)
@@ -81,13 +81,13 @@ class Rough(Restorable):
         self._let_reach(name)
 
     def silence_store(self) -> None:
-        """The object store answers no machine."""
+        """Make the object store unreachable for all machines."""
         self.silent = True
         for name in self.names:
             self.machines[name].cloud.down = True  # type: ignore[attr-defined]
 
     def end_faults(self) -> None:
-        """Everything is as it should be, but for disks that are gone; what dead machines had is found again."""
+        """End all network faults and boot stopped machines. Lost disks stay lost."""
         self.silent = False
         for name in tuple(self.cuts):
             self.heal_cut(name)
@@ -96,13 +96,13 @@ class Rough(Restorable):
             if self.agents[name].closed:
                 self.boot(name)
 
-    # -- how -----------------------------------------------------------------------------------------------------
+    # Helpers
 
     def put_away(self, name: str) -> None:
-        """Take the disk out of the machine."""
-        away = self.folder / f"{name}-disk-{next(self._disks)}"
-        self.volume(name).rename(away)
-        self.old_disks[name].insert(0, away)
+        """Detach the machine's disk and keep it for `find_disk`."""
+        detached = self.folder / f"{name}-disk-{next(self._disks)}"
+        self.volume(name).rename(detached)
+        self.old_disks[name].insert(0, detached)
 
     def _let_reach(self, name: str) -> None:
         cloud_of(self.machines[name]).down = self.silent or name in self.cuts or self.agents[name].closed
@@ -114,7 +114,7 @@ class Rough(Restorable):
             run("iptables", how, "INPUT", side, address, *dropped)
 
     def _hide_others_from_cut_ones(self) -> None:
-        """Agents share one process and its addresses: the network cannot cut them, so this does."""
+        """Hide the quorum from isolated agents. All agents share one process, so iptables cannot isolate them."""
         original: Callable[..., Quorum | None] = EtcdCluster.quorum
         cuts = self.cuts
 

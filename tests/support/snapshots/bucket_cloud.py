@@ -1,4 +1,4 @@
-"""A cloud whose object store is the local cloud's own: with dates, conditions and locks."""
+"""A fake cloud that uses the local provider's object store, with timestamps, conditional writes and locks."""
 
 import shutil
 import time
@@ -73,7 +73,7 @@ class BucketCloud(MemoryCloud):
 
 
 def age(bucket: Bucket, name: str, uid: str, seconds: float) -> str:
-    """Make a snapshot `seconds` older, by its name; its new name."""
+    """Rename a snapshot so that it appears `seconds` older, and return the new name."""
     old = Snapshot.parse(name)
     assert old is not None
     new = Snapshot(int(old.time - seconds), old.revision).name

@@ -24,32 +24,32 @@ TOOLS = Tools(binary("etcd"), binary("etcdutl"))
 
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Segments of a moment."""
+    """Upload a segment every 0.3 s."""
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", 0.3)
 
 
 class Kept:
-    """A cluster whose changes are kept."""
+    """A cluster with helpers to upload, read and replay its change log."""
 
     def __init__(self, world: SnapshotWorld, folder: Path) -> None:
-        self.public_source, self.folder = world, folder
+        self.world, self.folder = world, folder
 
     def gauge(self, address: str, name: str, seconds: float) -> float | None:
-        """What a member's agent would answer."""
-        (other,) = (one for one in self.public_source.machines.values() if one.machine.address == address)
+        """Return the value that the agent at `address` exports for the gauge."""
+        (other,) = (context for context in self.world.machines.values() if context.machine.address == address)
         return other.metrics._values.get((name, ()))
 
     def etcdctl(self, *words: str) -> str:
-        return self.public_source.etcdctl("member-1", *words)
+        return self.world.etcdctl("member-1", *words)
 
     def revision(self) -> int:
         return int(json.loads(self.etcdctl("endpoint", "status", "-w=json"))[0]["Status"]["header"]["revision"])
 
     def written_by(self, name: str) -> AbstractContextManager[threading.Thread]:
-        return uploading(self.public_source.context(name))
+        return uploading(self.world.context(name))
 
     def segments(self) -> list[Segment]:
-        return KEYS.segments(entry.key for entry in self.public_source.bucket.list(KEYS.prefix))
+        return KEYS.segments(entry.key for entry in self.world.bucket.list(KEYS.prefix))
 
     def await_kept(self, snapshot: Snapshot, revision: int) -> None:
         eventually(
@@ -57,17 +57,17 @@ class Kept:
         )
 
     def changes(self, snapshot: Snapshot, until: int) -> Iterator[Change]:
-        """Each revision once, as a reader takes them."""
+        """Yield the changes after the snapshot, without duplicates from overlapping segments."""
         last = snapshot.revision
         for segment in following(self.segments(), snapshot.revision):
-            for one in read_segment(self.public_source.store_of("member-1").get(KEYS.segment(segment))[0]):
-                if last < one.revision <= until:
-                    yield one
+            for change in read_segment(self.world.store_of("member-1").get(KEYS.segment(segment))[0]):
+                if last < change.revision <= until:
+                    yield change
             last = segment.last
 
     def fetched(self, snapshot: Snapshot) -> Path:
-        key = store(self.public_source.context("member-1")).keys.database(snapshot.name)
-        (file := self.folder / "base.db").write_bytes(self.public_source.store_of("member-1").get(key)[0])
+        key = store(self.world.context("member-1")).keys.database(snapshot.name)
+        (file := self.folder / "base.db").write_bytes(self.world.store_of("member-1").get(key)[0])
         return file
 
     def replayed(self, snapshot: Snapshot, until: int) -> Path:
@@ -83,6 +83,6 @@ class Kept:
 def kept(world: SnapshotWorld, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Kept:
     for entry in world.bucket.list(KEYS.prefix):
         world.bucket.delete(entry.key, force=True)
-    made = Kept(world, tmp_path)
-    monkeypatch.setattr(change_writer, "gauge", made.gauge)
-    return made
+    change_log = Kept(world, tmp_path)
+    monkeypatch.setattr(change_writer, "gauge", change_log.gauge)
+    return change_log

@@ -1,4 +1,4 @@
-"""Three members with real etcd and an object store that knows dates and locks."""
+"""Three real etcd members and an object store with timestamps and locks."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -42,20 +42,20 @@ class SnapshotWorld(World):
         return self.context(name)
 
     def context(self, name: str, plan: Snapshots | None = None) -> Context:
-        """A machine of the formed cluster, with its snapshot plan."""
+        """Return a machine's context with the given snapshot settings."""
         context = self.machines[name]
         context.machine = context.machine.model_copy(update={"snapshots": plan or PLAN})
         return context
 
     def round(self, name: str, plan: Snapshots | None = None) -> None:
-        """One look of a member's snapshot step."""
+        """Run one round of a member's snapshot step."""
         self.snapshots.setdefault(name, SnapshotStep()).round(self.context(name, plan))
 
     def store_of(self, name: str) -> BucketCloud:
         return self.machines[name].cloud
 
     def clear(self) -> None:
-        """Forget all snapshots, as a new cluster has none."""
+        """Delete all snapshots and requests."""
         self.snapshots.clear()
         for entry in self.bucket.list("clusters/u1/"):
             if "/snapshots/" in entry.key or "/requests/" in entry.key:
@@ -64,16 +64,16 @@ class SnapshotWorld(World):
 
 @pytest.fixture(scope="module")
 def formed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SnapshotWorld]:
-    made = SnapshotWorld(tmp_path_factory.mktemp("world"))
-    made.form()
-    made.put("k", "v")
-    yield made
-    made.end()
+    world = SnapshotWorld(tmp_path_factory.mktemp("world"))
+    world.form()
+    world.put("k", "v")
+    yield world
+    world.end()
 
 
 @pytest.fixture
 def world(formed: SnapshotWorld, monkeypatch: pytest.MonkeyPatch) -> SnapshotWorld:
-    """A healthy cluster without a snapshot, which takes its first one without delay."""
+    """Return a healthy cluster that has no snapshot and takes the first without delay."""
     monkeypatch.setattr(snapshots, "FIRST_ROUNDS", 0)
     formed.clear()
     for name in formed.machines:

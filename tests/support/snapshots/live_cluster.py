@@ -1,4 +1,4 @@
-"""A running etcd cluster with stored snapshots, for tests of restore drills and of `make undelete`."""
+"""A running cluster with stored snapshots, for tests of restore drills and `kube-ha undelete`."""
 
 import base64
 import json
@@ -42,7 +42,7 @@ KEYS = SnapshotKeys("u1")
 
 
 def made(folder: Path, world: SnapshotWorld) -> ControlPlaneInputs:
-    """What a master has: its keys, its binaries."""
+    """Create the keys and locate the binaries of a control plane node."""
     folder.mkdir()
     key = ec.generate_private_key(ec.SECP256R1())
     (folder / "sa.key").write_bytes(
@@ -65,27 +65,27 @@ def made(folder: Path, world: SnapshotWorld) -> ControlPlaneInputs:
 
 @dataclass
 class Live:
-    """A cluster whose API server runs."""
+    """An etcd cluster with a running API server."""
 
-    public_source: SnapshotWorld
+    world: SnapshotWorld
     kit: ControlPlaneInputs
     kubectl: Kubectl
     empty: str
     filled: str
     kept: dict[str, bytes]
-    """The objects of both snapshots."""
+    """Stored objects of both snapshots, by key."""
 
     @property
     def context(self) -> Context:
-        return self.public_source.context("member-1")
+        return self.world.context("member-1")
 
     def proof(self, name: str) -> Proof:
-        found = SnapshotStore(self.context.cloud, "u1").proof(drill(self.context, name))
-        assert found is not None
-        return found
+        proof = SnapshotStore(self.context.cloud, "u1").proof(drill(self.context, name))
+        assert proof is not None
+        return proof
 
     def damaged(self, name: str, change: Callable[[bytes], bytes]) -> str:
-        """A copy of a snapshot with its content changed."""
+        """Store a copy of a snapshot with changed content, and return its name."""
         cloud, number = self.context.cloud, int(name.rpartition("-")[2])
         copy = f"20200101T{secrets.randbelow(240000):06d}Z-{number}"
         content = change(cloud.get(KEYS.database(name))[0])
@@ -99,55 +99,55 @@ def flipped(content: bytes) -> bytes:
 
 
 def taken(world: SnapshotWorld, kept: dict[str, bytes]) -> str:
-    """A snapshot that is the only one in the store."""
+    """Clear the store, take a snapshot, add its objects to `kept` and return its name."""
     world.clear()
     world.round("member-1")
-    (one,) = SnapshotStore(store := world.store_of("member-1"), "u1").catalogue().snapshots
-    kept.update({key(one.name): store.get(key(one.name))[0] for key in (KEYS.database, KEYS.metadata)})
-    return one.name
+    (snapshot,) = SnapshotStore(store := world.store_of("member-1"), "u1").catalogue().snapshots
+    kept.update({key(snapshot.name): store.get(key(snapshot.name))[0] for key in (KEYS.database, KEYS.metadata)})
+    return snapshot.name
 
 
 @pytest.fixture(scope="module")
 def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Live]:
-    """Two snapshots: one before the API server ever ran, one with a Secret; then the Secret's neighbour changes."""
+    """Take one snapshot before the API server starts and one with a Secret and a ConfigMap. Then change the ConfigMap."""
     formed.clear()
     if shutil.disk_usage(formed.folder).free < 2 * 1024**3:
         pytest.skip("needs 2 GiB of disk")
     folder = tmp_path_factory.mktemp("live")
-    kit, kept = made(folder / "master", formed), {}
+    inputs, kept = made(folder / "master", formed), {}
     patch = pytest.MonkeyPatch()
     patch.setattr("kube_ha.node.agent.backup.snapshots.FIRST_ROUNDS", -10)
     for step in (restore_drill, undelete):
-        patch.setattr(step, "kit", lambda context: kit)
+        patch.setattr(step, "kit", lambda context: inputs)
     empty = taken(formed, kept)
-    write_credentials(kit, folder)
+    write_credentials(inputs, folder)
     (port,) = free_ports(1)
-    command = api_command(kit, folder, 0, port)
+    command = api_command(inputs, folder, 0, port)
     command = [part for part in command if not part.startswith(("--etcd-servers", "--authorization"))]
     command += [f"--etcd-servers={client_url(formed.members[0].address)}", "--authorization-mode=AlwaysAllow"]
-    # In the foreground, unlike a throwaway one.
+    # Run at normal priority, unlike a temporary API server.
     patch.setattr(throwaway, "EXPENDABLE", ())
     try:
         with process("API server", command, folder) as server:
             (folder / "kubeconfig").write_text(json.dumps(kubeconfig(folder, port)))
-            kubectl = Kubectl(kit.kubectl, folder / "kubeconfig", f"https://{HOST}:{port}")
+            kubectl = Kubectl(inputs.kubectl, folder / "kubeconfig", f"https://{HOST}:{port}")
             wait_until_ready(kubectl, {"API server": server}, folder)
             for step in (restore_drill, undelete):
                 patch.setattr(step, "local", lambda context: kubectl)
-            eventually(lambda: all(kubectl.get("namespace", one) for one in ("default", "kube-system")), "namespaces")
+            eventually(lambda: all(kubectl.get("namespace", name) for name in ("default", "kube-system")), "namespaces")
             kubectl("create", "secret", "generic", "login", "--from-literal=password=v")
             kubectl("create", "configmap", "settings", "--from-literal=k=v")
             kubectl.apply([shop.METRICS])
             time.sleep(1.1)
             filled = taken(formed, kept)
             kubectl("patch", "configmap", "settings", "--patch", '{"data": {"k": "later"}}')
-            yield Live(formed, kit, kubectl, empty, filled, kept)
+            yield Live(formed, inputs, kubectl, empty, filled, kept)
     finally:
         patch.undo()
 
 
 @pytest.fixture(autouse=True)
 def stored(live: Live) -> None:
-    """Both snapshots are in the store."""
+    """Put both snapshots back in the store."""
     for key, content in live.kept.items():
         live.context.cloud.put(key, content)

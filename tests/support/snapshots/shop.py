@@ -1,4 +1,4 @@
-"""What clusters have beside Kubernetes' own kinds."""
+"""Sample API extensions: an aggregated API and a CRD."""
 
 from typing import Any, Final
 
@@ -11,7 +11,7 @@ METRICS: Final = {
         "service": {"namespace": "kube-system", "name": "metrics-server"},
     },
 }  # fmt: skip
-"""An aggregated API that does not answer: its Service is missing."""
+"""An aggregated API that is unavailable because its Service is missing."""
 
 ANYTHING: Final = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
 CARTS: Final = {

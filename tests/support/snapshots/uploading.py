@@ -1,4 +1,4 @@
-"""A member that keeps changes, as its agent has it do."""
+"""Run a member's change log uploader in a thread."""
 
 import threading
 from collections.abc import Iterator
@@ -10,10 +10,10 @@ from kube_ha.node.agent.step import Context
 
 @contextmanager
 def uploading(context: Context) -> Iterator[threading.Thread]:
-    step, over = Changes(), threading.Event()
+    step, stopped = Changes(), threading.Event()
 
     def forever() -> None:
-        while not over.wait(0.1):
+        while not stopped.wait(0.1):
             try:
                 step.round(context)
             except Exception as error:
@@ -24,7 +24,7 @@ def uploading(context: Context) -> Iterator[threading.Thread]:
     try:
         yield thread
     finally:
-        over.set()
+        stopped.set()
         step.leave(context)
         thread.join(30)
         assert not thread.is_alive()

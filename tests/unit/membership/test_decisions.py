@@ -1,4 +1,4 @@
-"""The membership table: a test per row, and what holds over all situations."""
+"""The membership decision table: examples for each row, and properties of all situations."""
 
 import dataclasses
 
@@ -85,7 +85,7 @@ ROWS = [
 
 
 @pytest.mark.parametrize(("row", "action", "situation"), ROWS)
-def test_the_first_row_that_matches_decides(row: int, action: Action, situation: Situation) -> None:
+def test_first_matching_row_decides(row: int, action: Action, situation: Situation) -> None:
     decision = decide(situation)
     assert (decision.row, decision.action) == (row, action)
     assert decision.reason
@@ -110,13 +110,13 @@ situations = st.builds(
 
 
 @given(situations)
-def test_nothing_is_removed_or_formed_on_a_record_that_cannot_be_read(situation: Situation) -> None:
+def test_unreadable_record_allows_only_start_or_wait(situation: Situation) -> None:
     decision = decide(dataclasses.replace(situation, record=UNREADABLE))
     assert decision.action in {Action.START, Action.WAIT}
 
 
 @given(situations)
-def test_whoever_had_data_never_forms(situation: Situation) -> None:
+def test_member_that_had_data_never_forms_a_cluster(situation: Situation) -> None:
     if decide(dataclasses.replace(situation, joined=Mark.SPENT)).action is Action.FORM:
         pytest.fail("an empty disk would vote again as a member that it was")
 
@@ -136,13 +136,13 @@ def test_no_member_is_removed_without_a_quorum_of_the_others(situation: Situatio
 
 
 @given(situations)
-def test_data_of_this_cluster_and_generation_is_set_aside_only_by_an_order_or_a_quorum(situation: Situation) -> None:
+def test_current_data_is_set_aside_only_with_a_restore_order_or_a_quorum(situation: Situation) -> None:
     if decide(situation).action is Action.SET_ASIDE and situation.data == OWN and situation.record in (FORMING, FORMED):
         assert situation.order is not None or situation.quorum is not None
 
 
 @given(st.integers(1, 9), st.data())
-def test_removal_survives_exactly_when_a_majority_of_the_rest_is_healthy(members: int, data: st.DataObject) -> None:
+def test_removal_is_safe_only_if_a_majority_of_the_rest_is_healthy(members: int, data: st.DataObject) -> None:
     healthy = data.draw(st.lists(st.booleans(), min_size=members, max_size=members))
     voters = Quorum(tuple(Voter(i, str(i), learner=False, healthy=h) for i, h in enumerate(healthy)))
     rest = healthy[1:]

@@ -1,4 +1,4 @@
-"""What etcd's members are told before one of them gets another version."""
+"""The downgrade task that etcd needs before a member changes its version."""
 
 import pytest
 
@@ -36,5 +36,5 @@ def older(target: tuple[int, int] | None = None) -> Member:
         "the first is older", "back, half-way", "the last one is newer since a moment", "up after all", "all are older",
     ],
 )  # fmt: skip
-def test_the_next_task(wanted: tuple[int, int], members: list[Member], next_task: Task) -> None:
+def test_next_downgrade_task(wanted: tuple[int, int], members: list[Member], next_task: Task) -> None:
     assert task(wanted, members) is next_task

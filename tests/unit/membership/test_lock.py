@@ -1,4 +1,4 @@
-"""The cluster's lock: one holder at a time, whatever the clocks say."""
+"""The cluster lock has one holder at a time, regardless of clock skew."""
 
 import pytest
 
@@ -14,19 +14,19 @@ def store() -> MemoryCloud:
 
 
 def lock(store: MemoryCloud, holder: str) -> ClusterLock:
-    """One whose clock stands still."""
+    """Return a lock with a frozen clock."""
     return ClusterLock(store, "lock", holder, lambda: 0.0)
 
 
 class Contender(ClusterLock):
-    """Machine b, with a clock that the test moves."""
+    """The lock of machine b, with a clock that the test advances."""
 
     def __init__(self, store: MemoryCloud) -> None:
         self.now = 0.0
         super().__init__(store, "lock", "b", lambda: self.now)
 
     def waits(self, seconds: float) -> None:
-        """It is refused, and so much time goes by."""
+        """Assert that acquiring the lock fails, then advance the clock."""
         with pytest.raises(LockedError):
             self.acquire("membership", 60)
         self.now += seconds
@@ -34,10 +34,10 @@ class Contender(ClusterLock):
 
 @pytest.fixture
 def first(store: MemoryCloud) -> ClusterLock:
-    """Machine a, which holds it for 60 s."""
-    made = lock(store, "a")
-    made.acquire("membership", 60)
-    return made
+    """Return machine a's lock, acquired for 60 s."""
+    held_lock = lock(store, "a")
+    held_lock.acquire("membership", 60)
+    return held_lock
 
 
 @pytest.fixture
@@ -45,7 +45,7 @@ def second(store: MemoryCloud) -> Contender:
     return Contender(store)
 
 
-def test_a_second_machine_learns_who_holds_it_and_why(first: ClusterLock, second: Contender) -> None:
+def test_locked_error_names_the_holder_and_purpose(first: ClusterLock, second: Contender) -> None:
     with pytest.raises(LockedError, match="a holds the cluster's lock: membership"):
         second.acquire("membership", 60)
 
@@ -57,12 +57,12 @@ def test_a_released_lock_is_free_at_once(store: MemoryCloud) -> None:
     lock(store, "b").acquire("membership", 60)
 
 
-def test_clocks_that_differ_by_a_year_change_nothing(first: ClusterLock, second: Contender) -> None:
+def test_clock_skew_does_not_expire_the_lock(first: ClusterLock, second: Contender) -> None:
     second.now = 365 * 86400
     second.waits(0)
 
 
-def test_a_silent_holder_is_overtaken_and_stops(first: ClusterLock, second: Contender) -> None:
+def test_expired_lock_is_taken_over_and_the_old_holder_fails(first: ClusterLock, second: Contender) -> None:
     for _ in range(2):
         second.waits(59)
     second.acquire("membership", 60)
@@ -70,13 +70,13 @@ def test_a_silent_holder_is_overtaken_and_stops(first: ClusterLock, second: Cont
         first.confirm()
 
 
-def test_a_holder_that_confirms_is_not_overtaken(first: ClusterLock, second: Contender) -> None:
+def test_renewed_lock_is_not_taken_over(first: ClusterLock, second: Contender) -> None:
     for _ in range(3):
         second.waits(59)
         first.confirm()
 
 
-def test_the_next_incarnation_holds_what_the_one_before_held(store: MemoryCloud) -> None:
+def test_replacement_machine_inherits_the_lock(store: MemoryCloud) -> None:
     lock(store, "a").acquire("replacement", 600)
     with lock(store, "a").hold("membership", 60):
         pass
@@ -85,14 +85,14 @@ def test_the_next_incarnation_holds_what_the_one_before_held(store: MemoryCloud)
     assert (held.holder, held.purpose, held.seconds) == ("a", "replacement", 600)
 
 
-def test_releasing_what_was_overtaken_does_not_free_it(first: ClusterLock, second: Contender) -> None:
+def test_release_after_a_takeover_does_not_free_the_lock(first: ClusterLock, second: Contender) -> None:
     second.waits(61)
     second.acquire("membership", 60)
     first.release()
     second.confirm()
 
 
-def test_what_the_incarnation_before_died_with_keeps_nobody_waiting(store: MemoryCloud) -> None:
+def test_stale_lock_of_a_crashed_predecessor_is_released(store: MemoryCloud) -> None:
     dead = lock(store, "a")
     dead.acquire("repair", 180)
     lock(store, "a").release_stale("replacement")
@@ -101,14 +101,14 @@ def test_what_the_incarnation_before_died_with_keeps_nobody_waiting(store: Memor
         dead.confirm()
 
 
-def test_a_replacement_is_kept_for_the_incarnation_that_it_is_for(store: MemoryCloud) -> None:
+def test_release_stale_keeps_a_replacement_lock(store: MemoryCloud) -> None:
     lock(store, "a").acquire("replacement", 600)
     lock(store, "a").release_stale("replacement")
     with pytest.raises(LockedError):
         lock(store, "b").acquire("membership", 60)
 
 
-def test_neither_ones_own_nor_anothers_lock_is_forgotten(store: MemoryCloud) -> None:
+def test_release_stale_keeps_a_lock_that_is_in_use(store: MemoryCloud) -> None:
     own = lock(store, "a")
     own.acquire("repair", 180)
     lock(store, "b").release_stale("replacement")
@@ -117,7 +117,7 @@ def test_neither_ones_own_nor_anothers_lock_is_forgotten(store: MemoryCloud) -> 
 
 
 def left_behind(store: MemoryCloud) -> ClusterLock:
-    """The lock of a machine whose store fell silent before it could free it."""
+    """Return a lock whose release failed because the store was down."""
     own = lock(store, "a")
     with pytest.raises(CloudError), own.hold("repair", 180):
         store.down = True
@@ -126,21 +126,21 @@ def left_behind(store: MemoryCloud) -> ClusterLock:
     return own
 
 
-def test_what_could_not_be_freed_is_freed_when_the_store_answers(store: MemoryCloud) -> None:
+def test_failed_release_is_retried_when_the_store_is_back(store: MemoryCloud) -> None:
     own = left_behind(store)
     own.release_stale("replacement")
     assert not own.left_behind
     lock(store, "b").acquire("membership", 60)
 
 
-def test_what_could_not_be_freed_does_not_keep_what_comes_after_it(store: MemoryCloud) -> None:
+def test_failed_release_does_not_affect_the_next_hold(store: MemoryCloud) -> None:
     own = left_behind(store)
     with own.hold("membership", 60), pytest.raises(LockedError, match="membership"):
         lock(store, "b").acquire("membership", 60)
     lock(store, "b").acquire("membership", 60)
 
 
-def test_what_somebody_took_over_meanwhile_is_not_freed(store: MemoryCloud, second: Contender) -> None:
+def test_retried_release_does_not_free_a_lock_that_was_taken_over(store: MemoryCloud, second: Contender) -> None:
     own = left_behind(store)
     second.waits(181)
     second.acquire("membership", 60)
@@ -148,7 +148,7 @@ def test_what_somebody_took_over_meanwhile_is_not_freed(store: MemoryCloud, seco
     second.confirm()
 
 
-def test_long_work_keeps_a_short_lock(store: MemoryCloud, second: Contender) -> None:
+def test_hold_while_alive_renews_the_lock(store: MemoryCloud, second: Contender) -> None:
     with lock(store, "a").hold_while_alive("restore drill", 0.1):
         for _ in range(3):
             second.waits(60)

@@ -1,4 +1,4 @@
-"""A stack with fewer members: they leave one at a time, never at the cost of a quorum, and the record follows."""
+"""Scaling down: members leave one at a time without losing quorum, and the cluster record is updated."""
 
 import pytest
 from hypothesis import given, settings
@@ -20,37 +20,35 @@ members = st.builds(
 
 @given(st.lists(members, min_size=1, max_size=7, unique_by=lambda one: one.member_id), st.integers(1, 7))
 @settings(max_examples=500, deadline=None)
-def test_only_those_that_the_stack_has_no_more_go_and_the_others_keep_a_quorum(
-    listed: list[Voter], stack_size: int
-) -> None:
+def test_only_surplus_members_are_removed_and_quorum_is_kept(listed: list[Voter], stack_size: int) -> None:
     stack = {f"m{number}": f"https://10.0.0.{number}:2380" for number in range(1, stack_size + 1)}
-    while (one := Quorum(tuple(listed)).next_removal(stack)) is not None:
-        assert one.name not in stack
-        listed = [other for other in listed if other != one]
+    while (member := Quorum(tuple(listed)).next_removal(stack)) is not None:
+        assert member.name not in stack
+        listed = [other for other in listed if other != member]
         voters = [other.healthy for other in listed if not other.learner]
-        assert one.learner or sum(voters) > len(voters) / 2
-    left = [other for other in listed if other.name not in stack]
-    # Whoever is left is needed: without any one of them there would be no quorum.
-    assert all(not Quorum(tuple(listed)).survives_removal(other.member_id) for other in left)
+        assert member.learner or sum(voters) > len(voters) / 2
+    surplus = [other for other in listed if other.name not in stack]
+    # A surplus member remains only if its removal would lose quorum.
+    assert all(not Quorum(tuple(listed)).survives_removal(other.member_id) for other in surplus)
 
 
 def listed(world: World) -> set[str]:
-    """Names of the members that m0 knows."""
-    found = world.joining("m0").cluster.own_quorum(world.record())
-    assert found is not None
-    return {one.name for one in found.members if not one.learner}
+    """Return the names of the voters, as seen by m0."""
+    quorum = world.joining("m0").cluster.own_quorum(world.record())
+    assert quorum is not None
+    return {member.name for member in quorum.members if not member.learner}
 
 
 @pytest.mark.parametrize(("before", "after"), [(5, 3), (3, 1), (5, 1)])
-def test_members_leave_and_the_record_follows_and_later_they_are_new_ones(before: int, after: int) -> None:
+def test_scaling_down_and_up_updates_the_members_and_the_record(before: int, after: int) -> None:
     world = formed(before)
-    was, names = world.record(), list(world.urls)
+    original, names = world.record(), list(world.urls)
     assert world.commit(1, world.group("m0", 1), Write((1,)))
     world.resize(after)
     for name in reversed(names):
         Resizing().tick(world.joining(name))
     assert listed(world) == set(names[:after]) == world.record().members.keys()
-    assert (world.record().cluster_id, world.record().state) == (was.cluster_id, State.FORMED)
+    assert (world.record().cluster_id, world.record().state) == (original.cluster_id, State.FORMED)
     for name in names[after:]:
         assert world.settle(name) == "NotYetError", "its data is of nobody, and it has no place to come back to"
         world.wipe(name)
@@ -62,7 +60,7 @@ def test_members_leave_and_the_record_follows_and_later_they_are_new_ones(before
     assert world.commit(1, world.group("m0", 1), Write((2,)))
 
 
-def test_one_that_died_is_removed_by_those_that_stay() -> None:
+def test_dead_surplus_member_is_removed_by_the_others() -> None:
     world = formed(5)
     world.resize(3)
     world.kill("m4")
@@ -70,7 +68,7 @@ def test_one_that_died_is_removed_by_those_that_stay() -> None:
     assert listed(world) == {"m0", "m1", "m2"}
 
 
-def test_nobody_leaves_whom_the_quorum_needs() -> None:
+def test_member_needed_for_quorum_is_not_removed() -> None:
     world = formed(5)
     world.resize(3)
     world.kill("m0")
@@ -80,7 +78,7 @@ def test_nobody_leaves_whom_the_quorum_needs() -> None:
     assert world.commit(1, world.group("m2", 1), Write((1,)))
 
 
-def test_nobody_leaves_without_the_programs_last_word_nor_during_a_restore() -> None:
+def test_no_member_is_removed_without_a_known_size_or_during_a_restore() -> None:
     world = formed(3)
     Resizing().tick(world.joining("m0"))
     assert listed(world) == world.urls.keys(), "a program of an earlier version does not name the members"
@@ -94,7 +92,7 @@ def test_nobody_leaves_without_the_programs_last_word_nor_during_a_restore() -> 
     assert listed(world) == world.urls.keys()
 
 
-def test_two_changes_are_never_made_at_once() -> None:
+def test_resizing_waits_for_the_cluster_lock() -> None:
     world = formed(3)
     world.resize(1)
     world.locks["m1"].acquire("replacement", 60)
@@ -103,8 +101,8 @@ def test_two_changes_are_never_made_at_once() -> None:
     assert listed(world) == world.urls.keys()
 
 
-def test_a_blank_disk_never_forms_the_cluster_with_those_that_once_began_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    """m1 and m2 began it, and serve by the time that they leave; nobody had said yet that it is formed."""
+def test_removed_founding_members_cannot_form_a_second_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
+    """m1 and m2 bootstrap the cluster and are removed while the record still has the state FORMING."""
     world, remove = formed(3), Etcd.remove
     assert world.record().state is State.FORMING
 
@@ -122,7 +120,7 @@ def test_a_blank_disk_never_forms_the_cluster_with_those_that_once_began_it(monk
     assert [world.settle(name) for name in ("m1", "m2", "m1")] == ["NotYetError"] * 3
 
 
-def test_a_cluster_that_has_not_begun_waits_for_nobody_who_is_no_more() -> None:
+def test_bootstrap_does_not_wait_for_members_removed_from_the_stack() -> None:
     world = World(5)
     world.resize(5)
     assert [world.settle(name) for name in ("m0", "m1", "m2")] == ["NotYetError"] * 3

@@ -1,4 +1,4 @@
-"""kubeadm's configuration: accepted by kubeadm, and what it promises of the control plane."""
+"""Rendered configuration of kubeadm and the control plane components."""
 
 import json
 from typing import Any
@@ -25,27 +25,27 @@ def flags(machine: Machine, component: str = "apiServer") -> dict[str, str]:
 
 
 @pytest.mark.parametrize("scenario", STACKS)
-def test_the_api_server_knows_one_etcd_the_passthrough_in_every_scenario(scenario: str) -> None:
+def test_api_server_uses_only_the_local_etcd_proxy(scenario: str) -> None:
     assert kubeadm.cluster(STACKS[scenario])["etcd"]["external"]["endpoints"] == ["https://127.0.0.1:2379"]
 
 
-def test_an_api_server_waits_for_etcd_as_long_as_its_balancers_count_on(master: Machine) -> None:
+def test_etcd_readycheck_timeout_matches_the_load_balancer_checks(master: Machine) -> None:
     assert flags(master)["etcd-readycheck-timeout"] == f"{ETCD_READY_SECONDS}s"
 
 
-def test_clients_are_moved_between_masters_only_where_there_are_others() -> None:
+def test_goaway_chance_is_set_only_with_several_masters() -> None:
     assert flags(STACKS["production"])["goaway-chance"] == "0.001"
     assert "goaway-chance" not in flags(STACKS["development"])
 
 
 @pytest.mark.parametrize("cloud", LOAD_BALANCER)
-def test_an_api_server_that_ends_is_unused_before_it_stops_and_is_not_killed_before_it_has_drained(cloud: str) -> None:
+def test_shutdown_delay_and_grace_period_let_the_api_server_drain(cloud: str) -> None:
     check = LOAD_BALANCER[cloud]
     assert shutdown_delay_seconds(cloud) >= check.interval_seconds * check.threshold + 5
     assert grace_period_seconds(cloud) >= shutdown_delay_seconds(cloud) + DRAIN_SECONDS
 
 
-def test_an_unknown_cloud_is_refused_with_those_that_are_known() -> None:
+def test_unknown_cloud_is_rejected_with_the_supported_clouds() -> None:
     with pytest.raises(ValueError, match=r"cloud: 'mars' .* local, aws, azure, gcp"):
         shutdown_delay_seconds("mars")
 
@@ -56,7 +56,7 @@ def test_a_lost_quorum_does_not_restart_the_api_server(master: Machine) -> None:
     assert pod["terminationGracePeriodSeconds"] == grace_period_seconds("local")
 
 
-def test_a_component_that_has_started_is_ready_within_a_second_and_has_as_long_to_start_as_kubeadm_gives_it(
+def test_startup_probe_runs_every_second_for_four_minutes(
     master: Machine,
 ) -> None:
     patches = kubeadm.patches(master)
@@ -64,7 +64,7 @@ def test_a_component_that_has_started_is_ready_within_a_second_and_has_as_long_t
         (container,) = patches[f"{name}+strategic.json"]["spec"]["containers"]
         probe = container["startupProbe"]
         assert container["name"] == name
-        # One that hangs is asked again when a question has timed out.
+        # A hanging component is probed again as soon as the previous probe times out.
         assert (probe["initialDelaySeconds"], probe["periodSeconds"], probe["timeoutSeconds"]) == (0, 1, 1)
         assert probe["periodSeconds"] * probe["failureThreshold"] == 4 * 60
         assert GRACE_SECONDS[Part(name)] > 4 * 60
@@ -80,32 +80,32 @@ def test_anonymous_callers_reach_exactly_four_paths() -> None:
     }
 
 
-def test_a_user_of_the_identity_provider_cannot_be_named_like_one_of_the_cluster() -> None:
+def test_oidc_users_and_groups_are_prefixed() -> None:
     oidc = Oidc(issuer_url="https://id.example", client_id="kube", groups_claim="groups")
     mappings = authentication.render(oidc)["jwt"][0]["claimMappings"]
     assert mappings["username"]["prefix"] == mappings["groups"]["prefix"] == "oidc:"
 
 
-def test_every_flag_that_names_a_file_names_one_that_the_static_pod_mounts(master: Machine) -> None:
+def test_every_file_in_a_flag_is_mounted_in_the_static_pod(master: Machine) -> None:
     mounted = [volume["mountPath"] for volume in kubeadm.cluster(master)["apiServer"]["extraVolumes"]]
     paths = [value for value in flags(master).values() if value.startswith("/")]
     assert len(paths) == 4
     assert all(any(path.startswith(f"{folder}/") for folder in mounted) for path in paths)
 
 
-def test_the_file_that_stays_on_the_machine_holds_no_token(master: Machine) -> None:
+def test_persistent_configuration_contains_no_bootstrap_token(master: Machine) -> None:
     assert "bootstrapTokens" not in kubeadm.render(master, LOCAL)
     assert "abcdef.0123456789abcdef" in kubeadm.render(master, LOCAL, "abcdef.0123456789abcdef")
 
 
-def test_cgroups_are_systemds_on_a_machine_and_ours_only_in_a_container(master: Machine) -> None:
+def test_cgroup_driver_is_systemd_except_in_a_container(master: Machine) -> None:
     assert kubelet.render(master, CLOUD)["cgroupDriver"] == "systemd"
     assert "failCgroupV1" not in kubelet.render(master, CLOUD)
     assert kubelet.render(master, LOCAL)["cgroupDriver"] == "cgroupfs"
     assert kubelet.render(master, LOCAL)["failCgroupV1"] is False
 
 
-def test_workers_are_not_given_what_only_masters_need(master: Machine) -> None:
+def test_shared_kubelet_configuration_has_no_control_plane_settings(master: Machine) -> None:
     uploaded = kubelet.render(master, CLOUD)
     assert not set(kubelet.master_patch()) & set(uploaded)
 
@@ -119,11 +119,11 @@ def test_workers_are_not_given_what_only_masters_need(master: Machine) -> None:
         ("azure", "westeurope-2", "westeurope"),
     ],
 )
-def test_nodes_say_their_region_as_their_cloud_names_it(cloud: str, zone: str, region: str) -> None:
+def test_region_is_derived_from_the_zone_for_each_cloud(cloud: str, zone: str, region: str) -> None:
     assert kubelet.region(cloud, zone) == region
 
 
-def test_secrets_are_encrypted_before_etcd_sees_them() -> None:
+def test_secrets_are_encrypted_at_rest() -> None:
     first = encryption.render({"key1": KEY})["resources"][0]["providers"][0]
     assert first["secretbox"]["keys"][0]["secret"] == KEY
 
@@ -136,7 +136,7 @@ def test_a_wrong_encryption_key_is_refused_and_not_shown(key: str, complaint: st
 
 
 def level(policy: dict[str, Any], **request: str) -> str:
-    """The audit level of a request, as the API server finds it: the first rule that matches."""
+    """Return the audit level of the first matching rule, as the API server does."""
     for rule in policy["rules"]:
         resources = [(entry["group"], name) for entry in rule.get("resources", ()) for name in entry["resources"]]
         matches = (
@@ -153,7 +153,7 @@ def level(policy: dict[str, Any], **request: str) -> str:
 
 @pytest.mark.parametrize("user", ["alice", *audit.CONTROL_PLANE])
 @pytest.mark.parametrize("verb", ["get", "create", "delete"])
-def test_whoever_touches_a_secret_is_in_the_audit_log_and_its_content_is_not(user: str, verb: str) -> None:
+def test_secret_access_is_audited_without_content(user: str, verb: str) -> None:
     assert level(audit.render(), user=user, verb=verb, resource="secrets") == "Metadata"
 
 
@@ -171,11 +171,11 @@ def test_losing_any_one_zone_leaves_a_dns_server(scenario: str) -> None:
 
 
 @pytest.mark.parametrize("scenario", ["development", "production", "critical"])
-def test_a_dns_server_that_serves_is_ready_within_a_second_and_no_sooner_out_of_service_than_kubeadms(
+def test_coredns_readiness_probe_runs_every_second_and_fails_after_30_s(
     scenario: str,
 ) -> None:
     containers = addons.dns_patch(STACKS[scenario].kubernetes)["spec"]["template"]["spec"]["containers"]
-    probe = next(one for one in containers if one["name"] == "coredns")["readinessProbe"]
+    probe = next(container for container in containers if container["name"] == "coredns")["readinessProbe"]
     assert probe["periodSeconds"] == 1
     assert probe["periodSeconds"] * probe["failureThreshold"] == 30
 
@@ -188,7 +188,7 @@ def test_the_only_dns_server_of_development_can_be_drained() -> None:
     assert addons.manifests(kubernetes)[0]["spec"]["maxUnavailable"] == 1
 
 
-def test_rendering_is_json_that_says_the_same_twice(master: Machine) -> None:
+def test_rendering_is_deterministic_json(master: Machine) -> None:
     first, second = kubeadm.render(master, LOCAL), kubeadm.render(master, LOCAL)
     assert first == second
     assert [json.loads(part)["kind"] for part in first.split("---\n")] == [

@@ -1,4 +1,4 @@
-"""Configuration for load balancers that teams have already: their own tools or their makers' schemas accept it."""
+"""Rendered configuration for external load balancers."""
 
 import json
 import re
@@ -18,17 +18,17 @@ PUBLISHED = Path(__file__).parent / "published"
 NODES = ["10.77.1.21", "10.77.2.21", "10.77.3.21"]
 
 
-def test_netscaler_has_every_field_that_it_is_given() -> None:
+def test_netscaler_fields_match_the_nitro_schema() -> None:
     types = {"string": str, "int": int, "[]string": list}
     published = json.loads((PUBLISHED / "nitro.json").read_text())
     for resource, objects in json.loads(written("citrix")).items():
-        for given in objects:
-            for field, value in given.items():
+        for entry in objects:
+            for field, value in entry.items():
                 assert isinstance(value, types[published[resource][field]]), f"{resource}.{field}"
 
 
 @pytest.mark.parametrize("kind", balancer.KINDS)
-def test_each_names_the_nodes_that_the_stack_has(kind: str) -> None:
+def test_configuration_lists_all_control_plane_nodes(kind: str) -> None:
     def named(found: str) -> list[str]:
         return sorted(set(re.findall(r"10\.77\.\d+\.\d+", found)))
 
@@ -37,13 +37,13 @@ def test_each_names_the_nodes_that_the_stack_has(kind: str) -> None:
 
 
 @pytest.mark.parametrize("kind", balancer.KINDS)
-def test_each_listens_where_clients_are_sent(kind: str) -> None:
+def test_configuration_listens_on_the_endpoint_port(kind: str) -> None:
     assert re.search(r"\b443\b", text(own(f"{ADDRESS}:443"), kind))
     assert not re.search(r"\b443\b", written(kind))
 
 
-def test_a_node_that_ends_gets_nothing_new_before_it_stops_serving() -> None:
-    """It says that it is not ready for so long, and serves."""
+def test_health_checks_remove_a_node_within_its_shutdown_delay() -> None:
+    """During the shutdown delay, the API server reports not ready but still serves."""
     delay = shutdown_delay_seconds("local")
     (check,) = yaml.safe_load(written("envoy"))["static_resources"]["clusters"][0]["health_checks"]
     seconds = {name: float(value[:-1]) for name, value in check.items() if str(value).endswith("s")}
@@ -53,7 +53,7 @@ def test_a_node_that_ends_gets_nothing_new_before_it_stops_serving() -> None:
     assert min(seconds["timeout"], citrix.TIMEOUT_SECONDS) > ETCD_READY_SECONDS
 
 
-def test_a_device_with_many_addresses_is_told_which() -> None:
+def test_appliance_needs_an_address_if_the_endpoint_is_a_hostname() -> None:
     settings = own("api.example.com")
     for kind in balancer.KINDS_WITH_ADDRESS:
         with pytest.raises(RefusedError, match=f"KIND={kind} takes the address that api.example.com stands for"):
@@ -69,16 +69,16 @@ def test_a_device_with_many_addresses_is_told_which() -> None:
         ("f5", "api.example.com", "ADDRESS=api.example.com: expected an IPv4 address"),
     ],
 )
-def test_what_cannot_be_is_refused(kind: str, address: str, says: str) -> None:
+def test_invalid_kind_or_address_is_refused(kind: str, address: str, says: str) -> None:
     with pytest.raises(RefusedError, match=says):
         text(own(), kind, address)
 
 
-def test_a_stack_that_makes_its_own_says_how_to_have_another() -> None:
+def test_stack_with_a_managed_load_balancer_is_refused_with_a_hint() -> None:
     with pytest.raises(RefusedError, match=r"set kube-ha:loadBalancer\.endpoint to its address or name"):
         text(settings_of("local"), "haproxy")
 
 
-def test_envoy_takes_the_connections_of_thousands_of_kubelets() -> None:
+def test_envoy_allows_at_least_10000_connections() -> None:
     (cluster,) = yaml.safe_load(written("envoy"))["static_resources"]["clusters"]
     assert cluster["circuit_breakers"]["thresholds"][0]["max_connections"] >= 10_000

@@ -1,4 +1,4 @@
-"""What a machine boots from: cloud-init's user data, systemd's units, containerd's configuration."""
+"""Rendered user data and systemd units, and host detection."""
 
 import json
 import re
@@ -17,25 +17,25 @@ from tests.support.rendering.machines import AGENT, MACHINES, UNITS, archive
 
 
 @pytest.mark.parametrize("kind", MACHINES)
-def test_a_machine_reads_the_document_that_the_program_wrote(kind: str) -> None:
+def test_user_data_contains_the_machine_document(kind: str) -> None:
     config = json.loads(cloud_init.render(MACHINES[kind], AGENT).partition("\n")[2])
     written = {file["path"]: file["content"] for file in config["write_files"]}
     assert Machine.model_validate_json(written["/etc/kube-ha/machine.json"]) == MACHINES[kind]
 
 
-def test_user_data_that_a_cloud_would_refuse_is_refused_with_its_size(master: Machine) -> None:
+def test_oversized_user_data_is_rejected_with_its_size(master: Machine) -> None:
     artifact = Artifact(name="tool", key="k" * 200, sha256="0" * 64, path="/opt/kube-ha/bin/tool")
     large = master.model_copy(update={"artifacts": (artifact,) * 50})
     with pytest.raises(cloud_init.UserDataTooLargeError, match=r"master master-2: \d{5} bytes; clouds take 16384"):
         cloud_init.render(large, AGENT)
 
 
-def test_a_cloud_that_nothing_can_be_fetched_from_is_refused_by_name(master: Machine) -> None:
+def test_cloud_without_a_download_method_is_rejected(master: Machine) -> None:
     with pytest.raises(ValueError, match="'mars' has no way to fetch the agent"):
         cloud_init.render(master.model_copy(update={"cloud": "mars"}), AGENT)
 
 
-def test_what_fetches_the_agent_does_not_import_its_libraries() -> None:
+def test_pythonpath_is_set_only_for_the_agent_command() -> None:
     """Debian's `aws` is a Python program and fails with a urllib3 that is newer than its own."""
     unit = cloud_init.service(AGENT)
     for_all_commands = re.findall(r"^Environment=(.*)$", unit, re.M)
@@ -45,19 +45,19 @@ def test_what_fetches_the_agent_does_not_import_its_libraries() -> None:
 
 
 @pytest.mark.parametrize("unit", UNITS)
-def test_every_service_comes_back_by_itself_however_often_it_ends(unit: str) -> None:
+def test_every_service_restarts_without_a_limit(unit: str) -> None:
     assert "Restart=always" in UNITS[unit]
     assert "StartLimitIntervalSec=0" in UNITS[unit]
 
 
-def test_etcd_and_its_proxy_get_the_processor_before_an_api_server() -> None:
+def test_etcd_and_its_proxy_have_higher_cpu_priority_than_containers() -> None:
     member = etcd.unit(Path("/e"), etcd.Files(Path("/f")), Path("/v"), Path("/v/d"), "true")
     assert "\nNice=-10\n" in member
     assert "\nNice=-10\n" in local_proxy.service()
     assert "Nice=" not in containerd.service()
 
 
-def test_mounts_that_runc_writes_to_are_unlocked_and_no_others() -> None:
+def test_only_read_only_mounts_that_runc_writes_to_are_selected() -> None:
     mounts = """\
 sysfs /sys sysfs ro,nosuid 0 0
 proc /proc/sys proc ro,nosuid 0 0
@@ -70,7 +70,7 @@ overlay / overlay rw,errors=remount-ro 0 0
     assert host.read_only_mounts(mounts) == ["/sys", "/proc/sys", "/sys/fs/cgroup", "/sys/fs/cgroup/cpu"]
 
 
-def test_what_kind_of_machine_it_is_is_found_on_the_machine(tmp_path: Path) -> None:
+def test_host_detection_finds_container_cgroup_version_and_swap(tmp_path: Path) -> None:
     (tmp_path / "proc").mkdir()
     (tmp_path / "proc/swaps").write_text("Filename Type Size Used Priority\n")
     assert host.detect(tmp_path) == Host(container=False, cgroup_v1=True, swap=False)
@@ -81,7 +81,7 @@ def test_what_kind_of_machine_it_is_is_found_on_the_machine(tmp_path: Path) -> N
     assert host.detect(tmp_path) == Host(container=True, cgroup_v1=False, swap=True)
 
 
-def test_an_image_archive_says_which_images_it_has_and_another_file_is_refused(tmp_path: Path) -> None:
+def test_image_names_are_read_from_an_oci_archive_only(tmp_path: Path) -> None:
     file = tmp_path / "pause.tar"
     index = json.dumps({"manifests": [{"annotations": {"io.containerd.image.name": "registry.k8s.io/pause:3"}}]})
     file.write_bytes(archive("index.json", index, "w"))
@@ -91,8 +91,8 @@ def test_an_image_archive_says_which_images_it_has_and_another_file_is_refused(t
         images.names(file)
 
 
-def test_a_kubelet_notices_that_nobody_is_behind_its_connection_long_before_its_node_is_taken_for_dead() -> None:
-    found = re.findall(r"(HTTP2_(?:READ_IDLE|PING)_TIMEOUT_SECONDS)=(\d+)", kubelet.service())
-    assert [name for name, _ in found] == ["HTTP2_READ_IDLE_TIMEOUT_SECONDS", "HTTP2_PING_TIMEOUT_SECONDS"]
+def test_kubelet_detects_a_dead_connection_within_the_node_grace_period() -> None:
+    timeouts = re.findall(r"(HTTP2_(?:READ_IDLE|PING)_TIMEOUT_SECONDS)=(\d+)", kubelet.service())
+    assert [name for name, _ in timeouts] == ["HTTP2_READ_IDLE_TIMEOUT_SECONDS", "HTTP2_PING_TIMEOUT_SECONDS"]
     node_monitor_grace_period = 50
-    assert sum(int(seconds) for _, seconds in found) < node_monitor_grace_period / 2
+    assert sum(int(seconds) for _, seconds in timeouts) < node_monitor_grace_period / 2

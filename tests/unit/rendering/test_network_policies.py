@@ -1,4 +1,4 @@
-"""What enforces NetworkPolicies: where, with which rights, and what its program takes."""
+"""Manifests of the NetworkPolicy controller."""
 
 import pytest
 
@@ -13,32 +13,32 @@ MASTER = STACKS["production"]
 
 
 def names(machine: Machine) -> set[str]:
-    return {made["metadata"]["name"] for made in manifests(machine) if made["kind"] == "DaemonSet"}
+    return {manifest["metadata"]["name"] for manifest in manifests(machine) if manifest["kind"] == "DaemonSet"}
 
 
 @pytest.mark.parametrize("machine", STACKS.values(), ids=STACKS)
-def test_policies_are_enforced_unless_a_stack_says_otherwise(machine: Machine) -> None:
+def test_network_policies_are_enforced_by_default(machine: Machine) -> None:
     assert names(machine) == {network_policies.NAME}
 
 
 @pytest.mark.parametrize("own", ["pod_network", "network_policies"])
-def test_nothing_is_installed_beside_a_plugin_of_the_users_or_where_it_is_switched_off(own: str) -> None:
+def test_controller_is_omitted_if_disabled_or_with_a_custom_cni_plugin(own: str) -> None:
     kubernetes = MASTER.kubernetes.model_copy(update={own: False})
     assert names(MASTER.model_copy(update={"kubernetes": kubernetes})) == set()
 
 
-def test_its_image_is_the_one_that_masters_bring_and_official_where_a_registry_is_reached() -> None:
+def test_image_is_bundled_and_has_a_pinned_digest() -> None:
     assert network_policies.IMAGE in container_images.ADD_ONS
     assert network_policies.IMAGE in cloud_images.DIGESTS
 
 
-def test_it_may_read_what_it_judges_by_and_change_nothing() -> None:
-    (rights,) = (made for made in network_policies.objects() if made["kind"] == "ClusterRole")
-    assert {verb for rule in rights["rules"] for verb in rule["verbs"]} == {"list", "watch"}
-    asked = {resource for rule in rights["rules"] for resource in rule["resources"]}
-    assert asked == {"pods", "namespaces", "networkpolicies"}
+def test_rbac_is_read_only() -> None:
+    (role,) = (manifest for manifest in network_policies.objects() if manifest["kind"] == "ClusterRole")
+    assert {verb for rule in role["rules"] for verb in rule["verbs"]} == {"list", "watch"}
+    resources = {resource for rule in role["rules"] for resource in rule["resources"]}
+    assert resources == {"pods", "namespaces", "networkpolicies"}
 
 
-def test_a_restart_of_it_cuts_nobody_off() -> None:
+def test_controller_fails_open_during_a_restart() -> None:
     (container,) = network_policies.daemon_set()["spec"]["template"]["spec"]["containers"]
     assert "--fail-open=true" in container["args"]

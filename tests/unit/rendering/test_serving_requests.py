@@ -1,4 +1,4 @@
-"""A kubelet gets a certificate for its own Node, and for nobody else's name or address."""
+"""A kubelet gets a serving certificate only for the name and addresses of its own Node."""
 
 import base64
 import ipaddress
@@ -24,7 +24,7 @@ RESERVED = {"10.77.0.10": "the API", "10.77.1.21": "master-1"}
 
 
 def request(user: str, *names: str, subject: str = "", groups: tuple[str, ...] = (GROUP,)) -> dict[str, Any]:
-    """As a kubelet makes it."""
+    """Return a CertificateSigningRequest like a kubelet's."""
     parts = [x509.NameAttribute(NameOID.ORGANIZATION_NAME, GROUP)]
     parts.append(x509.NameAttribute(NameOID.COMMON_NAME, subject or user))
     builder = x509.CertificateSigningRequestBuilder().subject_name(x509.Name(parts))
@@ -33,8 +33,8 @@ def request(user: str, *names: str, subject: str = "", groups: tuple[str, ...] =
             x509.IPAddress(ipaddress.ip_address(name)) if name[0].isdigit() else x509.DNSName(name) for name in names
         ]
         builder = builder.add_extension(x509.SubjectAlternativeName(alternatives), critical=False)
-    made = builder.sign(ec.generate_private_key(ec.SECP256R1()), hashes.SHA256())
-    content = base64.b64encode(made.public_bytes(serialization.Encoding.PEM)).decode()
+    csr = builder.sign(ec.generate_private_key(ec.SECP256R1()), hashes.SHA256())
+    content = base64.b64encode(csr.public_bytes(serialization.Encoding.PEM)).decode()
     metadata = {"name": "csr-1", "creationTimestamp": "2026-12-23T19:20:15Z"}
     return {"metadata": metadata, "spec": {"username": user, "groups": list(groups), "request": content}}
 
@@ -42,7 +42,7 @@ def request(user: str, *names: str, subject: str = "", groups: tuple[str, ...] =
 @pytest.mark.parametrize(
     ("asked", "why"),
     [
-        (request("system:node:worker-1", "worker-1", "10.77.1.41"), "10.77.1.41"),  # `greedy` says that it is its own
+        (request("system:node:worker-1", "worker-1", "10.77.1.41"), "10.77.1.41"),  # `greedy` also claims this address
         (request("system:node:worker-1", "worker-1"), None),
         (request("system:node:master-1", "master-1", "10.77.1.21"), None),
         (request("system:node:greedy", "10.77.1.42"), None),
@@ -55,18 +55,18 @@ def request(user: str, *names: str, subject: str = "", groups: tuple[str, ...] =
         (request("system:node:greedy", "greedy", groups=("system:authenticated",)), "no kubelet"),
     ],
 )
-def test_only_what_is_the_nodes_own_is_signed(asked: dict[str, Any], why: str | None) -> None:
-    said = rejection_reason(asked, NODES, RESERVED)
-    assert said is None if why is None else why in str(said)
+def test_only_names_and_addresses_of_the_requesting_node_are_approved(asked: dict[str, Any], why: str | None) -> None:
+    reason = rejection_reason(asked, NODES, RESERVED)
+    assert reason is None if why is None else why in str(reason)
 
 
-def test_what_was_decided_is_left_alone() -> None:
+def test_decided_request_is_not_pending() -> None:
     new, old = request("a"), request("b")
     old["status"] = {"conditions": [{"type": "Denied"}]}
     assert pending([new, old]) == [new]
 
 
-def test_only_the_newest_of_a_kubelet_is_waited_for() -> None:
+def test_only_the_newest_request_of_a_kubelet_is_pending() -> None:
     before, now, other = request("a", "old"), request("a", "new"), request("b")
     now["metadata"]["creationTimestamp"] = "2026-12-23T19:20:17Z"
     assert pending([now, before, other]) == [now, other]

@@ -1,4 +1,4 @@
-"""What is read from a database's own pages; and a damaged one is refused, whatever is damaged."""
+"""Reading etcd's bbolt database file directly, and rejecting corrupt files."""
 
 import struct
 from pathlib import Path
@@ -26,7 +26,7 @@ quick = settings(max_examples=80, deadline=None, suppress_health_check=[HealthCh
 
 
 def leaf(number: int, entries: list[tuple[int, bytes, bytes]]) -> bytes:
-    """A page of flags, keys and values, as bbolt lays it out."""
+    """Return a bbolt leaf page with the given (flags, key, value) entries."""
     page, content = HEADER.pack(number, IS_LEAF, len(entries), 0), b""
     for index, (flags, key, value) in enumerate(entries):
         offset = 16 * (len(entries) - index) + len(content)
@@ -37,24 +37,24 @@ def leaf(number: int, entries: list[tuple[int, bytes, bytes]]) -> bytes:
 
 def branch(number: int, pages: list[int]) -> bytes:
     return (
-        HEADER.pack(number, IS_BRANCH, len(pages), 0) + b"".join(struct.pack("<IIQ", 0, 0, one) for one in pages)
+        HEADER.pack(number, IS_BRANCH, len(pages), 0) + b"".join(struct.pack("<IIQ", 0, 0, page) for page in pages)
     ).ljust(PAGE, b"\0")
 
 
 def meta(number: int, pages: int, transaction: int) -> bytes:
-    said = META.pack(MAGIC, 2, PAGE, 0, 2, 0, 0, pages, transaction, 0)[:-8]
-    return (HEADER.pack(number, 4, 0, 0) + said + struct.pack("<Q", etcd_file._fnv(said))).ljust(PAGE, b"\0")
+    packed = META.pack(MAGIC, 2, PAGE, 0, 2, 0, 0, pages, transaction, 0)[:-8]
+    return (HEADER.pack(number, 4, 0, 0) + packed + struct.pack("<Q", etcd_file._fnv(packed))).ljust(PAGE, b"\0")
 
 
 def stored(revision: int, entry: Entry) -> tuple[int, bytes, bytes]:
-    """A revision as etcd keeps it."""
+    """Return the leaf entry in which etcd stores a revision."""
     key = struct.pack(">Q", revision) + b"_" + bytes(8) + (b"t" if entry.deleted else b"")
     value = b"\x0a" + bytes([len(entry.key)]) + entry.key
     return 0, key, value if entry.deleted else value + b"\x2a" + bytes([len(entry.value)]) + entry.value
 
 
 def database(entries: list[Entry]) -> bytes:
-    """Two leaves under a branch; the newer of two meta pages counts."""
+    """Return a database with two meta pages, one branch page and two leaves of revisions."""
     half = len(entries) // 2
     rows = [stored(revision, entry) for revision, entry in enumerate(entries, start=2)]
     pages = [
@@ -81,13 +81,13 @@ def test_revisions_are_read_newest_first(tmp_path: Path, written: list[Entry]) -
 
 @quick
 @given(st.lists(st.tuples(st.integers(0, 6 * PAGE - 1), st.integers(1, 255)), min_size=1, max_size=4))
-def test_a_damaged_file_is_refused_or_read_and_never_read_for_ever(
+def test_reading_a_corrupt_file_terminates_or_raises_database_error(
     tmp_path: Path, changes: list[tuple[int, int]]
 ) -> None:
     file = tmp_path / "db"
     content = bytearray(database([Entry(b"/registry/secrets/a", b"v", deleted=False)] * 20))
-    for place, change in changes:
-        content[place] ^= change
+    for offset, change in changes:
+        content[offset] ^= change
     file.write_bytes(content)
     try:
         assert len(list(newest_first(file))) < 100_000
@@ -95,15 +95,15 @@ def test_a_damaged_file_is_refused_or_read_and_never_read_for_ever(
         assert str(error).startswith("db: ")
 
 
-def test_a_branch_that_leads_back_and_a_file_that_ends_early_are_damage(tmp_path: Path) -> None:
-    file, whole = tmp_path / "db", database([])
-    for content in (whole[: 3 * PAGE] + branch(3, [3, 3]) + whole[4 * PAGE :], whole[: 5 * PAGE], b"text", b""):
+def test_cyclic_branch_and_truncated_file_are_rejected(tmp_path: Path) -> None:
+    file, intact = tmp_path / "db", database([])
+    for content in (intact[: 3 * PAGE] + branch(3, [3, 3]) + intact[4 * PAGE :], intact[: 5 * PAGE], b"text", b""):
         file.write_bytes(content)
         with pytest.raises(DatabaseError):
             list(newest_first(file))
 
 
-def test_what_was_deleted_since_does_not_come_along(tmp_path: Path) -> None:
+def test_summary_omits_deleted_objects(tmp_path: Path) -> None:
     file, nodes = tmp_path / "db", b"/registry/minions/"
     written = [
         Entry(nodes + b"gone", b"x", deleted=False), Entry(nodes + b"here", b"x", deleted=False),
@@ -111,5 +111,5 @@ def test_what_was_deleted_since_does_not_come_along(tmp_path: Path) -> None:
         Entry(nodes + b"gone", b"", deleted=True),
     ]  # fmt: skip
     file.write_bytes(database(written))
-    found = summarize(file)
-    assert (found.secret, found.names) == (b"new", {"Nodes": ["here"]})
+    summary = summarize(file)
+    assert (summary.secret, summary.names) == (b"new", {"Nodes": ["here"]})

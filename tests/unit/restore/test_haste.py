@@ -1,4 +1,4 @@
-"""A member turns to what is ordered before anything that takes time without a quorum, and asks nobody in vain."""
+"""A member handles a restore order first, and avoids quorum queries that would only time out."""
 
 from pathlib import Path
 from typing import Any
@@ -23,28 +23,28 @@ ORDER = RestoreOrder(
 
 @pytest.fixture
 def asked(monkeypatch: pytest.MonkeyPatch) -> list[int]:
-    """Generations of which a quorum was asked for."""
-    found: list[int] = []
+    """Record the generation of each quorum query."""
+    generations: list[int] = []
     quorum = WorldEtcd.quorum
 
     def counted(self: WorldEtcd, static: Static) -> Any:
-        found.append(static.generation)
+        generations.append(static.generation)
         return quorum(self, static)
 
     monkeypatch.setattr(WorldEtcd, "quorum", counted)
-    return found
+    return generations
 
 
 @pytest.fixture
 def world() -> World:
-    """Three members of whom one is dead, and an order."""
-    made = formed()
-    made.kill("m2")
-    made.order_restore(2, ())
-    return made
+    """Return three members, one of them dead, with a pending restore order."""
+    model = formed()
+    model.kill("m2")
+    model.order_restore(2, ())
+    return model
 
 
-def test_an_order_is_looked_at_before_etcd_is_asked_how_it_is(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_restore_order_is_checked_before_etcd_health(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     context, steps = idle_member(tmp_path), Mock()
     context.paths.etcd_volume.mkdir(parents=True)
     context.cloud.put("clusters/u1/restore.json", ORDER.encode())
@@ -57,23 +57,23 @@ def test_an_order_is_looked_at_before_etcd_is_asked_how_it_is(tmp_path: Path, mo
     assert steps.mock_calls[0] == call.observe()
 
 
-def test_the_first_and_the_second_member_ask_for_no_quorum(world: World, asked: list[int]) -> None:
+def test_first_two_members_restore_without_a_quorum_query(world: World, asked: list[int]) -> None:
     for name in ("m0", "m1"):
-        now = world.joining(name).observe()
-        assert decide(now).action is Action.RESTORE
+        situation = world.joining(name).observe()
+        assert decide(situation).action is Action.RESTORE
         assert world.settle(name) == "RESTORE"
     assert asked == [], "of the old generation it does not matter, and of the new one there can be none"
 
 
-def test_one_that_comes_late_asks_the_generation_that_went_on(world: World, asked: list[int]) -> None:
+def test_late_member_queries_only_the_new_generation(world: World, asked: list[int]) -> None:
     for name in ("m0", "m1"):
         world.settle(name)
-    now = world.joining("m2").observe()
+    situation = world.joining("m2").observe()
     assert asked == [2]
-    assert now.ordered_quorum is not None
+    assert situation.ordered_quorum is not None
 
 
-def test_when_the_order_is_carried_out_a_quorum_is_asked_for_once(world: World, asked: list[int]) -> None:
+def test_quorum_is_queried_once_after_the_restore(world: World, asked: list[int]) -> None:
     for name in world.urls:
         world.settle(name)
     asked.clear()

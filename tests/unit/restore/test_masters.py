@@ -1,4 +1,4 @@
-"""A master during a restore: it stops when it must, not before, and comes back by itself."""
+"""A control plane node stops its components only when a restore requires it, and restarts them afterwards."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -31,8 +31,8 @@ ORDER = RestoreOrder(
 
 @pytest.fixture
 def master(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
-    """A stacked master whose API server runs while its manifest is there."""
-    made = replace(first_master(tmp_path), services=Mock(active=lambda unit: unit == kubelet.UNIT))
+    """Return a stacked control plane node whose API server runs while its manifest exists."""
+    context = replace(first_master(tmp_path), services=Mock(active=lambda unit: unit == kubelet.UNIT))
     manifest = tmp_path / MANIFESTS / "kube-apiserver.yaml"
     manifest.parent.mkdir(parents=True)
     manifest.write_text("{}")
@@ -40,7 +40,7 @@ def master(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
     monkeypatch.setattr(module, "terminate", lambda component: None)
     monkeypatch.setattr(module, "ORDER_SECONDS", 0)
     monkeypatch.setattr(module, "QUIET_SECONDS", 0)
-    return made
+    return context
 
 
 def order(master: Context, prepared: int) -> None:
@@ -53,7 +53,7 @@ def running(master: Context) -> bool:
     return (master.paths.root / MANIFESTS / "kube-apiserver.yaml").exists()
 
 
-def test_it_serves_until_a_majority_has_the_snapshot(master: Context) -> None:
+def test_api_server_runs_until_a_majority_has_the_snapshot(master: Context) -> None:
     step = Restore()
     order(master, prepared=1)
     assert step.tick(master) is None
@@ -64,7 +64,7 @@ def test_it_serves_until_a_majority_has_the_snapshot(master: Context) -> None:
     assert master.cloud.get(KEYS.stopped("master-1"))
 
 
-def test_it_starts_again_with_its_kubelet_when_the_new_generation_serves(master: Context) -> None:
+def test_api_server_and_kubelet_restart_when_the_restore_finishes(master: Context) -> None:
     step = Restore()
     order(master, prepared=2)
     step.tick(master)
@@ -77,7 +77,7 @@ def test_it_starts_again_with_its_kubelet_when_the_new_generation_serves(master:
     assert master.services.restart.call_count == 1
 
 
-def test_one_that_was_cut_off_meanwhile_restarts_too(master: Context) -> None:
+def test_master_that_missed_the_restore_also_restarts(master: Context) -> None:
     order(master, prepared=2)
     master.cloud.put(KEYS.finished, Finished(member="master-2").encode())
     Restore().tick(master)
@@ -85,7 +85,9 @@ def test_one_that_was_cut_off_meanwhile_restarts_too(master: Context) -> None:
     assert master.services.restart.call_count == 1
 
 
-def test_one_whose_disk_is_full_restarts_once_and_says_so(master: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_master_with_a_full_disk_restarts_once_and_reports_the_error(
+    master: Context, monkeypatch: pytest.MonkeyPatch
+) -> None:
     step = Restore()
     order(master, prepared=2)
     step.tick(master)
@@ -103,7 +105,7 @@ def test_one_whose_disk_is_full_restarts_once_and_says_so(master: Context, monke
     assert master.services.restart.call_count == 1, "the mark is there by now"
 
 
-def test_it_stays_stopped_while_the_store_is_silent(master: Context) -> None:
+def test_stopped_master_stays_stopped_while_the_store_is_down(master: Context) -> None:
     step = Restore()
     order(master, prepared=2)
     step.tick(master)
@@ -112,13 +114,13 @@ def test_it_stays_stopped_while_the_store_is_silent(master: Context) -> None:
     assert not running(master)
 
 
-def test_a_silent_store_stops_nobody(master: Context) -> None:
+def test_store_outage_does_not_stop_the_api_server(master: Context) -> None:
     master.cloud.down = True  # type: ignore[attr-defined]
     assert Restore().tick(master) is None
     assert running(master)
 
 
-def test_a_withdrawn_order_stops_nobody(master: Context) -> None:
+def test_withdrawn_order_does_not_stop_the_api_server(master: Context) -> None:
     order(master, prepared=1)
     withdraw(master.cloud, "u1", ORDER, "damaged")
     assert Restore().tick(master) is None
@@ -132,28 +134,28 @@ def test_a_newer_order_is_not_withdrawn_with_an_older_one(master: Context) -> No
     assert RestoreOrder.model_validate_json(master.cloud.get(Keys("u1").restore)[0]) == newer
 
 
-def test_an_order_that_an_earlier_version_finished_is_closed(master: Context, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It says then by itself that it is over, and that no disk restores it any more; whatever else is deleted."""
+def test_order_finished_by_an_earlier_release_is_closed(master: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The closed order itself records the end of the restore, so deleting other objects cannot restart it."""
     monkeypatch.setattr("kube_ha.node.agent.backup.restore.responds_ok", lambda url, timeout: True)
     order(master, prepared=3)
     master.cloud.put(KEYS.finished, Finished(member="member-1").encode())
     MemberRestore().finish(master, None, ORDER.generation)
-    now = read_order(master.cloud, "u1")
-    assert now is not None
-    assert (now.finished, set(now.restored)) == (True, {member.name for member in MEMBERS})
+    closed = read_order(master.cloud, "u1")
+    assert closed is not None
+    assert (closed.finished, set(closed.restored)) == (True, {member.name for member in MEMBERS})
     master.cloud.delete(KEYS.finished)
     assert Restore().tick(master) is None
     assert running(master)
 
 
-def test_a_master_without_etcd_that_boots_meanwhile_waits(master: Context) -> None:
+def test_master_without_etcd_that_boots_during_a_restore_waits(master: Context) -> None:
     master.machine = document("master-9", MEMBERS, role=Role.MASTER)
     order(master, prepared=2)
     with pytest.raises(NotYetError, match="generation 2"):
         Restore().run(master)
 
 
-def test_a_machine_without_an_order_touches_nothing(master: Context) -> None:
+def test_nothing_changes_without_a_restore_order(master: Context) -> None:
     assert Restore().tick(master) is None
     assert running(master)
     assert master.services.restart.call_count == 0

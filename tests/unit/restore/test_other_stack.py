@@ -1,4 +1,4 @@
-"""A snapshot leaves one stack as a file and goes into another, with the keys that reading it takes."""
+"""Export of recovery keys from one stack and their import into another."""
 
 import json
 from collections.abc import Callable
@@ -19,14 +19,14 @@ from tests.support.restore.machines import UID
 from tests.support.restore.other_stack import BOX, BOX_KEY, KEYS
 
 
-def test_the_keys_that_machines_keep_are_those_that_a_stack_adopts() -> None:
+def test_agent_and_program_agree_on_the_recovery_key_names() -> None:
     assert set(SECRETS) == set(recovery.FIELDS)
     assert recovery.parse(json.dumps(KEYS)) == KEYS
     assert recovery.parse(None) == {}
 
 
 @pytest.mark.parametrize("name", KEYS)
-def test_keys_that_are_not_whole_are_refused_without_being_told(name: str) -> None:
+def test_incomplete_keys_are_refused_without_leaking_them(name: str) -> None:
     without = {other: fields for other, fields in KEYS.items() if other != name}
     wrong: list[Any] = [{**KEYS, name: {}}, {**KEYS, name: "text"}, without, [], 7]
     for broken in wrong:
@@ -39,26 +39,26 @@ def test_keys_that_are_not_whole_are_refused_without_being_told(name: str) -> No
         recovery.parse("secret" + json.dumps(KEYS))
 
 
-def test_the_newest_keys_go_into_a_file_of_their_owners_and_over_no_other(tmp_path: Path) -> None:
+def test_export_writes_the_newest_keys_to_a_new_private_file(tmp_path: Path) -> None:
     store = Mock(get=lambda key: (key.encode(), "etag"), unwrap=lambda wrapped: b"unwrapped " + wrapped)
     store.list.return_value = [SimpleNamespace(key="new", modified=2), SimpleNamespace(key="old", modified=1)]
-    file, memory = tmp_path / "keys.json", ClusterStorage(UID, store)
-    assert recovery_keys.export_keys(memory, file) == 0
+    file, storage = tmp_path / "keys.json", ClusterStorage(UID, store)
+    assert recovery_keys.export_keys(storage, file) == 0
     assert (file.read_text(), file.stat().st_mode & 0o777) == ("unwrapped new", 0o600)
     with pytest.raises(RefusedError, match="already exists; choose another file name"):
-        recovery_keys.export_keys(memory, file)
+        recovery_keys.export_keys(storage, file)
 
 
 def stack_with(*resources: object) -> Mock:
-    """Its `Engine`."""
+    """Return a mock `Engine` for a stack with these resources."""
     return Mock(stack="new", resources=lambda: list(resources), read=Mock(return_value=""))
 
 
-def test_a_stack_goes_on_at_the_generation_of_the_keys_that_it_adopts(tmp_path: Path) -> None:
+def test_stack_continues_at_the_generation_of_the_adopted_keys(tmp_path: Path) -> None:
     file, engine = tmp_path / "keys.json", stack_with()
     file.write_text(json.dumps({**KEYS, "encryption-at-rest": {"key": "b", "key1": "a", "key2": "b"}}))
     assert recovery_keys.adopt(engine, file) == 0
-    settings = [" ".join(one.args[:-2]) for one in engine.read.mock_calls if "recovery:keys" not in one.args]
+    settings = [" ".join(call.args[:-2]) for call in engine.read.mock_calls if "recovery:keys" not in call.args]
     assert settings == [
         "config rm kube-ha:keys",
         "config set --path kube-ha:keys.signing 2",
@@ -66,14 +66,14 @@ def test_a_stack_goes_on_at_the_generation_of_the_keys_that_it_adopts(tmp_path: 
     ]
 
 
-def test_a_stack_adopts_keys_only_before_it_is_up(tmp_path: Path) -> None:
+def test_keys_can_be_adopted_only_before_the_first_up(tmp_path: Path) -> None:
     file = tmp_path / "keys.json"
     file.write_text(json.dumps(KEYS))
     engine = stack_with()
     assert recovery_keys.adopt(engine, file) == 0
-    (said,) = engine.read.mock_calls
-    assert said.args == ("config", "set", "--secret", "recovery:keys", "--stack", "new"), "no key among arguments"
-    assert json.loads(said.kwargs["typed"]) == KEYS
+    (call,) = engine.read.mock_calls
+    assert call.args == ("config", "set", "--secret", "recovery:keys", "--stack", "new"), "no key among arguments"
+    assert json.loads(call.kwargs["typed"]) == KEYS
     with pytest.raises(RefusedError, match="has its own keys already"):
         recovery_keys.adopt(stack_with(SimpleNamespace()), file)
     file.write_text("{}")
@@ -86,12 +86,12 @@ def test_a_stack_adopts_keys_only_before_it_is_up(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "change", [lambda box: box, lambda box: box[:-1] + b"?", lambda box: box[:30], lambda box: b""]
 )
-def test_a_key_opens_its_own_box_as_it_was_closed(change: Callable[[bytes], bytes]) -> None:
+def test_secretbox_verifies_only_with_its_key_and_unchanged_content(change: Callable[[bytes], bytes]) -> None:
     assert secretbox.verify_key(BOX_KEY, change(BOX)) is (change(BOX) == BOX)
     assert not secretbox.verify_key(BOX_KEY[::-1], BOX)
 
 
-def test_a_stack_adopts_what_kubeadm_keeps_on_a_master(tmp_path: Path) -> None:
+def test_keys_are_read_from_a_kubeadm_pki_directory(tmp_path: Path) -> None:
     names = ("ca.crt", "ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.pub", "sa.key")
     for name in names:
         (tmp_path / name).write_text(f"PEM of {name}")

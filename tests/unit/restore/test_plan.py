@@ -1,4 +1,4 @@
-"""What `make restore` chooses, refuses and says, before anything is ordered."""
+"""Planning a restore: snapshot selection, validation, data loss and progress."""
 
 import re
 from contextlib import nullcontext
@@ -49,16 +49,16 @@ ORDER = RestoreOrder(
 KEYS = RestoreKeys("u", 2)
 
 
-def test_the_newest_is_restored_unless_another_is_named() -> None:
+def test_newest_snapshot_is_selected_unless_another_is_named() -> None:
     assert plan.select_snapshot(SNAPSHOTS, None, None, NOW) == NEWEST
     assert plan.select_snapshot(SNAPSHOTS, SNAPSHOTS[0].name, None, NOW) == SNAPSHOTS[0]
 
 
 @given(st.integers(0, 400))
-def test_a_time_means_the_newest_that_is_not_younger(ago: int) -> None:
+def test_time_selects_the_newest_snapshot_at_or_before_it(ago: int) -> None:
 
     at = datetime.fromtimestamp(NOW - ago, UTC).isoformat()
-    fitting = [one for one in SNAPSHOTS if one.time <= NOW - ago]
+    fitting = [item for item in SNAPSHOTS if item.time <= NOW - ago]
     if fitting:
         assert plan.select_snapshot(SNAPSHOTS, None, at, NOW) == fitting[-1]
     else:
@@ -76,7 +76,7 @@ def test_a_time_means_the_newest_that_is_not_younger(ago: int) -> None:
         (NEWEST.name, "2026-11-22T19:15:00Z", "give one"),
     ],
 )
-def test_a_snapshot_that_cannot_be_chosen_is_refused(name: str | None, at: str | None, words: str) -> None:
+def test_invalid_snapshot_selection_is_refused(name: str | None, at: str | None, words: str) -> None:
     with pytest.raises(RefusedError, match=words):
         plan.select_snapshot(SNAPSHOTS, name, at, NOW)
 
@@ -105,7 +105,7 @@ def test_a_good_snapshot_is_accepted() -> None:
         ({"now": NEWEST.time - 61}, "a clock jumped"),
     ],
 )
-def test_a_snapshot_that_does_not_fit_is_refused(wrong: dict[str, Any], words: str) -> None:
+def test_incompatible_snapshot_is_refused(wrong: dict[str, Any], words: str) -> None:
     with pytest.raises(RefusedError, match=words):
         check(**wrong)
 
@@ -113,7 +113,7 @@ def test_a_snapshot_that_does_not_fit_is_refused(wrong: dict[str, Any], words: s
 @pytest.mark.parametrize(
     ("told", "runs"), [(Size(masters=1, etcd="3.6"), "3.6"), (Size(masters=1), "3.7"), (None, "3.7")]
 )
-def test_the_etcd_that_the_stack_was_told_to_run_decides(
+def test_file_is_checked_against_the_configured_etcd_version(
     told: Size | None, runs: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     store = MemoryCloud(objects={KEY: (told.encode(), "e")} if told else {})
@@ -132,7 +132,7 @@ def test_the_loss_is_what_came_after_the_snapshot(revisions: int, seconds: int) 
 
 
 @given(st.integers(0, 1000), st.integers(0, 1000), st.integers(0, 1000), st.integers(0, 1000))
-def test_what_was_written_is_counted_over_restores(before: int, after: int, anew: int, again: int) -> None:
+def test_lost_revisions_are_counted_across_earlier_restores(before: int, after: int, anew: int, again: int) -> None:
     older, newer = 5, 5 + before
     assert plan.lost_revisions(older, newer + after, None) == before + after
     first = begun(newer, None)
@@ -147,28 +147,28 @@ def test_what_was_written_is_counted_over_restores(before: int, after: int, anew
 
 
 def begun(revision: int, before: RestoreOrder | None) -> RestoreOrder:
-    """A restore of the snapshot with this revision."""
+    """Return the order for a restore of a snapshot with this revision."""
     bump = plan.revision_bump(revision, before)
     return ORDER.model_copy(update={"begins_at": revision + bump, "bump": bump})
 
 
-def test_an_order_that_names_no_bump_raises_revisions_as_a_first_restore_does() -> None:
+def test_default_revision_bump_equals_that_of_a_first_restore() -> None:
     assert ORDER.bump == plan.revision_bump(METADATA.revision, None)
 
 
-def test_an_unknown_revision_is_not_taken_for_no_loss() -> None:
+def test_unknown_current_revision_is_not_reported_as_no_loss() -> None:
     assert "no member says" in str(plan.loss(METADATA.revision, METADATA.time, None, NOW))
     assert str(plan.loss(METADATA.revision, METADATA.time, METADATA.revision, NOW)) == "nothing"
 
 
 def said(**objects: object) -> Progress:
     encoded = {
-        KEYS.prefix + key.replace("__", "/"): getattr(one, "encode", lambda: b"{}")() for key, one in objects.items()
+        KEYS.prefix + key.replace("__", "/"): getattr(item, "encode", lambda: b"{}")() for key, item in objects.items()
     }
     return Progress.read(ORDER, "u", encoded)
 
 
-def test_more_members_than_a_majority_are_counted_among_all() -> None:
+def test_progress_beyond_a_majority_is_shown_out_of_all_members() -> None:
     prepared = {f"prepared__{name}": Preparation() for name in ORDER.members}
     left = {f"left__{name}": Ended(revision=1) for name in ORDER.members}
     assert said(**prepared, **left).stage().startswith("3 of 3 members have left the old history")
@@ -185,35 +185,35 @@ def test_more_members_than_a_majority_are_counted_among_all() -> None:
         ("10.43.0.1", None, False),
     ],
 )
-def test_a_file_whose_services_are_in_another_range_is_refused(
+def test_file_with_a_different_service_cidr_is_refused(
     address: str, services: str | None, refused: bool, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     service = PROTOBUF + field(2, field(1, field(1, b"kubernetes")) + field(2, field(3, address.encode())))
     file = tmp_path / "db"
     file.write_bytes(database([Entry(b"/registry/services/specs/default/kubernetes", service, deleted=False)]))
-    known = ClusterStorage("u", MemoryCloud())
+    storage = ClusterStorage("u", MemoryCloud())
     monkeypatch.setattr(restore_source, "inspect", lambda *_, **__: Contents("s", 1, 2, 3, "3.7.0"))
     monkeypatch.setattr(restore_source, "binary", Path)
     stash = {"type": "pulumi:index:Stash", "outputs": {"input": {"network.serviceCidr": services}}}
     engine = cast(Engine, Up(stash) if services else Up())
-    says = f"its Service kubernetes has {address}, and this stack's kube-ha:network.serviceCidr is {services}"
-    with pytest.raises(RefusedError, match=says) if refused else nullcontext():
-        restore.select_source(engine, known, restore.RestoreOptions(source=file), tmp_path)
+    message = f"its Service kubernetes has {address}, and this stack's kube-ha:network.serviceCidr is {services}"
+    with pytest.raises(RefusedError, match=message) if refused else nullcontext():
+        restore.select_source(engine, storage, restore.RestoreOptions(source=file), tmp_path)
 
 
-def test_a_restore_while_another_runs_is_refused_and_says_how_far_that_is() -> None:
+def test_second_restore_is_refused_with_the_progress_of_the_first() -> None:
     with pytest.raises(RefusedError, match=r"ordered 30 s ago and runs: 1 of 2 members have the snapshot.*SUPERSEDE=1"):
         plan.require_no_active_restore(said(prepared__a=Preparation()), NOW)
     plan.require_no_active_restore(None, NOW)
     plan.require_no_active_restore(said(finished=Finished(member="a")), NOW)
 
 
-def test_a_restore_that_no_majority_can_carry_out_is_in_nobodys_way() -> None:
+def test_failed_restore_does_not_block_the_next_one() -> None:
     failed = said(prepared__a=Preparation(error="damaged"), prepared__b=Preparation(error="damaged"))
     plan.require_no_active_restore(failed, NOW)
 
 
-def test_a_generation_is_never_given_twice() -> None:
+def test_generation_is_never_reused() -> None:
     record = Record(generation=4, token="t", members=MEMBERS, state=State.FORMED)  # noqa: S106
     assert plan.next_generation(record, None, NOW) == 5
     assert plan.next_generation(record, ORDER, NOW) == 5
@@ -223,8 +223,8 @@ def test_a_generation_is_never_given_twice() -> None:
 
 
 @given(st.lists(st.tuples(st.booleans(), st.integers(0, REVISIONS - 1)), min_size=1, max_size=8))
-def test_no_revision_is_ever_given_twice(restores: list[tuple[bool, int]]) -> None:
-    """Whether each restore takes the first snapshot or one of the end of the history before it, written to or not."""
+def test_revision_is_never_reused(restores: list[tuple[bool, int]]) -> None:
+    """Each restore uses either the first snapshot or the latest state, and is followed by any number of writes."""
     first, order, end = 7, None, 500
     for again, writes in restores:
         revision = first if again else end
@@ -241,7 +241,7 @@ def test_nothing_stops_before_a_majority_has_the_snapshot() -> None:
 
 
 @given(st.dictionaries(st.sampled_from(["a", "b", "c"]), st.sampled_from(["", "damaged"])))
-def test_an_order_is_never_void_once_it_goes_through(preparations: dict[str, str]) -> None:
+def test_restore_is_never_both_prepared_and_impossible(preparations: dict[str, str]) -> None:
     progress = said(**{f"prepared__{name}": Preparation(error=error) for name, error in preparations.items()})
     assert not (progress.is_prepared and progress.is_impossible)
     if len(preparations) == 3:
@@ -253,5 +253,5 @@ def test_the_old_history_ends_at_the_highest_revision_that_a_member_had() -> Non
     assert said(left__a=Ended(revision=0)).ended_at is None
 
 
-def test_masters_are_known_by_what_they_said() -> None:
+def test_masters_are_found_from_presence_records() -> None:
     assert masters([{"machine": "b", "role": "master"}, {"machine": "m", "role": "member"}]) == ("b",)

@@ -1,4 +1,4 @@
-"""What `make snapshot`, `make snapshots` and `make prove` ask and show."""
+"""The commands that take, list and verify snapshots."""
 
 import re
 import threading
@@ -34,20 +34,20 @@ def memory(tmp_path: Path) -> Any:
 
 def store(memory: ClusterStorage, age: int, *, locked: bool = False, proof: bool | None = None) -> str:
     now = int(time.time())
-    one = Snapshot(now - age, 7)
+    snapshot = Snapshot(now - age, 7)
     metadata = Metadata(
-        uid="u1", generation=1, time=one.time, revision=7, keys=1, bytes=3, sha256="s", etcd="3.7.0",
+        uid="u1", generation=1, time=snapshot.time, revision=7, keys=1, bytes=3, sha256="s", etcd="3.7.0",
         kubernetes="v1", member="m", reason=Reason.SCHEDULE, retain_until=now + 7200 if locked else 0,
     )  # fmt: skip
-    memory.store.put(KEYS.database(one.name), b"x" * 2 * 1024**2)
-    memory.store.put(KEYS.metadata(one.name), metadata.encode())
+    memory.store.put(KEYS.database(snapshot.name), b"x" * 2 * 1024**2)
+    memory.store.put(KEYS.metadata(snapshot.name), metadata.encode())
     if proof is not None:
-        found = Proof(time=now - 60, machine="m", proven=proof, message="a page is damaged", seconds=1)
-        memory.store.put(KEYS.proof(one.name), found.encode())
-    return one.name
+        result = Proof(time=now - 60, machine="m", proven=proof, message="a page is damaged", seconds=1)
+        memory.store.put(KEYS.proof(snapshot.name), result.encode())
+    return snapshot.name
 
 
-def test_the_table_says_what_there_is_and_what_was_proven(
+def test_table_lists_snapshots_with_their_drill_results(
     memory: ClusterStorage, capsys: pytest.CaptureFixture[str]
 ) -> None:
     names = [store(memory, 7200, proof=True), store(memory, 3600, locked=True, proof=False), store(memory, 5)]
@@ -76,9 +76,9 @@ def test_broken_metadata_is_shown_and_does_not_hide_the_others(
 
 def answering(memory: ClusterStorage, kind: RequestKind, **answer: str) -> threading.Thread:
     def serve() -> None:
-        while not (found := memory.store.list(KEYS.request(kind))):
+        while not (entries := memory.store.list(KEYS.request(kind))):
             time.sleep(0.01)
-        request = Request.model_validate_json(memory.store.get(found[0].key)[0])
+        request = Request.model_validate_json(memory.store.get(entries[0].key)[0])
         memory.store.put(KEYS.response(kind), Response(id=request.id, **answer).encode())
         memory.store.delete(KEYS.request(kind))
 
@@ -87,44 +87,44 @@ def answering(memory: ClusterStorage, kind: RequestKind, **answer: str) -> threa
     return thread
 
 
-def test_the_answer_to_ones_own_request_is_awaited(memory: ClusterStorage) -> None:
+def test_request_waits_for_its_own_response(memory: ClusterStorage) -> None:
     memory.store.put(KEYS.response(RequestKind.SNAPSHOT), Response(id="old", snapshot="old").encode())
     thread = answering(memory, RequestKind.SNAPSHOT, snapshot="new")
     assert request_and_wait(memory, RequestKind.SNAPSHOT).snapshot == "new"
     thread.join()
 
 
-def test_why_it_could_not_be_done_is_said(memory: ClusterStorage) -> None:
+def test_error_in_the_response_is_raised(memory: ClusterStorage) -> None:
     thread = answering(memory, RequestKind.SNAPSHOT, error="the store is full")
     with pytest.raises(RefusedError, match="the store is full"):
         request_and_wait(memory, RequestKind.SNAPSHOT)
     thread.join()
 
 
-def test_whoever_asks_second_waits_for_the_first_one_s_answer(memory: ClusterStorage) -> None:
+def test_second_requester_shares_the_pending_request(memory: ClusterStorage) -> None:
     memory.store.put(KEYS.request(RequestKind.SNAPSHOT), Request(id="first").encode())
     memory.store.put(KEYS.response(RequestKind.SNAPSHOT), Response(id="first", snapshot="taken").encode())
     assert request_and_wait(memory, RequestKind.SNAPSHOT).snapshot == "taken"
 
 
-def test_a_drill_of_another_snapshot_is_not_taken_for_ones_own(memory: ClusterStorage) -> None:
+def test_pending_drill_of_another_snapshot_is_refused(memory: ClusterStorage) -> None:
     memory.store.put(KEYS.request(RequestKind.DRILL), Request(id="first", snapshot="a").encode())
     with pytest.raises(RefusedError, match="drill: somebody asked for another one"):
         request_and_wait(memory, RequestKind.DRILL, snapshot="b")
 
 
-def test_no_answer_is_said_with_what_happens_to_the_request(memory: ClusterStorage) -> None:
+def test_timeout_message_says_that_the_request_remains(memory: ClusterStorage) -> None:
     with pytest.raises(RefusedError, match="the request stays"):
         request_and_wait(memory, RequestKind.SNAPSHOT, sleep=lambda seconds: None)
 
 
-def test_a_name_that_is_none_is_refused_with_those_that_are(memory: ClusterStorage) -> None:
+def test_unknown_snapshot_is_refused_with_the_newest_names(memory: ClusterStorage) -> None:
     name = store(memory, 5)
     with pytest.raises(RefusedError, match=f"no such snapshot; the newest are {name}"):
         find_snapshot(SnapshotStore(memory.store, "u1"), "20200101T000000Z-1")
 
 
-def test_a_snapshot_that_is_not_good_fails_the_command(memory: ClusterStorage) -> None:
+def test_verify_fails_for_a_corrupt_snapshot(memory: ClusterStorage) -> None:
     name = store(memory, 5, proof=False)
     thread = answering(memory, RequestKind.DRILL, snapshot=name)
     assert commands.verify(memory, name) == 1
@@ -134,9 +134,9 @@ def test_a_snapshot_that_is_not_good_fails_the_command(memory: ClusterStorage) -
 @pytest.mark.parametrize(
     ("seconds", "words"), [(-3, "0 s"), (59.9, "60 s"), (119, "119 s"), (120, "2 min"), (7200, "2 h"), (172800, "2 d")]
 )
-def test_spans_are_for_people(seconds: float, words: str) -> None:
+def test_format_duration(seconds: float, words: str) -> None:
     assert format_duration(seconds) == words
 
 
-def test_without_a_drill_nothing_is_called_proven() -> None:
+def test_snapshot_without_a_drill_is_not_shown_as_verified() -> None:
     assert describe_test_result(None, 0) == "not yet"

@@ -1,4 +1,4 @@
-"""A restored snapshot is judged against what is live."""
+"""Comparison of a restored snapshot with the live cluster."""
 
 import json
 from typing import Any
@@ -21,10 +21,10 @@ def identity(uid: str = "id") -> dict[str, Any]:
     return {"kind": "Namespace", "metadata": {"name": "kube-system", "uid": uid, "resourceVersion": "1"}}
 
 
-def test_what_did_not_change_is_equal() -> None:
-    held = [identity(), an_object("a", data={"k": "v"})]
-    found = compare(held, held, REVISION)
-    assert (found.equal, found.later, found.passed) == (2, 0, True)
+def test_unchanged_objects_are_equal() -> None:
+    objects = [identity(), an_object("a", data={"k": "v"})]
+    result = compare(objects, objects, REVISION)
+    assert (result.equal, result.later, result.passed) == (2, 0, True)
 
 
 @pytest.mark.parametrize(
@@ -36,51 +36,51 @@ def test_what_did_not_change_is_equal() -> None:
     ],
     ids=["deleted", "made anew", "changed"],
 )
-def test_what_happened_since_is_no_damage(live: list[dict[str, Any]]) -> None:
-    found = compare([identity(), an_object("a", data={"k": "v"})], [identity(), *live], REVISION)
-    assert (found.later, found.passed) == (1, True)
+def test_changes_after_the_snapshot_are_not_corruption(live: list[dict[str, Any]]) -> None:
+    result = compare([identity(), an_object("a", data={"k": "v"})], [identity(), *live], REVISION)
+    assert (result.later, result.passed) == (1, True)
 
 
-def test_the_same_version_with_another_content_is_damage() -> None:
-    found = compare([identity(), an_object("a", data={"k": "v"})], [identity(), an_object("a", data={})], REVISION)
-    assert not found.passed
-    assert "ConfigMap default a" in found.message
+def test_different_content_at_the_same_version_is_corruption() -> None:
+    result = compare([identity(), an_object("a", data={"k": "v"})], [identity(), an_object("a", data={})], REVISION)
+    assert not result.passed
+    assert "ConfigMap default a" in result.message
 
 
-def test_what_the_throwaway_wrote_itself_says_nothing() -> None:
+def test_objects_written_by_the_temporary_api_server_are_ignored() -> None:
     own = an_object("a", version=REVISION + 1, data={"k": "throwaway"})
     live = an_object("a", version=REVISION + 1, data={"k": "live"})
     assert compare([identity(), own], [identity(), live], REVISION).passed
 
 
-def test_a_snapshot_of_another_cluster_is_found() -> None:
-    found = compare([identity("other")], [identity()], REVISION)
-    assert not found.passed
-    assert "another cluster" in found.message
+def test_snapshot_of_another_cluster_is_detected() -> None:
+    result = compare([identity("other")], [identity()], REVISION)
+    assert not result.passed
+    assert "another cluster" in result.message
 
 
-def test_nothing_equal_is_no_proof() -> None:
+def test_comparison_fails_if_no_object_is_equal() -> None:
     restored = {**identity(), "metadata": {**identity()["metadata"], "resourceVersion": "2"}}
     assert not compare([restored], [identity()], REVISION).passed
 
 
-def test_items_of_a_list_know_their_kind() -> None:
+def test_list_items_get_their_kind_from_the_list() -> None:
     assert list_items({"kind": "SecretList", "items": [{"metadata": {}}]}) == [{"metadata": {}, "kind": "Secret"}]
     assert list_items({"kind": "SecretList", "items": None}) == []
 
 
-def test_any_number_of_namespaces_may_come_before_the_one_that_names_the_cluster() -> None:
+def test_kube_system_is_found_among_many_namespaces() -> None:
     namespaces = [*(an_object(f"a-{number:03}", kind="Namespace") for number in range(520)), identity()]
 
     def api_server(verb: str, raw: str) -> str:
-        """Lists as it does: by name, and no more than it is asked for."""
+        """List like an API server: sorted by name, up to the requested limit."""
         path = urlsplit(raw.removeprefix("--raw="))
         query = {key: value for key, (value,) in parse_qs(path.query).items()}
-        found = namespaces if path.path.endswith("/namespaces") else []
+        result = namespaces if path.path.endswith("/namespaces") else []
         if "fieldSelector" in query:
-            found = [one for one in found if f"metadata.name={one['metadata']['name']}" == query["fieldSelector"]]
-        return json.dumps({"kind": "NamespaceList", "items": found[: int(query.get("limit", 10**6))]})
+            result = [item for item in result if f"metadata.name={item['metadata']['name']}" == query["fieldSelector"]]
+        return json.dumps({"kind": "NamespaceList", "items": result[: int(query.get("limit", 10**6))]})
 
-    held = read(api_server)  # type: ignore[arg-type]
-    found = compare(held, held, REVISION)
-    assert (found.passed, found.equal) == (True, 501)
+    objects = read(api_server)  # type: ignore[arg-type]
+    result = compare(objects, objects, REVISION)
+    assert (result.passed, result.equal) == (True, 501)

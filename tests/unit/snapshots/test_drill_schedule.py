@@ -1,4 +1,4 @@
-"""Which master drills which snapshot, and when."""
+"""Scheduling of restore drills across control plane nodes."""
 
 import time
 from functools import partial
@@ -28,20 +28,20 @@ def context(tmp_path: Path) -> Context:
 
 @pytest.fixture
 def drilled(monkeypatch: pytest.MonkeyPatch) -> list[str | None]:
-    """What was drilled."""
+    """Record the name of each drilled snapshot."""
     names: list[str | None] = []
     monkeypatch.setattr(restore_drill, "drill", lambda _, name: names.append(name) or name or "the newest")
     return names
 
 
 def store(context: Context, age: float, proof: tuple[float, bool] | None = None) -> str:
-    one = Snapshot(int(time.time() - age), 1)
+    snapshot = Snapshot(int(time.time() - age), 1)
     for key in (KEYS.database, KEYS.metadata):
-        context.cloud.put(key(one.name), b"{}")
+        context.cloud.put(key(snapshot.name), b"{}")
     if proof is not None:
-        found = Proof(time=time.time() - proof[0], machine="m", proven=proof[1], message="a page", seconds=1)
-        context.cloud.put(KEYS.proof(one.name), found.encode())
-    return one.name
+        result = Proof(time=time.time() - proof[0], machine="m", proven=proof[1], message="a page", seconds=1)
+        context.cloud.put(KEYS.proof(snapshot.name), result.encode())
+    return snapshot.name
 
 
 @pytest.mark.parametrize(
@@ -56,7 +56,7 @@ def store(context: Context, age: float, proof: tuple[float, bool] | None = None)
     ],
     ids=["young", "first", "proven today", "proven yesterday", "bad just now", "bad an hour ago"],
 )
-def test_the_newest_is_drilled_daily_and_hourly_while_it_is_not_good(
+def test_drill_runs_daily_or_hourly_after_a_failure(
     context: Context, drilled: list[str | None], age: float, proof: tuple[float, bool] | None, is_due: bool
 ) -> None:
     store(context, age, proof)
@@ -64,22 +64,22 @@ def test_the_newest_is_drilled_daily_and_hourly_while_it_is_not_good(
     assert drilled == ([None] if is_due else [])
 
 
-def test_what_another_master_found_is_told_by_all(context: Context, drilled: list[str | None]) -> None:
+def test_drill_result_of_another_master_is_reported_by_all(context: Context, drilled: list[str | None]) -> None:
     store(context, HOUR, (60, False))
     RestoreDrill().round(context)
     assert "kube_ha_restore_drill_proven 0" in context.metrics.render()
     assert "is not good: a page" in context.warnings["proof"]
 
 
-def test_a_request_names_the_snapshot_and_is_answered(context: Context, drilled: list[str | None]) -> None:
+def test_requested_drill_runs_once_and_gets_a_response(context: Context, drilled: list[str | None]) -> None:
     name = store(context, 60)
     context.cloud.put(KEYS.request(RequestKind.DRILL), Request(id="r", snapshot=name).encode())
     step = RestoreDrill()
     step.round(context)
     step.round(context)
     assert drilled == [name]
-    answer = Response.model_validate_json(context.cloud.get(KEYS.response(RequestKind.DRILL))[0])
-    assert (answer.id, answer.snapshot, answer.error) == ("r", name, None)
+    response = Response.model_validate_json(context.cloud.get(KEYS.response(RequestKind.DRILL))[0])
+    assert (response.id, response.snapshot, response.error) == ("r", name, None)
 
 
 def test_two_masters_do_not_drill_at_once(context: Context, drilled: list[str | None]) -> None:
@@ -89,9 +89,7 @@ def test_two_masters_do_not_drill_at_once(context: Context, drilled: list[str | 
     assert drilled == []
 
 
-def test_a_machine_that_cannot_drill_says_so_and_leaves_no_verdict(
-    context: Context, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_drill_that_cannot_run_warns_and_stores_no_result(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(restore_drill, "drill", Mock(side_effect=NotYetError("this API server does not run")))
     name = store(context, 2 * DAY)
     step = RestoreDrill()

@@ -1,4 +1,4 @@
-"""What people are told of changes, and the moment to which a deletion goes back."""
+"""The change history shown to users, and the search for the start of a deletion."""
 
 import gzip
 import json
@@ -26,7 +26,7 @@ from tests.support.snapshots.bucket_cloud import BucketCloud
 
 
 def stored(*, ending: bool = False) -> bytes:
-    """A Namespace as the API server writes it."""
+    """Return a Namespace as the API server stores it in etcd."""
     metadata = field(1, b"shop") + field(5, b"uid") + (field(9, field(1, 1_700_000_000)) if ending else b"")
     return b"k8s\0" + field(1, field(1, b"v1") + field(2, b"Namespace")) + field(2, field(1, metadata))
 
@@ -45,22 +45,22 @@ def stored(*, ending: bool = False) -> bytes:
         ("compact_rev_key", None),
     ],
 )  # fmt: skip
-def test_a_key_names_its_object(key: str, name: Name | None) -> None:
+def test_etcd_key_is_parsed_into_an_object_name(key: str, name: Name | None) -> None:
     assert parse_key(key.encode()) == name
 
 
 @pytest.mark.parametrize("said", ["deploy", "deployment", "Deployments", "deployments.apps"])
-def test_a_kind_is_meant_by_all_its_names(said: str) -> None:
+def test_kind_matches_its_short_singular_and_qualified_names(said: str) -> None:
     assert is_kind("deployments", said)
     assert not is_kind("daemonsets", said)
 
 
-def test_a_kind_that_ends_in_y_is_one_too() -> None:
+def test_kind_matches_irregular_plurals() -> None:
     assert is_kind("networkpolicies", "networkpolicy")
     assert is_kind("ingresses", "ingress")
 
 
-def test_what_waits_for_its_finalizers_is_known_however_it_is_stored() -> None:
+def test_terminating_object_is_detected_in_protobuf_and_json() -> None:
     assert is_terminating(stored(ending=True))
     assert not is_terminating(stored())
     assert is_terminating(json.dumps({"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}}).encode())
@@ -92,14 +92,14 @@ LIFE = (
     ],
     ids=["a namespace", "made again since", "an object", "never there", "another namespace"],
 )
-def test_a_deletion_begins_when_it_was_asked_for(
+def test_deletion_starts_at_the_revision_of_the_delete_request(
     later: tuple[Change, ...], wanted: tuple[str, str], revision: int | None
 ) -> None:
     began = find_deletion(reversed((*LIFE, *later)), *wanted)
     assert (began.revision if began else None) == revision
 
 
-def test_changes_that_follow_each_other_are_one_row() -> None:
+def test_consecutive_changes_are_merged_into_one_row() -> None:
     web, shop = Name("deployments", "shop", "web"), Name("namespaces", "", "shop")
     noise = Change(9, b"/registry/leases/kube-system/x", b"", version=5)
     assert build_rows((noise, *LIFE), ChangesOptions("30m", namespace="shop"), AuditTrail()) == [
@@ -112,16 +112,16 @@ def test_changes_that_follow_each_other_are_one_row() -> None:
 
 
 def event(verb: str, at: float, resource: str, name: str = "", **other: Any) -> dict[str, Any]:
-    """A line of an audit log; a Namespace's names it twice."""
-    about = {"resource": resource, "namespace": "shop", "name": name, "apiVersion": "v1"}
+    """Return an audit log event in the namespace `shop`."""
+    reference = {"resource": resource, "namespace": "shop", "name": name, "apiVersion": "v1"}
     return {
         "verb": verb, "user": {"username": other.get("user", "ada")}, "userAgent": "kubectl/v1.37.0 (linux/amd64)",
-        "objectRef": about, "responseStatus": {"code": other.get("code", 200)},
+        "objectRef": reference, "responseStatus": {"code": other.get("code", 200)},
         "stageTimestamp": datetime.fromtimestamp(at, UTC).isoformat(timespec="microseconds").replace("+00:00", "Z"),
     }  # fmt: skip
 
 
-def test_changes_name_who_made_them() -> None:
+def test_changes_are_attributed_from_the_audit_log() -> None:
     controllers = "system:serviceaccount:kube-system:"
     trail = AuditTrail(
         [
@@ -148,7 +148,7 @@ def test_changes_name_who_made_them() -> None:
     ]
 
 
-def test_the_audit_log_is_read_as_far_as_it_goes(tmp_path: Path) -> None:
+def test_truncated_audit_log_is_read_up_to_the_last_complete_line(tmp_path: Path) -> None:
     store, now = BucketCloud(SOMEWHERE, Bucket(tmp_path)), time.time()
     lines = [json.dumps(event(verb, now, "deployments", "web"), separators=(",", ":")) for verb in ("get", "delete")]
     piece = gzip.compress("\n".join([*lines, lines[1][:40]]).encode())
@@ -158,7 +158,7 @@ def test_the_audit_log_is_read_as_far_as_it_goes(tmp_path: Path) -> None:
     assert trail.author(Name("deployments", "shop", "web"), now - 60, "deleted") == ""
 
 
-def test_an_object_names_the_program_that_changed_it_last() -> None:
+def test_last_manager_is_read_from_managed_fields() -> None:
     entries = [("kubectl-create", 5), ("kube-controller-manager", 9), ("helm", 7)]
     packed = b"".join(field(17, field(1, name.encode()) + field(4, field(1, at))) for name, at in entries)
     value = b"k8s\0" + field(1, field(1, b"v1")) + field(2, field(1, field(1, b"shop") + packed))
@@ -168,7 +168,7 @@ def test_an_object_names_the_program_that_changed_it_last() -> None:
     assert last_manager(json.dumps({"metadata": {"managedFields": said}}).encode()) == "kube-controller-manager"
 
 
-def test_a_difference_is_told_value_by_value() -> None:
+def test_differences_are_listed_per_field() -> None:
     old = {"kind": "Deployment", "spec": {"replicas": 1, "containers": [{"name": "a", "image": "x:1"}]}}
     new = {
         "kind": "Deployment", "metadata": {"generation": 2, "labels": {"l": "v"}},
@@ -185,19 +185,19 @@ def test_values_of_secrets_are_not_shown() -> None:
     copy = {"kubectl.kubernetes.io/last-applied-configuration": "hunter2", "mine": "hunter2"}
     old = {"kind": "Secret", "metadata": {"annotations": copy}, "data": {"password": "hunter1", "gone": "hunter0"}}
     new = {"kind": "Secret", "data": {"password": "hunter2"}, "stringData": {"new": "hunter3"}}
-    found = differences(old, new)
-    assert "  data.password: changed (hidden)" in found
+    lines = differences(old, new)
+    assert "  data.password: changed (hidden)" in lines
     assert all("hunter" not in line for before, after in ((old, new), (new, old), (None, new), (old, None))
                for line in differences(before, after))  # fmt: skip
 
 
 @pytest.mark.parametrize(("text", "ago"), [("30m", 1800), ("2h", 7200), ("90 s", 90), ("10 minutes ago", 600)])
-def test_since_takes_a_span_or_a_time(text: str, ago: int) -> None:
+def test_since_accepts_a_duration(text: str, ago: int) -> None:
     now = datetime(2026, 12, 18, 10, 0, tzinfo=UTC)
     assert parse_since(text, now) == now.timestamp() - ago
 
 
-def test_what_is_unclear_is_refused_with_what_is_accepted() -> None:
+def test_invalid_since_or_object_is_refused_with_the_accepted_forms() -> None:
     with pytest.raises(RefusedError, match=r"SINCE=soon: accepted: .*30m"):
         parse_since("soon", datetime.now(UTC))
     with pytest.raises(RefusedError, match="OBJECT=web: accepted: kind/namespace/name"):

@@ -1,4 +1,4 @@
-"""What is kept beside the snapshots: keys that only their owner reads, and an inventory without a secret."""
+"""Data stored next to the snapshots: encrypted recovery keys, and a cluster inventory without secrets."""
 
 import json
 import time
@@ -35,7 +35,7 @@ NODE = {"metadata": {"name": "master-1"}, "spec": {"podCIDR": "10.244.1.0/24"}}
 
 
 class FakeKubectl(Kubectl):
-    """Answers with lists."""
+    """A kubectl that returns fixed lists."""
 
     def __init__(self, lists: dict[str, list[dict[str, Any]]]) -> None:
         self.lists = lists
@@ -49,9 +49,9 @@ class FakeKubectl(Kubectl):
 
 @pytest.fixture
 def context(tmp_path: Path) -> Context:
-    made = only_master(tmp_path, partial(BucketCloud, bucket=Bucket(tmp_path / "bucket"), secrets=dict(SECRETS)))
-    made.machine = made.machine.model_copy(update={"snapshots": PLAN.model_copy(update={"locked": True})})
-    return made
+    master = only_master(tmp_path, partial(BucketCloud, bucket=Bucket(tmp_path / "bucket"), secrets=dict(SECRETS)))
+    master.machine = master.machine.model_copy(update={"snapshots": PLAN.model_copy(update={"locked": True})})
+    return master
 
 
 def stored(context: Context, prefix: str) -> dict[str, bytes]:
@@ -66,7 +66,7 @@ def test_recovery_keys_are_stored_wrapped_once_a_month_and_locked(context: Conte
     assert b"the kubernetes-ca" not in content
     assert b"the kubernetes-ca" in bytes(byte ^ 0xFF for byte in content.removeprefix(b"wrapped "))
     (entry,) = context.cloud.bucket.list(key)
-    # For as long as the last snapshot of this month is kept.
+    # The lock must outlast the last snapshot of this month.
     assert entry.retain_until >= now + 61 * DAY - 1
     recovery_keys.store_recovery_keys(context, now + 32 * DAY)
     assert len(stored(context, KEYS.recovery)) == 2
@@ -80,7 +80,7 @@ def test_another_version_of_the_keys_is_stored_beside_the_old_one(context: Conte
 
 
 @pytest.mark.parametrize("ahead", [-400 * DAY, 400 * DAY])
-def test_a_master_whose_clock_is_wrong_dates_locks_and_deletes_nothing_by_it(
+def test_dates_locks_and_deletions_use_the_store_clock(
     context: Context, monkeypatch: pytest.MonkeyPatch, ahead: int
 ) -> None:
     monkeypatch.setattr(cluster_inventory, "local_kubectl", lambda context: FakeKubectl({}))
@@ -103,9 +103,7 @@ def inventory(context: Context, monkeypatch: pytest.MonkeyPatch, crds: list[dict
     return cluster_inventory.store_inventory(context, now)
 
 
-def test_two_days_differ_only_where_somebody_changed_something(
-    context: Context, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_daily_inventories_differ_only_in_real_changes(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     inventory(context, monkeypatch, [CRD], NOW)
     touched = {**CRD, "metadata": {**CRD["metadata"], "resourceVersion": "10", "generation": 2}, "status": {"x": 1}}  # type: ignore[dict-item]
     inventory(context, monkeypatch, [touched], NOW + DAY)
@@ -119,9 +117,7 @@ def test_two_days_differ_only_where_somebody_changed_something(
     assert {"storageclasses.yaml", "network.yaml", "settings.yaml"} < days[0].keys()
 
 
-def test_an_inventory_holds_no_secret_and_says_how_the_network_is_set(
-    context: Context, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_inventory_has_network_settings_and_no_secrets(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     inventory(context, monkeypatch, [CRD], NOW)
     files = stored(context, KEYS.inventories)
     assert not any(b"never" in content or b"the " in content for content in files.values())

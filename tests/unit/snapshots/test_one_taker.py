@@ -1,4 +1,4 @@
-"""Who takes a snapshot, and what counts as one: without etcd, so that every step in between can be seen."""
+"""Locking, upload and pruning of snapshots, with a fake etcd."""
 
 import re
 import time
@@ -32,19 +32,19 @@ KEYS = SnapshotKeys("u1")
 CONTENT = b"what etcd streams"
 
 STORE_TIME = 1_700_000_000.0 // DAY * DAY
-"""Years ago, at the beginning of a day."""
+"""A midnight several years ago."""
 
 
 class Store(BucketCloud):
-    """One that says which deletions it was asked for, and that may lose the end of what is sent or fall silent."""
+    """A store that records deletions, and that can truncate uploads or become unavailable."""
 
     def __init__(self, instance: Instance, bucket: Bucket) -> None:
         super().__init__(instance, bucket, {})
         self.keeps: int | None = None
-        """Bytes that it keeps of an upload; None: all."""
+        """Number of bytes to keep of each upload. None keeps all."""
         self.deleted: list[str] = []
         self.deletions = 10**6
-        """How many it does before it falls silent."""
+        """Number of deletions that succeed before the store fails."""
 
     def upload(self, key: str, path: str, *, retain_until: float | None = None) -> None:
         self.put(key, Path(path).read_bytes()[: self.keeps], retain_until=retain_until)
@@ -58,21 +58,21 @@ class Store(BucketCloud):
 
 @pytest.fixture
 def member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
-    """A follower whose etcd is well and streams `CONTENT`, before the cluster's first snapshot."""
+    """Return a healthy follower whose etcd streams `CONTENT`, in a cluster without snapshots."""
     machine = document(ME.name, (ME, OTHER, THIRD)).model_copy(update={"snapshots": PLAN})
-    made = context_of(machine, tmp_path, partial(Store, bucket=Bucket(tmp_path / "bucket")))
+    context = context_of(machine, tmp_path, partial(Store, bucket=Bucket(tmp_path / "bucket")))
     record = Record(generation=3, token="t", members={"m": "https://x:2380"}, state=State.FORMED)  # noqa: S106
-    made.cloud.put(Keys("u1").record, record.encode())
+    context.cloud.put(Keys("u1").record, record.encode())
     streams(monkeypatch)
     for module in (snapshots, take_snapshot):
         monkeypatch.setattr(module, "serves", lambda address: True)
         monkeypatch.setattr(module, "size_at", lambda address: Size(1000, 1000, leader=False))
     monkeypatch.setattr(snapshots, "FIRST_ROUNDS", 0)
-    return made
+    return context
 
 
 def streams(monkeypatch: pytest.MonkeyPatch, meanwhile: ClusterLock | None = None) -> None:
-    """Saving is a matter of no time, or of so long that another machine takes the lock over."""
+    """Fake the snapshot stream. With `meanwhile`, simulate a takeover of that lock during the save."""
 
     def save(self: Etcdctl, endpoint: str, path: Path, timeout: float) -> None:
         path.write_bytes(CONTENT)
@@ -85,11 +85,11 @@ def streams(monkeypatch: pytest.MonkeyPatch, meanwhile: ClusterLock | None = Non
 
 
 def names(context: Context) -> list[str]:
-    return [one.name for one in SnapshotStore(context.cloud, "u1").catalogue().snapshots]
+    return [snapshot.name for snapshot in SnapshotStore(context.cloud, "u1").catalogue().snapshots]
 
 
 def taken(context: Context) -> str:
-    """One more."""
+    """Take a snapshot and return its name."""
     held = snapshot_lock(context)
     with held.hold("snapshot", 60):
         return take(context, held, context.machine.address, Reason.SCHEDULE).name
@@ -99,13 +99,13 @@ def another_takes_one(context: Context) -> None:
     ClusterLock(context.cloud, KEYS.lock, "member-2").acquire("snapshot", 600)
 
 
-def test_what_is_due_is_left_to_the_member_that_is_at_it(member: Context) -> None:
+def test_scheduled_snapshot_is_left_to_the_lock_holder(member: Context) -> None:
     another_takes_one(member)
     Snapshots().round(member)
     assert names(member) == []
 
 
-def test_what_is_asked_for_is_left_to_the_member_that_is_at_it(member: Context) -> None:
+def test_requested_snapshot_is_left_to_the_lock_holder(member: Context) -> None:
     taken(member)
     another_takes_one(member)
     member.cloud.put(KEYS.request(RequestKind.SNAPSHOT), Request(id="r").encode())
@@ -114,7 +114,7 @@ def test_what_is_asked_for_is_left_to_the_member_that_is_at_it(member: Context) 
     assert member.cloud.get(KEYS.request(RequestKind.SNAPSHOT)), "whoever is at it answers it"
 
 
-def test_a_request_that_another_member_served_meanwhile_is_not_served_again(
+def test_request_handled_by_another_member_is_not_handled_again(
     member: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     taken(member)
@@ -130,7 +130,9 @@ def test_a_request_that_another_member_served_meanwhile_is_not_served_again(
     Snapshots().round(member)
 
 
-def test_whoever_was_overtaken_while_saving_adds_nothing(member: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_member_that_loses_the_lock_while_saving_uploads_nothing(
+    member: Context, monkeypatch: pytest.MonkeyPatch
+) -> None:
     streams(monkeypatch, meanwhile=snapshot_lock(member))
     with pytest.raises(LockLostError):
         taken(member)
@@ -138,52 +140,52 @@ def test_whoever_was_overtaken_while_saving_adds_nothing(member: Context, monkey
     assert not member.cloud.list(f"{KEYS.prefix}2")
 
 
-def test_an_upload_that_the_store_did_not_keep_whole_is_no_snapshot(member: Context) -> None:
+def test_truncated_upload_is_not_a_snapshot(member: Context) -> None:
     member.cloud.keeps = 5
     with pytest.raises(BrokenSnapshotError, match=f"{len(CONTENT)} bytes were sent, the store has 5"):
         taken(member)
     assert names(member) == []
 
 
-def test_metadata_says_what_a_restore_has_to_know(member: Context) -> None:
+def test_metadata_contains_the_fields_that_a_restore_needs(member: Context) -> None:
     metadata = SnapshotStore(member.cloud, "u1").metadata(taken(member))
     assert (metadata.generation, metadata.etcd, metadata.sha256, metadata.keys) == (3, "3.7.0", "s", 5)
     assert (metadata.kubernetes, metadata.retain_until) == ("v1.37.2", 0)
 
 
-def test_nobody_asks_for_the_deletion_of_what_is_locked(member: Context) -> None:
-    """A store with versions would hide it and call that deleted."""
+def test_prune_does_not_try_to_delete_a_locked_snapshot(member: Context) -> None:
+    """A versioned bucket would accept the request and hide the snapshot behind a delete marker."""
     old = age(member.cloud.bucket, taken(member), "u1", 40 * DAY)
-    known = SnapshotStore(member.cloud, "u1")
-    locked = known.metadata(old)
+    snapshot_store = SnapshotStore(member.cloud, "u1")
+    locked = snapshot_store.metadata(old)
     member.cloud.put(KEYS.metadata(old), locked.model_copy(update={"retain_until": locked.time + DAY}).encode())
     newest = taken(member)
-    assert known.prune(PLAN, locked.time + DAY - 1) == []
+    assert snapshot_store.prune(PLAN, locked.time + DAY - 1) == []
     assert member.cloud.deleted == []
-    assert known.prune(PLAN, locked.time + DAY + 1) == [old]
+    assert snapshot_store.prune(PLAN, locked.time + DAY + 1) == [old]
     assert names(member) == [newest]
 
 
-def test_a_deletion_that_is_cut_short_leaves_no_snapshot_without_content(member: Context) -> None:
+def test_interrupted_prune_leaves_no_snapshot_without_content(member: Context) -> None:
     old = age(member.cloud.bucket, taken(member), "u1", 40 * DAY)
     newest = taken(member)
-    known = SnapshotStore(member.cloud, "u1")
-    now = known.metadata(newest).time
+    snapshot_store = SnapshotStore(member.cloud, "u1")
+    now = snapshot_store.metadata(newest).time
     member.cloud.deletions = 1
     with pytest.raises(CloudError):
-        known.prune(PLAN, now)
+        snapshot_store.prune(PLAN, now)
     assert names(member) == [newest]
     member.cloud.deletions = 10**6
-    assert known.prune(PLAN, now) == [old], "what is left of it goes the next time"
+    assert snapshot_store.prune(PLAN, now) == [old], "what is left of it goes the next time"
 
 
-def test_an_upload_that_may_still_go_on_is_not_deleted(member: Context) -> None:
+def test_prune_keeps_an_upload_that_may_be_in_progress(member: Context) -> None:
     name = taken(member)
-    known = SnapshotStore(member.cloud, "u1")
-    begun = known.metadata(name).time
+    snapshot_store = SnapshotStore(member.cloud, "u1")
+    begun = snapshot_store.metadata(name).time
     member.cloud.delete(KEYS.metadata(name))
-    assert known.prune(PLAN, begun + LEFTOVER_SECONDS - 5) == []
-    assert known.prune(PLAN, begun + LEFTOVER_SECONDS + 5) == [name]
+    assert snapshot_store.prune(PLAN, begun + LEFTOVER_SECONDS - 5) == []
+    assert snapshot_store.prune(PLAN, begun + LEFTOVER_SECONDS + 5) == [name]
 
 
 def test_a_change_does_not_wait_for_the_snapshot_of_a_large_database(
@@ -199,40 +201,40 @@ def test_a_change_does_not_wait_for_the_snapshot_of_a_large_database(
 
 
 @pytest.mark.parametrize(("behind", "another"), [(0, False), (5, False), (FRESH_SECONDS - 5, False), (3600, True)])
-def test_a_clock_that_is_behind_makes_no_snapshot_fresh(
+def test_slow_clock_does_not_make_an_old_snapshot_look_recent(
     member: Context, monkeypatch: pytest.MonkeyPatch, behind: float, another: bool
 ) -> None:
     taken(member)
-    here = time.time() - behind
+    local_time = time.time() - behind
     with monkeypatch.context() as patch:
-        patch.setattr(take_snapshot, "time", SimpleNamespace(time=lambda: here, monotonic=time.monotonic))
+        patch.setattr(take_snapshot, "time", SimpleNamespace(time=lambda: local_time, monotonic=time.monotonic))
         snapshot_before_change(member, [member.machine.address])
-    taken_for_it = {SnapshotStore(member.cloud, "u1").metadata(name).reason for name in names(member)}
-    assert (Reason.CHANGE in taken_for_it) is another
+    reasons = {SnapshotStore(member.cloud, "u1").metadata(name).reason for name in names(member)}
+    assert (Reason.CHANGE in reasons) is another
 
 
 @pytest.fixture
 def store_clock(monkeypatch: pytest.MonkeyPatch) -> list[float]:
-    """What the store says that time is: the last of these."""
-    made = [STORE_TIME]
-    monkeypatch.setattr(objects, "time", SimpleNamespace(time=lambda: made[-1]))
-    return made
+    """Return a list whose last item is the store's current time."""
+    times = [STORE_TIME]
+    monkeypatch.setattr(objects, "time", SimpleNamespace(time=lambda: times[-1]))
+    return times
 
 
-def test_how_old_and_large_the_newest_is_can_be_scraped(member: Context, store_clock: list[float]) -> None:
+def test_metrics_report_the_time_and_size_of_the_newest_snapshot(member: Context, store_clock: list[float]) -> None:
     Snapshots().round(member)
-    said = set(member.metrics.render().splitlines())
+    lines = set(member.metrics.render().splitlines())
     assert {
         "kube_ha_snapshots 1",
         f"kube_ha_snapshot_timestamp_seconds {STORE_TIME:.15g}",
         f"kube_ha_snapshot_bytes {len(CONTENT)}",
         "kube_ha_snapshot_revision 7",
         'kube_ha_snapshots_taken_total{reason="schedule"} 1',
-    } <= said
-    assert any(line.startswith("kube_ha_snapshot_seconds ") for line in said)
+    } <= lines
+    assert any(line.startswith("kube_ha_snapshot_seconds ") for line in lines)
 
 
-def test_what_is_dated_and_thinned_is_so_by_the_stores_clock(member: Context, store_clock: list[float]) -> None:
+def test_naming_and_pruning_use_the_store_clock(member: Context, store_clock: list[float]) -> None:
     old = age(member.cloud.bucket, taken(member), "u1", 29 * DAY)
     store_clock.append(STORE_TIME + 900)
     Snapshots().round(member)
@@ -244,20 +246,20 @@ def test_what_is_dated_and_thinned_is_so_by_the_stores_clock(member: Context, st
     assert "off the object store's" in member.warnings["clock"]
 
 
-def test_each_is_locked_for_its_own_life(member: Context, store_clock: list[float]) -> None:
+def test_each_snapshot_is_locked_for_its_retention_tier(member: Context, store_clock: list[float]) -> None:
     plan = PLAN.model_copy(update={"locked": True})
     member.machine = member.machine.model_copy(update={"snapshots": plan})
-    lives = []
-    # The first of its day, the first of another hour, another one of that hour.
+    retentions = []
+    # The first snapshot of a day, the first of a later hour, and a second one in that hour.
     for seconds in (0, HOUR, HOUR + 900):
         store_clock.append(STORE_TIME + seconds)
         name = taken(member)
         retained = {entry.retain_until for entry in member.cloud.bucket.list(f"{KEYS.prefix}{name}/")}
-        lives.append({until - store_clock[-1] for until in retained})
-    assert lives == [{30 * DAY}, {7 * DAY}, {DAY}]
+        retentions.append({until - store_clock[-1] for until in retained})
+    assert retentions == [{30 * DAY}, {7 * DAY}, {DAY}]
 
 
-def test_a_leader_waits_anew_each_time(member: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_leader_defers_to_followers_for_each_snapshot(member: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(snapshots, "database_size", lambda address: Size(1000, 1000, leader=True))
     age(member.cloud.bucket, taken(member), "u1", PLAN.interval_seconds)
     step = Snapshots()
@@ -275,14 +277,14 @@ def test_a_leader_waits_anew_each_time(member: Context, monkeypatch: pytest.Monk
     assert len(names(member)) == 3
 
 
-def test_a_machine_that_leaves_takes_one_and_leaves_no_file_behind(member: Context) -> None:
+def test_leaving_machine_takes_a_snapshot_and_removes_temporary_files(member: Context) -> None:
     Snapshots().leave(member)
     (name,) = names(member)
     assert SnapshotStore(member.cloud, "u1").metadata(name).reason is Reason.CHANGE
     assert list((member.paths.state / "snapshots").iterdir()) == []
 
 
-def test_what_an_agent_left_when_it_crashed_is_removed(member: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_temporary_files_of_a_crashed_agent_are_removed(member: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     left = member.paths.state / "snapshots/tmp1/snapshot.db"
     left.parent.mkdir(parents=True)
     left.write_bytes(CONTENT)
@@ -291,15 +293,13 @@ def test_what_an_agent_left_when_it_crashed_is_removed(member: Context, monkeypa
     assert not left.exists()
 
 
-def test_a_change_does_not_wait_for_a_snapshot_that_another_takes(member: Context) -> None:
+def test_change_does_not_wait_for_another_members_snapshot(member: Context) -> None:
     another_takes_one(member)
     snapshot_before_change(member, [member.machine.address])
     assert names(member) == []
 
 
-def test_a_drill_that_takes_too_long_says_nothing_of_the_snapshot(
-    member: Context, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_drill_timeout_is_inconclusive(member: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     name = taken(member)
 
     late = TookTooLongError("etcdutl snapshot restore took longer than 600 s")

@@ -1,4 +1,4 @@
-"""Which snapshots are kept, for how long each is locked, and when the next is due: over any history."""
+"""Property tests of snapshot retention, locking and scheduling."""
 
 import pytest
 from hypothesis import given
@@ -24,48 +24,50 @@ PLANS = [snapshots(SHAPES[scenario].snapshots, changes=True).keep for scenario i
 
 
 times = st.integers(NOW - 100 * DAY, NOW)
-histories = st.lists(times, max_size=80).map(lambda found: [Snapshot(time, index) for index, time in enumerate(found)])
+histories = st.lists(times, max_size=80).map(
+    lambda listing: [Snapshot(time, index) for index, time in enumerate(listing)]
+)
 plans = st.sampled_from(PLANS)
 
 
 @given(histories, plans)
-def test_the_newest_is_never_removed(history: list[Snapshot], keep: tuple[Retention, ...]) -> None:
+def test_newest_snapshot_is_never_pruned(history: list[Snapshot], keep: tuple[Retention, ...]) -> None:
     if history:
         assert max(history) not in surplus(history, keep, NOW)
 
 
 @given(histories, plans)
-def test_each_slot_of_each_tier_that_had_one_keeps_one(history: list[Snapshot], keep: tuple[Retention, ...]) -> None:
-    left = set(history) - set(surplus(history, keep, NOW))
+def test_every_occupied_slot_of_every_tier_keeps_a_snapshot(
+    history: list[Snapshot], keep: tuple[Retention, ...]
+) -> None:
+    remaining = set(history) - set(surplus(history, keep, NOW))
     for tier in keep:
-        had = {one.time // tier.every_seconds for one in history if _whole_slot_is_young(one, tier)}
-        has = {one.time // tier.every_seconds for one in left}
+        had = {snapshot.time // tier.every_seconds for snapshot in history if _whole_slot_is_young(snapshot, tier)}
+        has = {snapshot.time // tier.every_seconds for snapshot in remaining}
         assert had <= has
 
 
-def _whole_slot_is_young(one: Snapshot, tier: Retention) -> bool:
-    """The oldest of a slot is the one that is kept: it may be too old already where the slot began before."""
-    return NOW - one.time // tier.every_seconds * tier.every_seconds < tier.for_seconds
+def _whole_slot_is_young(snapshot: Snapshot, tier: Retention) -> bool:
+    """The oldest snapshot of a slot is kept, so a slot that began before the retention window may lose it."""
+    return NOW - snapshot.time // tier.every_seconds * tier.every_seconds < tier.for_seconds
 
 
 @given(histories, plans)
-def test_no_more_are_left_than_the_tiers_have_slots(history: list[Snapshot], keep: tuple[Retention, ...]) -> None:
-    left = set(history) - set(surplus(history, keep, NOW))
-    scheduled = [one for one in left if NOW - one.time >= keep[0].for_seconds]
+def test_kept_snapshots_do_not_exceed_the_number_of_slots(history: list[Snapshot], keep: tuple[Retention, ...]) -> None:
+    remaining = set(history) - set(surplus(history, keep, NOW))
+    scheduled = [snapshot for snapshot in remaining if NOW - snapshot.time >= keep[0].for_seconds]
     assert len(scheduled) <= 1 + sum(tier.for_seconds // tier.every_seconds + 1 for tier in keep[1:])
 
 
 @given(st.lists(st.tuples(times, st.sampled_from([0, NOW - 1, NOW + 1])), max_size=60), plans)
-def test_what_is_locked_is_never_removed(history: list[tuple[int, int]], keep: tuple[Retention, ...]) -> None:
+def test_locked_snapshot_is_never_pruned(history: list[tuple[int, int]], keep: tuple[Retention, ...]) -> None:
     known = [Snapshot(time, index, lock) for index, (time, lock) in enumerate(history)]
-    assert all(one.retain_until <= NOW for one in surplus(known, keep, NOW))
+    assert all(snapshot.retain_until <= NOW for snapshot in surplus(known, keep, NOW))
 
 
 @given(histories, plans, st.integers(0, 40 * DAY))
-def test_thinning_often_or_once_leaves_the_same(
-    history: list[Snapshot], keep: tuple[Retention, ...], before: int
-) -> None:
-    early = [one for one in history if one.time <= NOW - before]
+def test_pruning_twice_equals_pruning_once(history: list[Snapshot], keep: tuple[Retention, ...], before: int) -> None:
+    early = [snapshot for snapshot in history if snapshot.time <= NOW - before]
     thinned = set(history) - set(surplus(early, keep, NOW - before))
     assert thinned - set(surplus(thinned, keep, NOW)) == set(history) - set(surplus(history, keep, NOW))
 
@@ -75,16 +77,14 @@ def test_a_snapshot_is_kept_for_as_long_as_it_is_locked(
     history: list[Snapshot], keep: tuple[Retention, ...], age: int, more: int
 ) -> None:
     new = max(history)
-    life = retention_seconds(new, history, keep)
+    retention = retention_seconds(new, history, keep)
     later = [*history, Snapshot(new.time + more, 1000)]
-    if age < life:
+    if age < retention:
         assert new not in surplus(later, keep, new.time + age)
 
 
 @given(histories.filter(lambda history: len(history) > 1), plans)
-def test_what_outlived_its_lock_is_removed_when_a_newer_one_is_there(
-    history: list[Snapshot], keep: tuple[Retention, ...]
-) -> None:
+def test_expired_snapshot_is_pruned_if_a_newer_one_exists(history: list[Snapshot], keep: tuple[Retention, ...]) -> None:
     *earlier, newest = sorted(history)
     oldest = earlier[0]
     assert oldest in surplus(history, keep, oldest.time + retention_seconds(oldest, earlier, keep))
@@ -92,7 +92,7 @@ def test_what_outlived_its_lock_is_removed_when_a_newer_one_is_there(
 
 
 @pytest.mark.parametrize("scenario", Scenario)
-def test_a_month_of_the_schedule_leaves_what_the_matrix_says(scenario: Scenario) -> None:
+def test_long_schedule_leaves_the_snapshots_that_the_scenario_specifies(scenario: Scenario) -> None:
     plan = snapshots(SHAPES[scenario].snapshots, changes=True)
     kept: set[Snapshot] = set()
     for time in range(NOW - 100 * DAY, NOW, plan.interval_seconds):
@@ -101,30 +101,33 @@ def test_a_month_of_the_schedule_leaves_what_the_matrix_says(scenario: Scenario)
             kept -= set(surplus(kept, plan.keep, time))
     kept -= set(surplus(kept, plan.keep, NOW))
     first = plan.keep[0]
-    assert sum(NOW - one.time < first.for_seconds for one in kept) == first.for_seconds // first.every_seconds - 1
+    assert (
+        sum(NOW - snapshot.time < first.for_seconds for snapshot in kept)
+        == first.for_seconds // first.every_seconds - 1
+    )
     oldest = NOW - min(kept).time
     longest = plan.keep[-1]
     assert longest.for_seconds - longest.every_seconds <= oldest <= longest.for_seconds
 
 
 @given(histories.filter(bool), st.integers(60, DAY), st.integers(-DAY, DAY))
-def test_one_is_due_when_none_is_that_young(history: list[Snapshot], interval: int, ahead: int) -> None:
+def test_snapshot_is_due_when_none_is_within_the_interval(history: list[Snapshot], interval: int, ahead: int) -> None:
     newest = max(history)
     known = [Snapshot(newest.time - 100 * DAY, 0), newest]
     assert due(known, interval, newest.time + ahead) is (abs(ahead) >= interval)
     assert due([], interval, NOW)
 
 
-def test_a_new_cluster_is_saved_after_a_minute_and_then_in_steps_that_double() -> None:
-    """What people set up first is a day's work; half of a cluster's age is lost at most."""
+def test_new_cluster_is_snapshotted_at_doubling_intervals() -> None:
+    """The initial setup of a cluster is valuable. At most half of the cluster's age can be lost."""
     known: list[Snapshot] = []
     for now in range(NOW, NOW + 4000):
         if due(known, 900, now):
             known.append(Snapshot(now, now))
-    assert [one.time - NOW for one in known] == [0, 60, 120, 240, 480, 960, 1860, 2760, 3660]
+    assert [snapshot.time - NOW for snapshot in known] == [0, 60, 120, 240, 480, 960, 1860, 2760, 3660]
 
 
-def test_the_first_drill_comes_soon_and_the_next_at_its_pace() -> None:
+def test_first_drill_is_early_and_later_drills_follow_the_interval() -> None:
     taken = [Snapshot(NOW, 1)]
     assert not drill_due([], [], DAY, 3600, NOW + DAY)
     assert not drill_due([], taken, DAY, 3600, NOW + 3599)
@@ -134,32 +137,32 @@ def test_the_first_drill_comes_soon_and_the_next_at_its_pace() -> None:
 
 
 @given(times, st.integers(0, 1 << 62))
-def test_a_name_says_time_and_revision_and_sorts_by_time(time: int, revision: int) -> None:
-    one = Snapshot(time, revision)
-    assert Snapshot.parse(one.name) == one
-    assert Snapshot(time + 1, 0).name > one.name
+def test_snapshot_name_encodes_time_and_revision_and_sorts_by_time(time: int, revision: int) -> None:
+    snapshot = Snapshot(time, revision)
+    assert Snapshot.parse(snapshot.name) == snapshot
+    assert Snapshot(time + 1, 0).name > snapshot.name
 
 
 @pytest.mark.parametrize("name", ["", "lock.json", "20261340T000000Z-1", "20261122T000000Z", "20261122T000000Z-x"])
-def test_what_is_no_name_is_no_snapshot(name: str) -> None:
+def test_invalid_name_is_not_parsed_as_a_snapshot(name: str) -> None:
     assert Snapshot.parse(name) is None
 
 
-def test_only_what_has_metadata_is_a_snapshot() -> None:
+def test_catalogue_lists_only_snapshots_with_metadata() -> None:
     keys, taken, half = SnapshotKeys("u1"), Snapshot(NOW, 1).name, Snapshot(NOW + 1, 2).name
-    found = catalogue(
+    listing = catalogue(
         {keys.database(taken): 5, keys.metadata(taken): 1, keys.proof(taken): 1, keys.database(half): 7, keys.lock: 1},
         "u1",
     )
-    assert [one.name for one in found.snapshots] == [taken]
-    assert (dict(found.sizes), set(found.proofs), found.leftovers) == ({taken: 5}, {taken}, (half,))
+    assert [snapshot.name for snapshot in listing.snapshots] == [taken]
+    assert (dict(listing.sizes), set(listing.proofs), listing.leftovers) == ({taken: 5}, {taken}, (half,))
 
 
-def test_no_two_things_have_one_key() -> None:
+def test_object_keys_are_unique() -> None:
     keys, name = SnapshotKeys("u1"), Snapshot(NOW, 1).name
-    all_of_them = [
+    all_keys = [
         keys.lock, keys.drill_lock, keys.database(name), keys.metadata(name), keys.proof(name), keys.clock("m"),
         keys.brought("s"), keys.inventory("d", "f"), keys.recovery_keys("m", "f"),
         *(key for kind in RequestKind for key in (keys.request(kind), keys.response(kind))),
     ]  # fmt: skip
-    assert len(set(all_of_them)) == len(all_of_them)
+    assert len(set(all_keys)) == len(all_keys)

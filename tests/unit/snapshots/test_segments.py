@@ -1,4 +1,4 @@
-"""Segments of changes: their names, their content, and what they lead to."""
+"""Change log segments: names, encoding and reachable revisions."""
 
 import gzip
 from contextlib import suppress
@@ -12,28 +12,28 @@ from kube_ha.node.etcd.protobuf import field, fields
 
 
 def event(revision: int, key: bytes, value: bytes = b"", *, deleted: bool = False) -> bytes:
-    """As etcd's watch says it."""
+    """Return an event as etcd's watch API encodes it."""
     return (field(1, 1) if deleted else b"") + field(2, field(1, key) + field(3, revision) + field(5, value))
 
 
-def test_what_is_packed_comes_out_with_its_times() -> None:
-    packing = SegmentWriter()
-    packing.add(event(7, b"a", b"x" * 300), 7, 1000.5)
-    packing.add(event(8, b"b", deleted=True), 8, 1000.5)
-    packing.add(event(9, b"a"), 9, 1002)
-    segment, content = packing.finish()
+def test_segment_round_trip_keeps_changes_and_times() -> None:
+    writer = SegmentWriter()
+    writer.add(event(7, b"a", b"x" * 300), 7, 1000.5)
+    writer.add(event(8, b"b", deleted=True), 8, 1000.5)
+    writer.add(event(9, b"a"), 9, 1002)
+    segment, content = writer.finish()
     assert segment == Segment(1002, 7, 9)
-    found = list(read_segment(content))
-    assert [(one.revision, one.key, one.deleted, one.time) for one in found] == [
+    changes = list(read_segment(content))
+    assert [(item.revision, item.key, item.deleted, item.time) for item in changes] == [
         (7, b"a", False, 1000.5), (8, b"b", True, 1000.5), (9, b"a", False, 1002),
     ]  # fmt: skip
-    assert found[0].value == b"x" * 300
+    assert changes[0].value == b"x" * 300
 
 
-def test_a_name_says_what_is_inside() -> None:
-    one = Segment(1_800_000_000, 12, 345)
-    assert one.name == "20270115T080000Z-12-345.gz"
-    assert Segment.parse(one.name) == one
+def test_segment_name_encodes_time_and_revision_range() -> None:
+    item = Segment(1_800_000_000, 12, 345)
+    assert item.name == "20270115T080000Z-12-345.gz"
+    assert Segment.parse(item.name) == item
     assert Segment.parse("lock.json") is None
     assert Segment.parse("20271315T080000Z-12-345.gz") is None
 
@@ -51,24 +51,24 @@ def test_a_name_says_what_is_inside() -> None:
     ],
     ids=["in order", "out of order", "gap", "overlap", "gap at once", "all older", "none"],
 )
-def test_segments_lead_as_far_as_no_revision_is_missing(ranges: list[tuple[int, int]], revision: int, end: int) -> None:
-    segments = [Segment(0, *each) for each in ranges]
+def test_last_reachable_revision_stops_at_the_first_gap(ranges: list[tuple[int, int]], revision: int, end: int) -> None:
+    segments = [Segment(0, *bounds) for bounds in ranges]
     assert last_reachable_revision(segments, revision) == end
-    assert all(one.last > revision for one in following(segments, revision))
+    assert all(item.last > revision for item in following(segments, revision))
 
 
-def test_no_event_is_no_change() -> None:
+def test_malformed_event_is_rejected() -> None:
     with pytest.raises(ValueError, match="number without an end"):
         change(b"\xff")
 
 
 @given(st.lists(st.tuples(st.integers(1, 2**29 - 1), st.integers(0, 2**64 - 1) | st.binary(max_size=300)), max_size=5))
-def test_any_fields_are_read_as_they_were_written(written: list[tuple[int, int | bytes]]) -> None:
-    assert list(fields(b"".join(field(*one) for one in written))) == written
+def test_protobuf_fields_round_trip(written: list[tuple[int, int | bytes]]) -> None:
+    assert list(fields(b"".join(field(*item) for item in written))) == written
 
 
 @given(st.binary())
-def test_any_content_is_read_or_refused(content: bytes) -> None:
+def test_arbitrary_content_is_parsed_or_raises_value_error(content: bytes) -> None:
     for nested in (content, field(2, content), field(2, field(2, content))):
         with suppress(ValueError):
             list(read_segment(gzip.compress(nested)))
