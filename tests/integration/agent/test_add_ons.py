@@ -1,4 +1,4 @@
-"""Our metrics-server and StorageClass come and go with their settings, and yield to the user's own."""
+"""The metrics-server and StorageClass add-ons follow their settings and never replace the user's own."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -25,14 +25,14 @@ WITHOUT_STORAGE = with_kubernetes(ON, storage=False)
 
 @pytest.fixture(scope="module")
 def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiServer]:
-    """One that nobody has used."""
+    """An unused API server."""
     with api_server.running(tmp_path_factory.mktemp("cluster")) as running:
         yield running
 
 
 @pytest.fixture
 def reader(api: ApiServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Reader:
-    """Of a cluster without any metrics-server."""
+    """A reader for a cluster without a metrics-server."""
     context = idle_member(tmp_path)
     api.reached_by(context, monkeypatch)
     api.kubectl.delete([metrics_server.api_service()])
@@ -41,9 +41,12 @@ def reader(api: ApiServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> R
 
 
 def theirs() -> dict[str, Any]:
-    """As its project's own manifest has it."""
-    made = metrics_server.api_service()
-    return {**made, "spec": {**made["spec"], "service": {"name": "metrics-server", "namespace": "kube-system"}}}
+    """Return the APIService of the upstream metrics-server manifest."""
+    api_service = metrics_server.api_service()
+    return {
+        **api_service,
+        "spec": {**api_service["spec"], "service": {"name": "metrics-server", "namespace": "kube-system"}},
+    }
 
 
 def there(api: ApiServer) -> bool:
@@ -51,20 +54,20 @@ def there(api: ApiServer) -> bool:
 
 
 def answers(api: ApiServer) -> str:
-    """Who is asked by `kubectl top`."""
+    """Return the name of the Service that serves `kubectl top`."""
     found = api.kubectl.get("apiservice", metrics_server.API)
     return "" if found is None else str(found["spec"]["service"]["name"])
 
 
 def available(api: ApiServer) -> None:
-    """As the Deployment's controller says it."""
+    """Set the status that the Deployment controller would set."""
     status = '{"status": {"replicas": 1, "readyReplicas": 1, "availableReplicas": 1}}'
     api.kubectl(
         "patch", "deployment", metrics_server.NAME, SYSTEM, "--subresource=status", "--type=merge", f"--patch={status}"
     )
 
 
-def test_it_is_asked_when_it_can_answer_and_goes_with_the_setting(api: ApiServer, reader: Reader) -> None:
+def test_metrics_server_is_registered_when_available_and_removed_when_disabled(api: ApiServer, reader: Reader) -> None:
     apply_objects(api.kubectl, ON)
     assert metrics.reconcile(ON, reader, api.kubectl) is None
     assert (there(api), answers(api)) == (True, "")
@@ -77,7 +80,7 @@ def test_it_is_asked_when_it_can_answer_and_goes_with_the_setting(api: ApiServer
     assert (there(api), answers(api)) == (False, "")
 
 
-def test_what_the_user_installed_stays_and_ours_keeps_away(api: ApiServer, reader: Reader) -> None:
+def test_user_metrics_server_is_kept_and_the_add_on_is_removed(api: ApiServer, reader: Reader) -> None:
     apply_objects(api.kubectl, ON)
     api.kubectl.apply([theirs()])
     assert not metrics.is_starting(reader, metrics_server.API)
@@ -88,7 +91,9 @@ def test_what_the_user_installed_stays_and_ours_keeps_away(api: ApiServer, reade
 
 
 @pytest.mark.parametrize(("machine", "made"), [(ON, True), (OFF, False)])
-def test_it_comes_when_the_users_goes(api: ApiServer, reader: Reader, machine: Machine, made: bool) -> None:
+def test_enabled_add_on_is_installed_when_the_user_removes_their_own(
+    api: ApiServer, reader: Reader, machine: Machine, made: bool
+) -> None:
     api.kubectl.apply([theirs()])
     apply_objects(api.kubectl, machine)
     api.kubectl("delete", "apiservice", metrics_server.API)
@@ -97,16 +102,16 @@ def test_it_comes_when_the_users_goes(api: ApiServer, reader: Reader, machine: M
 
 
 def classes(api: ApiServer) -> dict[str, str]:
-    """StorageClass → who makes its volumes."""
+    """Return the provisioner of each StorageClass, by name."""
     found = (api.kubectl.get("storageclasses") or {}).get("items", [])
-    return {one["metadata"]["name"]: one["provisioner"] for one in found}
+    return {item["metadata"]["name"]: item["provisioner"] for item in found}
 
 
 def provisions(api: ApiServer) -> bool:
     return api.kubectl.get("deployment", local_storage.NAME, SYSTEM) is not None
 
 
-def test_claims_get_volumes_unless_a_stack_says_otherwise(api: ApiServer) -> None:
+def test_default_storage_class_is_installed_unless_storage_is_disabled(api: ApiServer) -> None:
     apply_objects(api.kubectl, ON)
     assert (classes(api), provisions(api)) == ({"local-path": local_storage.PROVISIONER}, True)
     api.kubectl("annotate", "storageclass", "local-path", f"{DEFAULT_ANNOTATION}=false", "--overwrite")
@@ -117,8 +122,8 @@ def test_claims_get_volumes_unless_a_stack_says_otherwise(api: ApiServer) -> Non
 
 
 @pytest.mark.parametrize(("name", "default"), [("mine", True), ("local-path", False)])
-def test_a_users_own_storage_stays_and_ours_keeps_away(api: ApiServer, name: str, default: bool) -> None:
-    """A default of any name, or one that has the name of ours."""
+def test_user_storage_class_is_kept_and_the_add_on_is_not_installed(api: ApiServer, name: str, default: bool) -> None:
+    """The user's class is either a default with any name, or has the same name as the add-on's."""
     apply_objects(api.kubectl, WITHOUT_STORAGE)
     own = storage_class.default(name, "rancher.io/local-path", {})
     own["metadata"] = {"name": name, "annotations": {DEFAULT_ANNOTATION: str(default).lower()}}

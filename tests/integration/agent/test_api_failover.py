@@ -1,4 +1,4 @@
-"""Clients on a node leave an API server that is gone, and only then does the node differ from what Kubernetes made."""
+"""Clients on a node fail over from an unreachable API server. The node's rules change only during the failure."""
 
 import json
 import subprocess
@@ -13,7 +13,7 @@ from tests.support.agent.processes import in_namespaces, needs_root
 FIRST, SECOND, THIRD = [(f"10.77.0.{number}", 6443) for number in (1, 2, 3)]
 
 
-def test_clients_of_a_silent_api_server_are_served_by_the_others_and_told_when_they_send() -> None:
+def test_clients_of_an_unreachable_api_server_fail_over_and_are_reset_on_send() -> None:
     assert json.loads(in_namespaces(sys.executable, "-m", "tests.support.agent.failover_network")[-1]) == {
         "while all answer": {"clients of": ["10.77.0.1", "10.77.0.2", "10.77.0.3"], "changed": False},
         "begun": ["10.77.0.1", "10.77.0.2"],
@@ -27,14 +27,14 @@ def test_clients_of_a_silent_api_server_are_served_by_the_others_and_told_when_t
 
 @pytest.fixture
 def servers() -> Servers:
-    """Three that answer."""
-    made = Servers()
-    made.take([FIRST, SECOND, THIRD], 0)
-    made.judge([FIRST, SECOND, THIRD], 0)
-    return made
+    """Three reachable API servers."""
+    result = Servers()
+    result.take([FIRST, SECOND, THIRD], 0)
+    result.judge([FIRST, SECOND, THIRD], 0)
+    return result
 
 
-def test_one_is_gone_after_failures_in_a_row_and_back_when_it_has_answered_for_a_while(servers: Servers) -> None:
+def test_server_is_down_after_consecutive_failures_and_returns_after_a_delay(servers: Servers) -> None:
     for _ in range(FAILURES - 1):
         servers.judge([FIRST, SECOND], 1)
         assert (servers.doubted(), servers.gone(), servers.serving()) == (True, set(), [])
@@ -46,13 +46,13 @@ def test_one_is_gone_after_failures_in_a_row_and_back_when_it_has_answered_for_a
     assert servers.serving() == []
 
 
-def test_when_none_answers_clients_go_where_kubernetes_sends_them(servers: Servers) -> None:
+def test_no_failover_when_all_servers_are_unreachable(servers: Servers) -> None:
     for _ in range(FAILURES):
         servers.judge([], 1)
     assert servers.serving() == []
 
 
-def test_one_that_left_the_list_is_asked_while_clients_may_have_connections_to_it_but_gets_no_new_ones(
+def test_removed_server_is_still_probed_but_gets_no_new_connections(
     servers: Servers,
 ) -> None:
     for _ in range(FAILURES):
@@ -66,6 +66,6 @@ def test_one_that_left_the_list_is_asked_while_clients_may_have_connections_to_i
 
 
 @needs_root
-def test_rules_for_a_single_one_are_rules_too() -> None:
+def test_rules_for_a_single_server_are_valid() -> None:
     check = ["unshare", "--net", "nft", "--check", "--file", "-"]
     subprocess.run(check, input=api_failover.rules("10.96.0.1", [FIRST]), text=True, check=True)

@@ -1,4 +1,4 @@
-"""What the agent looks up in an AWS account is its own cluster's, whatever else has the same address or name."""
+"""The agent's AWS lookups find only its own cluster's resources, even if others share an address or name."""
 
 import time
 from collections.abc import Iterator
@@ -20,7 +20,7 @@ ADDRESS = "10.77.0.20"
 
 @pytest.fixture(autouse=True)
 def nobodys_credentials(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without any, the SDK would ask the metadata service of whatever machine this runs on."""
+    """Set dummy credentials. Without credentials, the SDK would query the test host's metadata service."""
     for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
         monkeypatch.setenv(name, "testing")
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
@@ -29,13 +29,13 @@ def nobodys_credentials(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def ec2() -> Iterator[Any]:
-    """An empty account."""
+    """An EC2 client for an empty account."""
     with mock_aws():
         yield boto3.client("ec2", region_name="eu-west-1")
 
 
 def network(ec2: Any, tags: dict[str, str]) -> str:
-    """A VPC with a machine at `ADDRESS`, whose network interface is returned, and a route table."""
+    """Create a VPC with a route table and a network interface at `ADDRESS`. Return the interface's ID."""
     vpc = ec2.create_vpc(CidrBlock="10.77.0.0/16")["Vpc"]["VpcId"]
     subnet = ec2.create_subnet(VpcId=vpc, CidrBlock="10.77.0.0/20")["Subnet"]["SubnetId"]
     ec2.create_route_table(VpcId=vpc, TagSpecifications=tagged("route-table", tags))
@@ -47,20 +47,18 @@ def tagged(kind: str, tags: dict[str, str]) -> list[dict[str, Any]]:
     return [{"ResourceType": kind, "Tags": [{"Key": key, "Value": value} for key, value in tags.items()]}]
 
 
-def test_a_machine_is_found_in_its_own_vpc_where_another_has_the_same_range(ec2: Any) -> None:
+def test_interface_is_found_in_the_cluster_vpc_when_vpcs_overlap(ec2: Any) -> None:
     others, own, more = (network(ec2, tags) for tags in ({}, OWN, {**OWN, "kube-ha:cluster": "small-aws"}))
     assert PodRoutes(ec2, OWN).interface_of(ADDRESS) == own not in {others, more}
 
 
-def test_without_a_network_of_its_own_no_machine_is_found(ec2: Any) -> None:
+def test_no_interface_is_found_without_a_cluster_vpc(ec2: Any) -> None:
     network(ec2, {})
     with pytest.raises(CloudError, match=f"no network interface has the address {ADDRESS}"):
         PodRoutes(ec2, OWN).interface_of(ADDRESS)
 
 
-def test_a_volume_that_an_earlier_stack_of_this_name_left_is_not_its_own(
-    ec2: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_volume_of_an_earlier_stack_with_the_same_name_is_ignored(ec2: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     def volume(**tags: str) -> str:
         named = {"kube-ha:cluster": "prod-aws", "kube-ha:machine": "master-1", **tags}
         wanted = {"AvailabilityZone": "eu-west-1a", "Size": 8, "TagSpecifications": tagged("volume", named)}
@@ -68,52 +66,52 @@ def test_a_volume_that_an_earlier_stack_of_this_name_left_is_not_its_own(
 
     volume(**{"kube-ha:uid": "old"})
     own = volume(**{"kube-ha:uid": "u1"})
-    about = {
+    metadata = {
         "tags/instance/kube-ha:cluster": "prod-aws", "tags/instance/kube-ha:machine": "master-1",
         "tags/instance/kube-ha:uid": "u1", "placement/availability-zone": "eu-west-1a", "placement/region": "eu-west-1",
     }  # fmt: skip
     cloud = Aws("bucket")
-    monkeypatch.setattr(ec2_metadata.Metadata, "__call__", lambda _, path: about[path])
+    monkeypatch.setattr(ec2_metadata.Metadata, "__call__", lambda _, path: metadata[path])
     assert cloud._volume()["VolumeId"] == own
 
 
-def test_after_a_reboot_a_silent_ec2_does_not_keep_a_member_from_its_address(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_member_takes_its_address_after_a_reboot_while_ec2_is_unreachable(monkeypatch: pytest.MonkeyPatch) -> None:
     interface = "network/interfaces/macs/02:00:00:00:00:05"
-    about = {
+    metadata = {
         "mac": "02:00:00:00:00:05", f"{interface}/subnet-ipv4-cidr-block": "10.77.0.0/20",
         f"{interface}/local-ipv4s": f"10.77.0.9\n{ADDRESS}", "placement/region": "eu-west-1",
     }  # fmt: skip
-    monkeypatch.setattr(ec2_metadata.Metadata, "__call__", lambda _, path: about[path])
+    monkeypatch.setattr(ec2_metadata.Metadata, "__call__", lambda _, path: metadata[path])
     monkeypatch.setattr(aws_network, "device_of", lambda _: "ens5")
-    # Nobody listens there.
+    # Nothing listens on this port.
     monkeypatch.setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:1")
     commands: list[list[str]] = []
     Aws("bucket", run=lambda command: commands.append(list(command))).take_address(ADDRESS)
     assert any(command[:3] == ["ip", "address", "replace"] for command in commands)
 
 
-def test_a_service_that_stays_silent_is_news_once(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_error_for_an_unreachable_service_does_not_change_between_calls(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ec2_metadata.Metadata, "__call__", lambda *_: "eu-west-1")
     monkeypatch.setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:1")
-    cloud, said = Aws("bucket"), []
+    cloud, errors = Aws("bucket"), []
     for _ in range(4):
-        with pytest.raises(CloudError) as silent:
+        with pytest.raises(CloudError) as raised:
             cloud.get("record.json")
-        said.append(str(silent.value))
+        errors.append(str(raised.value))
         time.sleep(0.11)
-    assert "record.json: S3 does not answer" in said[1]
-    assert len(set(said[1:])) == 1
+    assert "record.json: S3 does not answer" in errors[1]
+    assert len(set(errors[1:])) == 1
 
 
-def test_a_group_that_still_waits_for_its_load_balancer_is_told_again_that_the_machine_has_left(
+def test_lifecycle_action_is_retried_while_the_load_balancer_drains(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """A Network Load Balancer takes two minutes and more for it, however short its deregistration delay is."""
+    """A Network Load Balancer takes two minutes or more to drain, however short its deregistration delay is."""
     answers = [*["ValidationError"] * 180, "Success"]
     slept: list[float] = []
 
     class Group:
-        """Auto Scaling as it answers before and after the load balancer has drained the machine."""
+        """Fake Auto Scaling client that fails until the load balancer has drained the machine."""
 
         def describe_lifecycle_hooks(self, **_: str) -> dict[str, Any]:
             return {"LifecycleHooks": [{"LifecycleHookName": "leave"}]}

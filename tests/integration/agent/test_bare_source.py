@@ -1,4 +1,4 @@
-"""What a machine gets is the source's code: all of it, and nothing that a clean-up changes."""
+"""The stripped source on a machine has all the code, and does not depend on comments or formatting."""
 
 import ast
 import subprocess
@@ -77,18 +77,18 @@ class Place:
 
 
 @pytest.mark.parametrize("source", [SOURCE, CLEANED], ids=["source", "cleaned"])
-def test_a_clean_up_changes_nothing_whichever_python_builds_it(source: str) -> None:
+def test_comments_and_formatting_do_not_affect_the_stripped_source(source: str) -> None:
     assert bare(source) == BARE
 
 
 @pytest.mark.parametrize(
     "change", [("1,", "2,"), ("a # b", "a  # b"), ("      # stays", "     # stays"), ("upper", "lower")]
 )
-def test_any_other_change_is_one(change: tuple[str, str]) -> None:
+def test_code_changes_affect_the_stripped_source(change: tuple[str, str]) -> None:
     assert bare(SOURCE.replace(*change)) != BARE
 
 
-def test_all_of_the_agents_code_means_the_same() -> None:
+def test_stripping_preserves_the_syntax_tree_of_the_agent() -> None:
     for path in Path(bare_source.__file__).parent.rglob("*.py"):
         source = path.read_text()
         assert ast.dump(without_docstrings(source)) == ast.dump(without_docstrings(bare(source))), path
@@ -98,12 +98,16 @@ def without_docstrings(source: str) -> ast.Module:
     tree = ast.parse(source)
     for node in ast.walk(tree):
         if isinstance(body := getattr(node, "body", None), list):
-            kept = [one for one in body if not (isinstance(one, ast.Expr) and isinstance(one.value, ast.Constant))]
+            kept = [
+                statement
+                for statement in body
+                if not (isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Constant))
+            ]
             node.body = kept or [ast.Pass()]  # type: ignore[attr-defined]
     return tree
 
 
-def test_a_line_of_a_machines_traceback_is_found_in_the_source(tmp_path: Path) -> None:
+def test_traceback_line_maps_back_to_the_source(tmp_path: Path) -> None:
     file = tmp_path / "place.py"
     file.write_text(SOURCE)
     line = next(number for number, text in enumerate(BARE.splitlines(), start=1) if "return" in text)

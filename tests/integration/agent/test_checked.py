@@ -1,4 +1,4 @@
-"""Nginx and Envoy themselves, before control plane nodes that say whether they are ready, led by the agent."""
+"""Tests of real nginx and Envoy processes, driven by the agent's health checks of fake control plane nodes."""
 
 import http.client
 import math
@@ -36,7 +36,7 @@ def balancer(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest
 
 
 @needs_root
-def test_a_node_that_is_not_ready_loses_its_connections_and_the_others_keep_theirs(balancer, monkeypatch):
+def test_only_connections_to_an_unready_node_are_closed(balancer, monkeypatch):
     monkeypatch.setattr(active_checks, "FINISH_MILLISECONDS", math.inf)
     balancer.leads_to("master-1", "master-2", "master-3")
     before = balancer.connections(6)
@@ -64,7 +64,7 @@ def test_the_metrics_show_which_nodes_are_up_and_their_connections(balancer, mon
         return [int(lines[f'kube_ha_balancer_{name}{{server="{node}"}}']) for node in balancer.nodes.running]
 
     def open_connections():
-        """Nginx reloads in the background, so master-2 may still have got some."""
+        """Count the connections to each node. Nginx reloads in the background, so master-2 may have some."""
         names = [name for name, connection in balancer.opened if lives(connection)]
         return [names.count(node) for node in balancer.nodes.running]
 
@@ -73,19 +73,19 @@ def test_the_metrics_show_which_nodes_are_up_and_their_connections(balancer, mon
     assert all(open_connections()[::2])
 
 
-def test_where_no_node_is_ready_all_are_tried_and_no_connection_ends(balancer: Balancer) -> None:
+def test_all_nodes_are_used_and_connections_stay_open_when_none_is_ready(balancer: Balancer) -> None:
     for node in balancer.nodes.running.values():
         node.ready = False
     eventually(lambda: not balancer.front.up(), "none is ready")
-    # What ends those to the first one that is not ready goes on for a moment.
+    # The agent keeps closing connections to the first unready node for a moment.
     time.sleep(LATE_CONNECTION_SECONDS)
-    open_ones = balancer.connections(6)
-    assert set(open_ones) == {"master-1", "master-2", "master-3"}
+    connections = balancer.connections(6)
+    assert set(connections) == {"master-1", "master-2", "master-3"}
     time.sleep(0.3)
-    assert all(lives(connection) for connection in open_ones.values())
+    assert all(lives(connection) for connection in connections.values())
 
 
-def test_a_node_that_says_that_etcd_has_no_leader_is_left_out_at_once(
+def test_node_without_an_etcd_leader_is_removed_immediately(
     balancer: Balancer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     balancer.leads_to("master-1", "master-2", "master-3")
@@ -104,12 +104,12 @@ def test_a_node_that_says_that_etcd_has_no_leader_is_left_out_at_once(
         balancer.leads_to("master-2", "master-3")
 
 
-def test_an_api_server_that_takes_a_connection_and_says_nothing_is_not_waited_for(
+def test_health_check_of_a_hanging_api_server_times_out(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     with socket.create_server(("127.0.0.1", 0)) as hanging:
         monkeypatch.setattr(checked_proxy, "API_PORT", hanging.getsockname()[1])
-        # Only the limit of the handshake can end this check.
+        # Only the handshake timeout can end this check.
         monkeypatch.setattr(
             checked_proxy, "FRONT", replace(checked_proxy.FRONT, timeout_check=10**9, timeout_connect=10**9)
         )
@@ -118,9 +118,7 @@ def test_an_api_server_that_takes_a_connection_and_says_nothing_is_not_waited_fo
 
 
 @only_nginx
-def test_an_overload_leaves_no_more_workers_than_the_machine_has_memory_for(
-    balancer: Balancer, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_number_of_nginx_workers_is_limited(balancer: Balancer, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(nginx, "MAX_WORKERS", 2)
     kept = [balancer.connections(6)]
     for ready in (False, True, False):
@@ -141,7 +139,7 @@ def admin(balancer: Balancer, method: str, path: str) -> tuple[int, str]:
 
 
 @only_envoy
-def test_envoys_port_gives_metrics_and_takes_no_orders(balancer: Balancer) -> None:
+def test_envoy_port_serves_metrics_and_rejects_admin_commands(balancer: Balancer) -> None:
     balancer.leads_to("master-1", "master-2", "master-3")
     assert admin(balancer, "POST", "/quitquitquit")[0] == HTTPStatus.FORBIDDEN
     _, metrics = admin(balancer, "GET", envoy.METRICS)
@@ -149,7 +147,7 @@ def test_envoys_port_gives_metrics_and_takes_no_orders(balancer: Balancer) -> No
 
 
 @only_envoy
-def test_a_busy_node_that_is_left_out_again_soon_keeps_its_connections(balancer: Balancer) -> None:
+def test_node_that_is_removed_again_soon_keeps_its_connections(balancer: Balancer) -> None:
     node = balancer.nodes.running["master-2"]
     node.ready = False
     balancer.leads_to("master-1", "master-3")
@@ -163,7 +161,7 @@ def test_a_busy_node_that_is_left_out_again_soon_keeps_its_connections(balancer:
 
 
 @only_envoy
-def test_a_connection_that_a_node_refuses_goes_to_another(balancer: Balancer, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_refused_connection_is_retried_on_another_node(balancer: Balancer, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(checked_proxy, "ready", lambda _: True)
     balancer.leads_to("master-1", "master-2", "master-3")
     balancer.nodes.running["master-2"].shutdown()
@@ -172,14 +170,14 @@ def test_a_connection_that_a_node_refuses_goes_to_another(balancer: Balancer, mo
 
 
 @only_envoy
-def test_a_restarted_agent_ends_no_connection(balancer: Balancer) -> None:
+def test_agent_restart_keeps_connections_open(balancer: Balancer) -> None:
     kept = balancer.connections(6)["master-1"]
     create_proxy(balancer.context).run()
     assert lives(kept)
 
 
 @only_envoy
-def test_keepalived_is_told_that_envoy_runs_only_when_it_serves(balancer: Balancer) -> None:
+def test_keepalived_state_is_written_only_when_envoy_serves(balancer: Balancer) -> None:
     state = Path(keepalived.STATE)
     balancer.service.kill(UNIT)
     assert not balancer.answers()

@@ -1,4 +1,4 @@
-"""What users take from their own cluster is named, and what they deleted is back; what they changed stays."""
+"""The agent reports broken cluster components, recreates deleted objects and keeps the user's changes."""
 
 import json
 import socket
@@ -40,14 +40,14 @@ FORBIDDEN = 'pods "coredns-1" is forbidden: violates PodSecurity "restricted:lat
 
 @pytest.fixture(scope="module")
 def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiServer]:
-    """One that nobody has used."""
+    """An unused API server."""
     with api_server.running(tmp_path_factory.mktemp("cluster")) as running:
         yield running
 
 
 @pytest.fixture
 def service(monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
-    """Where the Service `kubernetes` answers."""
+    """A socket that represents the `kubernetes` Service."""
     with socket.create_server(("127.0.0.1", 0)) as listening:
         monkeypatch.setattr(api_failover, "PORT", listening.getsockname()[1])
         yield listening
@@ -55,12 +55,12 @@ def service(monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
 
 @pytest.fixture
 def context(tmp_path: Path, api: ApiServer, service: socket.socket, monkeypatch: pytest.MonkeyPatch) -> Context:
-    """A master of this API server, whose kubeadm is the real one."""
-    made = only_master(tmp_path)
-    api.reached_by(made, monkeypatch)
+    """A control plane node that uses the test API server and the real kubeadm."""
+    result = only_master(tmp_path)
+    api.reached_by(result, monkeypatch)
     configuration = tmp_path / "kubeadm.yaml"
-    # kubeadm takes no loopback address for one that others reach; the range is an API server's own default.
-    machine = with_kubernetes(made.machine, service_cidr="10.0.0.0/24").model_copy(update={"address": "192.0.2.1"})
+    # kubeadm rejects a loopback address as the advertise address. The range is the API server's default.
+    machine = with_kubernetes(result.machine, service_cidr="10.0.0.0/24").model_copy(update={"address": "192.0.2.1"})
     text = kubeadm.render(machine, Host(container=True, cgroup_v1=True, swap=False))
     configuration.write_text(text.replace(kubeadm.PATCHES, str(tmp_path / "patches")))
     (tmp_path / "patches").mkdir()
@@ -69,25 +69,25 @@ def context(tmp_path: Path, api: ApiServer, service: socket.socket, monkeypatch:
         command = [str(cache.binary("kubeadm")), "init", "phase", *words, f"--config={configuration}"]
         subprocess.run([*command, f"--kubeconfig={api.folder / 'kubeconfig'}"], check=True, timeout=120)
 
-    made.machine = with_kubernetes(made.machine, service_cidr="127.0.0.0/24")
+    result.machine = with_kubernetes(result.machine, service_cidr="127.0.0.0/24")
     monkeypatch.setattr(cluster_health, "kubeadm_init", phase)
     monkeypatch.setattr(cluster_health, "local_kubectl", lambda _: api.kubectl)
-    return made
+    return result
 
 
 def concerns(step: ClusterHealth, context: Context) -> dict[str, str]:
-    """After as many looks as it takes to say so."""
+    """Return the warnings after enough checks to reach the failure threshold."""
     for _ in range(FAILURE_THRESHOLD):
         step.look(context)
     return dict(context.warnings)
 
 
-def test_what_users_break_is_named_and_what_they_delete_is_back(
+def test_broken_components_are_reported_and_deleted_objects_are_recreated(
     api: ApiServer, context: Context, service: socket.socket
 ) -> None:
     said = partial(concerns, ClusterHealth(), context)
 
-    # Nothing is there: everything is made, and nobody runs it.
+    # In an empty cluster all objects are created, but no pod runs.
     assert set(said()) == {"dns", "kube-proxy"}
     for made in ("deployment/coredns", "service/kube-dns", "daemonset/kube-proxy"):
         assert api.kubectl.get(made, SYSTEM) is not None
@@ -95,13 +95,13 @@ def test_what_users_break_is_named_and_what_they_delete_is_back(
     api.kubectl("create", "--filename=-", stdin=json.dumps(event("coredns-5d4f", FORBIDDEN)))
     assert FORBIDDEN in said()["dns"]
 
-    # Its pods run.
+    # The pods run.
     api.kubectl("create", "--filename=-", stdin=json.dumps(proxy_pod()))
     state(api, {"conditions": [{"type": "Ready", "status": "True"}]})
     api.kubectl.apply([endpoints()])
     assert said() == {}
 
-    # An image that cannot be had.
+    # An image cannot be pulled.
     waiting = {"reason": "ImagePullBackOff", "message": "Back-off pulling image"}
     container = {"name": "p", "image": "i", "imageID": "", "ready": False, "restartCount": 0}
     stuck = [{"type": "Ready", "status": "False"}]
@@ -110,14 +110,14 @@ def test_what_users_break_is_named_and_what_they_delete_is_back(
     assert "proxy-1: ImagePullBackOff: Back-off pulling image" in said()["kube-proxy"]
     state(api, {"conditions": [{"type": "Ready", "status": "True"}]})
 
-    # An aggregated API whose service is gone: its own API server says so.
+    # The Service of an aggregated API is missing, which the API server reports.
     api.kubectl.apply([dead_api()])
     dead = "v1beta1.gone.example.test (default/gone: False ("
     eventually(lambda: dead in said().get("aggregated-apis", ""), "the API is a concern")
     api.kubectl("delete", "apiservice", "v1beta1.gone.example.test")
     assert said() == {}
 
-    # Deleted, beside a Corefile that its user has changed.
+    # The user changes the Corefile and deletes other objects.
     corefile = api.kubectl("get", "configmap", "coredns", SYSTEM, "--output=jsonpath={.data.Corefile}")
     own = corefile.replace("    errors\n", "    errors\n    hosts {\n       10.0.0.1 own.example.test\n    }\n")
     assert own != corefile
@@ -129,14 +129,16 @@ def test_what_users_break_is_named_and_what_they_delete_is_back(
     assert api.kubectl.get("clusterrolebinding", ADMINISTRATORS) is not None
     assert api.kubectl("get", "configmap", "coredns", SYSTEM, "--output=jsonpath={.data.Corefile}") == own
 
-    # kube-proxy is Ready, and its rules are gone.
+    # kube-proxy is Ready, but its rules are gone.
     assert "kube-proxy" not in said()
     service.close()
     assert "no Service is reached from master-1, though its kube-proxy runs" in said()["kube-proxy"]
 
 
-def test_coredns_goes_back_to_what_an_older_kubeadm_brings(api: ApiServer, context: Context, tmp_path: Path) -> None:
-    """A version that is not in its table is newer than it, and it leaves that alone."""
+def test_coredns_is_downgraded_to_the_version_of_an_older_kubeadm(
+    api: ApiServer, context: Context, tmp_path: Path
+) -> None:
+    """kubeadm refuses to change a CoreDNS version that is newer than the versions it knows."""
     context.paths.binaries.mkdir(parents=True)
     (context.paths.binaries / "kubeadm").symlink_to(cache.binary("kubeadm"))
     cluster_health.kubeadm_init(context, ("addon", "coredns"))
@@ -154,7 +156,7 @@ def test_coredns_goes_back_to_what_an_older_kubeadm_brings(api: ApiServer, conte
 
 
 @pytest.mark.parametrize("subject", cluster_health.LIMITS)
-def test_a_flood_is_named_while_it_lasts_though_other_reads_time_out(
+def test_object_flood_is_reported_while_it_grows_even_if_other_reads_fail(
     subject: str, api: ApiServer, context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     limit = cluster_health.LIMITS[subject]
@@ -194,11 +196,11 @@ def one_of(kind: str, name: str) -> dict[str, Any]:
     }  # fmt: skip
 
 
-def test_a_quarter_of_a_minute_is_enough_to_notice_and_to_say_so() -> None:
+def test_problem_is_reported_within_15_seconds() -> None:
     assert max(FAILURE_THRESHOLD, cluster_health.COUNT_EVERY) * CHECK_SECONDS + TICK_SECONDS <= 15
 
 
-def test_who_brings_a_pod_network_may_do_without_kube_proxy(api: ApiServer, context: Context) -> None:
+def test_kube_proxy_is_optional_with_a_custom_pod_network(api: ApiServer, context: Context) -> None:
     api.kubectl("delete", "daemonset", "kube-proxy", SYSTEM, "--ignore-not-found")
     context.machine = with_kubernetes(context.machine, pod_network=False)
     assert "kube-proxy" not in concerns(ClusterHealth(), context)
@@ -206,14 +208,14 @@ def test_who_brings_a_pod_network_may_do_without_kube_proxy(api: ApiServer, cont
 
 
 @pytest.mark.parametrize("name", [cloud_controller.NAME, network_policies.NAME])
-def test_a_daemon_of_ours_that_was_deleted_is_made_again(name: str, api: ApiServer, context: Context) -> None:
+def test_deleted_add_on_daemonset_is_recreated(name: str, api: ApiServer, context: Context) -> None:
     context.machine = context.machine.model_copy(update={"cloud": "aws", "zone": "eu-west-1a"})
     api.kubectl("delete", "daemonset", name, SYSTEM, "--ignore-not-found")
     ClusterHealth().look(context)
     assert api.kubectl.get("daemonset", name, SYSTEM) is not None
 
 
-def test_enforcing_policies_is_switched_off_and_on_again(api: ApiServer, context: Context) -> None:
+def test_network_policy_enforcement_can_be_disabled_and_enabled(api: ApiServer, context: Context) -> None:
     on = context.machine
     off = with_kubernetes(on, network_policies=False)
     for machine in (on, off, off, on):
@@ -225,13 +227,13 @@ def test_enforcing_policies_is_switched_off_and_on_again(api: ApiServer, context
         assert (api.kubectl.get("daemonset", network_policies.NAME, SYSTEM) is not None) is there
 
 
-def test_an_api_server_that_does_not_answer_is_not_taken_for_an_empty_cluster(tmp_path: Path, context: Context) -> None:
+def test_unreachable_api_server_is_not_treated_as_an_empty_cluster(tmp_path: Path, context: Context) -> None:
     (tmp_path / "etc/kubernetes/super-admin.conf").unlink()
     assert not concerns(ClusterHealth(), context).keys() & set(SUBJECTS)
 
 
-def test_a_machine_that_leaves_takes_its_pods_out_of_their_services(api: ApiServer, context: Context) -> None:
-    """Which a controller does as soon as a pod is not ready."""
+def test_leaving_machine_removes_its_pods_from_their_services(api: ApiServer, context: Context) -> None:
+    """The agent marks the pods as not ready, and the EndpointSlice controller then removes them."""
     api.kubectl("create", "serviceaccount", "leaving")
     for name, node in (("there", "master-1"), ("elsewhere", "master-2")):
         pod = {**proxy_pod(), "metadata": {"name": name, "namespace": "default"}}
@@ -245,7 +247,7 @@ def test_a_machine_that_leaves_takes_its_pods_out_of_their_services(api: ApiServ
 
 
 def state(api: ApiServer, status: dict[str, Any]) -> None:
-    """Have the pod of kube-proxy say so."""
+    """Patch the status of the kube-proxy pod."""
     api.kubectl("patch", "pod", "proxy-1", SYSTEM, "--subresource=status", f"--patch={json.dumps({'status': status})}")
 
 

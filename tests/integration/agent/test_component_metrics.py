@@ -1,4 +1,4 @@
-"""Metrics of what listens on a master's loopback are read through its agent."""
+"""The agent proxies the metrics of components that listen on a control plane node's loopback address."""
 
 import ssl
 import urllib.error
@@ -19,7 +19,7 @@ from tests.support.agent.servers import Quiet, serving
 
 
 class Scheduler(Quiet):
-    """One that asks for a certificate."""
+    """Fake scheduler that requires a client certificate."""
 
     def do_GET(self) -> None:
         known = isinstance(self.connection, ssl.SSLSocket) and self.connection.getpeercert()
@@ -39,7 +39,7 @@ def port(tmp_path: Path, open_things: ExitStack) -> int:
     return serving(server, open_things).server_port
 
 
-def test_the_agent_asks_as_the_administrator_and_says_when_nobody_answers(
+def test_metrics_proxy_uses_the_admin_certificate_and_reports_errors(
     context: Context, port: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     context.paths.run.mkdir(parents=True, exist_ok=True)

@@ -1,4 +1,4 @@
-"""What becomes of connections when a master falls silent: HAProxy itself, before ports that stop answering."""
+"""Tests of how a real HAProxy handles connections to a control plane node that stops responding."""
 
 import http.client
 import socket
@@ -23,12 +23,12 @@ MASTERS = tuple(Peer(name=f"m{i}", zone="z", address=f"127.77.7.{i}") for i in (
 
 
 def ask_anew(_: int) -> str:
-    """Which master answers a new client; nobody where the connection ends before that."""
+    """Return the address of the node that serves a new connection, or "" if the connection closes first."""
     with socket.create_connection((FRONT, API_PORT), timeout=2) as connection:
         return connection.recv(100).decode()
 
 
-def test_new_clients_of_a_silent_master_reach_another_one_and_those_it_had_are_told(
+def test_unresponsive_node_gets_no_new_connections_and_loses_existing_ones(
     tmp_path: Path, open_things: ExitStack
 ) -> None:
     masters = [Greeter(peer.address, API_PORT, open_things) for peer in MASTERS]
@@ -48,10 +48,10 @@ def test_new_clients_of_a_silent_master_reach_another_one_and_those_it_had_are_t
     assert all(lives(connection) for connection in others)
 
 
-def test_connections_live_while_all_masters_are_too_busy_to_answer_and_end_at_those_that_stay_so(
+def test_connections_to_down_nodes_are_closed_only_after_other_nodes_recover(
     tmp_path: Path, open_things: ExitStack
 ) -> None:
-    """Ending them would make all clients come anew at once, to masters that are busy already."""
+    """Closing them earlier would make all clients reconnect at once to nodes that are already overloaded."""
     for peer in MASTERS:
         Greeter(peer.address, API_PORT, open_things)
     clock = ScriptClock(tmp_path)
@@ -59,8 +59,8 @@ def test_connections_live_while_all_masters_are_too_busy_to_answer_and_end_at_th
     eventually(lambda: len(front.up()) == len(MASTERS), "all are up")
 
     def connect() -> dict[str, socket.socket]:
-        made = [open_things.enter_context(socket.create_connection((FRONT, API_PORT), timeout=5)) for _ in MASTERS]
-        return {connection.recv(100).decode(): connection for connection in made}
+        opened = [open_things.enter_context(socket.create_connection((FRONT, API_PORT), timeout=5)) for _ in MASTERS]
+        return {connection.recv(100).decode(): connection for connection in opened}
 
     before = connect()
     for peer in MASTERS:
@@ -88,15 +88,15 @@ def answered_by(connection: http.client.HTTPConnection) -> str | None:
 
 
 @pytest.mark.parametrize("leaderless", [False, True])
-def test_a_master_that_says_no_answers_what_it_has_for_a_second_unless_etcd_has_no_leader_there(
+def test_unready_node_drains_for_a_second_unless_etcd_has_no_leader(
     tmp_path: Path, open_things: ExitStack, leaderless: bool
 ) -> None:
-    servers = [checked_at(one.address, API_PORT, open_things) for one in MASTERS]
+    servers = [checked_at(peer.address, API_PORT, open_things) for peer in MASTERS]
     clock = ScriptClock(tmp_path)
     front = Front(MASTERS, FRONT, tmp_path, open_things, asks=True, clock=clock)
     eventually(lambda: len(front.up()) == len(MASTERS), "all are up")
-    made = [http.client.HTTPConnection(FRONT, API_PORT, timeout=2) for _ in MASTERS]
-    kept = {answered_by(connection): connection for connection in made}[MASTERS[0].address]
+    opened = [http.client.HTTPConnection(FRONT, API_PORT, timeout=2) for _ in MASTERS]
+    kept = {answered_by(connection): connection for connection in opened}[MASTERS[0].address]
     servers[0].status = 500
     if leaderless:
         front.tell("set server masters/m1 agent down")

@@ -1,4 +1,4 @@
-"""What is on a worker that has ended for good leaves it at once, in a real API; other machines keep what they have."""
+"""The objects of a terminated worker are deleted from a real API server. Those of other machines are kept."""
 
 import json
 from collections.abc import Collection, Iterator
@@ -21,7 +21,7 @@ KINDS = "pods,nodes,volumeattachments"
 
 
 class Aws(MemoryCloud):
-    """A cloud in which some machines have ended."""
+    """Fake cloud with terminated instances."""
 
     ended: frozenset[str] = frozenset()
 
@@ -34,17 +34,17 @@ class Aws(MemoryCloud):
 
 @pytest.fixture
 def context(tmp_path: Path, api: ApiServer, monkeypatch: pytest.MonkeyPatch) -> Iterator[Context]:
-    """A master; there are Nodes `master-1`, `ip-1` and `ip-2`, each with a pod and a volume."""
-    made = only_master(tmp_path, Aws)
-    api.reached_by(made, monkeypatch)
+    """A control plane node in a cluster with Nodes `master-1`, `ip-1` and `ip-2`, each with a pod and a volume."""
+    result = only_master(tmp_path, Aws)
+    api.reached_by(result, monkeypatch)
     monkeypatch.setattr(ended_workers, "local_kubectl", lambda _: api.kubectl)
     clear(api)
-    # A controller manager would have made it.
+    # The controller manager would create this ServiceAccount.
     api.kubectl.apply([{"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}}])
-    api.kubectl.apply([one for name in sorted(ALL) for one in placed(name)])
+    api.kubectl.apply([item for name in sorted(ALL) for item in placed(name)])
     ready = {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}
     api.kubectl("patch", "node", "master-1", "--subresource=status", f"--patch={json.dumps(ready)}")
-    yield made
+    yield result
     clear(api)
 
 
@@ -53,7 +53,7 @@ def clear(api: ApiServer) -> None:
 
 
 def placed(name: str) -> Iterator[dict[str, Any]]:
-    """A Node with a pod and a volume."""
+    """Yield a Node, a Pod and a VolumeAttachment."""
     metadata = {"name": name, "labels": {CONTROL_PLANE: ""} if name.startswith("master") else {}}
     yield {"apiVersion": "v1", "kind": "Node", "metadata": metadata, "spec": {"providerID": f"aws:///z/i-{name}"}}
     spec = {"nodeName": name, "containers": [{"name": "app", "image": "none"}]}
@@ -69,7 +69,7 @@ def placed(name: str) -> Iterator[dict[str, Any]]:
 def there(api: ApiServer) -> dict[str, set[str]]:
     found = (api.kubectl.get(KINDS) or {"items": []})["items"]
     return {
-        kind: {one["metadata"]["name"] for one in found if one["kind"] == kind}
+        kind: {item["metadata"]["name"] for item in found if item["kind"] == kind}
         for kind in ("Node", "Pod", "VolumeAttachment")
     }
 
@@ -79,27 +79,27 @@ def look(context: Context, *ended: str) -> None:
     EndedWorkers().look(context)
 
 
-def test_a_worker_that_has_ended_goes_with_its_pods_and_attachments(context: Context, api: ApiServer) -> None:
+def test_terminated_worker_is_deleted_with_its_pods_and_attachments(context: Context, api: ApiServer) -> None:
     look(context, "i-another")
     assert there(api) == dict.fromkeys(("Node", "Pod", "VolumeAttachment"), ALL)
     look(context, "i-ip-1")
     assert there(api) == dict.fromkeys(("Node", "Pod", "VolumeAttachment"), ALL - {"ip-1"})
 
 
-def test_its_node_may_have_been_deleted_before(context: Context, api: ApiServer) -> None:
+def test_pods_and_attachments_are_deleted_if_the_node_is_already_gone(context: Context, api: ApiServer) -> None:
     api.kubectl("delete", "node", "ip-1")
     look(context, "i-ip-1")
     assert there(api) == dict.fromkeys(("Node", "Pod", "VolumeAttachment"), ALL - {"ip-1"})
 
 
-def test_a_control_plane_nodes_successor_keeps_its_name_and_pods(context: Context, api: ApiServer) -> None:
+def test_replaced_control_plane_node_keeps_its_node_and_pods(context: Context, api: ApiServer) -> None:
     look(context, "i-master-1")
     found = there(api)
     assert found["Node"] == found["Pod"] == ALL
     assert found["VolumeAttachment"] == ALL - {"master-1"}, "the volume is attached to the successor"
 
 
-def test_one_control_plane_node_acts(context: Context, api: ApiServer) -> None:
+def test_only_one_control_plane_node_cleans_up(context: Context, api: ApiServer) -> None:
     context.machine = context.machine.model_copy(update={"name": "master-2"})
     look(context, "i-ip-1")
     assert there(api)["Node"] == ALL

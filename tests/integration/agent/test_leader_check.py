@@ -1,4 +1,4 @@
-"""A master is left out while its member has no leader, and not because of an election."""
+"""The load balancer removes a node whose etcd member has no leader, but tolerates a normal election."""
 
 import select
 import socket
@@ -27,30 +27,30 @@ __all__ = ["clock"]
         (503, b'{"health":"false","reason":"RANGE ERROR:etcdserver: request timed out"}', NONE),
     ],
 )
-def test_health_is_read_as_etcd_writes_it(
+def test_etcd_health_response_is_parsed(
     open_things: ExitStack, status: int, content: bytes, answer: LeaderStatus
 ) -> None:
     listener = open_things.enter_context(socket.create_server(("127.0.0.1", 0)))
-    question = MemberCheck(*listener.getsockname())
+    check = MemberCheck(*listener.getsockname())
     head = f"HTTP/1.1 {status} x\r\nContent-Length: {len(content)}\r\n\r\n".encode()
-    # It waits in the socket's queue: nobody has to serve meanwhile.
-    question._connection.connect()
+    # The connection waits in the listen queue, so no server thread is needed.
+    check._connection.connect()
     open_things.enter_context(listener.accept()[0]).sendall(head + content)
-    assert question.ask() is answer
+    assert check.ask() is answer
 
 
-def test_a_member_that_takes_connections_and_says_nothing_is_not_waited_for(open_things: ExitStack) -> None:
+def test_check_of_a_hanging_member_times_out(open_things: ExitStack) -> None:
     listener = open_things.enter_context(socket.create_server(("127.0.0.1", 0)))
-    question = MemberCheck(*listener.getsockname())
-    assert [question.ask(), question.ask()] == [NONE, NONE]
+    check = MemberCheck(*listener.getsockname())
+    assert [check.ask(), check.ask()] == [NONE, NONE]
 
 
-def test_haproxy_ends_what_goes_to_a_master_that_says_down_and_asks_nothing_of_one_that_says_nothing(
+def test_haproxy_removes_a_node_that_reports_down_and_keeps_one_without_a_report(
     tmp_path: Path, open_things: ExitStack, clock: Callable[[float], None]
 ) -> None:
     masters = tuple(Peer(name=f"m{i}", zone="z", address=f"127.77.6.{i}") for i in (1, 2))
     for peer in masters:
-        # An API server's port that takes connections and keeps them in its queue.
+        # A fake API server port that leaves connections in its listen queue.
         open_things.enter_context(socket.create_server((peer.address, 6443)))
     watch = Watch(idle_member(tmp_path), Asked(LED, NO_LEADER, NO_LEADER, LED), [Asked(NONE)])
     listen(watch, open_things.enter_context(socket.create_server((masters[0].address, LEADER_PORT))))

@@ -1,4 +1,4 @@
-"""Controllers that a webhook keeps from leading are noticed, and the webhook is named."""
+"""The agent detects controllers that a webhook blocks from renewing their leases, and names the webhook."""
 
 import socket
 from base64 import b64encode
@@ -38,7 +38,7 @@ def context(tmp_path: Path) -> Context:
 
 
 class Api:
-    """kubectl, and what reads, against an API server whose leases are as a test says."""
+    """Fake kubectl and reader, with leases that the test controls."""
 
     def __init__(self) -> None:
         self.enable_versioning: dict[str, int] = {}
@@ -67,16 +67,16 @@ GOOD, STALE, DOWN = "renewed", "not renewed", "no API server answers"
     ("looks", "refusal", "said"),
     [
         ([GOOD] * 9, None, None),
-        ([GOOD] * 9, REFUSAL, None),  # by a dry run that nobody made
+        ([GOOD] * 9, REFUSAL, None),  # no dry run is made, so the rejection is not seen
         ([GOOD] + [STALE] * TRY_AFTER, REFUSAL, f"{MANAGER}, as it cannot be written: {REFUSAL}"),
         ([GOOD] + [STALE] * 20 + [GOOD], REFUSAL, None),
-        ([GOOD] + [STALE] * (IDLE_AFTER - 1), None, None),  # a leader died, and another one follows
+        ([GOOD] + [STALE] * (IDLE_AFTER - 1), None, None),  # the leader died and another replica takes over
         ([GOOD] + [STALE] * IDLE_AFTER, None, f"{MANAGER}, though it can be written"),
         ([GOOD] + [STALE] * 20 + [DOWN], REFUSAL, None),
-        ([GOOD] + [DOWN] * 20 + [STALE] * TRY_AFTER, REFUSAL, None),  # the only master's restart
+        ([GOOD] + [DOWN] * 20 + [STALE] * TRY_AFTER, REFUSAL, None),  # the only control plane node restarts
     ],
 )
-def test_only_a_lease_that_stays_as_it_was_is_a_concern(
+def test_only_a_lease_that_is_not_renewed_causes_a_warning(
     context: Context, monkeypatch: pytest.MonkeyPatch, looks: list[str], refusal: str | None, said: str | None
 ) -> None:
     api, step = Api(), Leaders()
@@ -93,8 +93,8 @@ def test_only_a_lease_that_stays_as_it_was_is_a_concern(
     assert api.writes == 0 or STALE in looks
 
 
-def test_a_quarter_of_a_minute_is_enough_to_notice_and_to_say_so() -> None:
-    """The last renewal may come just after a look, and the write that is tried may not be answered at all."""
+def test_stale_lease_is_reported_within_15_seconds() -> None:
+    """In the worst case, the last renewal comes just after a check and the trial write times out."""
     assert (TRY_AFTER + 1) * LOOK_SECONDS + REQUEST_TIMEOUT_SECONDS + TICK_SECONDS <= 15
     assert LOOK_SECONDS > 2 * 1.2, "a leader renews every 2 s, and up to a fifth later"
 
@@ -109,7 +109,7 @@ def test_a_quarter_of_a_minute_is_enough_to_notice_and_to_say_so() -> None:
         (["apps"], ["*"], False),
     ],
 )
-def test_webhooks_for_other_things_are_not_blamed(groups: list[str], resources: list[str], asked: bool) -> None:
+def test_only_webhooks_that_match_leases_are_listed(groups: list[str], resources: list[str], asked: bool) -> None:
     found = configuration("w", {"rules": [{"apiGroups": groups, "resources": resources}]})
     assert leaders.lease_webhooks([found]) == (["validatingwebhookconfiguration/w"] if asked else [])
 
@@ -127,10 +127,10 @@ def rule(group: str, resource: str) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("kind", ["left-over", "silent"])
-def test_a_real_api_server_tells_which_webhook_it_is(
+def test_blocking_webhook_is_named_with_a_real_api_server(
     api: ApiServer, context: Context, monkeypatch: pytest.MonkeyPatch, kind: str
 ) -> None:
-    """Of a service that is gone, for everything; and one for leases that takes connections and never answers."""
+    """One webhook matches everything and has no Service. The other matches leases and never responds."""
     for name in (MANAGER, SCHEDULER):
         lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "spec": {"holderIdentity": "a"}}
         lease["metadata"] = {"name": name, "namespace": "kube-system"}
@@ -163,7 +163,7 @@ def test_a_real_api_server_tells_which_webhook_it_is(
         assert f"{MANAGER}, {SCHEDULER}, as it cannot be written" in str(said.value)
         assert f"asked about leases: validatingwebhookconfiguration/{kind}" in str(said.value)
         assert kind == "silent" or REFUSAL in str(said.value)
-        # What docs/on-call.md advises.
+        # The fix that docs/on-call.md recommends.
         api.kubectl("delete", f"validatingwebhookconfiguration/{kind}")
         eventually(lambda: try_lease_write(kubectl, MANAGER) is None, "writes are taken again")
         step.look(context)

@@ -1,4 +1,4 @@
-"""A controller manager that has ended does not keep the next one from leading."""
+"""A stopped controller manager's lease is released, so that the next replica can lead."""
 
 import socket
 from typing import Any
@@ -16,10 +16,10 @@ from tests.support.api_server import ApiServer
 @pytest.mark.parametrize(
     ("holder", "words"), [(f"{socket.gethostname()}_1", "free"), ("another-machine_1", "another machine's")]
 )
-def test_only_the_lease_of_this_machine_is_given_back(
+def test_only_a_lease_held_by_this_machine_is_released(
     api: ApiServer, monkeypatch: pytest.MonkeyPatch, name: str, holder: str, words: str
 ) -> None:
-    """By somebody who may do that: whose kubeconfig a master has."""
+    """The test uses the controller manager's identity, because a control plane node has that kubeconfig."""
     monkeypatch.setattr(leases, "TIMEOUT_SECONDS", 30)
     spec = {"holderIdentity": holder, "leaseDurationSeconds": 15}
     lease: dict[str, Any] = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "spec": spec}
@@ -33,5 +33,5 @@ def test_only_the_lease_of_this_machine_is_given_back(
     assert found["spec"].get("holderIdentity", "") == ("" if words == "free" else holder)
 
 
-def test_without_an_api_server_nothing_is_kept_from_ending(tmp_path: Any) -> None:
+def test_lease_release_does_not_fail_without_an_api_server(tmp_path: Any) -> None:
     assert "runs out by itself" in release_lease(CONTROLLER_MANAGER, tmp_path / "kubectl", tmp_path / "none")

@@ -1,4 +1,4 @@
-"""The loop, and what it reports."""
+"""Tests of the agent's status endpoint."""
 
 import http.client
 import json

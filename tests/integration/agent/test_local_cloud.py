@@ -1,4 +1,4 @@
-"""The agent's side of the local cloud, against the provider's own machine API."""
+"""Tests of the agent's local cloud client against the provider's machine API."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -18,22 +18,22 @@ from tests.support.provider.loopback import machine_api
 
 @pytest.fixture
 def keepers() -> Mock:
-    made = Mock()
-    made.own.incarnation, made.worker.incarnation = Mock(id="i-1", template="t"), Mock(id="i-2")
-    return made
+    result = Mock()
+    result.own.incarnation, result.worker.incarnation = Mock(id="i-1", template="t"), Mock(id="i-2")
+    return result
 
 
 @pytest.fixture
 def cloud(tmp_path: Path, keepers: Mock) -> Iterator[Local]:
-    with machine_api("master-1", "master", Bucket(tmp_path / "bucket"), keepers) as reached:
-        yield reached
+    with machine_api("master-1", "master", Bucket(tmp_path / "bucket"), keepers) as client:
+        yield client
 
 
-def test_a_machine_learns_who_it_is(cloud: Local) -> None:
+def test_instance_describes_the_machine(cloud: Local) -> None:
     assert cloud.instance() == Instance("i-1", "masters", "master-1", "z", "127.0.0.1", "t", "t2")
 
 
-def test_an_address_that_is_not_the_machines_is_refused(cloud: Local) -> None:
+def test_address_of_another_machine_is_refused(cloud: Local) -> None:
     cloud.take_address("127.0.0.1")
     with pytest.raises(CloudError, match=r"address is 127\.0\.0\.1, its document says 10\.0\.1\.99"):
         cloud.take_address("10.0.1.99")
@@ -43,17 +43,17 @@ class TestConformance(Conformance):
     pass
 
 
-def test_absence_denial_and_silence_are_three_different_errors(cloud: Local) -> None:
+def test_not_found_denied_and_unreachable_raise_different_errors(cloud: Local) -> None:
     with pytest.raises(NotFoundError, match="404 no object"):
         cloud.get("absent")
     with pytest.raises(AccessDeniedError, match="403 secret 'theirs' is not for the role"):
         cloud.secret("theirs")
-    with pytest.raises(CloudError) as silent:
+    with pytest.raises(CloudError) as raised:
         Local("b", "127.0.0.1", 1).get("absent")
-    assert type(silent.value) is CloudError
+    assert type(raised.value) is CloudError
 
 
-def test_files_are_moved_without_their_content_in_memory(cloud: Local, tmp_path: Path) -> None:
+def test_large_files_are_uploaded_and_downloaded(cloud: Local, tmp_path: Path) -> None:
     source, target = tmp_path / "source", tmp_path / "target"
     source.write_bytes(b"x" * 3_000_000)
     cloud.upload("big", str(source), retain_until=4_000_000_000)
@@ -62,7 +62,7 @@ def test_files_are_moved_without_their_content_in_memory(cloud: Local, tmp_path:
     assert [entry.retain_until for entry in Bucket(tmp_path / "bucket").list()] == [4_000_000_000]
 
 
-def test_what_a_machine_asks_for_reaches_the_cloud(
+def test_machine_requests_reach_the_provider(
     cloud: Local, keepers: Mock, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(volumes, "attach", lambda *_: "/dev/loop7")
@@ -77,7 +77,7 @@ def test_what_a_machine_asks_for_reaches_the_cloud(
     keepers.worker.order.assert_called_once_with(Order.REPLACE)
 
 
-def test_routes_are_made_listed_and_ended(cloud: Local, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_routes_are_created_listed_and_deleted(cloud: Local, monkeypatch: pytest.MonkeyPatch) -> None:
     routes = set()
     monkeypatch.setattr(network, "route", lambda _, cidr, slot: routes.add((cidr, slot.address)))
     monkeypatch.setattr(network, "routes", lambda _: dict(routes))
@@ -89,6 +89,6 @@ def test_routes_are_made_listed_and_ended(cloud: Local, monkeypatch: pytest.Monk
     assert cloud.routes() == {"10.244.1.0/24": "127.0.0.1"}
 
 
-def test_an_unknown_cloud_is_named_with_those_that_are_known() -> None:
+def test_unknown_cloud_error_lists_the_known_clouds() -> None:
     with pytest.raises(UnknownCloudError, match=r"'moon' is not known to this agent; it knows .*local"):
         connect("moon", "b")

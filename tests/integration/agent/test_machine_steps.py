@@ -1,4 +1,4 @@
-"""Volume, artifacts, secrets, identity: what they refuse, and what they do when the cloud is silent."""
+"""Tests of file system signature detection on a volume."""
 
 import subprocess
 from pathlib import Path
@@ -22,7 +22,7 @@ def test_a_blank_device_has_no_signature(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("command", "found"), [(["mkfs.ext4", "-q"], ["ext4"]), (["mkfs.ext2", "-q"], ["ext2"]), (["mkswap"], ["swap"])]
 )
-def test_whatever_is_on_a_device_is_seen(tmp_path: Path, command: list[str], found: list[str]) -> None:
+def test_file_system_and_swap_signatures_are_detected(tmp_path: Path, command: list[str], found: list[str]) -> None:
     path = device(tmp_path)
     subprocess.run([*command, str(path)], check=True, capture_output=True)
     assert signatures(path) == found

@@ -1,4 +1,4 @@
-"""A master asks another member while its own one's link is slow, and what only looks like one changes nothing."""
+"""A control plane node switches to another etcd member only while the link to its preferred member is slow."""
 
 import socket
 from pathlib import Path
@@ -19,7 +19,7 @@ NEAR, FAR = 0.002, 0.25
 
 
 class World:
-    """A master that asks the first of three members, all as far from it as a test says."""
+    """A control plane node that uses the first of three members, with latencies that the test controls."""
 
     def __init__(self, folder: Path, patch: pytest.MonkeyPatch) -> None:
         self.context = idle_member(folder)
@@ -48,7 +48,7 @@ class World:
         self.spared.append(spared)
 
     def _established(self, port: int) -> list[sock_diag.Connection]:
-        """The API server's to the passthrough, and the passthrough's to whom it asks; a spared member has none."""
+        """Return the connections to and from the local etcd proxy. A drained member has none."""
         assert port == CLIENT_PORT
         self._sent += 1
         spared = bool(self.spared) and self.spared[-1]
@@ -65,7 +65,7 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> World:
     return World(tmp_path, monkeypatch)
 
 
-def test_a_member_that_is_far_is_spared_until_its_link_was_well_for_a_while(world: World) -> None:
+def test_slow_member_is_drained_until_its_link_has_recovered(world: World) -> None:
     world.seconds(5)
     assert world.spared == [False]
     world.away[world.asked.name] = FAR
@@ -77,7 +77,7 @@ def test_a_member_that_is_far_is_spared_until_its_link_was_well_for_a_while(worl
     assert not world.context.warnings
 
 
-def test_a_member_that_is_far_for_less_than_a_second_is_asked_on(world: World) -> None:
+def test_member_that_is_slow_for_less_than_a_second_is_not_drained(world: World) -> None:
     for _ in range(5):
         world.away[world.asked.name] = FAR
         world.seconds(CONFIRM_SECONDS)
@@ -86,20 +86,20 @@ def test_a_member_that_is_far_for_less_than_a_second_is_asked_on(world: World) -
     assert True not in world.spared
 
 
-def test_a_master_to_which_all_members_are_far_goes_on_asking_its_own(world: World) -> None:
-    """It is its own link that is slow."""
+def test_no_member_is_drained_when_all_links_are_slow(world: World) -> None:
+    """In this case the node's own link is slow."""
     world.away = dict.fromkeys(world.away, FAR)
     world.seconds(10)
     assert True not in world.spared
 
 
-def test_another_member_that_is_near_is_enough(world: World) -> None:
+def test_slow_member_is_drained_if_one_other_member_is_fast(world: World) -> None:
     world.away = dict.fromkeys(world.away, FAR) | {THIRD.name: NEAR}
     world.seconds(2)
     assert world.spared[-1] is True
 
 
-def test_a_machine_is_near_whose_kernel_takes_a_connection(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_machine_is_near_if_it_accepts_a_connection(monkeypatch: pytest.MonkeyPatch) -> None:
     here = Peer(name="here", zone="z", address="127.0.0.1")
     with socket.create_server(("127.0.0.1", 0)) as listener:
         monkeypatch.setattr(member_link, "METRICS_PORT", listener.getsockname()[1])
@@ -107,15 +107,15 @@ def test_a_machine_is_near_whose_kernel_takes_a_connection(monkeypatch: pytest.M
     assert not is_near(here, 1)
 
 
-def test_a_connections_identity_is_read_as_the_kernel_writes_it() -> None:
-    """What the world above makes by hand is one of the kernel's."""
+def test_connection_identity_is_parsed_in_the_kernel_format() -> None:
+    """Check that the hand-built connections above match the kernel's format."""
     with (
         socket.create_server(("127.0.0.9", 0)) as listener,
-        socket.create_connection(listener.getsockname()) as one,
+        socket.create_connection(listener.getsockname()) as client,
         listener.accept()[0],
     ):
         (found,) = sock_diag.established(listener.getsockname()[1])
         assert found.peer == "127.0.0.9"
         assert len(found.identity) == 48
-        assert one.getsockname()
+        assert client.getsockname()
     assert sock_diag.streams([found]) == {found.identity: Stream("127.0.0.9", 0, found.round_trip_seconds)}

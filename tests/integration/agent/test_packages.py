@@ -1,4 +1,4 @@
-"""Packages that a stock image lacks: installed once, from what the machine fetched, without a mirror."""
+"""Packages that a stock image lacks are installed once, from a downloaded archive, without a mirror."""
 
 import os
 import shutil
@@ -20,7 +20,7 @@ ARTIFACT = Artifact(name=debian_packages.NAME, key="k", sha256="0" * 64, path=de
 
 @pytest.fixture
 def repository(tmp_path: Path) -> Path:
-    """An archive as the toolchain writes it, of one package that needs nothing."""
+    """An archive in the toolchain's format, with one package that has no dependencies."""
     if shutil.which("dpkg-deb") is None:
         pytest.skip("dpkg-deb is not installed")
     control = tmp_path / "package/DEBIAN/control"
@@ -38,17 +38,17 @@ def repository(tmp_path: Path) -> Path:
 @pytest.fixture
 def context(world: World, repository: Path) -> Context:
     """A machine with the archive among its artifacts."""
-    made = world.machine("member-1")
-    made.machine = made.machine.model_copy(update={"artifacts": (ARTIFACT,)})
-    place = made.paths.root / debian_packages.PATH.lstrip("/")
-    place.parent.mkdir(parents=True)
-    shutil.copy(repository, place)
-    return made
+    result = world.machine("member-1")
+    result.machine = result.machine.model_copy(update={"artifacts": (ARTIFACT,)})
+    target = result.paths.root / debian_packages.PATH.lstrip("/")
+    target.parent.mkdir(parents=True)
+    shutil.copy(repository, target)
+    return result
 
 
 @pytest.fixture
 def apt(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[int], list[str]]:
-    """Put a program in apt-get's place that writes down what it is asked and ends with a status."""
+    """Install a fake apt-get. Return a function that sets its exit status and returns the recorded calls."""
     folder, log = tmp_path / "bin", tmp_path / "asked"
     folder.mkdir()
     monkeypatch.setenv("PATH", f"{folder}:{os.environ['PATH']}")
@@ -69,12 +69,12 @@ def test_packages_are_installed_once(context: Context, apt: Callable[[int], list
     assert install.endswith("install --yes --no-upgrade --no-install-recommends haproxy nftables")
 
 
-def test_a_service_that_a_package_brings_never_starts(context: Context, apt: Callable[[int], list[str]]) -> None:
+def test_packaged_service_is_masked(context: Context, apt: Callable[[int], list[str]]) -> None:
     Packages().run(context)
     assert (context.paths.units / "haproxy.service").readlink() == Path("/dev/null")
 
 
-def test_what_apt_refuses_is_said_and_tried_again(context: Context, apt: Callable[[int], list[str]]) -> None:
+def test_apt_failure_is_reported_and_retried(context: Context, apt: Callable[[int], list[str]]) -> None:
     apt(100)
     with pytest.raises(StepError, match=r"update: it broke"):
         Packages().run(context)
@@ -83,7 +83,7 @@ def test_what_apt_refuses_is_said_and_tried_again(context: Context, apt: Callabl
     assert len(apt(0)) == 3
 
 
-def test_machines_whose_image_has_all_have_no_such_step(world: World) -> None:
+def test_step_applies_only_with_a_package_archive(world: World) -> None:
     machine = world.machine("member-1").machine
     assert not Packages().applies(machine)
     assert Packages().applies(machine.model_copy(update={"artifacts": (ARTIFACT,)}))
@@ -93,12 +93,12 @@ def test_apt_reads_the_archive_as_a_repository(repository: Path, tmp_path: Path)
     if shutil.which("apt-get") is None:
         pytest.skip("apt-get is not installed")
     folder = tmp_path / "unpacked"
-    for made in ("", "lists", "cache"):
-        (folder / made).mkdir()
+    for subfolder in ("", "lists", "cache"):
+        (folder / subfolder).mkdir()
     subprocess.run(["tar", "-xf", repository, "-C", folder], check=True)
     (folder / "sources.list").write_text(f"deb [trusted=yes] file:{folder} ./\n")
-    # Nothing of this machine's own apt is read or written.
-    apart = {
+    # Isolate the test from the host's apt configuration and state.
+    options = {
         "Dir::Etc::SourceList": folder / "sources.list",
         "Dir::Etc::SourceParts": "-",
         "Dir::State::Lists": folder / "lists",
@@ -107,10 +107,10 @@ def test_apt_reads_the_archive_as_a_repository(repository: Path, tmp_path: Path)
         "APT::Sandbox::User": "",
         "Debug::NoLocking": "true",
     }
-    apt_get = ["apt-get", *(f"-o{name}={value}" for name, value in apart.items())]
+    apt_get = ["apt-get", *(f"-o{name}={value}" for name, value in options.items())]
     subprocess.run([*apt_get, "update"], check=True, capture_output=True)
     simulated = subprocess.run([*apt_get, "--simulate", "install", "haproxy"], check=True, capture_output=True)
     assert b"Inst haproxy (2.6" in simulated.stdout
-    # Size and checksum of the index are those of the file that it names.
+    # The download verifies the size and checksum in the index.
     subprocess.run([*apt_get, "download", "haproxy"], cwd=folder / "cache", check=True, capture_output=True)
     assert list((folder / "cache").glob("haproxy*.deb"))

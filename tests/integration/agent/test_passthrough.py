@@ -1,4 +1,4 @@
-"""Where the passthrough's connections lead, and when they end: HAProxy itself, before members that say who they are."""
+"""Tests of the local etcd proxy, with a real HAProxy and fake members that reply with their address."""
 
 import csv
 import socket
@@ -25,7 +25,7 @@ OWN, OTHER = (Peer(name=f"m{i}", zone="z", address=f"127.77.5.{i}") for i in (1,
 
 
 class Running:
-    """A passthrough to two members."""
+    """A local etcd proxy in front of two members."""
 
     def __init__(self, folder: Path, patch: pytest.MonkeyPatch, stack: ExitStack) -> None:
         self.members = {peer.name: checked_at(peer.address, METRICS_PORT, stack) for peer in (OWN, OTHER)}
@@ -38,16 +38,16 @@ class Running:
         eventually((folder / "admin.sock").exists, "HAProxy listens")
 
     def connect(self) -> Any:
-        """A connection, and the address of the member that it leads to."""
+        """Return a new connection and the address of the member that serves it."""
         connection = self._stack.enter_context(socket.create_connection(("127.0.0.1", self._port), timeout=5))
         return connection, connection.recv(100).decode()
 
     def up(self) -> set[str]:
-        """Names of the members whose checks are well."""
+        """Return the names of the members whose health checks pass."""
         return self.having("UP")
 
     def having(self, status: str) -> set[str]:
-        """Names of the members with this status. One that is "UP 1/2" still gets connections."""
+        """Return the names of the members with this status. A member that is "UP 1/2" still gets connections."""
         rows = csv.DictReader(query_haproxy("show stat", local_proxy.SOCKET).lstrip("# ").splitlines())
         return {row["svname"] for row in rows if row["svname"] in self.members and row["status"] == status}
 
@@ -57,7 +57,7 @@ def running(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, open_things: ExitSt
     return Running(tmp_path, monkeypatch, open_things)
 
 
-def test_a_spared_member_loses_its_connections_to_another_one_until_it_is_not_spared_any_more(
+def test_drained_member_gets_no_connections_until_it_is_undrained(
     running: Running,
 ) -> None:
     first, member = running.connect()
@@ -71,19 +71,19 @@ def test_a_spared_member_loses_its_connections_to_another_one_until_it_is_not_sp
         set_drained("nobody", spared=True)
 
 
-def test_a_connection_made_while_no_member_was_well_ends_when_another_one_is(running: Running) -> None:
-    """No check looks after it: it would hang as long as its client's patience lasts."""
+def test_connection_opened_while_all_members_are_down_is_closed_on_recovery(running: Running) -> None:
+    """No health check covers this connection, so it would hang until the client times out."""
     for member in running.members.values():
         member.status = 503
     eventually(lambda: len(running.having("DOWN")) == 2, "both are down")
-    unasked, _ = running.connect()
+    connection, _ = running.connect()
     running.members[OTHER.name].status = 200
-    assert unasked.recv(100) == b""
+    assert connection.recv(100) == b""
     assert running.connect()[1] == OTHER.address
 
 
-def test_a_member_that_is_late_again_and_again_loses_its_connections_once(running: Running) -> None:
-    """Its clients would read everything again each time, and keep it busy."""
+def test_flapping_member_loses_its_connections_only_once(running: Running) -> None:
+    """Otherwise its clients would list everything again each time and keep it overloaded."""
     own = running.members[OWN.name]
 
     def survives_an_outage() -> bool:

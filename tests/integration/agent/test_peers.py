@@ -1,4 +1,4 @@
-"""Connections that etcd only reads from are ended when nothing comes over them, and no others."""
+"""The agent closes only those etcd peer streams on which no data arrives."""
 
 import socket
 import struct
@@ -14,7 +14,7 @@ from tests.support.agent.processes import needs_root
 
 
 class Pair:
-    """A connection of two processes, as the kernel sees it."""
+    """Both ends of a TCP connection."""
 
     def __init__(self, stack: ExitStack) -> None:
         listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
@@ -23,9 +23,9 @@ class Pair:
         self.writer = stack.enter_context(listener.accept()[0])
         self.ask(b"GET /raft/stream/message\r\n")
 
-    def ask(self, question: bytes) -> None:
-        self.reader.sendall(question)
-        left = len(question)
+    def ask(self, request: bytes) -> None:
+        self.reader.sendall(request)
+        left = len(request)
         while left:
             left -= len(self.writer.recv(left))
 
@@ -47,7 +47,7 @@ def pair(open_things: ExitStack) -> Pair:
 
 
 @needs_root
-def test_connection_over_which_nothing_comes_is_ended_on_both_sides(context: Context, pair: Pair) -> None:
+def test_stalled_connection_is_closed_on_both_sides(context: Context, pair: Pair) -> None:
     time.sleep(0.06)
     close_stalled(context, pair.port, seconds=0.05)
     with pytest.raises(ConnectionError):
@@ -57,23 +57,23 @@ def test_connection_over_which_nothing_comes_is_ended_on_both_sides(context: Con
 
 
 @needs_root
-def test_connection_that_was_written_to_a_moment_ago_stays(context: Context, pair: Pair) -> None:
+def test_recently_active_connection_stays_open(context: Context, pair: Pair) -> None:
     pair.tell()
     close_stalled(context, pair.port, seconds=5.0)
     assert pair.alive()
 
 
 @needs_root
-def test_silence_is_counted_from_what_was_heard_last_and_not_from_what_was_asked(pair: Pair) -> None:
-    asked = time.monotonic()
+def test_idle_time_counts_from_the_last_data_received(pair: Pair) -> None:
+    requested_at = time.monotonic()
     time.sleep(0.1)
     pair.tell()
     (found,) = sock_diag.established(pair.port)
-    assert found.silent_seconds <= time.monotonic() - asked - 0.05
+    assert found.silent_seconds <= time.monotonic() - requested_at - 0.05
 
 
 @needs_root
-def test_database_on_its_way_to_a_member_is_not_cut_short(context: Context, pair: Pair) -> None:
+def test_connection_that_sends_a_database_stays_open(context: Context, pair: Pair) -> None:
     pair.ask(b"x" * MAX_REQUEST_BYTES)
     time.sleep(0.06)
     close_stalled(context, pair.port, seconds=0.05)
@@ -81,8 +81,8 @@ def test_database_on_its_way_to_a_member_is_not_cut_short(context: Context, pair
 
 
 @needs_root
-def test_connections_that_others_made_to_this_member_are_not_looked_at(pair: Pair) -> None:
-    # Of a stream that this member writes nothing comes back. Its own port is what it listens on, and no peer's.
+def test_incoming_connections_are_ignored(pair: Pair) -> None:
+    # No data arrives on a stream that this member writes. The peer port is the local port of such a stream.
     (theirs,) = sock_diag.established(pair.port)
     # Other processes' connections may use the same source port, towards other servers.
     (ours,) = (
@@ -95,15 +95,15 @@ def test_connections_that_others_made_to_this_member_are_not_looked_at(pair: Pai
 
 
 @needs_root
-def test_connection_that_is_gone_meanwhile_is_no_error(pair: Pair) -> None:
+def test_destroying_a_closed_connection_is_not_an_error(pair: Pair) -> None:
     (found,) = sock_diag.established(pair.port)
     assert sock_diag.destroy(found)
     assert not sock_diag.destroy(found)
 
 
 @needs_root
-def test_what_waits_to_be_sent_is_dropped_of_one_member_alone(context: Context, pair: Pair) -> None:
-    """A link that is full, as a reader that reads nothing: half a megabyte waits for it."""
+def test_unsent_data_is_dropped_only_for_the_given_member(context: Context, pair: Pair) -> None:
+    """A reader that reads nothing simulates a saturated link, with half a megabyte queued."""
     waiting = b"x" * 4096
     pair.writer.setblocking(False)
     with suppress(BlockingIOError):

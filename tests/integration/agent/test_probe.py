@@ -1,4 +1,4 @@
-"""A script of the user's takes a master out of load balancers, and brings it back."""
+"""A user's probe script removes a control plane node from the load balancers, and restores it."""
 
 import tempfile
 import urllib.error
@@ -22,13 +22,13 @@ Script = Callable[[str], Path]
 
 
 def artifact(file: Path) -> Artifact:
-    """A script as a machine's document names it."""
+    """Return the machine document's artifact for a script."""
     return Artifact(name=ARTIFACT, key="k", sha256="0" * 64, path=str(file), executable=True)
 
 
 @pytest.fixture
 def script() -> Iterator[Script]:
-    """Writes one where everybody may read it, as on a machine."""
+    """A function that writes a world-readable script, as on a machine."""
     with tempfile.TemporaryDirectory() as folder:
         Path(folder).chmod(0o755)
 
@@ -54,40 +54,40 @@ def script() -> Iterator[Script]:
     ],
     ids=["yes", "no", "silent", "killed", "no such program", "says too much", "nobody"],
 )
-def test_what_a_script_says(script: Script, text: str, why: str | None) -> None:
+def test_script_result_is_reported(script: Script, text: str, why: str | None) -> None:
     answer = run_script(script(text), 5)
     assert answer == why if why is None else why in str(answer)
 
 
-def test_a_script_that_hangs_ends_with_all_that_it_started(script: Script) -> None:
+def test_hanging_script_is_killed_with_its_children(script: Script) -> None:
     file = script("#!/bin/sh\nsleep 987 &\nwait\n")
     assert run_script(file, 0.3) == "it did not end within 0.3 s"
-    running = [one.read_bytes() for one in Path("/proc").glob("[0-9]*/cmdline") if one.exists()]
+    running = [path.read_bytes() for path in Path("/proc").glob("[0-9]*/cmdline") if path.exists()]
     assert b"sleep\x00987\x00" not in running
 
 
-def test_several_answers_change_the_verdict_and_one_does_not(script: Script, context: Context) -> None:
+def test_state_changes_only_after_consecutive_results(script: Script, context: Context) -> None:
     yes, no = "#!/bin/sh\n", "#!/bin/sh\necho the uplink is down\nexit 1\n"
     file = script(yes)
     context.paths = Paths()
     context.machine = context.machine.model_copy(update={"artifacts": (artifact(file),)})
     probe = Probe()
-    asked = Background(context, Probe.name, lambda: probe.look(context), 0)
+    background = Background(context, Probe.name, lambda: probe.look(context), 0)
     watch = Watch(context, MemberCheck("127.0.0.1", 9), [])
     heard = []
     for text in [yes, *[no] * PROBE.threshold, yes, no, *[yes] * PROBE.threshold]:
         file.write_text(text)
-        asked.once()
+        background.once()
         heard.append(watch.state().decode().strip())
     assert heard == ["up", "up", "down", "down", "down", "down", "up"]
     assert not context.warnings
     file.write_text(no)
     for _ in range(PROBE.threshold):
-        asked.once()
+        background.once()
     assert "stack's probe says no: exit status 1: the uplink is down" in context.warnings[Probe.name]
 
 
-def test_a_clouds_load_balancer_hears_it_too(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_readyz_endpoint_reflects_the_probe(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     answers = {"api": "starts"}
     monkeypatch.setattr(status, "not_ready", lambda *_: answers["api"])
     server = status.serve(context, status.Reporter(context), 0)
@@ -106,13 +106,13 @@ def test_a_clouds_load_balancer_hears_it_too(context: Context, monkeypatch: pyte
     assert heard() == 503
 
 
-def test_only_who_has_a_script_runs_one() -> None:
+def test_step_applies_only_with_a_probe_script() -> None:
     master = document("master-1", (ME, OTHER), role=Role.MASTER)
     assert not Probe().applies(master)
     assert Probe().applies(master.model_copy(update={"artifacts": (artifact(Path("/opt/kube-ha/probe")),)}))
 
 
-def test_a_roll_waits_for_a_node_whose_probe_says_no(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rolling_update_waits_for_a_node_whose_probe_fails(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     reporter = status.Reporter(context)
     monkeypatch.setattr(rolling, "AGENT_PORT", status.serve(context, reporter, 0).server_port)
     heard = []

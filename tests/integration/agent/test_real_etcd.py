@@ -32,16 +32,16 @@ from tests.support.agent.processes import HANG_SECONDS, eventually, needs_root
 
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
-    """A cluster that tests break and the next test repairs: etcd takes no change before its members know each other."""
-    made = World(tmp_path_factory.mktemp("world"))
-    made.form()
-    yield made
-    made.end()
+    """A cluster that tests share and repair, because a new etcd cluster rejects membership changes at first."""
+    world = World(tmp_path_factory.mktemp("world"))
+    world.form()
+    yield world
+    world.end()
 
 
 @pytest.fixture
 def formed(shared: World) -> World:
-    """Three healthy members that are a cluster."""
+    """A cluster of three healthy members."""
     broken = [name for name in shared.steps if not shared.healthy(name)]
     threads = [threading.Thread(target=shared.steps[name].run, args=(shared.machines[name],)) for name in broken]
     for thread in threads:
@@ -58,7 +58,7 @@ def leader_of(world: World) -> Peer:
 
     def elected() -> bool:
         leaders[:] = [
-            member for member in world.members if (look := fetch_member_metrics(member)) is not None and look.leads
+            member for member in world.members if (sample := fetch_member_metrics(member)) is not None and sample.leads
         ]
         return len(leaders) == 1
 
@@ -70,7 +70,7 @@ def await_successor(world: World, leader: Peer) -> None:
     eventually(lambda: leader_of(world) != leader, f"{leader.name} no longer leads")
 
 
-def test_three_empty_members_form_one_cluster_and_say_so(formed: World) -> None:
+def test_three_empty_members_form_one_cluster_and_record_it(formed: World) -> None:
     lists = {member.name: formed.listed(member.name) for member in formed.members}
     assert set(lists["member-1"]) == {"member-1", "member-2", "member-3"}
     assert lists["member-1"] == lists["member-2"] == lists["member-3"]
@@ -79,8 +79,8 @@ def test_three_empty_members_form_one_cluster_and_say_so(formed: World) -> None:
     assert {name: record.member_id(name) for name in record.members} == lists["member-1"]
 
 
-def test_members_write_a_deleted_record_again_and_a_blank_disk_joins_them(formed: World) -> None:
-    """Also while etcd has no quorum to ask: the log says of which cluster it is."""
+def test_deleted_record_is_rewritten_and_a_blank_member_can_join(formed: World) -> None:
+    """This also works without quorum, because the write-ahead log contains the cluster ID."""
     before = formed.record()
     formed.kill("member-3")
     formed.wipe("member-3")
@@ -111,7 +111,7 @@ def test_a_member_whose_disk_is_lost_is_replaced_under_a_new_id(formed: World) -
     assert formed.value("k", by="member-3") == "v"
 
 
-def test_a_disk_that_was_wiped_under_a_process_does_not_vote_again(formed: World) -> None:
+def test_member_with_a_wiped_disk_does_not_start(formed: World) -> None:
     formed.kill("member-3")
     volume = formed.machines["member-3"].paths.etcd_volume
     for entry in volume.iterdir():
@@ -120,8 +120,8 @@ def test_a_disk_that_was_wiped_under_a_process_does_not_vote_again(formed: World
     assert not formed.processes("member-3").active("kube-ha-etcd.service")
 
 
-def test_a_disk_that_is_wiped_while_its_process_starts_does_not_vote_again(formed: World) -> None:
-    """The unit's check has passed: as when something is prepared."""
+def test_member_whose_disk_is_wiped_during_startup_exits(formed: World) -> None:
+    """A prepared data directory lets the unit's pre-start check pass."""
     formed.kill("member-3")
     folders, processes = Folders(formed.machines["member-3"].paths.etcd_volume), formed.processes("member-3")
     data = folders.data("u1")
@@ -134,7 +134,7 @@ def test_a_disk_that_is_wiped_while_its_process_starts_does_not_vote_again(forme
     assert not folders.has_log(data)
 
 
-def test_an_old_disk_of_a_member_that_was_replaced_is_set_aside(formed: World) -> None:
+def test_old_disk_of_a_replaced_member_is_set_aside(formed: World) -> None:
     formed.kill("member-2")
     volume = formed.machines["member-2"].paths.etcd_volume
     old = volume.with_name("old")
@@ -151,7 +151,7 @@ def test_an_old_disk_of_a_member_that_was_replaced_is_set_aside(formed: World) -
     formed.await_healthy("member-2")
 
 
-def test_leadership_is_handed_over_to_a_member_that_lives(formed: World) -> None:
+def test_leadership_is_transferred_to_a_running_member(formed: World) -> None:
     endpoints = {m.name: client_url(m.address) for m in formed.members}
     etcdctl = cluster(formed.machines["member-1"]).etcdctl
     leader = leader_of(formed).name
@@ -161,10 +161,8 @@ def test_leadership_is_handed_over_to_a_member_that_lives(formed: World) -> None
     assert hand_over(etcdctl, endpoints[leader]) == "not the leader"
 
 
-def test_leadership_leaves_a_member_whose_log_takes_long_to_reach_its_disk(
-    formed: World, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """All but how long a sync took is etcd's."""
+def test_leader_with_a_slow_disk_transfers_leadership(formed: World, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Only the sync durations are faked."""
     leader = leader_of(formed)
 
     def write_more(seconds: float) -> None:
@@ -172,10 +170,10 @@ def test_leadership_leaves_a_member_whose_log_takes_long_to_reach_its_disk(
             formed.put("k", str(number), by=leader.name)
 
     def timed(member: Peer, *, packed: bool = False) -> MetricsSample | None:
-        look = fetch_member_metrics(member, packed=packed)
-        assert look is not None
-        within = 0 if member == leader else look.syncs.total
-        return replace(look, syncs=replace(look.syncs, quick=within, bearable=within))
+        sample = fetch_member_metrics(member, packed=packed)
+        assert sample is not None
+        within = 0 if member == leader else sample.syncs.total
+        return replace(sample, syncs=replace(sample.syncs, quick=within, bearable=within))
 
     monkeypatch.setattr(slow_disk, "TIMEOUT_SECONDS", HANG_SECONDS)
     monkeypatch.setattr(slow_member, "START_SECONDS", HANG_SECONDS)
@@ -186,22 +184,25 @@ def test_leadership_leaves_a_member_whose_log_takes_long_to_reach_its_disk(
     Watch(formed.machines[leader.name]).once()
     monkeypatch.undo()
     await_successor(formed, leader)
-    looks = {member.name: fetch_member_metrics(member) for member in formed.members}
-    assert {name: look.member_id for name, look in looks.items() if look is not None} == formed.listed(leader.name)
+    samples = {member.name: fetch_member_metrics(member) for member in formed.members}
+    assert {name: sample.member_id for name, sample in samples.items() if sample is not None} == formed.listed(
+        leader.name
+    )
 
 
 @pytest.mark.parametrize("seconds", [0.08, pytest.param(1.0, marks=needs_root)])
-def test_leadership_leaves_a_member_whose_link_is_slow(
+def test_leader_with_a_slow_link_loses_leadership(
     formed: World, monkeypatch: pytest.MonkeyPatch, seconds: float
 ) -> None:
-    """Moved, or where the way is too long for that by others' votes. All is etcd's but how long it is and, on loopback,
-    from where others come; no agents answer."""
+    """Leadership moves by transfer, or by election on a very slow link. Latencies and peer checks are faked."""
     leader = leader_of(formed)
     near = sock_diag.streams
 
     def far(connections: Iterable[Connection]) -> dict[bytes, Stream]:
         known = near(connections).items()
-        return {identity: replace(one, peer=identity.hex(), round_trip_seconds=seconds) for identity, one in known}
+        return {
+            identity: replace(stream, peer=identity.hex(), round_trip_seconds=seconds) for identity, stream in known
+        }
 
     monkeypatch.setattr(sock_diag, "streams", far)
     monkeypatch.setattr(slow_link, "has_fast_link", lambda other: True)
@@ -209,16 +210,14 @@ def test_leadership_leaves_a_member_whose_link_is_slow(
 
     def moved() -> bool:
         watch.once()
-        look = fetch_member_metrics(leader)
-        return look is not None and not look.leads
+        sample = fetch_member_metrics(leader)
+        return sample is not None and not sample.leads
 
     eventually(moved, f"{leader.name} does not lead")
 
 
 @needs_root
-def test_the_others_elect_a_leader_where_a_slow_one_cannot_be_moved_and_no_write_is_lost(
-    formed: World, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_failed_transfer_forces_an_election_and_loses_no_write(formed: World, monkeypatch: pytest.MonkeyPatch) -> None:
     leader = leader_of(formed)
     other = next(member for member in formed.members if member != leader)
 

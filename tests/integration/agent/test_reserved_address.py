@@ -1,4 +1,4 @@
-"""A member's reserved address stays, whatever systemd-networkd does, and comes back when it was removed."""
+"""A member's reserved address survives systemd-networkd events, and is restored if it is removed."""
 
 import json
 import shutil
@@ -20,18 +20,18 @@ def network() -> dict[str, list[str]]:
     return json.loads(in_namespaces(sys.executable, "-m", "tests.support.agent.machine_network", timeout=120)[-1])
 
 
-def test_networkd_removes_what_it_was_not_told_to_keep(network: dict[str, list[str]]) -> None:
+def test_networkd_removes_an_address_that_is_not_in_its_configuration(network: dict[str, list[str]]) -> None:
     assert any(entry.startswith(RESERVED) for entry in network["taken"])
     assert not any(entry.startswith(RESERVED) for entry in network["reconfigured, not told"])
 
 
 @pytest.mark.parametrize("event", ["after a tick", "without its route, after a tick"])
-def test_the_agent_takes_again_what_is_gone(network: dict[str, list[str]], event: str) -> None:
+def test_agent_restores_a_missing_address_or_route(network: dict[str, list[str]], event: str) -> None:
     assert ours(network[event]) == ours(network["taken"])
 
 
 @pytest.mark.parametrize("event", ["reload", "reconfigure", "restart"])
-def test_networkd_leaves_alone_what_it_was_told_to_keep(network: dict[str, list[str]], event: str) -> None:
+def test_networkd_keeps_the_configured_address(network: dict[str, list[str]], event: str) -> None:
     assert ours(network[event]) == ours(network["taken"])
 
 

@@ -1,4 +1,4 @@
-"""A rotation of the authorities on machines: neighbouring steps believe each other, and running machines wait."""
+"""Tests of CA rotation on machines: consecutive steps trust each other, and running machines keep their CAs."""
 
 import base64
 import json
@@ -29,28 +29,28 @@ LEAF = Request("m", names=("m",), server=True, client=True)
 
 
 def secret(step: AuthoritySettings) -> bytes:
-    """As the program writes it: the signing certificate first, and its key."""
+    """Return the CA secret as the program writes it, with the signing certificate first."""
     order = sorted(step.trusted, key=lambda number: number != step.signing)
     certificates = "".join(GENERATIONS[number][0] for number in order)
     return json.dumps({"certificate": certificates, "key": GENERATIONS[step.signing][1]}).encode()
 
 
 def context(step: AuthoritySettings, folder: Path, *, server: bool) -> ssl.SSLContext:
-    """One end of a connection, as a machine of this step has it."""
+    """Return the TLS context of a machine at this rotation step."""
     issuer = parse_ca(secret(step), "etcd-peer-ca")
     leaf: KeyPair = issue(issuer, LEAF)
     folder.mkdir()
     for name, content in (("ca", issuer.certificate), ("crt", leaf.certificate), ("key", leaf.key)):
         (folder / name).write_bytes(content)
-    made = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if server else ssl.PROTOCOL_TLS_CLIENT)
-    made.verify_mode = ssl.CERT_REQUIRED
-    made.load_verify_locations(folder / "ca")
-    made.load_cert_chain(folder / "crt", folder / "key")
-    return made
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if server else ssl.PROTOCOL_TLS_CLIENT)
+    tls.verify_mode = ssl.CERT_REQUIRED
+    tls.load_verify_locations(folder / "ca")
+    tls.load_cert_chain(folder / "crt", folder / "key")
+    return tls
 
 
 def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext) -> None:
-    """A handshake in memory, in which both ends show a certificate. Raises `ssl.SSLError`."""
+    """Run a mutual TLS handshake in memory. Raise `ssl.SSLError` if it fails."""
     to_server, to_client = ssl.MemoryBIO(), ssl.MemoryBIO()
     ends = [
         client.wrap_bio(to_client, to_server, server_hostname="m"),
@@ -67,18 +67,18 @@ def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext) -> None:
 
 
 @pytest.mark.parametrize("before", range(3))
-def test_machines_of_neighbouring_steps_believe_each_other(before: int, tmp_path: Path) -> None:
-    one, other = STEPS[before], STEPS[before + 1]
-    shake_hands(context(one, tmp_path / "a", server=False), context(other, tmp_path / "b", server=True))
-    shake_hands(context(other, tmp_path / "c", server=False), context(one, tmp_path / "d", server=True))
+def test_machines_at_consecutive_steps_trust_each_other(before: int, tmp_path: Path) -> None:
+    current, following = STEPS[before], STEPS[before + 1]
+    shake_hands(context(current, tmp_path / "a", server=False), context(following, tmp_path / "b", server=True))
+    shake_hands(context(following, tmp_path / "c", server=False), context(current, tmp_path / "d", server=True))
 
 
-def test_a_step_left_out_is_not_believed(tmp_path: Path) -> None:
+def test_machines_two_steps_apart_do_not_trust_each_other(tmp_path: Path) -> None:
     with pytest.raises(ssl.SSLError, match="CERTIFICATE_VERIFY_FAILED"):
         shake_hands(context(STEPS[0], tmp_path / "a", server=False), context(STEPS[2], tmp_path / "b", server=True))
 
 
-def test_a_running_machine_keeps_its_authorities_and_its_replacement_takes_the_new_ones(world: World) -> None:
+def test_running_machine_keeps_its_cas_and_its_replacement_gets_the_new_ones(world: World) -> None:
     running = world.machine("member-1")
     files = Files(running.paths.etcd_configuration)
     world.secrets.update(dict.fromkeys(AUTHORITIES.values(), secret(STEPS[1])))
@@ -88,14 +88,14 @@ def test_a_running_machine_keeps_its_authorities_and_its_replacement_takes_the_n
     Secrets().run(running)
     assert {path: path.read_bytes() for path in kept} == kept
     for path in files.authority("peer").parent.iterdir():
-        path.unlink()  # as on the root disk of its successor
+        path.unlink()  # as on the root disk of a replacement machine
     Secrets().run(running)
     assert files.authority("peer").read_bytes() == json.loads(secret(STEPS[2]))["certificate"].encode()
     assert files.certificate("peer").read_bytes() != kept[files.certificate("peer")]
 
 
 @pytest.mark.timeout(180)
-def test_real_members_are_whole_after_every_machine_of_every_step(world: World) -> None:
+def test_real_etcd_cluster_stays_healthy_through_a_rotation(world: World) -> None:
     world.secrets.update(dict.fromkeys(AUTHORITIES.values(), secret(STEPS[0])))
     world.form()
     ids = world.listed("member-1")
@@ -106,7 +106,7 @@ def test_real_members_are_whole_after_every_machine_of_every_step(world: World) 
             shutil.rmtree(world.machines[member.name].paths.etcd_configuration)
             world.steps[member.name].run(world.machine(member.name))
             world.await_healthy(member.name)
-            # Through another one, so that two machines have to agree.
+            # Write through another member, so that two machines must trust each other.
             world.put("step", f"{number} {member.name}", by="member-3" if member.name == "member-1" else "member-1")
     assert {world.value("step", by=member.name) for member in world.members} == {"3 member-3"}
     assert world.listed("member-1") == ids
@@ -126,12 +126,14 @@ def test_kubeconfigs_trust_all_generations_and_kubeadm_signs_with_the_first(worl
     cluster = {"kind": "ClusterConfiguration", "certificatesDir": str(pki), "clusterName": context.machine.cluster}
     configuration.write_text(json.dumps({"apiVersion": API_VERSION, "kubernetesVersion": "v1.37.2", **cluster}))
     for name in phases.KUBECONFIGS:
-        made = (f"--kubeconfig-dir={folder}", f"--config={configuration}")
-        phases.run_kubeadm(context, "init", "phase", "kubeconfig", name, *made)
+        options = (f"--kubeconfig-dir={folder}", f"--config={configuration}")
+        phases.run_kubeadm(context, "init", "phase", "kubeconfig", name, *options)
     phases.trust_every_generation(context)
     for name in phases.KUBECONFIGS:
-        read = yaml.safe_load((folder / f"{name}.conf").read_text())
-        trusted = base64.b64decode(read["clusters"][0]["cluster"]["certificate-authority-data"])
+        kubeconfig = yaml.safe_load((folder / f"{name}.conf").read_text())
+        trusted = base64.b64decode(kubeconfig["clusters"][0]["cluster"]["certificate-authority-data"])
         assert trusted == document["certificate"].encode()
-        leaf = x509.load_pem_x509_certificate(base64.b64decode(read["users"][0]["user"]["client-certificate-data"]))
+        leaf = x509.load_pem_x509_certificate(
+            base64.b64decode(kubeconfig["users"][0]["user"]["client-certificate-data"])
+        )
         leaf.verify_directly_issued_by(x509.load_pem_x509_certificate(GENERATIONS[2][0].encode()))

@@ -1,4 +1,4 @@
-"""AWS's SSM agent on a master: installed if it is signed, and never in anybody's way."""
+"""The AWS SSM agent is installed only if its signature is valid, and a failure does not block the node."""
 
 import base64
 import os
@@ -26,11 +26,11 @@ CONTROL = (
 
 
 class Files(Quiet, SimpleHTTPRequestHandler):
-    """Serves a folder."""
+    """Request handler that serves a directory."""
 
 
 class Bucket:
-    """A package and its signature, by a key of the test's own, at `source`."""
+    """A package and its signature, made with a test key and served at `source`."""
 
     def __init__(self, folder: Path, port: int) -> None:
         self.folder, self.source = folder, f"http://127.0.0.1:{port}/{{package}}.deb"
@@ -60,13 +60,13 @@ def bucket(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bucket]:
     folder = tmp_path_factory.mktemp("bucket")
     with ExitStack() as stack:
         server = serving(ThreadingHTTPServer(("127.0.0.1", 0), partial(Files, directory=str(folder))), stack)
-        yield (made := Bucket(folder, server.server_port))
-    run("gpgconf", f"--homedir={made.home}", "--kill", "all")
+        yield (result := Bucket(folder, server.server_port))
+    run("gpgconf", f"--homedir={result.home}", "--kill", "all")
 
 
 @pytest.fixture
 def master(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
-    """A master with an empty system of its own, where dpkg installs."""
+    """A control plane node with an empty root file system for dpkg to install into."""
     if os.geteuid() != 0:
         pytest.skip("dpkg needs root")
     context = idle_member(tmp_path)
@@ -78,20 +78,20 @@ def master(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
     return context
 
 
-def test_what_is_signed_is_installed_and_started(master: Context, bucket: Bucket) -> None:
+def test_signed_package_is_installed_and_started(master: Context, bucket: Bucket) -> None:
     ensure_running(master, bucket.source, bucket.key)
     root = master.paths.root
     assert (root / "usr/bin/amazon-ssm-agent").is_file()
     assert (root / "started").read_text() == session_manager.UNIT
 
 
-def test_what_aws_did_not_sign_is_not_installed(master: Context, bucket: Bucket) -> None:
+def test_package_not_signed_by_aws_is_not_installed(master: Context, bucket: Bucket) -> None:
     with pytest.raises(StepError, match=r"amazon-ssm-agent\.deb is not signed by AWS: .*No public key"):
         ensure_running(master, bucket.source)
     assert not (master.paths.root / "usr").exists()
 
 
-def test_a_package_that_was_changed_is_not_installed(master: Context, bucket: Bucket) -> None:
+def test_tampered_package_is_not_installed(master: Context, bucket: Bucket) -> None:
     content = bucket.package.read_bytes()
     bucket.package.write_bytes(content[:-1] + b"x")
     try:
@@ -102,23 +102,23 @@ def test_a_package_that_was_changed_is_not_installed(master: Context, bucket: Bu
     assert not (master.paths.root / "usr").exists()
 
 
-def test_without_a_way_to_aws_the_master_says_so_in_one_line_and_goes_on(master: Context) -> None:
-    nowhere = "http://127.0.0.1:1/{package}.deb"
-    assert not Background(master, SessionManager.name, lambda: ensure_running(master, nowhere), 1).once()
+def test_failed_download_causes_only_a_one_line_warning(master: Context) -> None:
+    unreachable = "http://127.0.0.1:1/{package}.deb"
+    assert not Background(master, SessionManager.name, lambda: ensure_running(master, unreachable), 1).once()
     assert master.warnings == {
         "session-manager": "session-manager: http://127.0.0.1:1/amazon-ssm-agent.deb:"
         " <urlopen error [Errno 111] Connection refused>"
     }
 
 
-def test_the_key_is_the_one_that_aws_publishes(tmp_path: Path) -> None:
+def test_signing_key_has_the_fingerprint_that_aws_publishes(tmp_path: Path) -> None:
     (tmp_path / "key").write_bytes(base64.b64decode(KEY))
     home = f"--homedir={tmp_path}"
     shown = run("gpg", "--batch", home, "--with-colons", "--show-keys", str(tmp_path / "key")).decode()
     assert f"fpr:::::::::{FINGERPRINT}:" in shown
 
 
-def test_only_masters_on_aws_have_it(master: Context) -> None:
+def test_step_applies_only_to_control_plane_nodes_on_aws(master: Context) -> None:
     assert SessionManager().applies(master.machine)
     assert not SessionManager().applies(master.machine.model_copy(update={"cloud": "local"}))
     assert not SessionManager().applies(master.machine.model_copy(update={"role": Role.MEMBER}))

@@ -1,4 +1,4 @@
-"""A master whose system goes down: what ends, in which order, and how long it is waited for."""
+"""Tests of the shutdown of a control plane node, with real processes."""
 
 import signal
 import subprocess
@@ -9,11 +9,11 @@ import pytest
 from kube_ha.node.agent.kubernetes import shutdown, static_pods
 
 
-def test_this_system_is_not_going_down() -> None:
+def test_running_system_is_not_shutting_down() -> None:
     assert not shutdown.going_down()
 
 
-def test_a_container_that_ignores_sigterm_holds_a_machine_up_for_seconds(
+def test_container_that_ignores_sigterm_is_killed_after_a_timeout(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(static_pods, "PODS_SECONDS", 0.5)

@@ -1,4 +1,4 @@
-"""A leader whose link is slow gives leadership away, and what only looks like one changes nothing."""
+"""Tests of slow link detection, with real sockets."""
 
 import re
 import socket
@@ -16,7 +16,7 @@ from kube_ha.node.boot.machine import Peer
 SOME = 10
 
 
-def test_a_machine_says_of_itself_what_others_ask(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_peer_link_state_is_read_from_the_peer_agent(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     here = Peer(name="here", zone="z", address="127.0.0.1")
     with socket.create_server(("127.0.0.1", 0)) as listener:
         monkeypatch.setattr(other_agent, "AGENT_PORT", listener.getsockname()[1])
@@ -30,7 +30,7 @@ def test_a_machine_says_of_itself_what_others_ask(context: Context, monkeypatch:
     assert not slow_link.has_fast_link(here)
 
 
-def test_the_kernel_says_how_far_the_other_side_of_a_connection_is(open_things: ExitStack) -> None:
+def test_round_trip_time_is_read_from_the_kernel(open_things: ExitStack) -> None:
     listener = open_things.enter_context(socket.create_server(("127.0.0.1", 0)))
     port = listener.getsockname()[1]
     reader = open_things.enter_context(socket.create_connection(("127.0.0.1", port), source_address=("127.0.0.9", 0)))
@@ -42,6 +42,6 @@ def test_the_kernel_says_how_far_the_other_side_of_a_connection_is(open_things: 
     (after,) = sock_diag.streams(sock_diag.accepted(port)).values()
     assert after.peer == "127.0.0.9"
     assert after.segments == before.segments + SOME
-    said = subprocess.run(["ss", "-tinH", f"sport = :{port}"], capture_output=True, text=True, check=True).stdout
-    (milliseconds,) = re.findall(r"\brtt:([\d.]+)/", said)
+    output = subprocess.run(["ss", "-tinH", f"sport = :{port}"], capture_output=True, text=True, check=True).stdout
+    (milliseconds,) = re.findall(r"\brtt:([\d.]+)/", output)
     assert after.round_trip_seconds == pytest.approx(float(milliseconds) / 1000)

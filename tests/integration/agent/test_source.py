@@ -1,4 +1,4 @@
-"""The bundle, and etcd's configuration as it is rendered into files."""
+"""Tests of the agent bundle and of the rendered etcd configuration."""
 
 import ast
 import hashlib
@@ -33,7 +33,7 @@ def options(*, existing: bool = False) -> dict[str, object]:
 
 @pytest.fixture
 def package(tmp_path: Path) -> Path:
-    """A source that is built in no time."""
+    """A small source tree that builds quickly."""
     folder = tmp_path / "kube_ha" / "node"
     folder.mkdir(parents=True)
     (folder / "b.py").write_text("b = 1\n")
@@ -42,11 +42,11 @@ def package(tmp_path: Path) -> Path:
 
 
 def test_the_same_source_gives_the_same_bundle(package: Path, tmp_path: Path) -> None:
-    one = build(tmp_path / "one", package, tmp_path)
+    first = build(tmp_path / "one", package, tmp_path)
     os.utime(package / "a.py", (1, 1))
-    assert build(tmp_path / "other", package, tmp_path).sha256 == one.sha256
+    assert build(tmp_path / "other", package, tmp_path).sha256 == first.sha256
     (package / "a.py").write_text("a = 2\n")
-    assert build(tmp_path / "one", package, tmp_path).sha256 != one.sha256
+    assert build(tmp_path / "one", package, tmp_path).sha256 != first.sha256
 
 
 def test_a_bundle_is_built_once(package: Path, tmp_path: Path) -> None:
@@ -60,7 +60,7 @@ def test_a_bundle_is_built_once(package: Path, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("damage", [b"", b"\0", b"\xff", b"../a"])
 @pytest.mark.parametrize("pattern", ["*.tar", f"{bundle.BUILT}*"])
-def test_a_damaged_bundle_is_built_anew(package: Path, tmp_path: Path, pattern: str, damage: bytes) -> None:
+def test_damaged_bundle_is_rebuilt(package: Path, tmp_path: Path, pattern: str, damage: bytes) -> None:
     made = build(tmp_path / "kept", package, tmp_path)
     content = made.file.read_bytes()
     next((tmp_path / "kept").glob(pattern)).write_bytes(damage)
@@ -68,7 +68,7 @@ def test_a_damaged_bundle_is_built_anew(package: Path, tmp_path: Path, pattern: 
     assert made.file.read_bytes() == content
 
 
-def test_who_built_what_is_forgotten_in_time(package: Path, tmp_path: Path) -> None:
+def test_old_build_markers_are_deleted_but_bundles_are_kept(package: Path, tmp_path: Path) -> None:
     made = build(tmp_path / "kept", package, tmp_path)
     (old,) = (tmp_path / "kept").glob(f"{bundle.BUILT}*")
     os.utime(old, (1, 1))
@@ -77,7 +77,7 @@ def test_who_built_what_is_forgotten_in_time(package: Path, tmp_path: Path) -> N
     assert (old.exists(), made.file.exists()) == (False, True)  # a stack's state names the bundle's file
 
 
-def test_processes_that_build_at_once_do_not_mind_each_other(package: Path, tmp_path: Path) -> None:
+def test_concurrent_builds_do_not_interfere(package: Path, tmp_path: Path) -> None:
     (package / "c.py").write_text("c = 1\n" * 2000)
     with ThreadPoolExecutor(8) as pool:
         made = list(pool.map(lambda _: build(tmp_path / "kept", package, tmp_path), range(32)))
@@ -85,7 +85,7 @@ def test_processes_that_build_at_once_do_not_mind_each_other(package: Path, tmp_
     assert len(list((tmp_path / "kept").iterdir())) == 2
 
 
-def test_the_bundle_runs_where_nothing_else_is(tmp_path: Path) -> None:
+def test_bundle_runs_without_the_repository(tmp_path: Path) -> None:
     with tarfile.open(build(tmp_path / "kept").file) as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)
         archive.extractall(tmp_path)  # noqa: S202
@@ -96,7 +96,7 @@ def test_the_bundle_runs_where_nothing_else_is(tmp_path: Path) -> None:
     assert "kube-ha-agent" in answer.stdout
 
 
-def test_the_bundle_has_all_that_its_modules_import(tmp_path: Path) -> None:
+def test_bundle_imports_no_excluded_module(tmp_path: Path) -> None:
     with tarfile.open(build(tmp_path / "kept").file) as archive:
         sources = [archive.extractfile(entry).read() for entry in archive]
     imports = (node for source in sources for node in ast.walk(ast.parse(source)) if isinstance(node, ast.ImportFrom))
@@ -105,14 +105,12 @@ def test_the_bundle_has_all_that_its_modules_import(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("module", [worker, worker_files, draining, worker_drain])
-def test_a_change_for_workers_replaces_no_control_plane_node(module, tmp_path: Path) -> None:
+def test_worker_modules_are_not_in_the_control_plane_bundle(module, tmp_path: Path) -> None:
     with tarfile.open(build(tmp_path / "kept").file) as archive:
         assert f"{module.__name__.replace('.', '/')}.py" not in archive.getnames()
 
 
-def test_programs_that_the_agent_starts_do_not_import_its_libraries(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
+def test_child_processes_do_not_inherit_pythonpath(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
     monkeypatch.setattr(__main__, "create_context", lambda *_: sys.exit(subprocess.check_output(["env"])))
     with pytest.raises(SystemExit) as started:
@@ -122,18 +120,18 @@ def test_programs_that_the_agent_starts_do_not_import_its_libraries(
 
 
 @pytest.mark.parametrize("module", ["etcd.hand_over", "kubernetes.shutdown"])
-def test_what_a_unit_runs_at_stop_needs_no_library(module: str) -> None:
+def test_stop_commands_import_no_third_party_library(module: str) -> None:
     code = f"import sys, kube_ha.node.agent.{module}; print('pydantic' in sys.modules, 'cryptography' in sys.modules)"
     answer = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert answer.stdout.split() == ["False", "False"]
 
 
-def test_the_loopback_belongs_to_the_passthrough() -> None:
+def test_etcd_leaves_the_loopback_client_port_to_the_local_proxy() -> None:
     assert options()["listen-client-urls"] == "https://10.0.1.11:2379"
     assert options()["listen-metrics-urls"] == "http://10.0.1.11:2381,http://127.0.0.1:2381"
 
 
-def test_clients_and_peers_are_trusted_by_different_authorities() -> None:
+def test_clients_and_peers_use_different_cas() -> None:
     client, peer = options()["client-transport-security"], options()["peer-transport-security"]
     assert isinstance(client, dict)
     assert isinstance(peer, dict)

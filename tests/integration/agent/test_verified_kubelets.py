@@ -1,4 +1,4 @@
-"""API servers insist on verified kubelets where all can be: logs of the others would be out of reach."""
+"""API servers verify kubelet certificates only once all kubelets have one. Otherwise logs would be unreachable."""
 
 import socket
 import ssl
@@ -33,15 +33,15 @@ def context(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
     return idle_member(tmp_path)
 
 
-def test_a_new_cluster_insists_from_the_start(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_new_cluster_verifies_kubelets_from_the_start(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     assert verification_enabled(context)
-    # So does the next master, which may find the Node of the first.
+    # The next control plane node also verifies, although it may find the Node of the first.
     monkeypatch.setattr(verified_kubelets, "has_nodes", lambda _: True)
     (context.paths.state / "kubelets-verified").unlink()
     assert verification_enabled(context)
 
 
-def test_a_cluster_with_older_machines_insists_once_the_last_of_them_is_gone(
+def test_existing_cluster_verifies_kubelets_once_all_have_certificates(
     context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(verified_kubelets, "has_nodes", lambda _: True)
@@ -51,21 +51,21 @@ def test_a_cluster_with_older_machines_insists_once_the_last_of_them_is_gone(
     assert verification_enabled(context)
 
 
-def test_a_silent_cloud_changes_nothing(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
-    silent = Mock(side_effect=CloudError("no answer"))
+def test_unreachable_cloud_does_not_change_verification(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+    unreachable = Mock(side_effect=CloudError("no answer"))
 
-    monkeypatch.setattr(verified_kubelets, "all_verified", silent)
+    monkeypatch.setattr(verified_kubelets, "all_verified", unreachable)
     assert not verification_enabled(context)
     monkeypatch.undo()
     monkeypatch.setattr(verified_kubelets, "has_nodes", lambda _: False)
     assert verification_enabled(context)
-    monkeypatch.setattr(verified_kubelets, "all_verified", silent)
+    monkeypatch.setattr(verified_kubelets, "all_verified", unreachable)
     assert verification_enabled(context)
 
 
 @pytest.fixture
 def port(tmp_path: Path) -> Iterator[int]:
-    """Where the kubelets of `HOSTS` listen, but for one."""
+    """The port on which the fake kubelets of `HOSTS` listen, except "silent"."""
     own, others = (parse_ca(authority_secret(name), name) for name in ("kubernetes", "another"))
     (tmp_path / PKI).mkdir(parents=True)
     (tmp_path / PKI / "ca.crt").write_bytes(own.certificate)
@@ -80,7 +80,7 @@ def port(tmp_path: Path) -> Iterator[int]:
 
 
 def serve(listener: socket.socket, pair: KeyPair, file: Path) -> None:
-    """One handshake."""
+    """Serve one TLS handshake."""
     file.write_bytes(pair.certificate + pair.key)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(file)
@@ -90,7 +90,7 @@ def serve(listener: socket.socket, pair: KeyPair, file: Path) -> None:
         return
 
 
-def test_only_a_kubelet_with_a_certificate_of_the_ca_counts(
+def test_only_a_kubelet_with_a_cluster_ca_certificate_is_verified(
     port: int, context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(verified_kubelets, "PORT", port)

@@ -1,4 +1,4 @@
-"""Certificate authorities as the program's PKI makes them, for tests."""
+"""Test CAs in the format of the program's PKI."""
 
 import json
 from datetime import UTC, datetime, timedelta
@@ -10,19 +10,19 @@ from cryptography.x509.oid import NameOID
 
 
 def authority_secret(name: str) -> bytes:
-    """A self-signed authority as the secret that holds it."""
+    """Return the secret of a new self-signed CA."""
     certificate, key = generation(name)
     return json.dumps({"certificate": certificate, "key": key}).encode()
 
 
 def public_key() -> str:
-    """That of a new pair, PEM."""
+    """Return the public key of a new key pair, as PEM."""
     form = serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo
     return ec.generate_private_key(ec.SECP256R1()).public_key().public_bytes(*form).decode()
 
 
 def generation(name: str) -> tuple[str, str]:
-    """Certificate and key of a self-signed authority, PEM."""
+    """Return the certificate and key of a new self-signed CA, as PEM."""
     key = ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
     now = datetime.now(UTC)
@@ -38,8 +38,8 @@ def generation(name: str) -> tuple[str, str]:
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .sign(key, hashes.SHA256())
     )
-    traditional, open_to_all = serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption()
+    traditional, unencrypted = serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption()
     return (
         certificate.public_bytes(serialization.Encoding.PEM).decode(),
-        key.private_bytes(serialization.Encoding.PEM, traditional, open_to_all).decode(),
+        key.private_bytes(serialization.Encoding.PEM, traditional, unencrypted).decode(),
     )

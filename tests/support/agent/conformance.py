@@ -11,7 +11,9 @@ PARTS = (interface.ObjectStore, interface.Secrets, interface.Volume, interface.N
 
 
 def parameters(function):
-    return [(one.name, one.kind, one.default) for one in signature(function).parameters.values()]
+    return [
+        (parameter.name, parameter.kind, parameter.default) for parameter in signature(function).parameters.values()
+    ]
 
 
 class Conformance:
@@ -19,19 +21,19 @@ class Conformance:
     """A prefix below which the machine may write."""
 
     @pytest.mark.parametrize("part", PARTS)
-    def test_it_has_every_method_with_the_protocols_parameters(self, cloud, part):
+    def test_adapter_implements_every_protocol_method(self, cloud, part):
         for name, method in vars(part).items():
             if isfunction(method) and not name.startswith("_"):
                 assert parameters(getattr(cloud, name)) == parameters(method)[1:], name
 
-    def test_of_two_that_create_an_object_one_wins(self, cloud):
+    def test_conditional_create_fails_if_the_object_exists(self, cloud):
         key = f"{self.folder}/created"
         etag = cloud.put(key, b"one", if_absent=True)
         with pytest.raises(ConflictError):
             cloud.put(key, b"two", if_absent=True)
         assert cloud.get(key) == (b"one", etag)
 
-    def test_of_two_that_replace_an_object_one_wins(self, cloud):
+    def test_conditional_replace_fails_with_a_stale_etag(self, cloud):
         key = f"{self.folder}/replaced"
         etag = cloud.put(key, b"one")
         cloud.put(key, b"two", if_match=etag)
@@ -50,7 +52,7 @@ class Conformance:
         with pytest.raises(NotFoundError):
             cloud.get(f"{prefix}b")
 
-    def test_a_file_comes_back_unchanged(self, cloud, tmp_path):
+    def test_uploaded_file_is_downloaded_unchanged(self, cloud, tmp_path):
         (tmp_path / "up").write_bytes(bytes(range(256)) * 100)
         cloud.upload(f"{self.folder}/file", str(tmp_path / "up"))
         cloud.download(f"{self.folder}/file", str(tmp_path / "down"))
@@ -60,7 +62,7 @@ class Conformance:
         with pytest.raises(CloudError):
             cloud.secret("no-such-secret")
 
-    def test_a_machine_knows_who_it_is_and_that_it_is_not_ending(self, cloud):
+    def test_instance_is_described_and_not_terminating(self, cloud):
         instance = cloud.instance()
         assert all((instance.id, instance.group, instance.zone, instance.address))
         assert cloud.ending() is False

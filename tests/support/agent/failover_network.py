@@ -1,7 +1,4 @@
-"""A node, a pod on it and three API servers, each a network namespace: run by test_api_failover.py.
-
-Prints, as JSON, what clients in the pod and on the node meet when one API server falls silent.
-"""
+"""Print, as JSON, what clients see when one of three API servers stops responding. Run by test_api_failover.py."""
 
 import ctypes
 import json
@@ -22,7 +19,7 @@ SERVICE = "10.96.0.1"
 SERVERS = [("10.77.0.1", 6443), ("10.77.0.2", 6443), ("10.77.0.3", 6443)]
 SILENT = SERVERS[2]
 CLIENTS = 16
-"""So many that each server has some, but for once in 2,000 runs."""
+"""Enough clients that each server gets some, except once in 2,000 runs."""
 
 WORLD = f"""
 ip link set lo up
@@ -88,7 +85,7 @@ def run(line: str, stdin: str | None = None) -> None:
 
 @contextmanager
 def inside(process: int) -> Iterator[None]:
-    """Sockets that are made meanwhile belong to the network of another process."""
+    """Create the sockets of this block in the network namespace of another process."""
     enter = ctypes.CDLL(None, use_errno=True).setns
     with Path("/proc/self/ns/net").open() as own, Path(f"/proc/{process}/ns/net").open() as other:
         assert enter(other.fileno(), 0) == 0, os.strerror(ctypes.get_errno())
@@ -99,34 +96,34 @@ def inside(process: int) -> Iterator[None]:
 
 
 def clients(number: int = CLIENTS) -> list[socket.socket]:
-    """Connections to the Service that are being made."""
+    """Start non-blocking connections to the Service."""
     found = [socket.socket() for _ in range(number)]
-    for one in found:
-        one.setblocking(False)
-        one.connect_ex((SERVICE, 443))
+    for client in found:
+        client.setblocking(False)
+        client.connect_ex((SERVICE, 443))
     return found
 
 
 def said(found: list[socket.socket], seconds: float = 5) -> list[str]:
-    """What each hears within so long."""
-    until, heard = time.monotonic() + seconds, dict.fromkeys(found, "nothing")
-    while waiting := [one for one, what in heard.items() if what == "nothing"]:
+    """Return what each client receives within `seconds`."""
+    until, received = time.monotonic() + seconds, dict.fromkeys(found, "nothing")
+    while waiting := [client for client, data in received.items() if data == "nothing"]:
         ready, _, _ = select.select(waiting, [], [], max(until - time.monotonic(), 0))
         if not ready:
             break
-        for one in ready:
+        for client in ready:
             try:
-                heard[one] = one.recv(100).decode()
+                received[client] = client.recv(100).decode()
             except OSError as error:
-                heard[one] = type(error).__name__
-    return list(heard.values())
+                received[client] = type(error).__name__
+    return list(received.values())
 
 
 def main() -> None:
-    """Everything that happens, in order."""
+    """Build network namespaces for a node, a pod and the API servers, and run the scenario."""
     spaces = [subprocess.Popen(["unshare", "--net", "sleep", "120"]) for _ in range(2)]
     own = Path("/proc/self/ns/net").readlink()
-    eventually(lambda: all(Path(f"/proc/{one.pid}/ns/net").readlink() != own for one in spaces), "own networks")
+    eventually(lambda: all(Path(f"/proc/{item.pid}/ns/net").readlink() != own for item in spaces), "own networks")
     pod, outside = spaces
     for line in WORLD.replace("POD", str(pod.pid)).replace("OUTSIDE", str(outside.pid)).strip().splitlines():
         run(line)
@@ -156,10 +153,10 @@ def main() -> None:
         begun += clients()
     result["begun"] = sorted(set(said(begun)))
     listening = said(kept, 2)
-    result["listening"] = sorted({(server == SILENT[0], what) for server, what in zip(before, listening, strict=True)})
-    for one in kept:
+    result["listening"] = sorted({(server == SILENT[0], data) for server, data in zip(before, listening, strict=True)})
+    for item in kept:
         with suppress(ConnectionError):
-            one.send(b"?")
+            item.send(b"?")
     answers = said(kept)
     result["asking"] = sorted({answer for server, answer in zip(before, answers, strict=True) if server != SILENT[0]})
 
@@ -176,7 +173,7 @@ def main() -> None:
 
 
 def changed() -> bool:
-    """Whether the node sends clients elsewhere than kube-proxy does."""
+    """Return whether the failover rules override kube-proxy's rules."""
     with suppress(subprocess.CalledProcessError):
         table = subprocess.run(
             ["nft", "list", "set", "ip", api_failover.TABLE, "service"], check=True, capture_output=True, text=True

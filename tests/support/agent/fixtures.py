@@ -1,4 +1,4 @@
-"""Three machines that carry a member each, on loopback addresses of their own."""
+"""Fixtures for three machines that each run an etcd member on their own loopback address."""
 
 import random
 import shutil
@@ -29,11 +29,11 @@ from tests.support.agent.memory_cloud import SOMEWHERE, MemoryCloud
 from tests.support.agent.processes import Processes, eventually
 
 ME, OTHER, THIRD = (Peer(name=f"member-{i}", zone="z", address=f"10.0.{i}.21") for i in (1, 2, 3))
-"""Members of whom nobody is there; tests look at one."""
+"""Members that do not run. Tests use the context of the first."""
 
 
 def document(name: str, members: tuple[Peer, ...], uid: str = "u1", role: Role = Role.MEMBER) -> Machine:
-    """A machine document in which `name` is one of `members`."""
+    """Return a machine document in which `name` is one of `members`."""
     me = next((member for member in members if member.name == name), Peer(name=name, zone="z", address="127.0.0.1"))
     return Machine(
         cloud="local", cluster="test", uid=uid, bucket="b", role=role, name=name, zone=me.zone, address=me.address,
@@ -47,7 +47,7 @@ def document(name: str, members: tuple[Peer, ...], uid: str = "u1", role: Role =
 
 
 def context_of(machine: Machine, folder: Path, cloud: Callable[[Instance], MemoryCloud] = MemoryCloud) -> Context:
-    """What an agent on this machine has in hand, before it has started a process."""
+    """Return the agent's context on this machine, before any process has started."""
     instance = Instance("i-1", "g", machine.name, machine.zone, machine.address, "t", "t", machine.provider_id)
     return Context(
         machine=machine, cloud=cloud(instance), instance=instance,
@@ -56,7 +56,7 @@ def context_of(machine: Machine, folder: Path, cloud: Callable[[Instance], Memor
 
 
 def idle_member(folder: Path) -> Context:
-    """`ME`, without a process or a network."""
+    """Return the context of `ME`, without a process or a network."""
     return context_of(document(ME.name, (ME, OTHER, THIRD)), folder)
 
 
@@ -74,7 +74,7 @@ class World:
         self.steps: dict[str, Etcd] = {}
 
     def machine(self, name: str, members: tuple[Peer, ...] | None = None) -> Context:
-        """Boot a machine up to the step before etcd; its volume is whatever is in its folder."""
+        """Boot a machine up to the step before etcd. Its folder serves as its volume."""
         context = context_of(document(name, members or self.members), self.folder / name, self.cloud)
         paths = context.paths
         paths.etcd_volume.mkdir(parents=True, exist_ok=True)
@@ -88,7 +88,7 @@ class World:
         return context
 
     def cloud(self, instance: Instance) -> MemoryCloud:
-        """What one machine asks."""
+        """Return the cloud client of a machine."""
         return MemoryCloud(instance, self.objects, self.secrets)
 
     def form(self) -> None:
@@ -103,7 +103,7 @@ class World:
         self.await_healthy(*self.machines)
 
     def insist(self, context: Context) -> None:
-        """Bring a machine's etcd up as the agent's loop does: members wait for each other."""
+        """Retry the etcd step as the agent's loop does, because members wait for each other."""
         while True:
             try:
                 self.steps[context.machine.name].run(context)
@@ -112,11 +112,11 @@ class World:
                 time.sleep(0.1)
 
     def kill(self, name: str) -> None:
-        """End a machine's etcd as the machine's death would."""
+        """Kill a machine's etcd, as a machine failure would."""
         self.processes(name).kill(UNIT)
 
     def wipe(self, name: str) -> None:
-        """Lose a volume's content."""
+        """Delete the content of a machine's volume."""
         shutil.rmtree(self.machines[name].paths.etcd_volume)
 
     def processes(self, name: str) -> Processes:
@@ -132,7 +132,7 @@ class World:
             eventually(partial(self.healthy, name), f"{name} is healthy")
 
     def etcdctl(self, name: str, *words: str) -> str:
-        """What etcdctl prints, asked of one member."""
+        """Run etcdctl against one member and return its output."""
         context = self.machines[name]
         return cluster(context).etcdctl._run((client_url(context.machine.address),), *words, timeout=30).strip()
 
@@ -143,7 +143,7 @@ class World:
         return self.etcdctl(by, "get", key, "--print-value-only")
 
     def snapshot(self) -> Snapshot:
-        """Take one as a member does."""
+        """Take a snapshot as a member does."""
         context = self.machines["member-1"]
         with (held := snapshot_lock(context)).hold(PURPOSE, lock_seconds(context.machine.address)):
             return take(context, held, context.machine.address, Reason.REQUEST)
@@ -152,7 +152,7 @@ class World:
         return Record.model_validate_json(self.cloud(SOMEWHERE).get(Keys("u1").record)[0])
 
     def listed(self, by: str) -> dict[str, int]:
-        """Members and their IDs in the list of the member `by`."""
+        """Return the ID of each voting member, as the member `by` lists them."""
         context = self.machines[by]
         answer = cluster(context).etcdctl.member_list((client_url(context.machine.address),))
         return {member.name: member.id for member in answer.members if not member.learner}
@@ -164,10 +164,10 @@ class World:
 
 @pytest.fixture
 def world(tmp_path: Path) -> Iterator[World]:
-    """An empty world whose processes end with the test."""
-    made = World(tmp_path)
-    yield made
-    made.end()
+    """A set of machines that have not booted yet. Their processes stop when the test ends."""
+    result = World(tmp_path)
+    yield result
+    result.end()
 
 
 @pytest.fixture

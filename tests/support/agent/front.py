@@ -1,4 +1,4 @@
-"""The real HAProxy of a balancer, and of a master's passthrough, before servers on loopback addresses."""
+"""Run a real HAProxy as a load balancer or as the local etcd proxy, in front of servers on loopback addresses."""
 
 import re
 import shutil
@@ -19,7 +19,7 @@ from tests.support.rendering.fixtures import BALANCERS, document, scripted
 
 
 def start(configuration: str, folder: Path, stack: ExitStack, clock: ScriptClock | None = None) -> None:
-    """HAProxy runs until `stack` ends."""
+    """Run HAProxy until `stack` closes."""
     binary = shutil.which("haproxy", path="/usr/sbin:/usr/bin")
     if binary is None:
         pytest.skip("haproxy is not installed")
@@ -32,7 +32,7 @@ def start(configuration: str, folder: Path, stack: ExitStack, clock: ScriptClock
 
 
 def start_passthrough(machine: Machine, folder: Path, stack: ExitStack, clock: ScriptClock | None = None) -> int:
-    """The port of this machine's; its administrator's socket is `admin.sock` in the folder."""
+    """Start the machine's local etcd proxy and return its port. Its admin socket is `admin.sock` in `folder`."""
     (port,) = free_ports(1)
     text = local_proxy.render(machine).replace(local_proxy.SOCKET, str(folder / "admin.sock"))
     text = text.replace("127.0.0.1:2379", f"127.0.0.1:{port}")
@@ -41,7 +41,7 @@ def start_passthrough(machine: Machine, folder: Path, stack: ExitStack, clock: S
 
 
 class Front:
-    """Runs until `stack` ends. Unless it `asks` for /readyz, without TLS, a port that takes connections is enough."""
+    """A load balancer that runs until `stack` closes. It checks /readyz over HTTP if `asks` is set, or else only TCP."""
 
     def __init__(
         self,
@@ -58,20 +58,20 @@ class Front:
         assert machine.balancing is not None
         balancing = machine.balancing.model_copy(update={"masters": tuple(masters)})
         text = haproxy.render(machine.model_copy(update={"balancing": balancing})).partition("listen metrics")[0]
-        for ours, here in (
+        for original, replacement in (
             (haproxy.SOCKET, str(self._socket)),
             ("check-ssl verify none", ""),
             ("bind :6443", f"bind {address}:6443"),
         ):
-            assert ours in text
-            text = text.replace(ours, here)
+            assert original in text
+            text = text.replace(original, replacement)
         kept = [line for line in text.splitlines() if asks or ("httpchk" not in line and "http-check" not in line)]
         start(scripted("\n".join(kept) + "\n", folder), folder, stack, clock)
 
     def tell(self, command: str) -> None:
-        """Give HAProxy a command as its administrator."""
+        """Send a command to HAProxy's admin socket."""
         query_haproxy(command, str(self._socket))
 
     def up(self) -> list[str]:
-        """Names of the masters that are in service."""
+        """Return the names of the control plane nodes that are in service."""
         return haproxy.up_servers(query_haproxy("show stat", str(self._socket))) if self._socket.exists() else []

@@ -1,4 +1,4 @@
-"""Recorded answers and a fake clock for the check of etcd's leader."""
+"""Scripted responses and a fake clock for the etcd leader check."""
 
 from collections.abc import Callable
 from types import SimpleNamespace
@@ -12,7 +12,7 @@ LED, NO_LEADER, NONE = LeaderStatus.LED, LeaderStatus.NO_LEADER, LeaderStatus.NO
 
 
 class Asked(MemberCheck):
-    """A member that says what it is told to."""
+    """Fake member check that returns the given statuses in order, and then repeats the last."""
 
     def __init__(self, *answers: LeaderStatus) -> None:
         self.answers = list(answers)
@@ -33,10 +33,10 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Callable[[float], None]:
 
 
 def states(watch: Watch, clock: Callable[[float], None], *times: float) -> list[str]:
-    """What balancers hear after a round at each time."""
-    said = []
+    """Run one round at each time and return the states that load balancers would receive."""
+    result = []
     for now in times:
         clock(now)
         watch.once()
-        said.append(watch.state().decode().strip())
-    return said
+        result.append(watch.state().decode().strip())
+    return result

@@ -1,7 +1,4 @@
-"""A machine's network under the real systemd-networkd, in namespaces of its own: run by test_reserved_address.py.
-
-Prints, as JSON, which addresses and routes there are after each event.
-"""
+"""Print, as JSON, the addresses and routes after each systemd-networkd event. Run by test_reserved_address.py."""
 
 import json
 import subprocess
@@ -17,7 +14,7 @@ from tests.support.agent.memory_cloud import MemoryCloud
 
 RESERVED = "10.77.16.16"
 
-# The route as DHCP makes it.
+# The route is the same as DHCP would create.
 NETPLAN = """\
 [Match]
 Name=ens5
@@ -32,7 +29,7 @@ Metric=100
 
 
 class Network(MemoryCloud):
-    """The address is this machine's as far as EC2 is concerned."""
+    """Fake cloud in which EC2 has already assigned the address to this machine."""
 
     def take_address(self, address: str) -> None:
         for command in aws_network.commands("ens5", address, "10.77.16.0/20"):
@@ -49,7 +46,7 @@ def start(line: str) -> subprocess.Popen[bytes]:
 
 
 def settled() -> None:
-    """Wait until networkd has done all that it was told to."""
+    """Wait until networkd has configured the link."""
     for _ in range(100):
         answer = subprocess.run(["networkctl", "--json=short", "status", "ens5"], capture_output=True, check=False)
         if answer.returncode == 0 and json.loads(answer.stdout)["AdministrativeState"] == "configured":
@@ -64,7 +61,7 @@ def network() -> list[str]:
 
 
 def boot() -> subprocess.Popen[bytes]:
-    """networkd with what netplan tells it."""
+    """Start networkd with the configuration that netplan would write."""
     run("mount --make-rprivate /")
     for folder in ("/run", "/etc/systemd/network"):
         run(f"mount -t tmpfs none {folder}")
@@ -87,31 +84,31 @@ def main() -> None:
     context = idle_member(Path("/run/agent"))
     context.machine = context.machine.model_copy(update={"address": RESERVED})
     context.cloud = Network(context.instance)
-    said = {}
+    result = {}
 
     context.cloud.take_address(RESERVED)
-    said["taken"] = network()
+    result["taken"] = network()
     run("networkctl reconfigure ens5")
     settled()
-    said["reconfigured, not told"] = network()
+    result["reconfigured, not told"] = network()
     Identity().tick(context)
-    said["after a tick"] = network()
+    result["after a tick"] = network()
 
     networkd.keep_static_addresses(Path("/"), Log(console=None))
     for command in ("reload", "reconfigure ens5"):
         run(f"networkctl {command}")
         settled()
-        said[command.split()[0]] = network()
+        result[command.split()[0]] = network()
     service.terminate()
     service.wait()
     start("/lib/systemd/systemd-networkd")
     settled()
-    said["restart"] = network()
+    result["restart"] = network()
 
     run("ip route delete default metric 50")
     Identity().tick(context)
-    said["without its route, after a tick"] = network()
-    print(json.dumps(said))
+    result["without its route, after a tick"] = network()
+    print(json.dumps(result))
 
 
 if __name__ == "__main__":

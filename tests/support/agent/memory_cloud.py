@@ -1,4 +1,4 @@
-"""A cloud in memory: an object store with conditional writes, secrets, and switches to make it fail."""
+"""An in-memory cloud, with conditional object writes, secrets and switchable failures."""
 
 import itertools
 from collections.abc import Collection
@@ -22,16 +22,16 @@ class MemoryCloud:
         self.down = False
         self.reports: list[tuple[bool, str, str]] = []
         self.warnings: Collection[str] = ()
-        """As reported last."""
+        """Subjects of the warnings in the last report."""
         self.replacements: list[str] = []
         self.device = ""
         self.network: dict[str, str] = {}
-        """Routes: CIDR → address."""
+        """Next-hop address of each routed CIDR."""
         self.is_ending = False
         self.stayed = 0
-        """How often it asked for more time before its end."""
+        """Number of times the machine postponed its termination."""
         self.clock = 0.0
-        """By which it dates what is written."""
+        """Timestamp that written objects receive."""
         self._written: dict[str, float] = {}
         self._etags = itertools.count()
 
@@ -96,7 +96,7 @@ class MemoryCloud:
         return b"wrapped " + bytes(byte ^ 0xFF for byte in content)
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """As only an owner may."""
+        """Decrypt the content. In a real cloud, only an owner may do this."""
         return bytes(byte ^ 0xFF for byte in wrapped.removeprefix(b"wrapped "))
 
     def report(

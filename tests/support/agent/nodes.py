@@ -1,4 +1,4 @@
-"""Nodes as an API server lists them."""
+"""Node objects as an API server lists them."""
 
 from datetime import datetime
 from typing import Any
@@ -10,7 +10,7 @@ def node(
     name: str, *, master: bool = False, address: str | None = None, ready: bool | str = True,
     since: datetime | None = None, message: str = "", **spec: Any,
 ) -> dict[str, Any]:  # fmt: skip
-    """`ready`, `since` and `message` are of its condition Ready; what is None in `spec` is left out."""
+    """Return a Node. `ready`, `since` and `message` set its Ready condition. None values in `spec` are omitted."""
     addresses = {"Hostname": name, "InternalIP": address}
     condition = {"type": "Ready", "status": str(ready), "message": message}
     if since is not None:

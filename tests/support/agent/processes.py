@@ -1,4 +1,4 @@
-"""Services as plain processes: what systemd does with the agent's etcd unit, without systemd."""
+"""Run the agent's etcd unit as a plain process, without systemd."""
 
 import json
 import os
@@ -25,7 +25,7 @@ class Processes:
     def __init__(self, log: Path) -> None:
         self._log = log
         self._runs: list[tuple[float, int]] = []
-        """When each began since the machine booted, and where in the log."""
+        """Start time and log offset of each run since the machine booted."""
         self._units: dict[str, str] = {}
         self._running: dict[str, subprocess.Popen[bytes]] = {}
 
@@ -67,7 +67,7 @@ class Processes:
             self._running.pop(unit).wait(10)
 
     def kill(self, unit: str) -> None:
-        """What a machine's death does, too."""
+        """Kill the process and forget earlier runs, as a machine failure would."""
         self._runs.clear()
         if unit in self._running:
             self._running[unit].kill()
@@ -79,20 +79,22 @@ class Processes:
         self._running[unit].send_signal(signal.SIGCONT)
 
     def output_end(self, unit: str, since: float) -> str:
-        begun = next((place for at, place in self._runs if at >= since), None)
-        said = "" if begun is None else self._log.read_bytes()[begun:].decode(errors="replace")
-        return "\n".join(said.splitlines()[-OUTPUT_LINES:])
+        start = next((offset for at, offset in self._runs if at >= since), None)
+        output = "" if start is None else self._log.read_bytes()[start:].decode(errors="replace")
+        return "\n".join(output.splitlines()[-OUTPUT_LINES:])
 
     def active(self, unit: str) -> bool:
         return unit in self._running and self._running[unit].poll() is None
 
 
 def _on_loopback(configuration: Path) -> Path:
-    """All share 127.0.0.1: it can be only one machine's metrics address, and is every connection's source."""
+    """Adapt the configuration to a shared 127.0.0.1, which is the source of all connections and cannot serve all
+    metrics.
+    """
     options = json.loads(configuration.read_text())
     options["listen-metrics-urls"] = options["listen-metrics-urls"].split(",")[0]
     options["peer-transport-security"]["skip-client-san-verification"] = True
-    # Where machines have other addresses than loopback's, each dials from its own and can be cut off.
+    # With non-loopback addresses, each member connects from its own address, so a test can isolate it.
     options["feature-gates"] += ",SetMemberLocalAddr=true"
     adapted = configuration.with_name("loopback.json")
     adapted.write_text(json.dumps(options))
@@ -105,11 +107,11 @@ def eventually(condition: Callable[[], object], what: str) -> None:
 
 
 def in_namespaces(*command: str | Path, timeout: float = 60) -> list[str]:
-    """The lines that a command prints which has a network, mounts and processes of its own."""
+    """Run a command in new network, mount and PID namespaces, and return its output lines."""
     if os.geteuid() != 0:
         pytest.skip("needs root")
-    # With a /proc of its own: by this machine's, nsenter would enter whatever has the same process ID here.
-    own = ["unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
-    answer = subprocess.run([*own, *command], capture_output=True, text=True, check=False, timeout=timeout)
+    # Mount a new /proc. With the host's /proc, nsenter would enter the host process that has the same ID.
+    unshare = ["unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
+    answer = subprocess.run([*unshare, *command], capture_output=True, text=True, check=False, timeout=timeout)
     assert answer.returncode == 0, answer.stderr
     return answer.stdout.splitlines()

@@ -1,4 +1,4 @@
-"""A balancer's real Nginx or Envoy, led by the agent, before control plane nodes on loopback addresses."""
+"""Run a real nginx or Envoy, driven by the agent, in front of fake control plane nodes on loopback addresses."""
 
 import os
 import re
@@ -31,7 +31,7 @@ MODULE = Path("/usr/lib/nginx/modules/ngx_stream_module.so")
 
 
 class UntilTheEnd(Background):
-    """Its thread does nothing after the test: it would go on with the next one's nodes."""
+    """Background task that stops with its test. Otherwise it would check the nodes of the next test."""
 
     over: threading.Event
 
@@ -57,12 +57,12 @@ class NginxService(Processes):
         self._running[unit] = process
         self._stack.callback(process.wait)
         self._stack.callback(process.terminate)
-        # As systemd, which waits for it.
+        # Wait for the PID file, as systemd does.
         eventually(lambda: self._pid_file.exists() and self._pid_file.read_text() != "", "Nginx runs")
 
     def reload(self, unit: str) -> None:
         self.reloads += 1
-        # As systemd, which does not wait for the new worker.
+        # Do not wait for the new worker, because systemd does not either.
         threading.Timer(0.05, self._running[unit].send_signal, [signal.SIGHUP]).start()
 
 
@@ -112,7 +112,7 @@ def nginx_service(nodes: Nodes, port: int, status: int, stack: ExitStack, monkey
 
 
 class Balancer:
-    """One that runs."""
+    """A running load balancer."""
 
     def __init__(self, proxy: Proxy, nodes: Nodes, stack: ExitStack, monkeypatch: pytest.MonkeyPatch) -> None:
         self.nodes = nodes
@@ -149,30 +149,30 @@ class Balancer:
         return True
 
     def leads_to(self, *names: str) -> None:
-        """Wait until it leads to these alone."""
+        """Wait until the load balancer routes to exactly these nodes."""
         eventually(lambda: list(self.front.up()) == list(names) and self.reached() == set(names), f"to {names}")
 
     def reached(self) -> set[str]:
-        """The nodes that answer new clients."""
+        """Return the names of the nodes that serve new connections."""
         return set(self.connections(6))
 
     def connections(self, count: int) -> dict[str, ssl.SSLSocket]:
-        """Node → a connection to it, of so many that are made."""
+        """Open `count` connections and return one for each node that was reached, by name."""
         found = {}
         for _ in range(count):
             plain = self._stack.enter_context(socket.create_connection(("127.0.0.1", self.port), HANG_SECONDS))
-            # One to a node that is just being left out ends as it begins.
+            # A connection to a node that is just being removed is closed immediately.
             with suppress(OSError):
-                made = self._stack.enter_context(self._tls.wrap_socket(plain, server_hostname="127.0.0.1"))
-                said = str(made.getpeercert())
-                name = next(peer.name for peer in self.nodes.peers if peer.address in said)
-                found[name] = made
-                self.opened.append((name, made))
+                connection = self._stack.enter_context(self._tls.wrap_socket(plain, server_hostname="127.0.0.1"))
+                certificate = str(connection.getpeercert())
+                name = next(peer.name for peer in self.nodes.peers if peer.address in certificate)
+                found[name] = connection
+                self.opened.append((name, connection))
         return found
 
 
 def lives(connection: ssl.SSLSocket) -> bool:
-    """Whether a request is answered over it."""
+    """Return whether a request over the connection gets a response."""
     try:
         connection.sendall(b"GET /version HTTP/1.1\r\nHost: kubernetes\r\n\r\n")
         return connection.recv(1000).startswith(b"HTTP/1.1 ")

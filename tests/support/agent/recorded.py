@@ -1,4 +1,4 @@
-"""A control plane node without processes, and steps that only record what they are asked."""
+"""A control plane node without processes, and steps that only record their calls."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -13,10 +13,10 @@ MEMBERS = tuple(Peer(name=f"master-{i}", zone=f"zone-{i}", address=f"10.0.{i}.21
 
 
 class Recorded(Step):
-    """A step that does what the test says."""
+    """A step that records its calls, with an error and a message that the test controls."""
 
     def __init__(self, name: str, calls: list[str]) -> None:
-        # A step's name is its class's; here each instance is a step of its own.
+        # `name` is normally a class attribute. Here each instance is a different step.
         self.name = name  # type: ignore[misc]
         self.calls = calls
         self.error: Exception | None = None

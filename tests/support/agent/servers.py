@@ -1,4 +1,4 @@
-"""Servers on loopback addresses that end with their test."""
+"""Servers on loopback addresses that stop when their test ends."""
 
 import socket
 import threading
@@ -7,7 +7,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
 class Greeter:
-    """Says its address to whoever connects, and holds the connection."""
+    """TCP server that sends its address to each client and keeps the connection open."""
 
     def __init__(self, address: str, port: int, stack: ExitStack) -> None:
         self._address, self._stack, self._silent = address, stack, threading.Event()
@@ -27,7 +27,7 @@ class Greeter:
                 continue
 
     def fall_silent(self) -> None:
-        """Answer no packet that would begin a connection: the kernel drops them once the listener's queue is full."""
+        """Stop responding to new connections. The kernel drops SYN packets once the listen queue is full."""
         self._silent.set()
         self._thread.join()
         self._listener.listen(0)
@@ -41,7 +41,7 @@ class Greeter:
 
 
 def lives(connection: socket.socket) -> bool:
-    """Whether nobody has ended it for a moment."""
+    """Return whether the connection stays open for 0.2 s."""
     connection.settimeout(0.2)
     try:
         return connection.recv(100) != b""
@@ -51,11 +51,11 @@ def lives(connection: socket.socket) -> bool:
 
 class Quiet(BaseHTTPRequestHandler):
     def log_message(self, *_: object) -> None:
-        """Requests are no events."""
+        """Do not log requests."""
 
 
 class Readiness(Quiet):
-    """Answers checks as its server is told to, and clients with its address."""
+    """Respond to /readyz with the server's `status`. Every response has the server's address in a header."""
 
     protocol_version = "HTTP/1.1"
 
@@ -67,14 +67,14 @@ class Readiness(Quiet):
 
 
 def serving(server: ThreadingHTTPServer, stack: ExitStack) -> ThreadingHTTPServer:
-    """It serves until `stack` ends."""
+    """Serve in a thread until `stack` closes."""
     threading.Thread(target=stack.enter_context(server).serve_forever, args=(0.01,), daemon=True).start()
     stack.callback(server.shutdown)
     return server
 
 
 def checked_at(address: str, port: int, stack: ExitStack) -> ThreadingHTTPServer:
-    """One that is ready until it is given another `status`."""
+    """Start a server that is ready until the test changes its `status`."""
     server = ThreadingHTTPServer((address, port), Readiness)
     server.status = 200
     return serving(server, stack)

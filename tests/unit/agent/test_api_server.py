@@ -1,4 +1,4 @@
-"""Why a component is not well is one line for people, not all that it lists."""
+"""A failed health check of a component is summarized in one line."""
 
 import pytest
 
@@ -21,5 +21,5 @@ livez check failed
         (503, "<html>", "HTTP 503"),
     ],
 )
-def test_only_what_failed_is_said(status: int, body: str, said: str) -> None:
+def test_only_failed_checks_are_described(status: int, body: str, said: str) -> None:
     assert describe_failed_checks(status, body) == said

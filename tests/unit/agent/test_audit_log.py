@@ -1,4 +1,4 @@
-"""An audit log outlives its master: every line once, whatever is renamed, restarted or out of reach meanwhile."""
+"""Each audit log line is uploaded exactly once, despite log rotation, restarts and bucket outages."""
 
 import gzip
 import time
@@ -32,11 +32,11 @@ def logged(context: Context, *lines: str, ended: bool = True) -> None:
 
 
 def stored(context: Context) -> list[str]:
-    keys = [one.key for one in context.cloud.list(Keys(context.machine.uid).audit)]
+    keys = [entry.key for entry in context.cloud.list(Keys(context.machine.uid).audit)]
     return b"".join(gzip.decompress(context.cloud.get(key)[0]) for key in keys).decode().splitlines()
 
 
-def test_every_line_is_stored_once_over_a_rotation_and_a_restart_of_the_agent(context: Context) -> None:
+def test_each_line_is_uploaded_once_across_rotation_and_agent_restart(context: Context) -> None:
     AuditLog().ship(context)
     logged(context, "1", "2")
     AuditLog().ship(context)
@@ -48,7 +48,7 @@ def test_every_line_is_stored_once_over_a_rotation_and_a_restart_of_the_agent(co
     assert stored(context) == ["1", "2", "3", "4"]
 
 
-def test_half_a_line_waits_for_its_end_and_a_long_log_goes_in_pieces(
+def test_partial_line_is_held_back_and_a_long_log_is_uploaded_in_chunks(
     context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(audit_log, "CHUNK_BYTES", 3)
@@ -61,7 +61,7 @@ def test_half_a_line_waits_for_its_end_and_a_long_log_goes_in_pieces(
     assert stored(context) == ["one", "two", "three"]
 
 
-def test_what_the_bucket_did_not_take_is_sent_again(context: Context) -> None:
+def test_failed_upload_is_retried(context: Context) -> None:
     logged(context, "1")
     cloud_of(context).down = True
     with pytest.raises(CloudError):
@@ -71,11 +71,11 @@ def test_what_the_bucket_did_not_take_is_sent_again(context: Context) -> None:
     assert stored(context) == ["1"]
 
 
-def test_it_is_kept_for_as_long_as_on_a_master(context: Context) -> None:
+def test_uploaded_logs_have_the_same_retention_as_local_logs(context: Context) -> None:
     prefix, now = Keys(context.machine.uid).audit, time.time()
     ages = (audit.MAX_AGE_DAYS + 1, audit.MAX_AGE_DAYS - 1)
     old, kept = (f"{prefix}{utc_date(now - age * DAY_SECONDS)}/m-1.log.gz" for age in ages)
     for key in (old, kept):
         context.cloud.put(key, b"")
     AuditLog().ship(context)
-    assert [one.key for one in context.cloud.list(prefix)] == [kept]
+    assert [entry.key for entry in context.cloud.list(prefix)] == [kept]

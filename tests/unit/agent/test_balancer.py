@@ -1,4 +1,4 @@
-"""What a balancer's agent tells Keepalived."""
+"""Tests of the state that a load balancer's agent reports to Keepalived."""
 
 import time
 from pathlib import Path
@@ -31,22 +31,20 @@ def context(tmp_path: Path) -> Context:
     return context_of(document(Role.BALANCER, BALANCERS[0]), tmp_path)
 
 
-def test_a_balancer_says_whether_it_reaches_a_master_as_long_as_haproxy_answers(
-    context: Context, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    said = context.paths.root / keepalived.NO_BACKEND_FILE.lstrip("/")
+def test_no_backend_file_follows_the_haproxy_server_status(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+    state_file = context.paths.root / keepalived.NO_BACKEND_FILE.lstrip("/")
 
     def tick(status: str, check: str) -> str:
         monkeypatch.setattr(balancer, "query_haproxy", lambda command: ROW.format(status, check))
         Balancer().tick(context)
-        return said.read_text()
+        return state_file.read_text()
 
     assert tick("UP", "L7OK") == "0\n"
     assert tick("DOWN", "L4TOUT") == "1\n"
     assert tick("UP 1/3", "L7OK") == "0\n"
 
 
-def test_a_balancer_is_ready_once_keepalived_has_listened_for_as_long_as_a_takeover_takes(
+def test_balancer_is_ready_after_keepalived_has_listened_for_the_takeover_time(
     context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     now, step = 0.0, Balancer()
@@ -57,25 +55,25 @@ def test_a_balancer_is_ready_once_keepalived_has_listened_for_as_long_as_a_takeo
         nonlocal now
         now = at
         (context.paths.root / keepalived.RAW_SOCKETS).write_text("".join((HEADER, *sockets)))
-        well = step.tick(context) is None
-        assert can_take_over(context.metrics.render()) is well
-        return well
+        healthy = step.tick(context) is None
+        assert can_take_over(context.metrics.render()) is healthy
+        return healthy
 
     ping, first, second = (SOCKET.format(*which) for which in ((ICMP, 5), (VRRP, 7), (VRRP, 8)))
-    takes = keepalived.TAKEOVER_SECONDS
+    takeover = keepalived.TAKEOVER_SECONDS
     assert not ready(100, ping)
     assert not ready(200, ping, first)
-    assert not ready(200 + 0.9 * takes, ping, first)
-    assert ready(200 + 1.1 * takes, ping, first)
+    assert not ready(200 + 0.9 * takeover, ping, first)
+    assert ready(200 + 1.1 * takeover, ping, first)
     assert not ready(300, ping, second), "it was started anew"
-    assert ready(300 + 1.1 * takes, second)
+    assert ready(300 + 1.1 * takeover, second)
     assert not ready(400, ping), "it has ended"
 
 
-def test_a_drill_hears_that_a_balancer_stands_by_whatever_its_haproxy_says(
+def test_standby_metric_is_set_even_if_haproxy_does_not_respond(
     context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """One with the configuration of kubeadm's documents does not tell the agent how its servers are."""
+    """An HAProxy with the configuration from kubeadm's documentation does not report its servers to the agent."""
 
     monkeypatch.setattr(balancer, "query_haproxy", Mock(side_effect=FileNotFoundError))
     step = Balancer()

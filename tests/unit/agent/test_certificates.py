@@ -1,4 +1,4 @@
-"""Leaf certificates: what they are good for, and when they are renewed."""
+"""Tests of the content and renewal of leaf certificates."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -22,7 +22,7 @@ NOW = datetime(2026, 11, 22, tzinfo=UTC) + timedelta(days=1)
 REQUEST = Request("m", names=("m",), addresses=("10.0.0.1",), server=True)
 
 
-def test_a_fresh_certificate_is_good_for_two_thirds_of_its_life(issuer: KeyPair) -> None:
+def test_certificate_is_current_for_two_thirds_of_its_lifetime(issuer: KeyPair) -> None:
     leaf = issue(issuer, REQUEST, NOW)
     assert is_current(leaf, issuer.certificate, REQUEST, NOW)
     assert is_current(leaf, issuer.certificate, REQUEST, NOW + timedelta(days=243))
@@ -30,12 +30,12 @@ def test_a_fresh_certificate_is_good_for_two_thirds_of_its_life(issuer: KeyPair)
     assert timedelta(days=243) < renewal_time(leaf.certificate) - NOW < timedelta(days=244)
 
 
-def test_it_is_valid_on_a_machine_whose_clock_is_behind(issuer: KeyPair) -> None:
+def test_certificate_is_valid_on_a_machine_whose_clock_is_behind(issuer: KeyPair) -> None:
     parsed = x509.load_pem_x509_certificate(issue(issuer, REQUEST, NOW).certificate)
     assert parsed.not_valid_before_utc == NOW - timedelta(minutes=5)
 
 
-def test_another_authority_address_or_key_makes_a_new_one(issuer: KeyPair) -> None:
+def test_changed_ca_address_or_key_requires_a_new_certificate(issuer: KeyPair) -> None:
     leaf, other = issue(issuer, REQUEST, NOW), parse_ca(authority_secret("ca"), "ca")
     assert not is_current(leaf, other.certificate, REQUEST, NOW)
     assert not is_current(
@@ -45,13 +45,13 @@ def test_another_authority_address_or_key_makes_a_new_one(issuer: KeyPair) -> No
     assert not is_current(KeyPair(b"", b""), issuer.certificate, REQUEST, NOW)
 
 
-def test_no_leaf_outlives_its_authority(issuer: KeyPair) -> None:
+def test_leaf_expires_no_later_than_its_ca(issuer: KeyPair) -> None:
     end = x509.load_pem_x509_certificate(issuer.certificate).not_valid_after_utc
     leaf = issue(issuer, REQUEST, end - timedelta(days=10))
     assert x509.load_pem_x509_certificate(leaf.certificate).not_valid_after_utc == end
 
 
-def test_members_certificates_carry_their_address_and_servers_the_loopback() -> None:
+def test_member_certificates_have_the_expected_addresses_and_usages() -> None:
     wanted = requests(Peer(name="m", zone="z", address="10.0.0.1"))
     assert wanted["server"].addresses == ("10.0.0.1", "127.0.0.1")
     assert (wanted["peer"].server, wanted["peer"].client, wanted["peer"].addresses) == (True, True, ("10.0.0.1",))
@@ -59,6 +59,6 @@ def test_members_certificates_carry_their_address_and_servers_the_loopback() -> 
 
 
 @pytest.mark.parametrize("secret", [b"", b"[]", b"{}", b'{"certificate": 1, "key": 2}', b"\xff"])
-def test_a_secret_that_is_no_authority_says_what_it_should_be(secret: bytes) -> None:
+def test_invalid_ca_secret_error_shows_the_expected_format(secret: bytes) -> None:
     with pytest.raises(CertificateError, match=r'secret etcd-peer-ca: expected \{"certificate": PEM, "key": PEM\}'):
         parse_ca(secret, "etcd-peer-ca")

@@ -1,4 +1,4 @@
-"""Defragmentation stops a member for seconds: of one at a time, of the leader last and never while it leads."""
+"""Defragmentation blocks a member for seconds, so members take turns, and the leader transfers leadership first."""
 
 from pathlib import Path
 from unittest.mock import Mock
@@ -17,7 +17,7 @@ LARGE = MINIMUM_BYTES * 4
 
 
 class World:
-    """One member's view of all."""
+    """A member, with the database sizes of all members under the test's control."""
 
     def __init__(self, folder: Path, patch: pytest.MonkeyPatch) -> None:
         self.context = idle_member(folder)
@@ -31,7 +31,7 @@ class World:
         patch.setattr(defragmentation, "is_live", lambda address: True)
 
     def look(self) -> list[str]:
-        """The member looks at itself once; what it did."""
+        """Run one tick and return the actions taken."""
         Defragmentation().tick(self.context, self.member, self.context.lock)
         return self.done
 
@@ -58,22 +58,24 @@ def size(*, fragmented: bool, leader: bool = False) -> Size:
         pytest.param([ME], ME, ["handed over", "defragmented"], id="the leader gives its leadership away before"),
     ],
 )
-def test_a_fragmented_member_is_defragmented_in_its_turn_and_the_lock_is_free_afterwards(
+def test_members_defragment_in_order_and_release_the_lock(
     world: World, fragmented: list[Peer], leader: Peer, done: list[str]
 ) -> None:
-    world.sizes = {one.address: size(fragmented=one in fragmented, leader=one == leader) for one in (ME, OTHER, THIRD)}
+    world.sizes = {
+        peer.address: size(fragmented=peer in fragmented, leader=peer == leader) for peer in (ME, OTHER, THIRD)
+    }
     assert world.look() == done
     ClusterLock(world.context.cloud, Keys("u1").lock, OTHER.name).acquire("membership", 60)
 
 
-def test_nobody_is_while_another_member_changes_something(world: World) -> None:
+def test_no_defragmentation_while_another_member_holds_the_lock(world: World) -> None:
     world.sizes[ME.address] = size(fragmented=True)
     ClusterLock(world.context.cloud, Keys("u1").lock, OTHER.name).acquire("defragmentation", 60)
     assert world.look() == []
 
 
-def test_the_lock_is_held_until_the_member_answers_again(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    """etcd goes on defragmenting when nobody waits for it any more."""
+def test_lock_is_held_until_the_member_responds_again(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+    """etcd continues to defragment after the client has timed out."""
     world.sizes[ME.address] = size(fragmented=True)
     answers = [True, False, False]
 
@@ -91,13 +93,13 @@ def test_the_lock_is_held_until_the_member_answers_again(world: World, monkeypat
     ClusterLock(world.context.cloud, Keys("u1").lock, OTHER.name).acquire("defragmentation", 60)
 
 
-def test_a_file_is_worth_a_pause_when_it_is_large_and_mostly_free() -> None:
+def test_database_is_fragmented_when_large_and_mostly_free() -> None:
     assert Size(MINIMUM_BYTES + 1, (MINIMUM_BYTES + 1) * USED_SHARE - 1, leader=False).fragmented
     assert not Size(MINIMUM_BYTES, 0, leader=False).fragmented
     assert not Size(LARGE, LARGE * USED_SHARE, leader=False).fragmented
 
 
-def test_sizes_and_leadership_are_read_from_etcds_own_gauges() -> None:
+def test_sizes_and_leadership_are_parsed_from_etcd_metrics() -> None:
     lines = """\
 # TYPE etcd_mvcc_db_total_size_in_bytes gauge
 etcd_mvcc_db_total_size_in_bytes 4.096e+06

@@ -1,4 +1,4 @@
-"""How long certificates last is told before it is too late."""
+"""Tests of certificate expiry reporting and renewal."""
 
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -15,7 +15,7 @@ from tests.support.agent.fixtures import idle_member
 
 
 def put(root: Path, place: str, issuer: KeyPair, age: timedelta) -> None:
-    """A leaf of this age, with its key as the kubelet has it."""
+    """Write a leaf certificate of this age, with its key in the same file as the kubelet stores it."""
     leaf = issue(issuer, Request(common_name="leaf"), datetime.now(UTC) - age)
     path = root / place
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -27,7 +27,7 @@ def put(root: Path, place: str, issuer: KeyPair, age: timedelta) -> None:
     ["etc/kubernetes/pki/apiserver.crt", "etc/kubernetes/pki/etcd/ca.crt", "etc/kube-ha/etcd/peer.crt",
      "var/lib/kubelet/pki/kubelet-client-current.pem"],
 )  # fmt: skip
-def test_the_certificate_that_ends_first_counts_wherever_it_is(tmp_path: Path, issuer: KeyPair, oldest: str) -> None:
+def test_earliest_expiry_is_reported_from_any_location(tmp_path: Path, issuer: KeyPair, oldest: str) -> None:
     put(tmp_path, "etc/kubernetes/pki/front-proxy-client.crt", issuer, timedelta(days=10))
     put(tmp_path, oldest, issuer, timedelta(days=350))
     metrics = Metrics()
@@ -36,7 +36,7 @@ def test_the_certificate_that_ends_first_counts_wherever_it_is(tmp_path: Path, i
     assert f'certificate_end_timestamp_seconds{{file="{oldest}"}}' in metrics.render()
 
 
-def test_a_machine_without_certificates_says_nothing(tmp_path: Path) -> None:
+def test_machine_without_certificates_reports_no_expiry(tmp_path: Path) -> None:
     assert days_left(tmp_path, Metrics()) is None
 
 
@@ -47,10 +47,10 @@ def test_a_certificate_that_is_being_written_is_not_an_error(tmp_path: Path, iss
 
 
 @pytest.mark.parametrize(("age", "made"), [(10, False), (300, True), (400, True)])
-def test_a_master_that_was_off_for_long_gets_its_certificates_before_its_api_starts(
+def test_old_certificates_are_renewed_before_the_api_server_starts(
     tmp_path: Path, issuer: KeyPair, monkeypatch: pytest.MonkeyPatch, age: int, made: bool
 ) -> None:
-    """No API server would start that could renew them."""
+    """With expired certificates no API server would start, so the normal renewal could not run."""
     context, ran = idle_member(tmp_path), list[str]()
     monkeypatch.setattr(phases, "files", lambda context, host: {})
     monkeypatch.setattr(phases, "fingerprint", lambda context, contents: "the same")
@@ -70,11 +70,11 @@ def test_a_master_that_was_off_for_long_gets_its_certificates_before_its_api_sta
 
 
 @pytest.mark.parametrize(("ends", "given_back"), [(True, ["kube-controller-manager"]), (False, [])])
-def test_a_controller_manager_that_restarts_for_its_certificate_leaves_no_lease_behind(
+def test_controller_manager_restart_releases_the_lease_only_after_exit(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, ends: bool, given_back: list[str]
 ) -> None:
-    """The kubelet may have started the next one already; one that has not ended still controls."""
-    running, said = {"kube-controller-manager": [7], "kube-scheduler": [8]}, list[str]()
+    """The kubelet may already have started the next process. A process that has not exited is still the leader."""
+    running, released = {"kube-controller-manager": [7], "kube-scheduler": [8]}, list[str]()
 
     def terminate(component: str) -> None:
         if ends:
@@ -83,7 +83,7 @@ def test_a_controller_manager_that_restarts_for_its_certificate_leaves_no_lease_
     monkeypatch.setattr(renewal, "EXIT_TIMEOUT_SECONDS", 0.2)
     monkeypatch.setattr(renewal, "processes", lambda component: running[component])
     monkeypatch.setattr(renewal, "terminate", terminate)
-    monkeypatch.setattr(renewal, "release_lease", lambda lease: said.append(lease) or "free")
+    monkeypatch.setattr(renewal, "release_lease", lambda lease: released.append(lease) or "free")
     for component in running:
         renewal.restart(idle_member(tmp_path), component)
-    assert said == given_back
+    assert released == given_back

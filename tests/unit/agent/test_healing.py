@@ -1,4 +1,4 @@
-"""What a master does about its own parts, and what it says of itself on its Node."""
+"""Tests of how a control plane node repairs its components and reports their state on its Node."""
 
 import json
 import time
@@ -22,7 +22,7 @@ NOW = datetime(2026, 11, 23, 12, 0, tzinfo=UTC)
 
 
 class Api:
-    """kubectl against an API server that has this machine's Node."""
+    """Fake kubectl for an API server that has this machine's Node."""
 
     def __init__(self) -> None:
         self.conditions: list[dict[str, Any]] = [{"type": "Ready", "status": "True"}]
@@ -41,7 +41,7 @@ class Api:
             return ""
         patched = json.loads(arguments[-1].removeprefix("--patch="))["status"]["conditions"]
         kinds = {condition["type"] for condition in patched}
-        self.conditions = [one for one in self.conditions if one["type"] not in kinds] + patched
+        self.conditions = [item for item in self.conditions if item["type"] not in kinds] + patched
         return ""
 
     def answer(self) -> None:
@@ -50,11 +50,11 @@ class Api:
             raise KubectlError("connection refused")
 
     def problems(self) -> set[str]:
-        return {one["type"] for one in self.conditions if one["type"] in CONDITIONS and one["status"] == "True"}
+        return {item["type"] for item in self.conditions if item["type"] in CONDITIONS and item["status"] == "True"}
 
 
 class Machine:
-    """A master whose parts are as a test says, with a clock of its own."""
+    """A control plane node with a fake clock, and component health that the test controls."""
 
     def __init__(self, context: Context) -> None:
         self.context = context
@@ -79,19 +79,19 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     context.booted = True
     (tmp_path / KUBECONFIG).parent.mkdir(parents=True)
     (tmp_path / KUBECONFIG).touch()
-    made = Machine(context)
-    monkeypatch.setattr(healing, "check_components", lambda _: made.found)
-    monkeypatch.setattr(healing, "restart", lambda _, part: made.restarted.append(part))
-    monkeypatch.setattr(healing, "etcd_has_quorum", lambda _: made.etcd_serves)
-    monkeypatch.setattr(healing, "lease_write_error", lambda _: made.write_rejection)
-    monkeypatch.setattr(node_conditions, "local_kubectl", lambda _: made.api)
-    monkeypatch.setattr(node_conditions, "endpoint_kubectl", lambda _: made.api)
-    monkeypatch.setattr(time, "monotonic", lambda: made.now)
+    fake = Machine(context)
+    monkeypatch.setattr(healing, "check_components", lambda _: fake.found)
+    monkeypatch.setattr(healing, "restart", lambda _, part: fake.restarted.append(part))
+    monkeypatch.setattr(healing, "etcd_has_quorum", lambda _: fake.etcd_serves)
+    monkeypatch.setattr(healing, "lease_write_error", lambda _: fake.write_rejection)
+    monkeypatch.setattr(node_conditions, "local_kubectl", lambda _: fake.api)
+    monkeypatch.setattr(node_conditions, "endpoint_kubectl", lambda _: fake.api)
+    monkeypatch.setattr(time, "monotonic", lambda: fake.now)
     monkeypatch.setattr(healing.shutil, "disk_usage", lambda _: SimpleNamespace(total=100, free=50))
-    return made
+    return fake
 
 
-def test_a_part_that_hangs_is_restarted_and_the_node_says_so_until_it_is_well(machine: Machine) -> None:
+def test_hanging_component_is_restarted_and_reported_until_it_recovers(machine: Machine) -> None:
     machine.live(60)
     assert machine.api.problems() == set()
     machine.found[Part.SCHEDULER] = "/healthz: timed out"
@@ -100,7 +100,7 @@ def test_a_part_that_hangs_is_restarted_and_the_node_says_so_until_it_is_well(ma
     assert machine.restarted == []
     machine.live(GRACE_SECONDS[Part.SCHEDULER])
     assert machine.restarted == [Part.SCHEDULER]
-    assert [one["reason"] for one in machine.api.events] == ["Restarted"]
+    assert [item["reason"] for item in machine.api.events] == ["Restarted"]
     assert "kube-scheduler: /healthz: timed out" in machine.api.events[0]["message"]
     machine.found[Part.SCHEDULER] = None
     machine.live(30)
@@ -108,7 +108,7 @@ def test_a_part_that_hangs_is_restarted_and_the_node_says_so_until_it_is_well(ma
     assert machine.context.warnings == {}
 
 
-def test_while_a_machine_boots_what_does_not_answer_yet_is_no_concern_but_is_restarted(machine: Machine) -> None:
+def test_unhealthy_component_is_restarted_without_a_warning_during_boot(machine: Machine) -> None:
     machine.context.booted = False
     machine.found[Part.API_SERVER] = "/livez: refused"
     machine.live(60)
@@ -117,22 +117,22 @@ def test_while_a_machine_boots_what_does_not_answer_yet_is_no_concern_but_is_res
     assert machine.restarted == [Part.API_SERVER]
 
 
-def test_nobody_is_told_before_there_is_a_kubeconfig(machine: Machine) -> None:
+def test_api_server_is_not_called_before_a_kubeconfig_exists(machine: Machine) -> None:
     (machine.context.paths.root / KUBECONFIG).unlink()
     machine.live(60)
     assert machine.api.calls == 0
 
 
-def test_what_restarts_do_not_mend_asks_for_another_machine_once(machine: Machine) -> None:
+def test_replacement_is_requested_once_when_restarts_do_not_help(machine: Machine) -> None:
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.live(3600)
     assert machine.restarted == [Part.KUBELET] * 3
     assert machine.context.replacement_reason == "kubelet is unwell after 3 restarts within an hour"
-    assert [one["reason"] for one in machine.api.events] == ["Restarted"] * 3 + ["Replaced"]
+    assert [item["reason"] for item in machine.api.events] == ["Restarted"] * 3 + ["Replaced"]
     assert machine.context.cloud.list(Keys("u1").healed("").removesuffix(".json"))
 
 
-def test_a_machine_that_is_well_before_the_others_can_spare_it_stays(machine: Machine) -> None:
+def test_replacement_is_cancelled_if_the_machine_recovers_first(machine: Machine) -> None:
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.live(3600)
     machine.found[Part.KUBELET] = None
@@ -142,9 +142,7 @@ def test_a_machine_that_is_well_before_the_others_can_spare_it_stays(machine: Ma
 
 
 @pytest.mark.parametrize(("name", "words"), [("master-1", "needs a person"), ("master-2", "two in an hour")])
-def test_a_machine_that_was_just_replaced_or_a_second_one_waits_for_a_person(
-    machine: Machine, name: str, words: str
-) -> None:
+def test_replacement_is_withheld_after_a_recent_replacement(machine: Machine, name: str, words: str) -> None:
     machine.context.cloud.put(Keys("u1").healed(name), healing.replacement_record("the same"))
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.live(3000)
@@ -153,8 +151,8 @@ def test_a_machine_that_was_just_replaced_or_a_second_one_waits_for_a_person(
     assert machine.api.problems() == {"ControlPlaneProblem"}
 
 
-def test_a_webhook_that_refuses_writes_never_costs_a_machine(machine: Machine) -> None:
-    """An API server that cannot write its roles ends by itself after 30 s, in every machine that there could be."""
+def test_webhook_that_rejects_writes_does_not_cause_a_replacement(machine: Machine) -> None:
+    """An API server that cannot write its RBAC roles exits after 30 s. It would do so on a new machine too."""
     machine.write_rejection = 'failed calling webhook "left-over"'
     machine.found[Part.API_SERVER] = "/livez: refused"
     machine.live(3600)
@@ -163,7 +161,7 @@ def test_a_webhook_that_refuses_writes_never_costs_a_machine(machine: Machine) -
 
 
 @pytest.mark.parametrize("set_by", [-7 * 86400.0, 7 * 86400.0])
-def test_a_machines_own_clock_does_not_say_when_it_was_replaced_last(
+def test_time_since_the_last_replacement_does_not_depend_on_the_local_clock(
     machine: Machine, monkeypatch: pytest.MonkeyPatch, set_by: float
 ) -> None:
     machine.context.cloud.put(Keys("u1").healed("master-1"), healing.replacement_record("the same"))
@@ -178,7 +176,7 @@ def test_a_machines_own_clock_does_not_say_when_it_was_replaced_last(
     assert machine.context.replacement_reason is not None
 
 
-def test_an_outage_of_etcd_restarts_no_api_server(machine: Machine) -> None:
+def test_etcd_outage_does_not_restart_the_api_server(machine: Machine) -> None:
     machine.etcd_serves = False
     machine.found[Part.API_SERVER] = "refused"
     machine.live(7200)
@@ -186,7 +184,7 @@ def test_an_outage_of_etcd_restarts_no_api_server(machine: Machine) -> None:
     assert machine.context.replacement_reason is None
 
 
-def test_parts_that_are_not_to_run_are_no_concern(machine: Machine) -> None:
+def test_components_that_should_not_run_cause_no_warning(machine: Machine) -> None:
     machine.found[Part.API_SERVER] = "refused"
     machine.live(60)
     machine.found = {}
@@ -194,17 +192,17 @@ def test_parts_that_are_not_to_run_are_no_concern(machine: Machine) -> None:
     assert machine.context.warnings == {}
 
 
-def test_an_event_waits_for_an_api_server_and_is_told_once(machine: Machine) -> None:
+def test_event_is_sent_once_when_the_api_server_returns(machine: Machine) -> None:
     machine.api.down = True
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.live(120)
     assert machine.restarted == [Part.KUBELET]
     machine.api.down, machine.found[Part.KUBELET] = False, None
     machine.live(120)
-    assert [one["reason"] for one in machine.api.events] == ["Restarted"]
+    assert [item["reason"] for item in machine.api.events] == ["Restarted"]
 
 
-def test_an_api_server_is_not_asked_while_there_is_nothing_to_say(machine: Machine) -> None:
+def test_api_server_is_not_called_between_heartbeats_if_nothing_changes(machine: Machine) -> None:
     machine.live(30)
     calls = machine.api.calls
     machine.live(HEARTBEAT.total_seconds() - 30)
@@ -213,19 +211,19 @@ def test_an_api_server_is_not_asked_while_there_is_nothing_to_say(machine: Machi
     assert machine.api.calls > calls
 
 
-def test_a_condition_keeps_when_it_began_and_is_said_again_after_a_while() -> None:
-    concerns = {"clock": "90 s off", Part.KUBELET: "kubelet: hangs"}
-    first = conditions_to_update([], concerns, NOW)
-    assert {one["type"]: one["status"] for one in first} == {
+def test_condition_keeps_its_transition_time_across_heartbeats() -> None:
+    warnings = {"clock": "90 s off", Part.KUBELET: "kubelet: hangs"}
+    first = conditions_to_update([], warnings, NOW)
+    assert {item["type"]: item["status"] for item in first} == {
         "ControlPlaneProblem": "True", "BackupProblem": "False", "CertificateProblem": "False", "ClockProblem": "True",
         "DiskProblem": "False",
     }  # fmt: skip
-    assert conditions_to_update(first, concerns, NOW + HEARTBEAT / 2) == []
-    later = conditions_to_update(first, concerns, NOW + HEARTBEAT)
-    assert {one["lastTransitionTime"] for one in later} == {first[0]["lastTransitionTime"]}
-    assert {one["lastHeartbeatTime"] for one in later} == {"2026-11-23T12:05:00Z"}
-    over = conditions_to_update(first, {Part.KUBELET: "kubelet: hangs"}, NOW + timedelta(seconds=60))
-    assert [(one["type"], one["status"], one["lastTransitionTime"]) for one in over] == [
+    assert conditions_to_update(first, warnings, NOW + HEARTBEAT / 2) == []
+    later = conditions_to_update(first, warnings, NOW + HEARTBEAT)
+    assert {item["lastTransitionTime"] for item in later} == {first[0]["lastTransitionTime"]}
+    assert {item["lastHeartbeatTime"] for item in later} == {"2026-11-23T12:05:00Z"}
+    resolved = conditions_to_update(first, {Part.KUBELET: "kubelet: hangs"}, NOW + timedelta(seconds=60))
+    assert [(item["type"], item["status"], item["lastTransitionTime"]) for item in resolved] == [
         ("ClockProblem", "False", "2026-11-23T12:01:00Z")
     ]
 
@@ -240,16 +238,18 @@ def test_a_condition_keeps_when_it_began_and_is_said_again_after_a_while() -> No
         ("what nobody thought of yet", "ControlPlaneProblem"),
     ],
 )
-def test_every_concern_of_the_agent_is_in_one_condition(subject: str, condition: str) -> None:
-    told = conditions_to_update([], {subject: "so it is"}, NOW)
-    assert [(one["type"], one["message"]) for one in told if one["status"] == "True"] == [(condition, "so it is")]
+def test_each_warning_maps_to_one_condition(subject: str, condition: str) -> None:
+    conditions = conditions_to_update([], {subject: "so it is"}, NOW)
+    assert [(item["type"], item["message"]) for item in conditions if item["status"] == "True"] == [
+        (condition, "so it is")
+    ]
 
 
-def test_an_event_fits_what_an_api_server_takes() -> None:
+def test_event_message_is_truncated_to_the_api_limit() -> None:
     assert len(node_event("n", "Restarted", "x" * 5000, NOW)["message"]) == 1024
 
 
-def test_a_full_disk_is_a_concern_and_nothing_is_deleted(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_nearly_full_disk_causes_a_warning(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
     usage = type("Usage", (), {"total": 100 * 1024**3, "free": 9 * 1024**3})
     monkeypatch.setattr(healing.shutil, "disk_usage", lambda _: usage)  # type: ignore[attr-defined]
     healing.check_disks(machine.context)

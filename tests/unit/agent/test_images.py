@@ -1,14 +1,14 @@
-"""While versions differ between machines, each runs the add-ons with the images that it has."""
+"""While machines have different versions, each runs the add-ons with the images that it has."""
 
 from kube_ha.node.agent.machine.images import other_versions
 
 PROXY, DNS = "registry.k8s.io/kube-proxy", "registry.k8s.io/coredns/coredns"
 
 
-def test_another_version_runs_in_the_place_of_one_that_is_not_there() -> None:
+def test_missing_image_is_substituted_by_another_version() -> None:
     present = {f"{PROXY}:v1.37.2", f"{DNS}:v1.14.6", f"{PROXY}@sha256:00"}
     assert other_versions([f"{PROXY}:v1.36.4", f"{DNS}:v1.14.6"], present) == {f"{PROXY}:v1.36.4": f"{PROXY}:v1.37.2"}
 
 
-def test_another_program_never_does() -> None:
+def test_image_from_another_repository_is_never_substituted() -> None:
     assert other_versions(["registry.k8s.io/kube-proxy-of-mine:v1"], {f"{PROXY}:v1.37.2"}) == {}

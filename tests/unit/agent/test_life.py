@@ -1,4 +1,4 @@
-"""The loop, and what it reports."""
+"""Tests of the agent's main loop and its status reports."""
 
 import json
 from pathlib import Path
@@ -18,7 +18,7 @@ def context(tmp_path: Path) -> Context:
     return first_master(tmp_path)
 
 
-def test_a_step_that_fails_is_tried_again_and_those_after_it_wait(context: Context) -> None:
+def test_failed_step_is_retried_and_blocks_later_steps(context: Context) -> None:
     calls: list[str] = []
     first, second, third = (Recorded(name, calls) for name in ("a", "b", "c"))
     second.error = NotYetError("no quorum")
@@ -26,7 +26,7 @@ def test_a_step_that_fails_is_tried_again_and_those_after_it_wait(context: Conte
     assert not loop.once()
     assert not loop.once()
     assert calls == ["run a", "run b", "tick a", "run b"]
-    # Not overwritten by the next try.
+    # The retry does not overwrite the error message.
     assert cloud_of(context).reports[-2:] == [(False, "b", "in progress"), (False, "b", "no quorum")]
     assert not context.booted
     second.error = None
@@ -35,14 +35,14 @@ def test_a_step_that_fails_is_tried_again_and_those_after_it_wait(context: Conte
     assert cloud_of(context).reports[-1] == (True, "ready", "all is well")
 
 
-def test_an_error_nobody_foresaw_does_not_end_the_agent(context: Context) -> None:
+def test_unexpected_error_does_not_stop_the_agent(context: Context) -> None:
     step = Recorded("a", [])
     step.error = ZeroDivisionError("oops")
     assert not Loop(context, (step,), Reporter(context)).once()
     assert 'kube_ha_step_failures_total{step="a"} 1' in context.metrics.render()
 
 
-def test_what_is_unwell_makes_the_machine_unready_and_is_named(context: Context) -> None:
+def test_unhealthy_step_makes_the_machine_unready_and_is_named(context: Context) -> None:
     step = Recorded("a", [])
     loop = Loop(context, (step,), Reporter(context))
     assert loop.once()
@@ -52,7 +52,7 @@ def test_what_is_unwell_makes_the_machine_unready_and_is_named(context: Context)
     assert json.loads((context.paths.run / "status.json").read_text())["ready"] is False
 
 
-def test_a_concern_is_told_to_the_cloud_and_leaves_the_machine_ready(context: Context) -> None:
+def test_warning_is_reported_and_the_machine_stays_ready(context: Context) -> None:
     loop = Loop(context, (Recorded("a", []),), Reporter(context))
     context.warnings["proof"] = "the newest snapshot that was drilled is not good"
     assert loop.once()
@@ -64,14 +64,14 @@ def test_a_concern_is_told_to_the_cloud_and_leaves_the_machine_ready(context: Co
     assert 'kube_ha_concern{subject="proof"} 0\n' in context.metrics.render()
 
 
-def test_an_unchanged_status_is_told_once(context: Context) -> None:
+def test_unchanged_status_is_reported_once(context: Context) -> None:
     loop = Loop(context, (Recorded("a", []),), Reporter(context))
     for _ in range(5):
         loop.once()
     assert [ready for ready, _, _ in cloud_of(context).reports] == [False, True]
 
 
-def test_a_full_disk_does_not_end_the_agent(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_full_disk_does_not_stop_the_agent(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
 
     monkeypatch.setattr(status_module, "write", Mock(side_effect=OSError(28, "No space left on device")))
     assert Loop(context, (), Reporter(context)).once()

@@ -1,4 +1,4 @@
-"""Volume, artifacts, secrets, identity: what they refuse, and what they do when the cloud is silent."""
+"""Tests of the volume, artifact, secret and identity steps, including cloud outages."""
 
 import hashlib
 from pathlib import Path
@@ -24,7 +24,7 @@ from tests.support.agent.recorded import cloud_of
 INSTANCE = Instance("i-1", "masters", "master-1", "zone-a", "10.0.1.21", "t", "t", "cloud:///i-1")
 
 
-def test_a_device_that_cannot_be_read_is_not_taken_for_a_blank_one(tmp_path: Path) -> None:
+def test_unreadable_device_is_not_treated_as_blank(tmp_path: Path) -> None:
     with pytest.raises(StepError, match="cannot be read"):
         signatures(tmp_path / "absent")
 
@@ -37,50 +37,50 @@ def no_etcd(monkeypatch):
 
 @pytest.fixture
 def context(world: World) -> Context:
-    """A member that has its certificates, and whose document names a tool."""
-    made, digest = world.machine("member-1"), hashlib.sha256(b"content").hexdigest()
+    """A member that has its certificates, with one artifact in its machine document."""
+    member, digest = world.machine("member-1"), hashlib.sha256(b"content").hexdigest()
     artifact = Artifact(name="tool", key="artifacts/tool", sha256=digest, path="/opt/tool", executable=True)
-    made.cloud.put(artifact.key, b"content")
-    made.machine = made.machine.model_copy(update={"artifacts": (artifact,)})
-    return made
+    member.cloud.put(artifact.key, b"content")
+    member.machine = member.machine.model_copy(update={"artifacts": (artifact,)})
+    return member
 
 
-def test_an_artifact_with_another_checksum_is_not_put_in_place(context: Context) -> None:
+def test_artifact_with_a_wrong_checksum_is_not_installed(context: Context) -> None:
     context.cloud.put("artifacts/tool", b"something else")
     with pytest.raises(StepError, match=r"artifacts/tool: sha256 is [0-9a-f]{64}, the machine document says ed7002"):
         Artifacts().run(context)
     assert list((context.paths.root / "opt").glob("*tool*")) == []
 
 
-def test_an_artifact_that_is_there_is_not_fetched_again(context: Context) -> None:
+def test_installed_artifact_is_not_downloaded_again(context: Context) -> None:
     Artifacts().run(context)
     assert (context.paths.root / "opt/tool").stat().st_mode & 0o777 == 0o755
     cloud_of(context).down = True
     Artifacts().run(context)
 
 
-def test_an_artifact_that_was_changed_is_fetched_again(context: Context) -> None:
+def test_modified_artifact_is_downloaded_again(context: Context) -> None:
     Artifacts().run(context)
     (context.paths.root / "opt/tool").write_bytes(b"changed")
     Artifacts().run(context)
     assert (context.paths.root / "opt/tool").read_bytes() == b"content"
 
 
-def test_certificates_that_are_good_serve_while_the_cloud_is_silent(context: Context) -> None:
+def test_valid_certificates_are_kept_while_the_cloud_is_unreachable(context: Context) -> None:
     before = Files(context.paths.etcd_configuration).certificate("peer").read_bytes()
     cloud_of(context).down = True
     Secrets().run(context)
     assert Files(context.paths.etcd_configuration).certificate("peer").read_bytes() == before
 
 
-def test_without_certificates_a_silent_cloud_is_an_error(context: Context) -> None:
+def test_unreachable_cloud_is_an_error_without_certificates(context: Context) -> None:
     Files(context.paths.etcd_configuration).certificate("peer").unlink()
     cloud_of(context).down = True
     with pytest.raises(CloudError):
         Secrets().run(context)
 
 
-def test_a_role_that_may_not_read_a_secret_says_so(context: Context, world: World) -> None:
+def test_access_denied_error_names_the_secret(context: Context, world: World) -> None:
     del world.secrets["etcd-peer-ca"]
     with pytest.raises(AccessDeniedError, match="etcd-peer-ca"):
         Secrets().run(context)
@@ -91,14 +91,14 @@ def test_keys_are_readable_by_root_and_etcd_only(world: World) -> None:
     assert {files.key(leaf).stat().st_mode & 0o777 for leaf in ("server", "peer", "client")} == {0o640}
 
 
-def test_the_cloud_completes_what_the_document_leaves_open() -> None:
-    open_ended = document("", ()).model_copy(update={"zone": "", "address": ""})
-    machine = complete(open_ended, INSTANCE)
+def test_empty_document_fields_are_filled_from_the_instance() -> None:
+    incomplete = document("", ()).model_copy(update={"zone": "", "address": ""})
+    machine = complete(incomplete, INSTANCE)
     assert (machine.name, machine.zone, machine.address) == ("master-1", "zone-a", "10.0.1.21")
     assert machine.provider_id == INSTANCE.provider_id
 
 
-def test_a_rebooted_machine_knows_who_it_is_while_the_cloud_is_silent(tmp_path: Path) -> None:
+def test_cached_instance_is_used_while_the_cloud_is_unreachable(tmp_path: Path) -> None:
     cloud = MemoryCloud(INSTANCE)
     assert load_instance(cloud, tmp_path) == INSTANCE
     cloud.down = True
@@ -107,7 +107,7 @@ def test_a_rebooted_machine_knows_who_it_is_while_the_cloud_is_silent(tmp_path: 
         load_instance(cloud, tmp_path / "new")
 
 
-def test_folders_say_whose_data_they_hold_and_only_a_log_is_data(tmp_path: Path) -> None:
+def test_data_folder_counts_only_with_a_wal_and_is_never_cleared(tmp_path: Path) -> None:
     folders, data = Folders(tmp_path), Data("u-1", 2, 0xABC)
     (folders.path(data) / "member" / "snap").mkdir(parents=True)
     assert folders.data("u-1") is None
@@ -121,8 +121,8 @@ def test_folders_say_whose_data_they_hold_and_only_a_log_is_data(tmp_path: Path)
     assert (kept / "member" / "wal" / "0.wal").exists()
 
 
-def test_a_machine_takes_its_address_only_once_it_has_its_volume_from_the_machine_before() -> None:
-    """A group launches the successor while the one that ends still serves."""
+def test_volume_is_attached_before_the_address_is_taken() -> None:
+    """A group launches the replacement while the old machine still serves."""
     names = [
         step.name for step in steps_of(document("member-1", (Peer(name="member-1", zone="z", address="10.0.1.21"),)))
     ]

@@ -1,4 +1,4 @@
-"""NOSPACE stops all writes: room is made member by member, the leader's last, and the alarm goes when all have some."""
+"""After a NOSPACE alarm, members free space in turn, the leader last. The alarm is cleared when all have space."""
 
 from pathlib import Path
 from types import SimpleNamespace
@@ -21,7 +21,7 @@ OWN_ID = 11
 
 
 class Member:
-    """`EtcdCluster` of a member that has the alarm; remembers in which order what was done."""
+    """Fake `EtcdCluster` of a member with a NOSPACE alarm. It records operations in order."""
 
     def __init__(self, sizes: dict[str, Size], live_bytes: float) -> None:
         self.etcdctl = self
@@ -47,7 +47,7 @@ class Member:
 
 
 class World:
-    """A cluster with the alarm; by default only this member's file is full, and it is all history."""
+    """A cluster with a NOSPACE alarm. By default only this member's database is full, and only of history."""
 
     def __init__(self, folder: Path, patch: pytest.MonkeyPatch) -> None:
         self.context = idle_member(folder)
@@ -61,11 +61,11 @@ class World:
         patch.setattr(repair, "hand_over", lambda etcdctl, endpoint: etcdctl.done.append("handed over"))
 
     def answer(self) -> str:
-        """The member answers the alarm once; what it says."""
+        """Handle the alarm once and return the status message."""
         member: Any = Member(self.sizes, self.live_bytes)
         self.done = member.done
-        way: Any = None
-        return Repair(way).handle_alarms(self.context, member)
+        joining: Any = None
+        return Repair(joining).handle_alarms(self.context, member)
 
 
 @pytest.fixture
@@ -88,19 +88,21 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> World:
         "who has room clears the alarm without a pause",
     ],
 )  # fmt: skip
-def test_room_is_made_in_order(world: World, full: list[Peer], leader: Peer, says: str, done: list[str]) -> None:
-    world.sizes = {one.address: Size(FULL if one in full else ROOM, 10, one == leader) for one in (ME, OTHER, THIRD)}
+def test_space_is_freed_in_order(world: World, full: list[Peer], leader: Peer, says: str, done: list[str]) -> None:
+    world.sizes = {
+        peer.address: Size(FULL if peer in full else ROOM, 10, peer == leader) for peer in (ME, OTHER, THIRD)
+    }
     assert says in world.answer()
     assert world.done == done
 
 
-def test_the_alarm_stays_while_what_lives_fills_the_database(world: World) -> None:
+def test_alarm_stays_while_live_data_fills_the_database(world: World) -> None:
     world.live_bytes = FULL
     assert "in use after compaction and defragmentation: delete objects" in world.answer()
     assert world.done == ["compacted to 70", "defragmented"]
 
 
-def test_nobody_makes_room_while_another_member_changes_something(world: World) -> None:
+def test_no_space_is_freed_while_another_member_holds_the_lock(world: World) -> None:
     ClusterLock(world.context.cloud, Keys("u1").lock, OTHER.name).acquire("making room in etcd", 60)
     with pytest.raises(LockedError):
         world.answer()

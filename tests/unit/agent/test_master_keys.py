@@ -1,4 +1,6 @@
-"""Keys of service accounts and of Secrets on a master: those of its step, and older ones only after a restore."""
+"""A control plane node uses the service account and encryption keys of its rotation step, and older keys after a
+restore.
+"""
 
 import base64
 import json
@@ -26,7 +28,7 @@ ORDER = RestoreOrder(generation=2, token="t", members={"m": "https://m"}, snapsh
 
 
 def master(folder: Path, settings: AuthoritySettings, **secret: str) -> Context:
-    """One that began with these generations."""
+    """Return the context of a control plane node that was created with these key generations."""
     context = idle_member(folder)
     keys = Authorities(signing=settings.signing, trusted=settings.trusted)
     context.machine = context.machine.model_copy(update={"keys": keys})
@@ -35,7 +37,7 @@ def master(folder: Path, settings: AuthoritySettings, **secret: str) -> Context:
 
 
 def names(context: Context, *, every: bool = False) -> list[str]:
-    """Of the keys that the API server gets, the one that encrypts first."""
+    """Return the names of the API server's encryption keys. The first key encrypts."""
     (resources,) = encryption_configuration(context, every=every)["resources"]
     return [key["name"] for key in resources["providers"][0]["secretbox"]["keys"]]
 
@@ -48,26 +50,26 @@ def test_the_key_of_the_released_version_keeps_its_name(tmp_path: Path) -> None:
     ("number", "wanted"),
     [(0, ["key1"]), (1, ["key1", "key2"]), (2, ["key2", "key1"]), (3, ["key2"]), (4, ["key2", "key3"])],
 )
-def test_a_machine_uses_the_keys_of_the_step_that_it_began_with(tmp_path: Path, number: int, wanted: list[str]) -> None:
+def test_machine_uses_the_keys_of_the_step_it_was_created_in(tmp_path: Path, number: int, wanted: list[str]) -> None:
     context = master(tmp_path, step(number), key=TWO, key1=ONE, key2=TWO, key3=THREE)
     encrypted(context, wanted[0], 0)
     assert names(context) == wanted
     assert sorted(names(context, every=True)) == ["key1", "key2", "key3"]
 
 
-def test_a_key_that_the_secret_does_not_have_is_named_and_no_other_is_told(tmp_path: Path) -> None:
+def test_missing_key_error_names_the_key_and_leaks_no_other(tmp_path: Path) -> None:
     with pytest.raises(SecretError, match="key2 missing") as refused:
         encryption_configuration(master(tmp_path, step(1), key=ONE))
     assert ONE not in str(refused.value)
 
 
 def encrypted(context: Context, key: str, generation: int) -> None:
-    """As `make rotate-keys` puts it down."""
+    """Record the re-encryption as `kube-ha rotate-keys` does."""
     context.cloud.put(Keys("u1").encrypted, Encrypted(key=key, generation=generation).encode())
 
 
-def test_no_key_leaves_before_everything_is_encrypted_anew(tmp_path: Path) -> None:
-    """Also where somebody wrote the last step into the settings by hand."""
+def test_old_key_is_kept_until_secrets_are_reencrypted(tmp_path: Path) -> None:
+    """This also holds if a user wrote the last step into the settings by hand."""
     context = master(tmp_path, step(3), key=TWO, key1=ONE, key2=TWO)
     assert names(context) == ["key2", "key1"]
     encrypted(context, "key1", 0)
@@ -76,7 +78,7 @@ def test_no_key_leaves_before_everything_is_encrypted_anew(tmp_path: Path) -> No
     assert names(context) == ["key2"]
 
 
-def test_retired_keys_read_a_restored_snapshot_until_it_is_encrypted_anew(
+def test_retired_keys_are_used_after_a_restore_until_reencryption(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     context = master(tmp_path, step(3), key=TWO, key1=ONE, key2=TWO)
@@ -99,20 +101,20 @@ def test_an_api_server_has_the_keys_of_a_restored_snapshot_before_it_starts(tmp_
     assert names(context) == ["key2", "key1"]
 
 
-def test_a_restore_drill_opens_snapshots_of_every_generation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_restore_drill_gets_the_keys_of_every_generation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     context = master(tmp_path, step(3), key=TWO, key1=ONE, key2=TWO)
     encrypted(context, "key2", 0)
     monkeypatch.setattr(static_pods, "processes", lambda _: [1])
     context.cloud.secrets.update(  # type: ignore[attr-defined]
         {name: authority_secret(name) for name in ("kubernetes-ca", "etcd-client-ca")}
     )
-    kit = restore_drill.control_plane_inputs(context)
-    assert json.loads(kit.encryption.read_text()) == encryption_configuration(context, every=True)
-    assert kit.encryption.stat().st_mode & 0o077 == 0
+    inputs = restore_drill.control_plane_inputs(context)
+    assert json.loads(inputs.encryption.read_text()) == encryption_configuration(context, every=True)
+    assert inputs.encryption.stat().st_mode & 0o077 == 0
     assert names(context) == ["key2"]
 
 
-def test_a_running_master_keeps_the_keys_of_its_tokens_until_it_is_replaced(tmp_path: Path) -> None:
+def test_service_account_keys_are_kept_until_the_machine_is_replaced(tmp_path: Path) -> None:
     context, pki = idle_member(tmp_path), tmp_path / PKI
     secrets = context.cloud.secrets  # type: ignore[attr-defined]
     secrets.update({name: authority_secret(name) for name in ("kubernetes-ca", "front-proxy-ca")})
@@ -120,6 +122,6 @@ def test_a_running_master_keeps_the_keys_of_its_tokens_until_it_is_replaced(tmp_
         secrets["service-account"] = json.dumps({"public": word, "key": f"{word} key"}).encode()
         write_cas(context)
         assert ((pki / "sa.pub").read_text(), (pki / "sa.key").read_text()) == (kept, f"{kept} key")
-    (pki / "sa.pub").unlink()  # as on the root disk of its successor
+    (pki / "sa.pub").unlink()  # as on the root disk of a replacement machine
     write_cas(context)
     assert (pki / "sa.key").read_text() == "new key"

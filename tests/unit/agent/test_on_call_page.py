@@ -1,4 +1,4 @@
-"""docs/on-call.md quotes what machines really say."""
+"""The messages that docs/on-call.md quotes exist in the agent's source."""
 
 import ast
 import re
@@ -15,7 +15,7 @@ PAGE = (ROOT / "docs/on-call.md").read_text()
 
 @cache
 def texts() -> list[str]:
-    """All that machines may say."""
+    """Return all string constants of the code that runs on machines."""
     return [
         node.value
         for path in sorted((ROOT / "kube_ha/node").rglob("*.py"))
@@ -25,14 +25,14 @@ def texts() -> list[str]:
 
 
 def quotes() -> list[str]:
-    """The parts of each message in the page's tables that are the same every time."""
-    _, said = PAGE.split("## Messages")
-    rows = re.findall(r"^\| `([^`]+)` \|", said.split("\n## ")[0], re.MULTILINE)
+    """Return the constant parts of each message in the page's tables."""
+    _, section = PAGE.split("## Messages")
+    rows = re.findall(r"^\| `([^`]+)` \|", section.split("\n## ")[0], re.MULTILINE)
     return [part.strip() for row in rows for part in re.split("…|[()]", row) if part.strip(" ,:")]
 
 
 @pytest.mark.parametrize("quote", quotes())
-def test_a_machine_says_what_the_page_explains(quote: str) -> None:
+def test_quoted_message_exists_in_the_source(quote: str) -> None:
     assert any(quote.strip(" ,:") in text for text in texts())
 
 

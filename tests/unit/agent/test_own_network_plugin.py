@@ -1,4 +1,4 @@
-"""With `networkPlugin: none` the agent does not undo what Cilium or Calico, or their instructions, have done."""
+"""With `networkPlugin: none`, the agent does not undo changes from a Cilium or Calico installation."""
 
 import hashlib
 from pathlib import Path
@@ -45,7 +45,7 @@ def test_cni_binaries_that_the_plugin_replaced_stay(tmp_path: Path, pod_network:
         pytest.param(True, {"kube-ha-addons"}, "all", id="deleted, with the default plugin"),
     ],
 )
-def test_an_upgrade_does_not_bring_back_a_kube_proxy_that_the_plugin_replaced(
+def test_upgrade_does_not_restore_a_kube_proxy_that_the_plugin_replaced(
     tmp_path: Path, pod_network: bool, there: set[str], installed: str
 ) -> None:
     kubectl, kubeadm = mock.Mock(get=lambda kind, name, *_: {"kind": kind} if name in there else None), mock.Mock()

@@ -1,4 +1,4 @@
-"""A master's Node: of this machine and no other, and whose concern it is when it is not Ready."""
+"""Tests of how a control plane node keeps its own Node object registered and reports its readiness."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -24,7 +24,7 @@ RESTART = call.restart(kubelet.UNIT, wait=False)
 
 @pytest.fixture
 def recorded() -> Mock:
-    """Services and kubectl that remember what they were asked for; there is nothing to get."""
+    """A mock that serves as both services and kubectl. `get` finds no objects."""
     return Mock(get=lambda *_: None, return_value="")
 
 
@@ -35,16 +35,16 @@ def context(tmp_path: Path, recorded: Mock) -> Context:
 
 
 @pytest.mark.parametrize("told", [BEFORE, ""])
-def test_a_node_of_the_machine_before_is_made_anew_since_the_cloud_would_judge_the_wrong_one(
+def test_node_of_the_previous_machine_is_deleted_and_registered_again(
     told: str, context: Context, recorded: Mock
 ) -> None:
-    said = Addons()._reconcile(context, recorded, [node("master-1", providerID=told)])
-    assert said is not None
-    assert "the machine before" in said
+    message = Addons()._reconcile(context, recorded, [node("master-1", providerID=told)])
+    assert message is not None
+    assert "the machine before" in message
     assert recorded.mock_calls == [call("delete", "node", "master-1", "--wait=false"), RESTART]
 
 
-def test_a_kubelet_whose_node_somebody_deleted_starts_again_to_register(
+def test_kubelet_is_restarted_if_its_node_was_deleted(
     context: Context, recorded: Mock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(addons, "NODE_SECONDS", 0)
@@ -57,12 +57,12 @@ def test_a_kubelet_whose_node_somebody_deleted_starts_again_to_register(
     assert recorded.mock_calls == [RESTART]
 
 
-def test_a_node_of_this_machine_stays_and_so_does_any_where_no_cloud_controller_asks(context: Context) -> None:
+def test_node_is_kept_if_the_provider_id_matches_or_is_unset(context: Context) -> None:
     assert not belongs_to_another_machine(node("master-1", providerID=MINE), context.machine.provider_id)
     assert not belongs_to_another_machine(node("master-1", providerID=BEFORE), "")
 
 
-def test_without_a_pod_network_a_master_is_unwell_only_where_its_agent_makes_it(context: Context) -> None:
+def test_unready_node_is_only_a_warning_with_a_custom_network_plugin(context: Context) -> None:
     assert check_node_ready(context, NOT_READY) == "Node: cni plugin not initialized"
     context.machine = with_kubernetes(context.machine, pod_network=False)
     assert check_node_ready(context, NOT_READY) is None

@@ -1,4 +1,4 @@
-"""Connections that etcd only reads from are ended when nothing comes over them, and no others."""
+"""The agent closes only those etcd peer streams on which no data arrives."""
 
 import errno
 from unittest.mock import Mock
@@ -14,7 +14,7 @@ from kube_ha.node.boot.machine import Role
 from tests.support.agent.fixtures import ME, document
 
 
-def test_silence_is_what_etcd_takes_for_one() -> None:
+def test_only_a_long_idle_read_stream_is_stalled() -> None:
     assert is_stalled(silent_for(SILENT_SECONDS, 2000), SILENT_SECONDS)
     assert not is_stalled(silent_for(SILENT_SECONDS - 0.1, 2000), SILENT_SECONDS)
     assert not is_stalled(silent_for(60.0, MAX_REQUEST_BYTES + 1), SILENT_SECONDS)
@@ -25,7 +25,7 @@ def silent_for(seconds: float, sent: int) -> Connection:
 
 
 @pytest.mark.parametrize("number", [errno.EOPNOTSUPP, errno.ENOENT])
-def test_kernel_that_ends_no_connections_is_said_once_and_is_no_concern(
+def test_missing_kernel_support_is_logged_once(
     context: Context, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], number: int
 ) -> None:
     monkeypatch.setattr(sock_diag, "established", Mock(side_effect=OSError(number, "no")))
@@ -34,18 +34,18 @@ def test_kernel_that_ends_no_connections_is_said_once_and_is_no_concern(
     assert capsys.readouterr().out.count("ends no connections") == 1
 
 
-def test_what_else_the_kernel_refuses_is_told(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_other_kernel_errors_are_raised(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sock_diag, "established", Mock(side_effect=PermissionError(errno.EPERM, "no")))
     with pytest.raises(PermissionError):
         close_stalled(context)
 
 
-def test_message_without_figures_is_an_error() -> None:
+def test_netlink_message_without_tcp_info_is_an_error() -> None:
     with pytest.raises(ValueError, match="INET_DIAG_INFO"):
         sock_diag.parse_connection(b"\0" * 80)
 
 
-def test_only_machines_that_carry_a_member_have_peers() -> None:
+def test_step_applies_only_to_machines_with_an_etcd_member() -> None:
     assert Peers().applies(document(ME.name, (ME,)))
     assert not Peers().applies(document("master-of-others", (ME,), role=Role.MASTER))
     assert peers.ROUND_SECONDS < SILENT_SECONDS

@@ -1,4 +1,4 @@
-"""A member whose data is damaged is rebuilt only beside a quorum, and etcd takes writes again before it has joined."""
+"""A damaged member is rebuilt only if the others have quorum, and its alarm is cleared before it rejoins."""
 
 import json
 import time
@@ -24,47 +24,49 @@ from tests.support.agent.processes import Processes
 
 PEERS = (ME, OTHER, THIRD)
 RECORD = Record(
-    generation=1, token="t", members={one.name: peer_url(one.address) for one in PEERS}, state=State.FORMED  # noqa: S106
+    generation=1, token="t", members={peer.name: peer_url(peer.address) for peer in PEERS}, state=State.FORMED  # noqa: S106
 )  # fmt: skip
 OWN_ID = RECORD.member_id(ME.name)
 
 
 @pytest.fixture
 def damaged(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
-    """A member with data; the others answer as a quorum."""
-    made = idle_member(tmp_path)
-    log = made.paths.etcd_volume / f"u1-1-{OWN_ID:x}" / "member/wal/0.wal"
+    """A member with data, whose peers have quorum."""
+    context = idle_member(tmp_path)
+    log = context.paths.etcd_volume / f"u1-1-{OWN_ID:x}" / "member/wal/0.wal"
     log.parent.mkdir(parents=True)
     log.touch()
-    made.cloud.put(Keys("u1").record, RECORD.encode())
+    context.cloud.put(Keys("u1").record, RECORD.encode())
     listed = tuple(
-        ListedMember(RECORD.member_id(one.name), one.name, (peer_url(one.address),), learner=False) for one in PEERS
+        ListedMember(RECORD.member_id(peer.name), peer.name, (peer_url(peer.address),), learner=False) for peer in PEERS
     )
     monkeypatch.setattr(EtcdCluster, "_list", lambda self, endpoint: MemberList(RECORD.cluster_id, listed))
     monkeypatch.setattr(module, "responds_ok", lambda url, timeout: ME.address not in url)
-    return made
+    return context
 
 
 @pytest.fixture
 def done(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """What was done to etcd, in order."""
-    made: list[str] = []
+    """The operations performed on etcd, in order."""
+    operations: list[str] = []
 
-    monkeypatch.setattr(Etcdctl, "disarm", lambda _, endpoints: made.append(f"disarmed at {', '.join(endpoints)}"))
-    monkeypatch.setattr(Joining, "settle", lambda self: made.append("settled"))
-    return made
+    monkeypatch.setattr(
+        Etcdctl, "disarm", lambda _, endpoints: operations.append(f"disarmed at {', '.join(endpoints)}")
+    )
+    monkeypatch.setattr(Joining, "settle", lambda self: operations.append("settled"))
+    return operations
 
 
-def test_its_alarm_is_cleared_at_a_member_that_is_left(damaged: Context, done: list[str]) -> None:
+def test_alarm_is_cleared_through_a_remaining_member(damaged: Context, done: list[str]) -> None:
     Repair(joining).rebuild(damaged, cluster(damaged), "crc mismatch")
     cleared, settled = done
-    assert cleared in {f"disarmed at {client_url(one.address)}" for one in (OTHER, THIRD)}
+    assert cleared in {f"disarmed at {client_url(peer.address)}" for peer in (OTHER, THIRD)}
     assert settled == "settled"
     assert list((damaged.paths.etcd_volume / "set-aside").iterdir()), "nothing is deleted"
 
 
 class Journal(Processes):
-    """etcd's output as the journal keeps it."""
+    """Fake journal with etcd's output."""
 
     def __init__(self, log: Path) -> None:
         super().__init__(log)
@@ -78,7 +80,7 @@ class Journal(Processes):
         return written_after("\n".join(self.entries), since)
 
 
-def test_damage_after_a_rebuild_is_found_though_the_clock_was_set_back_and_what_was_said_before_is_not(
+def test_only_new_crash_output_triggers_a_rebuild_even_if_the_clock_goes_back(
     damaged: Context, done: list[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     journal = Journal(tmp_path / "log")
@@ -99,7 +101,7 @@ def test_damage_after_a_rebuild_is_found_though_the_clock_was_set_back_and_what_
     assert done[-1:] == ["settled"]
 
 
-def test_without_a_quorum_of_others_its_data_stays(
+def test_data_is_kept_if_the_other_members_have_no_quorum(
     damaged: Context, done: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(module, "responds_ok", lambda url, timeout: OTHER.address in url)
@@ -109,7 +111,7 @@ def test_without_a_quorum_of_others_its_data_stays(
     assert not (damaged.paths.etcd_volume / "set-aside").exists()
 
 
-def test_a_lock_that_the_store_did_not_let_it_free_is_freed_at_a_tick(
+def test_lock_whose_release_failed_is_released_at_the_next_tick(
     damaged: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(member, "responds_ok", lambda url, timeout: True)
@@ -122,10 +124,8 @@ def test_a_lock_that_the_store_did_not_let_it_free_is_freed_at_a_tick(
     ClusterLock(damaged.cloud, Keys("u1").lock, OTHER.name).acquire("membership", 60)
 
 
-def test_a_learner_is_promoted_before_it_answers_for_an_alarm(
-    damaged: Context, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """etcd refuses it the list of alarms, compaction and defragmentation, and the others wait for it to make room."""
+def test_learner_is_promoted_before_alarms_are_handled(damaged: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A learner cannot list alarms, compact or defragment, and the other members wait for it to free space."""
     calls: list[str] = []
     monkeypatch.setattr(member, "responds_ok", lambda url, timeout: not url.endswith("/health"))
     monkeypatch.setattr(Joining, "promote_if_learner", lambda self: calls.append("promoted"))

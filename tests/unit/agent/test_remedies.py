@@ -1,4 +1,4 @@
-"""Remedies: patience first, growing pauses, a budget; and no machine is taken away that the others could not spare."""
+"""Remedies have a grace period, a backoff and a restart budget. Replacements are rate-limited."""
 
 from itertools import pairwise
 
@@ -21,13 +21,13 @@ from kube_ha.node.remedies import (
 
 
 def history(part: Part, well: list[bool], round_seconds: float, *, etcd_serves: bool = True) -> list[tuple[float, str]]:
-    """When something was done, for a part that was well or not in each round."""
+    """Return the time and kind of each remedy, given the component's health in each round."""
     since: float | None = None
     restarts: list[float] = []
     done: list[tuple[float, str]] = []
-    for number, is_well in enumerate(well):
+    for number, is_healthy in enumerate(well):
         now = number * round_seconds
-        since = None if is_well else now if since is None else since
+        since = None if is_healthy else now if since is None else since
         if since is None:
             continue
         decision = decide(part, now - since, [now - then for then in restarts], etcd_serves=etcd_serves)
@@ -41,7 +41,7 @@ def history(part: Part, well: list[bool], round_seconds: float, *, etcd_serves: 
 
 
 @pytest.mark.parametrize("part", Part)
-def test_what_stays_unwell_is_restarted_three_times_and_then_replaced(part: Part) -> None:
+def test_unhealthy_component_is_restarted_three_times_and_then_replaced(part: Part) -> None:
     done = history(part, [False] * 200, 30)
     assert [remedy for _, remedy in done] == ["restart"] * MAX_RESTARTS + ["replace"]
     assert done[0][0] == pytest.approx(GRACE_SECONDS[part], abs=30)
@@ -49,26 +49,26 @@ def test_what_stays_unwell_is_restarted_three_times_and_then_replaced(part: Part
 
 
 @given(st.sampled_from(Part), st.lists(st.booleans(), max_size=400), st.sampled_from([10, 30, 60]))
-def test_no_history_is_answered_with_more_than_the_budget(part: Part, well: list[bool], seconds: float) -> None:
+def test_restarts_never_exceed_the_budget(part: Part, well: list[bool], seconds: float) -> None:
     done = history(part, well, seconds)
     restarts = [time for time, remedy in done if remedy == "restart"]
     for time in restarts:
         assert sum(time - WINDOW_SECONDS < other <= time for other in restarts) <= MAX_RESTARTS
-    for one, other in pairwise(restarts):
-        assert other - one >= INITIAL_BACKOFF_SECONDS
+    for earlier, other in pairwise(restarts):
+        assert other - earlier >= INITIAL_BACKOFF_SECONDS
     for time, remedy in done:
         assert remedy == "restart" or len([other for other in restarts if other < time]) >= MAX_RESTARTS
 
 
 @given(st.sampled_from(Part), st.lists(st.booleans(), max_size=100))
-def test_what_is_well_again_in_time_is_left_alone(part: Part, well: list[bool]) -> None:
-    patient = int(GRACE_SECONDS[part] // 30)
-    broken_up = [value for group in well for value in ([False] * patient + [True] if not group else [True])]
+def test_component_that_recovers_within_the_grace_period_is_not_restarted(part: Part, well: list[bool]) -> None:
+    grace_rounds = int(GRACE_SECONDS[part] // 30)
+    broken_up = [value for group in well for value in ([False] * grace_rounds + [True] if not group else [True])]
     assert history(part, broken_up, 30) == []
 
 
 @pytest.mark.parametrize("part", Part)
-def test_a_lost_quorum_is_no_parts_fault(part: Part) -> None:
+def test_only_kubelet_and_containerd_are_restarted_without_quorum(part: Part) -> None:
     done = history(part, [False] * 200, 30, etcd_serves=False)
     assert bool(done) == (part in {Part.KUBELET, Part.CONTAINERD})
 
@@ -83,8 +83,8 @@ def test_a_lost_quorum_is_no_parts_fault(part: Part) -> None:
         (600, {}, "10 minutes ago did not help: it needs a person"),
     ],
 )
-def test_machines_go_one_an_hour_and_each_once_in_six(
+def test_replacements_are_limited_to_one_an_hour_and_one_per_machine_in_six(
     own: float | None, others: dict[str, float], hindrance: str | None
 ) -> None:
-    said = replacement_blocker(own, others)
-    assert said is None if hindrance is None else hindrance in str(said)
+    blocker = replacement_blocker(own, others)
+    assert blocker is None if hindrance is None else hindrance in str(blocker)

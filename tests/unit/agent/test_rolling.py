@@ -27,18 +27,18 @@ def context(tmp_path: Path) -> Context:
 
 @pytest.fixture
 def others(context: Context, monkeypatch: pytest.MonkeyPatch) -> set[str]:
-    """Names of machines that do not answer; all are known to be there."""
-    unwell: set[str] = set()
+    """A set to which a test adds the names of unhealthy machines. All machines are registered."""
+    unhealthy: set[str] = set()
     for member in MEMBERS:
         presence = {"machine": member.name, "role": "master", "address": member.address}
         context.cloud.put(Keys("u1").presence(member.name), json.dumps(presence).encode())
     names = {member.address: member.name for member in MEMBERS}
-    monkeypatch.setattr(rolling_module, "_ready", lambda entry: entry["machine"] not in unwell)
+    monkeypatch.setattr(rolling_module, "_ready", lambda entry: entry["machine"] not in unhealthy)
     monkeypatch.setattr(
-        rolling_module, "responds_ok", lambda url, timeout: names[url.split("/")[2].split(":")[0]] not in unwell
+        rolling_module, "responds_ok", lambda url, timeout: names[url.split("/")[2].split(":")[0]] not in unhealthy
     )
     monkeypatch.setattr(rolling_module, "TERMINATION_TIMEOUT_SECONDS", 0)
-    return unwell
+    return unhealthy
 
 
 def change_template(context: Context) -> None:
@@ -46,7 +46,7 @@ def change_template(context: Context) -> None:
 
 
 def replaced(context: Context, *, whole: bool = True) -> list[str]:
-    """For which reasons the machine has asked for another after one more look; who has asked does not go on."""
+    """Run one tick and return the reasons for replacement. A machine that requests replacement must exit."""
     ended = False
     try:
         Rolling(context, lambda: None).tick(healthy=whole)
@@ -56,7 +56,7 @@ def replaced(context: Context, *, whole: bool = True) -> list[str]:
     return cloud_of(context).replacements
 
 
-def test_a_changed_template_replaces_the_machine_after_its_steps_have_left(context: Context, others: set[str]) -> None:
+def test_changed_template_replaces_the_machine_after_its_steps_shut_down(context: Context, others: set[str]) -> None:
     calls: list[str] = []
     loop = Loop(context, (Recorded("a", calls), Recorded("b", calls)), Reporter(context))
     loop.once()
@@ -72,7 +72,7 @@ def test_an_unchanged_template_replaces_nothing(context: Context, others: set[st
     assert not replaced(context)
 
 
-def test_a_machine_that_cannot_be_mended_is_replaced_in_the_same_order(context: Context, others: set[str]) -> None:
+def test_unhealthy_machine_also_waits_for_the_others_before_replacement(context: Context, others: set[str]) -> None:
     context.replacement_reason = "kubelet is unwell after 3 restarts within an hour"
     others.add("master-3")
     assert not replaced(context, whole=False)
@@ -86,17 +86,17 @@ def test_no_machine_is_replaced_while_another_is_not_ready(context: Context, oth
     assert not replaced(context)
 
 
-def test_no_machine_is_replaced_while_a_member_has_no_vote_yet(
+def test_no_machine_is_replaced_while_a_member_is_a_learner(
     context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A learner is as healthy as a voter, and no spare."""
+    """A learner passes health checks, but does not count for quorum."""
     change_template(context)
     monkeypatch.setattr(rolling_module, "responds_ok", lambda url, timeout: not url.endswith("non_learner"))
     assert not replaced(context)
 
 
-def test_a_machine_says_again_where_it_is(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Somebody may have deleted it, and all others would wait for this one before they change."""
+def test_machine_registers_again_periodically(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+    """If the registration is deleted, all other machines wait for this one before they are replaced."""
     monkeypatch.setattr(rolling_module, "CHECK_SECONDS", -1)
     monkeypatch.setattr(rolling_module, "REGISTRATION_SECONDS", 0)
     rolling, key = Rolling(context, lambda: None), Keys("u1").presence("master-1")
@@ -117,7 +117,7 @@ def test_a_machine_says_again_where_it_is(context: Context, monkeypatch: pytest.
     ],
     ids=["no API server starts", "no etcd starts", "the quorum needs it", "it has clients", "its template worked"],
 )
-def test_two_machines_of_a_template_that_does_not_work_do_not_wait_for_each_other(
+def test_two_machines_with_a_broken_template_do_not_wait_for_each_other(
     context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch, *, booted, api, away, goes
 ) -> None:
     monkeypatch.setattr(rolling_module, "BOOT_SECONDS", 0)
@@ -130,7 +130,7 @@ def test_two_machines_of_a_template_that_does_not_work_do_not_wait_for_each_othe
 
 
 @pytest.mark.parametrize(("lacking", "goes"), [((), True), (("master-2",), False), (("master-1", "master-2"), True)])
-def test_a_roll_waits_for_the_users_network_plugin_where_a_machine_has_one_to_lose(
+def test_rolling_update_waits_for_the_network_plugin_only_if_this_node_has_it(
     context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch, *, lacking, goes
 ) -> None:
     status = {"conditions": [{"type": "Ready", "status": "False", "message": "reason:NetworkPluginNotReady"}]}
@@ -141,14 +141,14 @@ def test_a_roll_waits_for_the_users_network_plugin_where_a_machine_has_one_to_lo
     assert bool(replaced(context)) is goes
 
 
-def test_no_machine_is_replaced_before_all_masters_are_known(context: Context, others: set[str]) -> None:
+def test_no_machine_is_replaced_before_all_control_plane_nodes_register(context: Context, others: set[str]) -> None:
     change_template(context)
     context.cloud.delete(Keys("u1").presence("master-2"))
     assert not replaced(context)
 
 
-def test_masters_that_the_stack_has_no_more_hold_up_no_change(context: Context, others: set[str]) -> None:
-    """Of five two are gone. This machine's document is older than that; the program's last word is not."""
+def test_removed_control_plane_nodes_do_not_block_a_replacement(context: Context, others: set[str]) -> None:
+    """Two of five nodes were removed. The machine document is outdated, but the stored cluster size is current."""
     change_template(context)
     keys = Keys("u1")
     for name in ("master-4", "master-5"):
@@ -168,20 +168,18 @@ def test_masters_that_the_stack_has_no_more_hold_up_no_change(context: Context, 
 
 
 def lists(context: Context, *names: str) -> None:
-    """The cluster's record: whom etcd lists."""
+    """Write the cluster record with these etcd members."""
     members = {name: f"https://{name}:2380" for name in names}
     record = Record(generation=1, token="t", members=members, state=State.FORMED)  # noqa: S106
     context.cloud.put(Keys("u1").record, record.encode())
 
 
 def has(context: Context, *names: str) -> None:
-    """The program's last word: which members the stack has."""
+    """Write the cluster size as the program does, with these members."""
     context.cloud.put(size.KEY, size.Size(masters=len(names), members=dict.fromkeys(names, "10.0.9.21")).encode())
 
 
-def test_members_that_the_stack_has_no_more_hold_up_no_change_once_etcd_has_let_them_go(
-    context: Context, others: set[str]
-) -> None:
+def test_removed_members_do_not_block_a_replacement_once_they_left_etcd(context: Context, others: set[str]) -> None:
     """This machine's document still names master-3, which is gone."""
     change_template(context)
     others.add("master-3")
@@ -197,9 +195,7 @@ def test_members_that_the_stack_has_no_more_hold_up_no_change_once_etcd_has_let_
     assert key not in cloud_of(context).objects
 
 
-def test_a_machine_that_the_stack_has_no_more_is_neither_replaced_nor_introduced(
-    context: Context, others: set[str]
-) -> None:
+def test_removed_machine_is_neither_replaced_nor_registered(context: Context, others: set[str]) -> None:
     key = Keys("u1").presence("master-1")
     context.cloud.delete(key)
     change_template(context)
@@ -209,9 +205,7 @@ def test_a_machine_that_the_stack_has_no_more_is_neither_replaced_nor_introduced
     assert key not in cloud_of(context).objects
 
 
-def test_a_machine_that_is_to_end_stays_while_etcd_lists_it_and_the_stack_has_it_no_more(
-    context: Context, others: set[str]
-) -> None:
+def test_removed_machine_postpones_termination_until_it_has_left_etcd(context: Context, others: set[str]) -> None:
     left: list[str] = []
     cloud_of(context).is_ending = True
     lists(context, "master-1", "master-2", "master-3")
@@ -227,7 +221,7 @@ def test_a_machine_that_is_to_end_stays_while_etcd_lists_it_and_the_stack_has_it
     assert left == ["master-1"]
 
 
-def test_what_is_no_size_is_nobodys_last_word(context: Context) -> None:
+def test_invalid_or_incomplete_cluster_size_is_ignored(context: Context) -> None:
     context.cloud.put(size.KEY, b"five")
     assert size.read(context.cloud) is None
     context.cloud.put(size.KEY, b'{"masters": 3}')
@@ -243,7 +237,7 @@ def test_no_two_machines_are_replaced_at_once(context: Context, others: set[str]
     assert not replaced(context)
 
 
-def test_the_next_incarnation_frees_the_lock_only_when_it_is_whole(context: Context, others: set[str]) -> None:
+def test_replacement_machine_releases_the_lock_only_when_healthy(context: Context, others: set[str]) -> None:
     ClusterLock(context.cloud, Keys("u1").lock, "master-1").acquire(PURPOSE, LOCK_SECONDS)
     rolling = Rolling(context, lambda: None)
     for whole, holder in ((False, "master-1"), (True, "")):
@@ -258,7 +252,7 @@ def impatient(context: Context, others: set[str], monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(rolling_module, "REQUEST_PAUSE_SECONDS", 0)
 
 
-def test_a_machine_that_has_left_asks_again_if_the_cloud_is_busy(context, impatient, monkeypatch):
+def test_replacement_request_is_retried_when_the_cloud_throttles(context, impatient, monkeypatch):
     replace_me, leave = Mock(side_effect=[CloudError("Throttling"), None]), Mock()
     monkeypatch.setattr(context.cloud, "replace_me", replace_me)
     with pytest.raises(SystemExit, match="did not end this machine"):
@@ -266,7 +260,7 @@ def test_a_machine_that_has_left_asks_again_if_the_cloud_is_busy(context, impati
     assert (leave.call_count, replace_me.call_count) == (1, 2)
 
 
-def test_a_request_whose_answer_was_lost_is_not_made_twice(context, impatient, monkeypatch):
+def test_replacement_request_is_not_repeated_if_only_the_response_was_lost(context, impatient, monkeypatch):
     replace_me, let_go = Mock(side_effect=CloudError("timed out")), Mock()
     monkeypatch.setattr(context.cloud, "replace_me", replace_me)
     monkeypatch.setattr(context.cloud, "ending", lambda: replace_me.called)
@@ -277,8 +271,8 @@ def test_a_request_whose_answer_was_lost_is_not_made_twice(context, impatient, m
 
 
 @pytest.mark.parametrize("ending", [False, True], ids=["it asked", "the cloud began"])
-def test_no_step_runs_without_its_volume_if_the_cloud_does_not_answer(context, impatient, monkeypatch, ending):
-    """etcd's step would take the empty mount point for a wiped disk, and remove its own member."""
+def test_agent_exits_after_leaving_if_the_cloud_is_unreachable(context, impatient, monkeypatch, ending):
+    """Otherwise the etcd step would treat the empty mount point as a wiped disk, and remove its own member."""
     monkeypatch.setattr(context.cloud, "ending", lambda: ending)
     for call in ("replace_me", "let_go"):
         monkeypatch.setattr(context.cloud, call, Mock(side_effect=CloudError("timed out")))
@@ -286,7 +280,7 @@ def test_no_step_runs_without_its_volume_if_the_cloud_does_not_answer(context, i
         Rolling(context, Mock()).tick(healthy=True)
 
 
-def test_nor_if_the_lock_cannot_be_released_either(context, impatient, monkeypatch):
+def test_agent_exits_after_leaving_if_the_lock_cannot_be_released(context, impatient, monkeypatch):
     def lose_the_bucket():
         monkeypatch.setattr(context.cloud, "put", Mock(side_effect=CloudError("no route to host")))
 

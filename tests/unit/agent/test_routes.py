@@ -1,4 +1,4 @@
-"""Routes to pods of workers: kept by every master at once, and none of them ends what another one just made."""
+"""All control plane nodes reconcile the pod routes of workers concurrently, without deleting each other's routes."""
 
 from pathlib import Path
 from typing import Any
@@ -30,20 +30,20 @@ NODES = st.dictionaries(CIDRS, st.tuples(ADDRESSES, st.booleans())).map(
 
 
 @given(routes=ROUTES, found=NODES)
-def test_afterwards_every_worker_has_its_route_and_no_pod_network_is_routed_that_no_node_has(
+def test_reconcile_routes_every_worker_and_removes_stale_routes(
     routes: dict[str, str], found: list[nodes.Node]
 ) -> None:
     wanted = changes(routes, found, PODS)
     after = {cidr: via for cidr, via in routes.items() if cidr not in wanted.to_delete} | dict(wanted.to_create)
-    workers = [one for one in found if not nodes.has_agent(one)]
-    assert {nodes.pod_cidr(one): nodes.address(one) for one in workers}.items() <= after.items()
-    assert after.keys() <= {nodes.pod_cidr(one) for one in found}
+    workers = [item for item in found if not nodes.has_agent(item)]
+    assert {nodes.pod_cidr(item): nodes.address(item) for item in workers}.items() <= after.items()
+    assert after.keys() <= {nodes.pod_cidr(item) for item in found}
     again = changes(after, found, PODS)
     assert not again.to_create
     assert not again.to_delete
 
 
-def test_a_masters_route_is_its_own_agents() -> None:
+def test_control_plane_node_route_is_left_to_its_own_agent() -> None:
     moved = routed("master-1", "10.244.1.0/24", "10.77.1.21", master=True)
     wanted = changes({"10.244.1.0/24": "10.77.1.99"}, [moved], PODS)
     assert not wanted.to_create
@@ -55,7 +55,7 @@ def test_a_route_outside_the_pod_network_is_left_alone() -> None:
 
 
 @pytest.mark.parametrize("cidr", ["0.0.0.0/1", "10.77.0.0/24", "10.244.0.0/17", "10.244.1.0/25", "nonsense"])
-def test_a_node_gets_no_more_than_a_nodes_part_of_the_pod_network(context: Context, cidr: str) -> None:
+def test_invalid_pod_cidr_is_refused(context: Context, cidr: str) -> None:
     good = routed("worker-2", "10.244.2.0/24", "10.77.1.42")
     with pytest.raises(StepError, match=f"worker-1: the Node's podCIDR {cidr} is not a /24"):
         reconcile(context, lambda: [routed("worker-1", cidr, "10.77.1.41"), good])
@@ -63,7 +63,7 @@ def test_a_node_gets_no_more_than_a_nodes_part_of_the_pod_network(context: Conte
 
 
 @pytest.mark.parametrize("master", [True, False])
-def test_a_node_does_not_take_what_another_has(master: bool) -> None:
+def test_pod_cidr_claimed_by_two_nodes_is_refused(master: bool) -> None:
     cidr = "10.244.1.0/24"
     both = [routed("first", cidr, "10.77.1.21", master=master), routed("second", cidr, "10.77.1.66")]
     wanted = changes({cidr: "10.77.1.21"}, both, PODS)
@@ -72,17 +72,17 @@ def test_a_node_does_not_take_what_another_has(master: bool) -> None:
 
 
 @pytest.mark.parametrize(("cidr", "address"), [(None, "10.77.1.41"), ("10.244.1.0/24", None)])
-def test_a_node_that_has_just_registered_is_waited_for(cidr: str | None, address: str | None) -> None:
+def test_node_without_a_pod_cidr_or_address_gets_no_route_yet(cidr: str | None, address: str | None) -> None:
     assert not changes({}, [routed("worker-1", cidr, address)], PODS).to_create
 
 
-def test_masters_that_look_at_different_times_do_not_end_each_others_routes(tmp_path: Path) -> None:
+def test_stale_node_list_does_not_delete_a_newer_route(tmp_path: Path) -> None:
     slow, quick = idle_member(tmp_path), idle_member(tmp_path)
     slow.cloud.network = quick.cloud.network
     worker = routed("worker-1", "10.244.1.0/24", "10.77.1.41")
 
     def overtaken() -> list[nodes.Node]:
-        # While this master asks for the Nodes, a worker joins and the other master sees it first; the answer is older.
+        # While this agent lists the Nodes, a worker joins and another agent routes it. The list is already stale.
         reconcile(quick, lambda: [worker])
         return []
 
@@ -90,13 +90,13 @@ def test_masters_that_look_at_different_times_do_not_end_each_others_routes(tmp_
     assert slow.cloud.network == {"10.244.1.0/24": "10.77.1.41"}
 
 
-def test_the_route_of_a_node_that_is_gone_is_ended(context: Context) -> None:
+def test_route_of_a_deleted_node_is_deleted(context: Context) -> None:
     reconcile(context, lambda: [routed("worker-1", "10.244.1.0/24", "10.77.1.41")])
     reconcile(context, list)
     assert context.cloud.network == {}
 
 
-def test_a_node_that_the_network_does_not_know_keeps_no_other_from_its_route(
+def test_node_with_an_unknown_address_does_not_block_other_routes(
     context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     cloud = context.cloud

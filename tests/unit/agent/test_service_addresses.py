@@ -1,4 +1,4 @@
-"""Services of type LoadBalancer on the local cloud: where they are reached, and which are left alone."""
+"""Tests of the addresses that LoadBalancer Services get on the local cloud."""
 
 from typing import Any
 
@@ -17,33 +17,33 @@ def service(name: str, *ports: int, has: tuple[str, ...] = (), born: int = 1, **
             "annotations": {ADDRESSES_ANNOTATION: "10.0.3.41" if has == ("10.0.3.41",) else " ".join(WORKERS)},
         },
         "spec": {"type": "LoadBalancer", "ports": [{"protocol": "TCP", "port": port} for port in ports], **spec},
-        "status": {"loadBalancer": {"ingress": [{"ip": one} for one in has]} if has else {}},
+        "status": {"loadBalancer": {"ingress": [{"ip": item} for item in has]} if has else {}},
     }
 
 
 def changed(*services: dict[str, Any], nodes: tuple[dict[str, Any], ...] = ()) -> dict[str, list[str]]:
-    found = (node("master", address="10.0.1.21", master=True), *(node(one, address=one) for one in WORKERS), *nodes)
-    return {one["metadata"]["name"]: addresses for one, addresses in outdated_services(services, found)}
+    found = (node("master", address="10.0.1.21", master=True), *(node(item, address=item) for item in WORKERS), *nodes)
+    return {item["metadata"]["name"]: addresses for item, addresses in outdated_services(services, found)}
 
 
-def test_a_service_is_reached_at_each_worker_that_is_ready() -> None:
+def test_service_gets_the_address_of_each_ready_worker() -> None:
     assert changed(service("web", 80), nodes=(node("worker", address="10.0.3.41", ready=False),)) == {"web": WORKERS}
     assert changed(service("web", 80, has=tuple(WORKERS))) == {}
     assert changed(service("web", 80, has=("10.0.3.41",))) == {"web": WORKERS}, "its worker is gone"
 
 
-def test_the_older_of_two_services_has_the_port() -> None:
+def test_older_service_wins_a_port_conflict() -> None:
     older, newer = service("older", 80, 443), service("newer", 443, born=2)
     assert changed(newer, older) == {"older": WORKERS}
     assert changed(newer) == {"newer": WORKERS}
 
 
-def test_a_port_of_the_node_itself_is_not_taken_from_it() -> None:
+def test_service_on_a_port_that_the_node_uses_gets_no_address() -> None:
     assert changed(service("kubelet", 10250)) == {}
     assert changed(service("kubelet", 10250, has=tuple(WORKERS))) == {"kubelet": []}
 
 
-def test_services_of_others_are_left_alone() -> None:
+def test_services_of_other_types_or_controllers_are_ignored() -> None:
     assert changed(
         service("inside", 80, type="ClusterIP"),
         service("of-a-class", 81, loadBalancerClass="example.com/own"),

@@ -1,4 +1,4 @@
-"""What a machine's components run with: gathered without a secret, written when it changes."""
+"""The effective settings of a machine's components are collected without secrets, and stored when they change."""
 
 import json
 from pathlib import Path
@@ -18,7 +18,7 @@ SECRET = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="  # noqa: S105 - of nothi
 
 @pytest.fixture
 def context(context: Context, tmp_path: Path, monkeypatch) -> Context:
-    """A master with a file of each kind; nothing runs on it."""
+    """A control plane node with one file of each kind and no processes."""
     monkeypatch.setattr("kube_ha.node.agent.health.settings_in_force.kube_proxy_config", dict)
     context.machine = document(ME.name, (ME,), role=Role.MASTER)
     for path, content in {
@@ -35,7 +35,7 @@ def context(context: Context, tmp_path: Path, monkeypatch) -> Context:
     return context
 
 
-def test_files_are_told_by_owner_and_permissions_and_keys_by_nothing_else(context: Context) -> None:
+def test_files_are_reported_with_owner_and_mode_and_without_key_content(context: Context) -> None:
     found = gather(context)
     key = context.paths.root / "etc/kubernetes/pki/ca.key"
     assert found["files"]["/etc/kubernetes/pki/ca.key"] == {"owner": f"{key.owner()}:{key.group()}", "mode": "600"}
@@ -45,7 +45,7 @@ def test_files_are_told_by_owner_and_permissions_and_keys_by_nothing_else(contex
     assert SECRET not in json.dumps(found)
 
 
-def test_flags_are_those_of_the_process_that_runs(context: Context) -> None:
+def test_flags_are_read_from_the_running_process(context: Context) -> None:
     folder = context.paths.root / "proc/7"
     folder.mkdir()
     assert gather(context)["flags"]["kube-apiserver"] is None
@@ -53,12 +53,12 @@ def test_flags_are_those_of_the_process_that_runs(context: Context) -> None:
     assert gather(context)["flags"]["kube-apiserver"] == {"profiling": "false", "verbose": "true", "a": "b=c"}
 
 
-def test_what_has_not_changed_is_not_written_again_and_machines_that_are_gone_are_forgotten(context: Context) -> None:
+def test_report_is_written_only_on_change_and_stale_reports_are_deleted(context: Context) -> None:
     cloud, keys, step = context.cloud, Keys(context.machine.uid), SettingsInForce()
     cloud.put(keys.settings("gone"), b"{}")
     cloud.clock = STALE_REPORT_SECONDS + 1
     step.look(context)
-    assert [one.key for one in cloud.list(keys.all_settings)] == [keys.settings(ME.name)]
+    assert [entry.key for entry in cloud.list(keys.all_settings)] == [keys.settings(ME.name)]
     first = cloud.get(keys.settings(ME.name))
     step.look(context)
     assert cloud.get(keys.settings(ME.name)) == first
@@ -67,7 +67,7 @@ def test_what_has_not_changed_is_not_written_again_and_machines_that_are_gone_ar
     assert cloud.get(keys.settings(ME.name)) != first
 
 
-def test_a_bucket_that_does_not_answer_is_no_concern_of_this_step(context: Context) -> None:
+def test_unreachable_bucket_causes_no_warning(context: Context) -> None:
     cloud_of(context).down = True
     SettingsInForce().look(context)
     assert context.warnings == {}

@@ -1,4 +1,4 @@
-"""A master whose system goes down: what ends, in which order, and how long it is waited for."""
+"""Tests of the order and timeouts in which a control plane node stops its processes at shutdown."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -15,7 +15,7 @@ MASTER = (
 
 
 class Programs:
-    """What runs on a machine; a program ends when it is told to, unless it hangs."""
+    """Fake process table. A process exits on a signal unless it hangs."""
 
     def __init__(self) -> None:
         self.running = dict(enumerate(MASTER, start=1))
@@ -48,7 +48,7 @@ def programs(monkeypatch: pytest.MonkeyPatch) -> Programs:
     return programs
 
 
-def test_a_unit_that_is_stopped_while_the_system_stays_ends_nothing(
+def test_stopping_the_unit_without_a_system_shutdown_stops_nothing(
     programs: Programs, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(shutdown, "going_down", lambda: False)
@@ -56,36 +56,38 @@ def test_a_unit_that_is_stopped_while_the_system_stays_ends_nothing(
     assert programs.events == []
 
 
-def test_the_control_plane_ends_and_what_it_needs_stays(programs: Programs) -> None:
+def test_control_plane_stops_while_etcd_and_haproxy_keep_running(programs: Programs) -> None:
     programs.running = {process: name for process, name in programs.running.items() if name != "kubelet"}
-    said = shutdown.leave(5)
+    message = shutdown.leave(5)
     assert set(programs.running.values()) == {"etcd", "haproxy"}
-    assert said.startswith("kube-controller-manager is free; cloud-controller-manager is free; kube-apiserver drained")
+    assert message.startswith(
+        "kube-controller-manager is free; cloud-controller-manager is free; kube-apiserver drained"
+    )
     assert programs.events.index("kube-apiserver") < programs.events.index("coredns")
 
 
-def test_nothing_is_ended_before_the_kubelet_that_would_start_it_again(programs: Programs) -> None:
-    looks = []
+def test_nothing_is_stopped_before_the_kubelet_has_exited(programs: Programs) -> None:
+    lookups = []
 
     def asked(component: str) -> None:
-        looks.append(component)
-        if len(looks) == 3:
+        lookups.append(component)
+        if len(lookups) == 3:
             assert programs.events == []
             programs.running = {process: name for process, name in programs.running.items() if name != "kubelet"}
 
     programs.asked = asked
     shutdown.leave(5)
-    assert looks[:3] == ["kubelet"] * 3
+    assert lookups[:3] == ["kubelet"] * 3
     assert "kube-apiserver" in programs.events
 
 
-def test_an_api_server_that_hangs_does_not_keep_a_machine_up(programs: Programs) -> None:
+def test_hanging_api_server_does_not_block_shutdown(programs: Programs) -> None:
     programs.hanging = {"kube-apiserver"}
     programs.running = {process: name for process, name in programs.running.items() if name != "kubelet"}
     assert shutdown.leave(0.1).endswith("kube-apiserver did not end within 0 s")
 
 
-def test_a_kubelet_that_hangs_keeps_the_api_server_no_longer(
+def test_hanging_kubelet_does_not_block_stopping_the_api_server(
     programs: Programs, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(shutdown, "KUBELET_SECONDS", 0.1)

@@ -1,4 +1,4 @@
-"""Nobody waits for a member whose disk is slow, and what only looks like one changes nothing."""
+"""A member with a slow disk loses leadership and clients. Short or shared slowness changes nothing."""
 
 from http.client import IncompleteRead
 from pathlib import Path
@@ -42,7 +42,7 @@ etcd_server_is_learner 0
 
 
 class World:
-    """Three members, whose disks do what a test says, as the agent of one of them sees it."""
+    """The agent of one of three members, with disk speeds that the test controls."""
 
     def __init__(self, folder: Path, patch: pytest.MonkeyPatch, machine: Machine | None = None) -> None:
         self.context = idle_member(folder)
@@ -64,7 +64,7 @@ class World:
         self.watch = Watch(self.context)
 
     def live(self, seconds: int = 2) -> None:
-        """Have the agent look for so long; longer where it looks twice."""
+        """Run the watch for `seconds`. A round that takes a second sample adds more time."""
         for _ in range(round(seconds / slow_disk.ROUND_SECONDS)):
             self.now += slow_disk.ROUND_SECONDS
             self.watch.once()
@@ -86,7 +86,7 @@ class World:
         return 0.2 if pace.bearable < pace.total else 0.001
 
     def _look_at(self, member: Peer, *, packed: bool = False) -> MetricsSample | None:
-        # Only what leaves its machine is packed.
+        # Only metrics from other machines are compressed.
         assert packed == (member.name != self.context.machine.name)
         if member.name not in self.pace:
             return None
@@ -102,7 +102,7 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> World:
     return World(tmp_path, monkeypatch)
 
 
-def test_a_leader_whose_disk_is_slow_gives_leadership_to_a_voter_whose_disk_is_quick(world: World) -> None:
+def test_leader_with_a_slow_disk_transfers_leadership_to_a_fast_voter(world: World) -> None:
     world.live()
     world.pace |= {ME.name: SLOW, OTHER.name: MIDDLING}
     world.live(1)
@@ -124,16 +124,14 @@ def test_a_learner_is_not_given_leadership(world: World) -> None:
         pytest.param(Syncs(4, 4, 5), QUICK, id="one slow sync among quick ones"),
     ],
 )
-def test_a_disk_that_is_not_slow_or_as_slow_as_the_others_changes_nothing(
-    world: World, own: Syncs, others: Syncs
-) -> None:
+def test_nothing_changes_unless_the_disk_is_slow_and_another_is_fast(world: World, own: Syncs, others: Syncs) -> None:
     world.pace |= {ME.name: own, OTHER.name: others, THIRD.name: others}
     world.live(5)
     assert not world.moved
     assert not world.context.warnings
 
 
-def test_a_member_that_does_not_answer_is_no_better_one_and_no_error(world: World) -> None:
+def test_unreachable_member_is_not_a_candidate_and_not_an_error(world: World) -> None:
     world.pace[ME.name] = SLOW
     del world.pace[OTHER.name], world.pace[THIRD.name]
     world.live(3)
@@ -143,28 +141,26 @@ def test_a_member_that_does_not_answer_is_no_better_one_and_no_error(world: Worl
 
 
 @pytest.mark.parametrize("error", [TimeoutError(), IncompleteRead(b"# HELP")])
-def test_a_member_that_ends_in_the_middle_of_its_answer_says_nothing(
-    monkeypatch: pytest.MonkeyPatch, error: Exception
-) -> None:
+def test_interrupted_metrics_response_gives_no_sample(monkeypatch: pytest.MonkeyPatch, error: Exception) -> None:
 
     monkeypatch.setattr("urllib.request.urlopen", Mock(side_effect=error))
     assert slow_disk.fetch_member_metrics(ME) is None
 
 
-def test_etcds_metrics_are_left_alone_while_syncs_are_quick(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_etcd_metrics_are_not_fetched_while_syncs_are_fast(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(slow_disk, "fetch_member_metrics", lambda member, packed=False: pytest.fail("7 ms of a core"))
     world.live(10)
     assert "kube_ha_etcd_volume_sync_seconds 0.001" in world.context.metrics.render()
 
 
-def test_a_disk_that_others_keep_busy_for_a_second_is_not_slow() -> None:
-    """A machine that boots beside it: syncs of 0.2 s in that second, and 15 to 25 a second again from then on."""
+def test_disk_that_is_busy_for_one_second_is_not_slow() -> None:
+    """A machine that boots nearby causes syncs of 0.2 s for a second. Then there are 15 to 25 syncs a second again."""
     busy = min(1, slow_disk.CONFIRM_SECONDS)
     usual = 15 * (slow_disk.CONFIRM_SECONDS - busy)
     assert not Syncs(quick=usual, bearable=usual, total=usual + busy / 0.2).are_slow
 
 
-def test_leadership_that_came_back_is_moved_again_after_half_a_minute_and_not_before(world: World) -> None:
+def test_leadership_is_transferred_again_only_after_half_a_minute(world: World) -> None:
     world.pace[ME.name] = SLOW
     world.watch.once()
     world.leader = ME.name
@@ -177,7 +173,7 @@ def test_leadership_that_came_back_is_moved_again_after_half_a_minute_and_not_be
     assert len(world.moved) == 2
 
 
-def test_a_leader_that_etcd_does_not_move_is_paused_until_the_others_have_elected_one(
+def test_leader_is_paused_to_force_an_election_if_the_transfer_fails(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     paused: list[float] = []
@@ -193,7 +189,7 @@ def test_a_leader_that_etcd_does_not_move_is_paused_until_the_others_have_electe
 
     monkeypatch.setattr(world, "move_leader", refuse)
     monkeypatch.setattr(world.context.services, "pause", pause)
-    # Who elects has to be there, not to be quick.
+    # A voter needs to be reachable for an election, but not fast.
     world.pace |= {ME.name: SLOW, OTHER.name: MIDDLING}
     with pytest.raises(ServiceError):
         world.live()
@@ -202,7 +198,7 @@ def test_a_leader_that_etcd_does_not_move_is_paused_until_the_others_have_electe
     assert min(paused) > 2 * world.context.machine.etcd.election_ms / 1000
 
 
-def test_on_call_sees_a_slow_disk_of_a_follower_too_as_long_as_it_lasts(
+def test_slow_follower_disk_causes_a_warning_until_it_recovers(
     world: World, capsys: pytest.CaptureFixture[str]
 ) -> None:
     world.leader = OTHER.name
@@ -218,9 +214,7 @@ def test_on_call_sees_a_slow_disk_of_a_follower_too_as_long_as_it_lasts(
     assert capsys.readouterr().out.count("disk is slow") == 2
 
 
-def test_a_master_asks_another_member_until_the_disk_is_well_for_a_while(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_member_is_drained_until_its_disk_has_recovered(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     world = World(tmp_path, monkeypatch, document(ME.name, (ME, OTHER, THIRD), role=Role.MASTER))
     world.live()
     assert world.spared == [False]
@@ -234,7 +228,7 @@ def test_a_master_asks_another_member_until_the_disk_is_well_for_a_while(
     assert world.spared[-1] is False
 
 
-def test_a_master_without_a_member_spares_the_one_that_it_asks_first_and_moves_nothing(
+def test_node_without_a_member_drains_its_preferred_member_only(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     world = World(tmp_path, monkeypatch, document("master-1", (ME, OTHER, THIRD), role=Role.MASTER))
@@ -244,7 +238,9 @@ def test_a_master_without_a_member_spares_the_one_that_it_asks_first_and_moves_n
     assert not world.moved
 
 
-def test_a_passthrough_that_does_not_run_keeps_no_leader(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_leadership_is_transferred_even_if_the_local_proxy_is_down(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     world = World(tmp_path, monkeypatch, document(ME.name, (ME, OTHER, THIRD), role=Role.MASTER))
 
     monkeypatch.setattr(slow_member, "set_drained", Mock(side_effect=FileNotFoundError(2, "no socket")))
@@ -255,25 +251,25 @@ def test_a_passthrough_that_does_not_run_keeps_no_leader(tmp_path: Path, monkeyp
 
 
 @pytest.mark.parametrize("step", [SlowDisk(), SlowLink()], ids=["disk", "link"])
-def test_only_machines_that_ask_one_member_of_several_watch(step: SlowDisk | SlowLink) -> None:
+def test_step_applies_only_with_several_members(step: SlowDisk | SlowLink) -> None:
     assert step.applies(document(ME.name, (ME, OTHER, THIRD)))
     assert step.applies(document("master-1", (ME, OTHER, THIRD), role=Role.MASTER))
     assert not step.applies(document(ME.name, (ME,)))
 
 
-def test_metrics_are_read_as_etcd_writes_them() -> None:
+def test_etcd_metrics_are_parsed() -> None:
     assert parse(METRICS) == MetricsSample(0x5B99BD3B5E3609F, leads=True, votes=True, syncs=Syncs(1696, 1777, 1853))
 
 
 @pytest.mark.parametrize(
     "line", ["etcd_server_is_leader 1\n", "etcd_disk_wal_fsync_duration_seconds_count 1.853e+03\n"]
 )
-def test_metrics_without_a_figure_are_an_error_that_names_it(line: str) -> None:
+def test_missing_metric_is_named_in_the_error(line: str) -> None:
     with pytest.raises(ValueError, match=line.split(maxsplit=1)[0]):
         parse(METRICS.replace(line, ""))
 
 
-def test_bounds_are_four_times_apart() -> None:
+def test_slow_threshold_is_four_times_the_fast_threshold() -> None:
     assert float(sync_times.SLOW_BUCKET) == 4 * float(sync_times.FAST_BUCKET)
 
 
@@ -282,33 +278,33 @@ some_syncs = st.tuples(counts, counts, counts).map(lambda three: Syncs(*sorted(t
 
 
 @given(syncs=some_syncs)
-def test_no_disk_is_slow_and_quick(syncs: Syncs) -> None:
+def test_no_disk_is_both_slow_and_fast(syncs: Syncs) -> None:
     assert not (syncs.are_slow and syncs.are_quick)
 
 
 @given(before=some_syncs, more=some_syncs)
-def test_a_window_is_what_came_between_two_looks_whatever_was_before(before: Syncs, more: Syncs) -> None:
+def test_window_is_the_difference_between_two_samples(before: Syncs, more: Syncs) -> None:
     after = Syncs(before.quick + more.quick, before.bearable + more.bearable, before.total + more.total)
     assert after.since(before) == more
 
 
 @given(before=some_syncs, after=some_syncs)
-def test_an_etcd_that_was_started_anew_has_no_window(before: Syncs, after: Syncs) -> None:
+def test_window_is_empty_after_an_etcd_restart(before: Syncs, after: Syncs) -> None:
     if after.total < before.total:
         assert after.since(before) == NONE
     assert not fast_voters({}, {"a": MetricsSample(1, leads=False, votes=True, syncs=after)})
 
 
 @given(moved_at=st.floats(min_value=0, max_value=10**6), later=st.floats(min_value=0, max_value=10**4))
-def test_leadership_moves_once_in_half_a_minute(moved_at: float, later: float) -> None:
+def test_leadership_moves_at_most_once_in_half_a_minute(moved_at: float, later: float) -> None:
     assert SlownessTracker().may_move(moved_at)
     now = moved_at + later
     assert SlownessTracker(moved_at=moved_at).may_move(now) == (now - moved_at >= HAND_OVER_SECONDS)
 
 
 @given(windows=st.lists(st.booleans(), min_size=1, max_size=60))
-def test_a_member_is_spared_from_the_first_slow_window_until_it_was_well_for_ten_seconds(windows: list[bool]) -> None:
-    judgement = SlownessTracker()
+def test_member_counts_as_slow_until_ten_seconds_after_the_last_slow_window(windows: list[bool]) -> None:
+    tracker = SlownessTracker()
     for now, slow in enumerate(windows):
         recent = windows[max(0, now - int(RECOVERY_SECONDS) + 1) : now + 1]
-        assert judgement.record(now, slow=slow) == any(recent)
+        assert tracker.record(now, slow=slow) == any(recent)

@@ -1,4 +1,4 @@
-"""A leader whose link is slow gives leadership away, and what only looks like one changes nothing."""
+"""A leader with a slow link transfers leadership. Short slowness, or one slow peer, changes nothing."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -20,12 +20,12 @@ from tests.support.agent.fixtures import ME, OTHER, THIRD, document, idle_member
 
 IDS = {ME.name: 0xA, OTHER.name: 0xB, THIRD.name: 0xC}
 NEAR, FAR, HOPELESS = 0.002, 0.08, 0.25
-"""Too far for a move of leadership, which has to be over within 0.4 s."""
+"""The last value is too slow for a leadership transfer, which must finish within 0.4 s."""
 SOME = 10
 
 
 class World:
-    """Three members, as far from each other as a test says, as the agent of the first of them sees it."""
+    """The agent of the first of three members, with latencies that the test controls."""
 
     def __init__(self, folder: Path, patch: pytest.MonkeyPatch, role: Role = Role.MEMBER) -> None:
         self.context = idle_member(folder)
@@ -44,14 +44,14 @@ class World:
         patch.setattr(sock_diag, "streams", lambda connections: self._streams())
         patch.setattr(self.context.services, "pause", self._pause)
         patch.setattr(slow_link, "fetch_member_metrics", self._look_at)
-        patch.setattr(slow_link, "has_fast_link", lambda other: other.name in self.quick)
+        patch.setattr(slow_link, "has_fast_link", lambda second: second.name in self.quick)
         patch.setattr(slow_link, "time", self)
         patch.setattr(slow_link, "cluster", lambda context: self)
         patch.setattr(slow_member, "cluster", lambda context: self)
         self.watch = Watch(self.context)
 
     def seconds(self, seconds: float, away: float | None = None) -> None:
-        """Have the agent look for so long; with `away`, all others are so far from now on."""
+        """Run the watch for `seconds`. If `away` is given, first set the latency to all other members."""
         if away is not None:
             self.away = dict.fromkeys(self.away, away)
         for _ in range(round(seconds / slow_link.ROUND_SECONDS)):
@@ -74,7 +74,7 @@ class World:
         return self.now
 
     def _streams(self) -> Mapping[bytes, Stream]:
-        # A leader writes to all, another member to the leader alone.
+        # A leader writes to all members. A follower writes only to the leader.
         self._sent += SOME
         self.looks += 1
         written = self.away if self.writes_to_all == ME.name else {self.leader: self.away[self.leader]}
@@ -89,13 +89,13 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> World:
     return World(tmp_path, monkeypatch)
 
 
-def test_a_leader_that_is_far_from_every_other_member_gives_leadership_away(world: World) -> None:
+def test_leader_with_slow_links_to_all_members_transfers_leadership(world: World) -> None:
     world.seconds(5)
     world.seconds(CONFIRM_SECONDS + slow_link.ROUND_SECONDS, away=FAR)
     assert world.moved == [IDS[OTHER.name]]
 
 
-def test_a_leader_that_is_far_from_every_other_member_for_less_than_a_second_keeps_it(world: World) -> None:
+def test_slowness_of_less_than_a_second_changes_nothing(world: World) -> None:
     for _ in range(5):
         world.seconds(CONFIRM_SECONDS, away=FAR)
         world.seconds(CONFIRM_SECONDS, away=NEAR)
@@ -103,28 +103,26 @@ def test_a_leader_that_is_far_from_every_other_member_for_less_than_a_second_kee
     assert not world.context.warnings
 
 
-def test_a_member_that_is_far_away_alone_changes_nothing(world: World) -> None:
+def test_one_slow_peer_changes_nothing(world: World) -> None:
     world.away[THIRD.name] = FAR
     world.seconds(10)
     assert not world.moved
     assert not world.context.warnings
 
 
-def test_a_member_that_does_not_lead_knows_nothing_of_its_link(world: World) -> None:
+def test_follower_does_not_report_a_slow_link(world: World) -> None:
     world.leader = world.writes_to_all = OTHER.name
     world.seconds(10, away=FAR)
     assert not world.context.warnings
 
 
-def test_a_member_that_has_just_lost_leadership_gives_none_away(world: World) -> None:
+def test_former_leader_does_not_transfer_leadership(world: World) -> None:
     world.leader = OTHER.name
     world.seconds(10, away=FAR)
     assert not world.moved
 
 
-def test_a_master_goes_on_asking_its_own_member_since_the_way_to_others_is_what_is_slow(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_own_member_is_not_drained_because_of_a_slow_link(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     world = World(tmp_path, monkeypatch, Role.MASTER)
     spared: list[str] = []
     monkeypatch.setattr(slow_member, "set_drained", lambda member, **_: spared.append(member))
@@ -132,7 +130,7 @@ def test_a_master_goes_on_asking_its_own_member_since_the_way_to_others_is_what_
     assert (world.moved, spared) == ([IDS[OTHER.name]], [])
 
 
-def test_a_leader_too_far_away_for_a_move_is_paused_at_once_so_that_others_elect_one(world: World) -> None:
+def test_leader_too_slow_for_a_transfer_is_paused_to_force_an_election(world: World) -> None:
     world.seconds(5)
     world.seconds(CONFIRM_SECONDS + slow_link.ROUND_SECONDS, away=HOPELESS)
     assert (world.moved, world.paused) == ([], 1)
@@ -141,22 +139,22 @@ def test_a_leader_too_far_away_for_a_move_is_paused_at_once_so_that_others_elect
 
 
 @pytest.mark.parametrize("away", [FAR, HOPELESS])
-def test_a_leader_that_others_cannot_replace_without_it_is_not_paused(world: World, away: float) -> None:
-    """The third is dead: two are a quorum, one is none."""
+def test_leader_is_not_paused_if_the_others_have_no_quorum(world: World, away: float) -> None:
+    """The third member is down, so the second cannot win an election alone."""
     world.move_leader = Mock(side_effect=EtcdctlError("leader transfer took too long"))
     world.quick = {OTHER.name}
     world.seconds(10, away=away)
     assert ([tried.args[1] for tried in world.move_leader.mock_calls], world.paused) == ([IDS[OTHER.name]], 0)
 
 
-def test_others_are_not_asked_again_and_again_where_all_links_are_slow(world: World) -> None:
+def test_peer_checks_are_rate_limited_when_all_links_are_slow(world: World) -> None:
     world.quick = set()
     world.seconds(10, away=FAR)
     assert world.asked <= 10 / slow_link.FRESH_SECONDS + 1
 
 
 @pytest.mark.parametrize("better", [set(), {THIRD.name}])
-def test_leadership_goes_to_nobody_whose_own_link_is_slow(world: World, better: set[str]) -> None:
+def test_leadership_is_not_transferred_to_a_member_with_a_slow_link(world: World, better: set[str]) -> None:
     world.quick = better
     world.seconds(10, away=FAR)
     assert world.moved == [IDS[name] for name in better]
@@ -168,7 +166,7 @@ def test_a_learner_is_not_given_leadership(world: World) -> None:
     assert world.moved == [IDS[THIRD.name]]
 
 
-def test_leadership_that_came_back_is_moved_again_after_half_a_minute_and_not_before(world: World) -> None:
+def test_leadership_is_transferred_again_only_after_half_a_minute(world: World) -> None:
     world.seconds(3, away=FAR)
     assert len(world.moved) == 1
     world.leader = world.writes_to_all = ME.name
@@ -178,7 +176,7 @@ def test_leadership_that_came_back_is_moved_again_after_half_a_minute_and_not_be
     assert len(world.moved) == 2
 
 
-def test_a_member_that_does_not_lead_looks_once_a_second(world: World) -> None:
+def test_follower_samples_only_once_a_second(world: World) -> None:
     world.seconds(5)
     looks = world.looks
     world.seconds(10)
@@ -195,7 +193,7 @@ def test_a_member_that_does_not_lead_looks_once_a_second(world: World) -> None:
     assert world.looks - looks == 10 / slow_link.ROUND_SECONDS
 
 
-def test_on_call_sees_a_slow_link_until_it_was_well_for_a_while(world: World) -> None:
+def test_slow_link_causes_a_warning_until_it_recovers(world: World) -> None:
     world.seconds(1)
     assert "kube_ha_etcd_link_slow 0" in world.context.metrics.render()
     world.away, world.quick = dict.fromkeys(world.away, FAR), set()
@@ -213,13 +211,13 @@ segments = st.integers(min_value=0, max_value=100)
 
 
 @given(first=segments, more=segments, seconds=far_or_near)
-def test_a_way_is_known_by_what_was_sent_between_two_looks(first: int, more: int, seconds: float) -> None:
+def test_round_trip_is_known_only_if_data_was_sent_between_samples(first: int, more: int, seconds: float) -> None:
     known = trips({b"1": Stream("a", first, 0)}, {b"1": Stream("a", first + more, seconds)})
     assert known == ({"a": seconds} if more else {})
 
 
 @given(counts=st.dictionaries(st.binary(min_size=1, max_size=2), st.tuples(segments, far_or_near), max_size=6))
-def test_a_way_is_as_long_as_on_the_connection_that_was_used_most(counts: dict[bytes, tuple[int, float]]) -> None:
+def test_round_trip_comes_from_the_busiest_connection(counts: dict[bytes, tuple[int, float]]) -> None:
     known = trips({}, {identity: Stream("a", sent, seconds) for identity, (sent, seconds) in counts.items()})
     most = max((sent for sent, _ in counts.values()), default=0)
     assert set(known) == ({"a"} if most else set())
@@ -230,14 +228,14 @@ def test_a_way_is_as_long_as_on_the_connection_that_was_used_most(counts: dict[b
     heartbeat=st.floats(min_value=0.01, max_value=0.5),
     looks=st.lists(st.tuples(far_or_near, far_or_near, st.booleans()), max_size=30),
 )
-def test_a_link_is_slow_when_every_way_was_long_at_every_look_of_a_second(
+def test_link_is_slow_if_all_round_trips_are_long_for_a_second(
     heartbeat: float, looks: list[tuple[float, float, bool]]
 ) -> None:
     link, sent = Link(near_seconds(heartbeat)), 0
     link.look(0, {})
     slow_in_a_row = 0
-    for number, (one, other, writes) in enumerate(looks, start=1):
+    for number, (first, second, writes) in enumerate(looks, start=1):
         sent += SOME if writes else 0
-        slow_in_a_row = slow_in_a_row + 1 if writes and min(one, other) > near_seconds(heartbeat) else 0
-        slow = link.look(number / 2, {b"1": Stream("a", sent, one), b"2": Stream("b", sent, other)})
+        slow_in_a_row = slow_in_a_row + 1 if writes and min(first, second) > near_seconds(heartbeat) else 0
+        slow = link.look(number / 2, {b"1": Stream("a", sent, first), b"2": Stream("b", sent, second)})
         assert slow == (slow_in_a_row > CONFIRM_SECONDS * 2)

@@ -1,4 +1,4 @@
-"""A member's start waits for etcd's log, and not for one that cannot come."""
+"""Starting a member waits for etcd's write-ahead log (WAL), unless the log can no longer appear."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -19,7 +19,7 @@ from tests.support.agent.fixtures import ME, OTHER, THIRD, idle_member
 STATIC = Static(
     generation=1,
     token="t",  # noqa: S106
-    members={one.name: peer_url(one.address) for one in (ME, OTHER, THIRD)},
+    members={peer.name: peer_url(peer.address) for peer in (ME, OTHER, THIRD)},
 )
 DATA = Data("u1", 1, 7)
 
@@ -32,7 +32,7 @@ def folders(tmp_path: Path) -> Folders:
 
 
 def member(folder: Path, begin: Callable[[], object]) -> EtcdCluster:
-    """One whose unit does something when it is started."""
+    """Return a member whose unit calls `begin` when it starts."""
     unit = Mock(install=lambda *_: True, active=lambda _: False, start=lambda *_, **__: begin())
     return cluster(replace(idle_member(folder), services=unit))
 
@@ -43,21 +43,19 @@ def write_log(folders: Folders) -> None:
     log.touch()
 
 
-def test_a_log_that_is_there_ends_the_wait(tmp_path: Path, folders: Folders) -> None:
+def test_start_returns_once_the_wal_exists(tmp_path: Path, folders: Folders) -> None:
     folders.prepare(DATA)
     member(tmp_path, lambda: write_log(folders)).start(DATA, STATIC, "", existing=False)
 
 
-def test_a_disk_that_is_emptied_meanwhile_is_not_waited_for(tmp_path, folders, monkeypatch):
+def test_start_fails_immediately_if_the_disk_is_wiped(tmp_path, folders, monkeypatch):
     folders.prepare(DATA)
     monkeypatch.setattr(module, "WAL_TIMEOUT_SECONDS", float("inf"))
     with pytest.raises(NotYetError, match="emptied"):
         member(tmp_path, lambda: folders.spend(DATA)).start(DATA, STATIC, "", existing=False)
 
 
-def test_a_prepared_folder_without_a_log_is_waited_for_and_no_longer_than_said(
-    tmp_path: Path, folders: Folders, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_start_times_out_if_no_wal_appears(tmp_path: Path, folders: Folders, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "WAL_TIMEOUT_SECONDS", 0.1)
     folders.prepare(DATA)
     with pytest.raises(NotYetError, match="no write-ahead log"):
@@ -65,7 +63,7 @@ def test_a_prepared_folder_without_a_log_is_waited_for_and_no_longer_than_said(
 
 
 @pytest.mark.parametrize("with_log", [True, False])
-def test_a_member_with_data_starts_in_its_turn_and_a_new_one_at_once(
+def test_only_a_member_with_data_waits_for_its_turn(
     tmp_path: Path, folders: Folders, monkeypatch: pytest.MonkeyPatch, with_log: bool
 ) -> None:
     done: list[str] = []

@@ -1,4 +1,4 @@
-"""A sync is measured where etcd's data is, without taking room there."""
+"""The sync probe measures the etcd volume without using more space on it."""
 
 from pathlib import Path
 
@@ -7,7 +7,7 @@ import pytest
 from kube_ha.node.agent.etcd.sync_probe import BLOCK, FILE, sync_seconds
 
 
-def test_a_sync_is_measured_again_and_again_on_one_block(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_repeated_probes_reuse_one_block(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     synced: list[int] = []
     monkeypatch.setattr("os.fdatasync", synced.append, raising=False)  # macOS lacks it
     assert all(sync_seconds(tmp_path) >= 0 for _ in range(3))

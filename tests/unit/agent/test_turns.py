@@ -1,4 +1,4 @@
-"""Members that start at once compare their data in turn: those that wait for each other's answers wait 6 s for each."""
+"""Members that start together run etcd's data check in turn. Otherwise each would wait 6 s for each peer."""
 
 import threading
 from collections.abc import Callable
@@ -26,20 +26,20 @@ def fake_clock(monkeypatch):
 
 
 def seconds_waited(folder: Path, member: Peer, answers: Callable[[str], bool]) -> float:
-    """How long a member waits for its turn."""
+    """Return how long a member waits for its turn."""
     context = idle_member(folder)
     context.machine = document(member.name, (ME, OTHER, THIRD))
-    made: EtcdCluster = replace(cluster(context), fetch_health=answers)
-    begun = etcd_cluster.time.monotonic()
-    made._await_turn()
-    return etcd_cluster.time.monotonic() - begun
+    etcd: EtcdCluster = replace(cluster(context), fetch_health=answers)
+    start = etcd_cluster.time.monotonic()
+    etcd._await_turn()
+    return etcd_cluster.time.monotonic() - start
 
 
 def nobody(url: str) -> bool:
     return False
 
 
-def test_the_first_waits_for_nobody_and_each_other_for_a_turn_of_all_before_it(tmp_path: Path) -> None:
+def test_member_waits_one_turn_for_each_earlier_member(tmp_path: Path) -> None:
     waited = [seconds_waited(tmp_path, member, nobody) for member in MEMBERS]
     assert waited[0] < TURN_SECONDS
     assert waited[1] >= TURN_SECONDS
@@ -47,22 +47,22 @@ def test_the_first_waits_for_nobody_and_each_other_for_a_turn_of_all_before_it(t
 
 
 @pytest.mark.parametrize(("member", "before"), [(SECOND, FIRST), (LAST, SECOND)])
-def test_a_turn_ends_when_the_one_before_has_compared_its_data(tmp_path: Path, member: Peer, before: Peer) -> None:
+def test_wait_ends_when_the_previous_member_is_live(tmp_path: Path, member: Peer, before: Peer) -> None:
     assert (
         seconds_waited(tmp_path, member, lambda url: url == metrics_url(before.address, LIVENESS_PATH)) < TURN_SECONDS
     )
 
 
-def test_the_last_does_not_take_the_first_for_the_one_before(tmp_path: Path) -> None:
+def test_last_member_keeps_waiting_if_only_the_first_is_live(tmp_path: Path) -> None:
     waited = seconds_waited(tmp_path, LAST, lambda url: url == metrics_url(FIRST.address, LIVENESS_PATH))
     assert waited >= 2 * TURN_SECONDS
 
 
-def test_nobody_waits_where_a_quorum_serves_though_the_one_before_is_away(tmp_path: Path) -> None:
+def test_member_does_not_wait_if_a_quorum_already_serves(tmp_path: Path) -> None:
     assert seconds_waited(tmp_path, LAST, lambda url: url == metrics_url(FIRST.address, SERVING_PATH)) < TURN_SECONDS
 
 
-def test_a_member_that_hangs_does_not_keep_others_from_being_heard(tmp_path: Path) -> None:
+def test_hanging_member_does_not_block_checks_of_the_others(tmp_path: Path) -> None:
     released, returned = threading.Event(), threading.Event()
 
     def answers(url: str) -> bool:

@@ -1,4 +1,4 @@
-"""Workers that stay unready are replaced one at a time, and none while many are."""
+"""Workers that stay unready are replaced one at a time. None is replaced while many are unready."""
 
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -15,7 +15,7 @@ NOW = datetime(2026, 12, 24, 3, 0, tzinfo=UTC)
 
 
 def node(name: str, *, unready: float | None = None, status: str = "Unknown", **spec: Any) -> dict[str, Any]:
-    """A worker of a group, or `master-…`; unready for so many seconds."""
+    """Return the Node of a worker, or of a control plane node for `master-…`, unready for `unready` seconds."""
     since = (NOW - timedelta(seconds=unready or 3600)).strftime("%Y-%m-%dT%H:%M:%SZ")
     condition = {"type": "Ready", "status": "True" if unready is None else status, "lastTransitionTime": since}
     label = "node-role.kubernetes.io/control-plane" if name.startswith("master") else GROUP_LABEL
@@ -27,8 +27,8 @@ def node(name: str, *, unready: float | None = None, status: str = "Unknown", **
 
 
 def replaced(*found: dict[str, Any]) -> str | None:
-    one = next_to_replace(found, NOW)
-    return None if one is None else str(one["metadata"]["name"])
+    chosen = next_to_replace(found, NOW)
+    return None if chosen is None else str(chosen["metadata"]["name"])
 
 
 @pytest.mark.parametrize("status", ["Unknown", "False"])
@@ -37,13 +37,13 @@ def test_a_worker_that_stays_unready_is_replaced(status: str) -> None:
     assert replaced(node("a"), node("b", unready=UNREADY_TIMEOUT_SECONDS - 1, status=status)) is None
 
 
-def test_the_one_that_is_unready_for_longest_comes_first_and_many_are_left_alone() -> None:
-    well = [node(f"well-{number}") for number in range(8)]
-    assert replaced(*well, node("a", unready=700), node("b", unready=900)) == "b"
-    assert replaced(*well, node("a", unready=700), node("b", unready=900), node("c", unready=1)) is None
+def test_longest_unready_worker_is_replaced_unless_too_many_are_unready() -> None:
+    healthy = [node(f"well-{number}") for number in range(8)]
+    assert replaced(*healthy, node("a", unready=700), node("b", unready=900)) == "b"
+    assert replaced(*healthy, node("a", unready=700), node("b", unready=900), node("c", unready=1)) is None
 
 
-def test_nodes_that_somebody_looks_after_stay() -> None:
+def test_cordoned_control_plane_and_ungrouped_nodes_are_not_replaced() -> None:
     assert replaced(node("cordoned", unready=900, unschedulable=True)) is None
     assert replaced(node("master-1", unready=900)) is None
     own = node("own", unready=900)
@@ -51,13 +51,13 @@ def test_nodes_that_somebody_looks_after_stay() -> None:
     assert replaced(own) is None
 
 
-def test_a_node_that_has_never_reported_is_not_judged() -> None:
+def test_node_without_a_status_is_not_replaced() -> None:
     new = node("new", unready=900)
     new["status"] = {}
     assert replaced(new) is None
 
 
-def test_one_control_plane_node_acts() -> None:
+def test_first_ready_control_plane_node_is_responsible() -> None:
     found = [node("master-1", unready=60), node("master-3"), node("master-2"), node("a-worker")]
     assert responsible_node(found) == "master-2"
     assert responsible_node(found[:1]) is None
@@ -73,7 +73,9 @@ NO_PLUGIN = (
     ("pod_network", "message", "stays"),
     [(False, NO_PLUGIN, True), (True, NO_PLUGIN, False), (False, "container runtime is down", False)],
 )
-def test_a_worker_that_waits_for_the_users_network_plugin_stays(pod_network: bool, message: str, stays: bool) -> None:
+def test_worker_that_waits_for_a_custom_network_plugin_is_not_replaced(
+    pod_network: bool, message: str, stays: bool
+) -> None:
     worker = node("a", unready=900, status="False")
     worker["status"]["conditions"][0] |= {"message": message, "lastTransitionTime": "2020-01-01T00:00:00Z"}
     context = mock.Mock(cloud=mock.Mock(spec=WorkerGroups))

@@ -1,4 +1,4 @@
-"""The bootstrap token in the secret store is one that a worker can join with, whatever the API server has forgotten."""
+"""The bootstrap token in the secret store stays valid, even if the API server loses it."""
 
 from base64 import b64encode
 from collections.abc import Callable, Iterable
@@ -34,7 +34,7 @@ class Store(dict[str, bytes]):
 
 
 class ApiServer(Kubectl):
-    """One that has Secrets in memory."""
+    """Fake kubectl that keeps Secrets in memory."""
 
     def __init__(self) -> None:
         self.secrets: dict[str, dict[str, Any]] = {}
@@ -43,33 +43,33 @@ class ApiServer(Kubectl):
         return self.secrets.get(arguments[1])
 
     def apply(self, objects: Iterable[dict[str, Any]]) -> None:
-        for one in objects:
-            content = {key: b64encode(value.encode()).decode() for key, value in one["stringData"].items()}
-            self.secrets[one["metadata"]["name"]] = {**one, "data": content}
+        for manifest in objects:
+            content = {key: b64encode(value.encode()).decode() for key, value in manifest["stringData"].items()}
+            self.secrets[manifest["metadata"]["name"]] = {**manifest, "data": content}
 
     def joins(self, token: str, now: datetime) -> bool:
-        """Whether a worker that shows it is let in now, and for a while."""
+        """Return whether a worker can join with this token now and for some time to come."""
         return bootstrap_token.is_fresh(token, self.get("secret", bootstrap_token.name(token)), now)
 
 
 def forget(api: ApiServer, token: str) -> None:
-    """As an API server does that was restored from a snapshot of before, or whose controllers removed what expired."""
+    """Delete the token, as a restore of an older snapshot or the token cleaner would."""
     del api.secrets[bootstrap_token.name(token)]
 
 
 def expire(api: ApiServer, token: str) -> None:
-    """It has ended, and nobody has removed it yet."""
+    """Let the token expire without deleting it."""
     api.apply([bootstrap_token.manifest(token, NOW - HOUR)])
 
 
 def take_its_name(api: ApiServer, token: str) -> None:
-    """What a restore may bring back: another token with the same public half."""
+    """Store another token with the same ID, as a restore might."""
     public, _, _ = token.partition(".")
     api.apply([bootstrap_token.manifest(f"{public}.ffffffffffffffff", NOW + bootstrap_token.LIFETIME)])
 
 
 @pytest.mark.parametrize("happened", [forget, expire, take_its_name])
-def test_a_token_that_lets_nobody_in_any_more_is_replaced_in_the_store(
+def test_invalid_token_is_replaced_in_the_store(
     happened: Callable[[ApiServer, str], None],
 ) -> None:
     store, api = Store(), ApiServer()
@@ -78,6 +78,6 @@ def test_a_token_that_lets_nobody_in_any_more_is_replaced_in_the_store(
     happened(api, first)
     assert not api.joins(first, NOW)
     assert renew(store, api, NOW)
-    # Not the same again: whoever deleted it may have had a reason.
+    # The token is not reused, because a user may have deleted it on purpose.
     assert store.token != first
     assert api.joins(store.token, NOW)
