@@ -1,4 +1,4 @@
-"""A second way to the API, for clients with tokens: what the stack makes, and a real API server behind such a chain."""
+"""Tests of the Application Load Balancer for token clients: its resources, and a real API server behind a proxy."""
 
 import json
 import shutil
@@ -42,7 +42,7 @@ def found() -> list[Registration]:
     return register("small-aws", settings_of("small-aws", loadBalancer={"certificate": CERTIFICATE}))
 
 
-def test_it_ends_tls_with_the_teams_certificate_and_leads_to_ready_nodes(found: list[Registration]) -> None:
+def test_terminates_tls_with_the_given_certificate_and_checks_readyz(found: list[Registration]) -> None:
     balancer = inputs_of(found, "LoadBalancer")["small-aws-tokens"]
     assert (balancer["loadBalancerType"], balancer["internal"]) == ("application", True)
     listener = inputs_of(found, "Listener")["small-aws-tokens"]
@@ -53,7 +53,7 @@ def test_it_ends_tls_with_the_teams_certificate_and_leads_to_ready_nodes(found: 
     assert all(len(group["targetGroupArns"]) == 2 for group in groups)
 
 
-def test_the_endpoint_stays_the_other_one(found: list[Registration]) -> None:
+def test_endpoint_remains_the_network_load_balancer(found: list[Registration]) -> None:
     outputs = plane(found).outputs
     assert outputs["endpoint"] == "https://small-aws.elb.eu-west-1.amazonaws.com:6443"
     assert outputs["application"] == "small-aws-tokens.elb.eu-west-1.amazonaws.com"
@@ -61,7 +61,7 @@ def test_the_endpoint_stays_the_other_one(found: list[Registration]) -> None:
 
 @pytest.fixture
 def front(api: api_server.ApiServer, tmp_path: Path) -> Iterator[str]:
-    """A proxy that ends TLS, speaks HTTP/1.1 to the API server and verifies no certificate, as this load balancer."""
+    """Yield a proxy URL. Like the load balancer, the proxy terminates TLS, uses HTTP/1.1 and verifies nothing."""
     nginx = shutil.which("nginx", path="/usr/sbin:/usr/bin")
     if nginx is None:
         pytest.skip("nginx is not installed")
@@ -82,14 +82,14 @@ def asks(api: api_server.ApiServer, url: str, user: dict[str, str], *words: str)
     return subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
 
 
-def test_tokens_pass_such_a_load_balancer_and_client_certificates_do_not(api: api_server.ApiServer, front: str) -> None:
+def test_tokens_work_through_the_proxy_but_client_certificates_do_not(api: api_server.ApiServer, front: str) -> None:
     api.kubectl("create", "serviceaccount", "pipeline", "--namespace=default")
     api.kubectl(
         "create", "clusterrolebinding", "pipeline", "--clusterrole=cluster-admin", "--serviceaccount=default:pipeline"
     )
     token = {"token": api.kubectl("create", "token", "pipeline", "--namespace=default").strip()}
     words = ("get", "serviceaccounts", "--namespace=default", "--output=name")
-    eventually(lambda: "pipeline" in asks(api, front, token, *words).stdout, "the token is good")
+    eventually(lambda: "pipeline" in asks(api, front, token, *words).stdout, "the token is accepted")
     administrator = {name: str(api.folder / f"admin.{end}") for name, end in PAIR.items()}
     assert asks(api, api.url, administrator, *words).returncode == 0
     refused = asks(api, front, administrator, *words)

@@ -1,4 +1,4 @@
-"""What is said of quotas and costs before anything is made is what the stacks then register."""
+"""Check that the requirements used for quota and cost estimates match the resources that stacks register."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -15,12 +15,16 @@ EKS = ("dev-eks", "small-eks", "prod-eks")
 
 
 def registered(registrations: Sequence[Registration]) -> Requirements:
-    """Counted in what a stack registers. A group and its template have the same parent."""
+    """Count the requirements in a stack's registrations. A group and its launch template have the same parent."""
 
     def of(kind: str) -> list[Registration]:
-        return [one for one in registrations if one.type.startswith("aws:") and one.type.endswith(f":{kind}")]
+        return [
+            resource
+            for resource in registrations
+            if resource.type.startswith("aws:") and resource.type.endswith(f":{kind}")
+        ]
 
-    templates = {one.parent: one for one in of("LaunchTemplate")}
+    templates = {resource.parent: resource for resource in of("LaunchTemplate")}
     machines: Counter[str] = Counter()
     spot: Counter[str] = Counter()
     disk = sum(volume.inputs["size"] for volume in of("Volume"))
@@ -30,26 +34,30 @@ def registered(registrations: Sequence[Registration]) -> Requirements:
         count = int(scaling["desiredSize"] if "desiredSize" in scaling else scaling["minSize"])
         if mixed := group.inputs.get("mixedInstancesPolicy"):
             kind = mixed["launchTemplate"]["overrides"][0]["instanceType"]
-            taken_back = mixed["instancesDistribution"]["onDemandPercentageAboveBaseCapacity"] == 0
+            is_spot = mixed["instancesDistribution"]["onDemandPercentageAboveBaseCapacity"] == 0
         else:
             kind = template.get("instanceType") or group.inputs["instanceTypes"][0]
-            taken_back = group.inputs.get("capacityType") == "SPOT"
-        (spot if taken_back else machines)[kind] += count
+            is_spot = group.inputs.get("capacityType") == "SPOT"
+        (spot if is_spot else machines)[kind] += count
         disk += count * template["blockDeviceMappings"][0]["ebs"]["volumeSize"]
-    endpoints = [one.inputs for one in of("VpcEndpoint")]
-    clusters = [one.inputs for one in of("Cluster")]
+    endpoints = [resource.inputs for resource in of("VpcEndpoint")]
+    clusters = [resource.inputs for resource in of("Cluster")]
     gateways = of("NatGateway")
-    assert len(of("Eip")) == len(gateways) == len({one.inputs["subnetId"] for one in gateways})
+    assert len(of("Eip")) == len(gateways) == len({resource.inputs["subnetId"] for resource in gateways})
     assert len(of("Key")) == 1
     return Requirements(
         machines=machines,
         spot=spot,
-        zones=tuple(sorted({one.inputs["availabilityZone"] for one in of("Subnet")})),
+        zones=tuple(sorted({resource.inputs["availabilityZone"] for resource in of("Subnet")})),
         networks=len(of("Vpc")),
         gateways=len(gateways),
-        endpoints=sum(len(one["subnetIds"]) for one in endpoints if one["vpcEndpointType"] == "Interface"),
+        endpoints=sum(
+            len(resource["subnetIds"]) for resource in endpoints if resource["vpcEndpointType"] == "Interface"
+        ),
         balancers=len(of("LoadBalancer")),
-        public_zones=sum(len(one.inputs["subnets"]) for one in of("LoadBalancer") if not one.inputs["internal"]),
+        public_zones=sum(
+            len(resource.inputs["subnets"]) for resource in of("LoadBalancer") if not resource.inputs["internal"]
+        ),
         disk_gib=disk,
         secrets=len(of("Secret")),
         managed=clusters[0]["controlPlaneScalingConfig"]["tier"] if clusters else None,
@@ -57,11 +65,11 @@ def registered(registrations: Sequence[Registration]) -> Requirements:
 
 
 @pytest.mark.parametrize("stack", [*NAMES, *EKS])
-def test_a_stack_takes_what_it_says_that_it_needs(stack: str) -> None:
+def test_requirements_match_the_registered_resources(stack: str) -> None:
     assert needs.requirements(settings_of(stack)) == registered(built(stack))
 
 
-def test_groups_of_workers_on_eks_are_counted_at_their_smallest_and_their_largest() -> None:
+def test_eks_worker_groups_are_counted_at_min_and_max_size() -> None:
     settings = settings_of("prod-eks", **workers("eu-west-1b", "m7i.2xlarge", "m7a.2xlarge"))
     assert needs.requirements(settings) == registered(register("prod-eks", settings))
     assert (needs.requirements(settings).machines, needs.requirements(settings).spot) == (
@@ -72,12 +80,12 @@ def test_groups_of_workers_on_eks_are_counted_at_their_smallest_and_their_larges
     assert (grown.machines, grown.spot, grown.disk_gib) == ({"m7a.large": 6}, {"m7i.2xlarge": 10}, 16 * 50)
 
 
-def test_a_public_endpoint_takes_a_second_balancer() -> None:
+def test_public_endpoint_requires_a_second_load_balancer() -> None:
     settings = settings_of("small-aws", loadBalancer={"public": True, "cidrs": ["203.0.113.0/24"]})
     assert needs.requirements(settings) == registered(register("small-aws", settings))
 
 
-def test_groups_of_workers_beside_a_control_plane_of_our_own_are_counted_alike() -> None:
+def test_self_managed_worker_groups_are_counted_at_min_and_max_size() -> None:
     batch = {"name": "batch", "types": ["m7i.2xlarge", "m7a.2xlarge"], "min": 1, "max": 10, "spot": True}
     settings = settings_of("dev-aws", workers=[{"name": "general", "count": 2}, batch])
     found, grown = needs.requirements(settings), needs.requirements(settings, at_max_size=True)

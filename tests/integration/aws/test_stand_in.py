@@ -1,4 +1,4 @@
-"""The stand-in says no where AWS would say no, and keeps what it cannot check apart."""
+"""Check that the AWS mock provider behaves like AWS and refuses the inputs that AWS would refuse."""
 
 import os
 from pathlib import Path
@@ -28,7 +28,7 @@ def vpc(aws: Aws) -> str:
     return str(make(aws, "Vpc", cidrBlock="10.77.0.0/16").id)
 
 
-def test_what_is_made_exists_with_its_tags(aws: Aws, vpc: str) -> None:
+def test_created_resource_exists_with_its_tags(aws: Aws, vpc: str) -> None:
     (found,) = aws("ec2", "describe_vpcs", VpcIds=[vpc])["Vpcs"]
     assert {"Key": "kube-ha:cluster", "Value": "test"} in found["Tags"]
 
@@ -51,19 +51,19 @@ def test_a_subnet_that_overlaps_another_is_refused(aws: Aws, vpc: str) -> None:
         ("Eip", {"domain": "moon"}, "got 'moon'; accepted: vpc, standard"),
     ],
 )
-def test_what_aws_would_refuse_is_refused(aws: Aws, token: str, inputs: dict[str, Any], says: str) -> None:
+def test_invalid_inputs_are_refused(aws: Aws, token: str, inputs: dict[str, Any], says: str) -> None:
     with pytest.raises(Refusal, match=says):
         make(aws, token, **inputs)
 
 
-def test_a_nat_gateway_without_a_way_out_is_refused(aws: Aws) -> None:
+def test_nat_gateway_without_an_internet_gateway_is_refused(aws: Aws) -> None:
     alone = make(aws, "Vpc", cidrBlock="10.78.0.0/16").id
     subnet = make(aws, "Subnet", vpcId=alone, availabilityZone="eu-west-1a", cidrBlock="10.78.1.0/24").id
     with pytest.raises(ValueError, match=r"Gateway\.NotAttached"):
         make(aws, "NatGateway", subnetId=subnet, allocationId=make(aws, "Eip", domain="vpc").id)
 
 
-def test_a_rule_for_a_group_that_is_not_there_is_refused(aws: Aws, vpc: str) -> None:
+def test_rule_with_an_unknown_group_or_reversed_ports_is_refused(aws: Aws, vpc: str) -> None:
     group = make(aws, "SecurityGroup", name="one", description="one", vpcId=vpc).id
     rule = {"securityGroupId": group, "ipProtocol": "tcp", "toPort": 6443, "description": "api"}
     with pytest.raises(ClientError, match=r"InvalidGroup\.NotFound"):
@@ -72,13 +72,13 @@ def test_a_rule_for_a_group_that_is_not_there_is_refused(aws: Aws, vpc: str) -> 
         make(aws, "SecurityGroupIngressRule", **rule, fromPort=7000, cidrIpv4="10.0.0.0/8")
 
 
-def test_a_new_security_group_lets_nothing_through(aws: Aws, vpc: str) -> None:
+def test_new_security_group_has_no_rules(aws: Aws, vpc: str) -> None:
     group = make(aws, "SecurityGroup", name="closed", description="closed", vpcId=vpc).id
     (found,) = aws("ec2", "describe_security_groups", GroupIds=[group])["SecurityGroups"]
     assert (found["IpPermissions"], found["IpPermissionsEgress"]) == ([], [])
 
 
-def test_a_policy_that_is_none_is_refused(aws: Aws) -> None:
+def test_malformed_policy_is_refused(aws: Aws) -> None:
     trust = '{"Version": "2012-10-17", "Statement": []}'
     role = make(aws, "Role", name=auto_name("role"), assumeRolePolicy=trust).id
     bad = '{"Version": "2012-10-17", "Statement": [{"Effect": "Permit", "Action": "s3:GetObject", "Resource": "*"}]}'
@@ -86,7 +86,7 @@ def test_a_policy_that_is_none_is_refused(aws: Aws) -> None:
         make(aws, "RolePolicy", name="bad", role=role, policy=bad)
 
 
-def test_a_bucket_for_tls_only_takes_what_comes_over_tls(aws: Aws) -> None:
+def test_tls_only_bucket_policy_allows_uploads_to_the_emulator(aws: Aws) -> None:
     aws("s3", "create_bucket", Bucket="tls", CreateBucketConfiguration={"LocationConstraint": "eu-west-1"})
     policy = (
         '{"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Principal": "*", "Action": "s3:*", "Resource": '
@@ -96,13 +96,13 @@ def test_a_bucket_for_tls_only_takes_what_comes_over_tls(aws: Aws) -> None:
     aws("s3", "put_object", Bucket="tls", Key="key", Body=b"content")
 
 
-def test_a_change_of_a_template_is_a_version_that_groups_can_launch(aws: Aws, vpc: str) -> None:
+def test_launch_template_update_creates_a_usable_version(aws: Aws, vpc: str) -> None:
     kind = KINDS["aws:ec2/launchTemplate:LaunchTemplate"]
     inputs = {"name": auto_name("template"), "imageId": "ami-0abc", "instanceType": "m7a.large", "userData": "aGk="}
-    made = kind.create(aws, Request(inputs=inputs, tags={}))
+    created = kind.create(aws, Request(inputs=inputs, tags={}))
     assert kind.update is not None
-    changed = kind.update(aws, made.id, {}, Request(inputs={**inputs, "userData": "aG8="}, tags={}))
-    assert (made.outputs["latestVersion"], changed["latestVersion"]) == (1, 2)
+    changed = kind.update(aws, created.id, {}, Request(inputs={**inputs, "userData": "aG8="}, tags={}))
+    assert (created.outputs["latestVersion"], changed["latestVersion"]) == (1, 2)
     subnet = make(aws, "Subnet", vpcId=vpc, availabilityZone="eu-west-1a", cidrBlock="10.77.64.0/24").id
     for version in ("1", "2"):
         aws(
@@ -112,68 +112,68 @@ def test_a_change_of_a_template_is_a_version_that_groups_can_launch(aws: Aws, vp
             MinSize=1,
             MaxSize=1,
             VPCZoneIdentifier=subnet,
-            LaunchTemplate={"LaunchTemplateId": made.id, "Version": version},
+            LaunchTemplate={"LaunchTemplateId": created.id, "Version": version},
         )
 
 
-def test_a_bucket_with_objects_goes_only_by_force(aws: Aws, tmp_path: Path) -> None:
+def test_deleting_a_non_empty_bucket_requires_force_destroy(aws: Aws, tmp_path: Path) -> None:
     source = tmp_path / "small"
     source.write_text("content")
     kind = KINDS["aws:s3/bucket:Bucket"]
-    made = make(aws, "Bucket", bucket=auto_name("full"))
-    versioning = {"bucket": made.id, "versioningConfiguration": {"status": "Enabled"}}
+    created = make(aws, "Bucket", bucket=auto_name("full"))
+    versioning = {"bucket": created.id, "versioningConfiguration": {"status": "Enabled"}}
     make(aws, "BucketVersioning", **versioning)
     for _ in range(2):
-        make(aws, "BucketObjectv2", bucket=made.id, key="key", source={"path": str(source)})
+        make(aws, "BucketObjectv2", bucket=created.id, key="key", source={"path": str(source)})
     with pytest.raises(ClientError, match="BucketNotEmpty"):
-        kind.delete(aws, made.id, {"bucket": made.id})
-    kind.delete(aws, made.id, {"bucket": made.id, "forceDestroy": True})
-    assert made.id not in {bucket["Name"] for bucket in aws("s3", "list_buckets")["Buckets"]}
+        kind.delete(aws, created.id, {"bucket": created.id})
+    kind.delete(aws, created.id, {"bucket": created.id, "forceDestroy": True})
+    assert created.id not in {bucket["Name"] for bucket in aws("s3", "list_buckets")["Buckets"]}
 
 
-def test_the_first_region_has_buckets_too(aws: Aws) -> None:
-    there = Aws(aws.client("s3").meta.endpoint_url, "us-east-1")
-    assert make(there, "Bucket", bucket=auto_name("virginia")).outputs["arn"].startswith("arn:aws:s3:::virginia-")
+def test_bucket_can_be_created_in_us_east_1(aws: Aws) -> None:
+    us_east_1 = Aws(aws.client("s3").meta.endpoint_url, "us-east-1")
+    assert make(us_east_1, "Bucket", bucket=auto_name("virginia")).outputs["arn"].startswith("arn:aws:s3:::virginia-")
 
 
-def test_an_object_goes_alone(aws: Aws, tmp_path: Path) -> None:
+def test_deleting_an_object_keeps_objects_with_the_same_prefix(aws: Aws, tmp_path: Path) -> None:
     source = tmp_path / "small"
     source.write_text("content")
     bucket = make(aws, "Bucket", bucket=auto_name("objects")).id
     for key in ("kube", "kubelet"):
-        made = make(aws, "BucketObjectv2", bucket=bucket, key=key, source={"path": str(source)})
-    KINDS["aws:s3/bucketObjectv2:BucketObjectv2"].delete(aws, made.id, {"bucket": bucket, "key": "kube"})
+        created = make(aws, "BucketObjectv2", bucket=bucket, key=key, source={"path": str(source)})
+    KINDS["aws:s3/bucketObjectv2:BucketObjectv2"].delete(aws, created.id, {"bucket": bucket, "key": "kube"})
     assert [entry["Key"] for entry in aws("s3", "list_objects_v2", Bucket=bucket)["Contents"]] == ["kubelet"]
 
 
-def test_an_object_with_another_content_stays_in_its_place(aws: Aws, tmp_path: Path) -> None:
+def test_object_with_new_content_is_updated_in_place(aws: Aws, tmp_path: Path) -> None:
     kind = KINDS["aws:s3/bucketObjectv2:BucketObjectv2"]
     assert "source" not in kind.replaces
     source, bucket = tmp_path / "size", make(aws, "Bucket", bucket=auto_name("changed")).id
     given = {"bucket": bucket, "key": "size", "source": {"path": str(source)}}
     source.write_text("3")
-    made = make(aws, "BucketObjectv2", **given)
+    created = make(aws, "BucketObjectv2", **given)
     source.write_text("5")
     assert kind.update is not None
-    changed = kind.update(aws, made.id, given, Request(inputs=given, tags={}))
-    assert changed["etag"] != made.outputs["etag"]
+    changed = kind.update(aws, created.id, given, Request(inputs=given, tags={}))
+    assert changed["etag"] != created.outputs["etag"]
     assert aws("s3", "get_object", Bucket=bucket, Key="size")["Body"].read() == b"5"
 
 
 def test_a_large_file_is_served_whole_and_in_parts(aws: Aws, tmp_path: Path) -> None:
-    source, back = tmp_path / "large", tmp_path / "back"
+    source, downloaded = tmp_path / "large", tmp_path / "back"
     source.write_bytes(os.urandom(20 * 1024 * 1024))
     bucket = make(aws, "Bucket", bucket=auto_name("files")).id
     make(aws, "BucketObjectv2", bucket=bucket, key="artifacts/kubelet", source={"path": str(source)})
-    aws.client("s3").download_file(bucket, "artifacts/kubelet", str(back))
-    assert back.read_bytes() == source.read_bytes()
+    aws.client("s3").download_file(bucket, "artifacts/kubelet", str(downloaded))
+    assert downloaded.read_bytes() == source.read_bytes()
     whole = aws("s3", "get_object", Bucket=bucket, Key="artifacts/kubelet")
     assert whole["Body"].read() == source.read_bytes()
     (listed,) = aws("s3", "list_object_versions", Bucket=bucket)["Versions"]
     assert listed["Size"] == source.stat().st_size
 
 
-def test_machine_types_are_offered_zone_by_zone(aws: Aws) -> None:
+def test_instance_type_offerings_are_listed_by_zone(aws: Aws) -> None:
     wanted = [{"name": "instance-type", "values": ["m7a.large"]}, {"name": "location", "values": ["eu-west-1a"]}]
     given = {"filters": wanted, "locationType": "availability-zone"}
     found = LOOKUPS["aws:ec2/getInstanceTypeOfferings:getInstanceTypeOfferings"](aws, given)
@@ -181,29 +181,29 @@ def test_machine_types_are_offered_zone_by_zone(aws: Aws) -> None:
     assert found["locations"] == ["eu-west-1a"]
 
 
-def test_what_the_emulator_lacks_is_held_against_awss_own_model(aws: Aws) -> None:
+def test_unemulated_types_are_validated_against_the_service_model(aws: Aws) -> None:
     kind = KINDS["aws:s3/bucketMetric:BucketMetric"]
     assert not kind.emulated
     with pytest.raises(BotoCoreError, match="Unknown parameter"):
         kind.create(aws, Request(inputs={"bucket": "b", "name": "n", "filter": {"colour": "red"}}, tags={}))
 
 
-def test_an_account_is_never_reached() -> None:
+def test_real_aws_endpoint_is_refused() -> None:
     with pytest.raises(NoEmulatorError, match="accepted: http://127"):
         Aws("https://ec2.eu-west-1.amazonaws.com", "eu-west-1")
 
 
-def test_names_are_as_the_official_provider_gives_them() -> None:
+def test_auto_name_matches_the_official_provider() -> None:
     assert auto_name("prod-aws").startswith("prod-aws-")
     assert len(auto_name("prod-aws")) == len("prod-aws-") + 7
 
 
-def test_properties_are_spelt_as_aws_does_all_the_way_down() -> None:
+def test_to_pascal_case_converts_nested_keys() -> None:
     assert to_pascal_case({"httpTokens": "required", "ebs": [{"kmsKeyId": None, "volumeSize": 1}]}) == {
         "HttpTokens": "required",
         "Ebs": [{"VolumeSize": 1}],
     }
 
 
-def test_the_engines_numbers_are_whole_where_they_can_be() -> None:
+def test_restore_integers_converts_only_whole_numbers() -> None:
     assert restore_integers({"size": 20.0, "threshold": 0.5}) == {"size": 20, "threshold": 0.5}

@@ -1,4 +1,4 @@
-"""What machines on AWS boot with: accepted by cloud-init, small enough for EC2, everything that a stock image lacks."""
+"""Check that user data on AWS is valid for cloud-init, fits the EC2 limit and installs all required files."""
 
 import json
 from collections.abc import Callable
@@ -20,7 +20,7 @@ from tests.support.program.stacks import settings_of
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_cloud_init_accepts_the_user_data_of_every_kind_of_machine(
+def test_cloud_init_accepts_the_user_data_of_every_role(
     stack: str, accepted: Callable[..., object], tool: Callable[[str], str]
 ) -> None:
     kinds = {found["role"]: name for name, found in documents(stack).items()}
@@ -31,8 +31,8 @@ def test_cloud_init_accepts_the_user_data_of_every_kind_of_machine(
 
 @pytest.fixture
 def of_worker(monkeypatch: pytest.MonkeyPatch) -> Callable[[str], str]:
-    """What `make worker` prints for a stack that is up."""
-    monkeypatch.setattr("kube_ha.cli.api_access.is_local", lambda _: True)  # its API answers this machine
+    """Return a function that gives the output of `make worker` for a deployed stack."""
+    monkeypatch.setattr("kube_ha.cli.api_access.is_local", lambda _: True)  # the API is directly reachable
     monkeypatch.setattr(Kubectl, "get", lambda kubectl, kind, *more: ANSWERS[kind])
 
     def printed(stack: str) -> str:
@@ -54,7 +54,7 @@ def of_worker(monkeypatch: pytest.MonkeyPatch) -> Callable[[str], str]:
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_a_workers_user_data_is_accepted_too_and_fits(
+def test_worker_user_data_is_valid_and_fits_the_limit(
     stack: str, of_worker: Callable[[str], str], accepted: Callable[..., object], tool: Callable[[str], str]
 ) -> None:
     text = of_worker(stack)
@@ -66,7 +66,7 @@ def test_a_workers_user_data_is_accepted_too_and_fits(
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_user_data_carries_no_secret_and_fits_with_room_for_more(stack: str) -> None:
+def test_user_data_has_no_private_key_and_leaves_spare_room(stack: str) -> None:
     for template in of(stack, "ec2.LaunchTemplate").values():
         text = user_data(template)
         assert "PRIVATE" not in text
@@ -74,7 +74,7 @@ def test_user_data_carries_no_secret_and_fits_with_room_for_more(stack: str) -> 
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_every_file_that_a_machine_wants_is_in_the_bucket_under_that_key(stack: str) -> None:
+def test_every_artifact_of_a_machine_is_uploaded_to_the_bucket(stack: str) -> None:
     uploaded = {found.inputs["key"] for found in of(stack, "s3.BucketObjectv2").values()}
     for machine in documents(stack).values():
         wanted = {file["key"] for file in machine["artifacts"]}
@@ -83,16 +83,16 @@ def test_every_file_that_a_machine_wants_is_in_the_bucket_under_that_key(stack: 
         assert {file.name for file in MADE if machine["role"] in file.roles} - {AUTOSCALER} == names
 
 
-def test_the_autoscalers_image_is_mirrored_where_it_is_switched_on() -> None:
+def test_autoscaler_image_is_mirrored_only_when_enabled() -> None:
     settings = settings_of("dev-aws", addOns={"autoscaler": True}, workers=[{"name": "general", "min": 1, "max": 2}])
     registered = register("dev-aws", settings)
-    (master,) = machine_documents(one for one in registered if "-workers-" not in one.name).values()
+    (master,) = machine_documents(resource for resource in registered if "-workers-" not in resource.name).values()
     (key,) = (file["key"] for file in master["artifacts"] if file["name"] == AUTOSCALER)
-    assert key in {one.inputs["key"] for one in registered if one.type == worker.OBJECT}
-    assert key not in {one.inputs["key"] for one in built("dev-aws") if one.type == worker.OBJECT}
+    assert key in {resource.inputs["key"] for resource in registered if resource.type == worker.OBJECT}
+    assert key not in {resource.inputs["key"] for resource in built("dev-aws") if resource.type == worker.OBJECT}
 
 
-def test_masters_get_the_passthrough_that_stock_debian_lacks() -> None:
+def test_only_control_plane_nodes_get_the_etcd_proxy_packages() -> None:
     for machine in documents("prod-aws").values():
         paths = {file["path"] for file in machine["artifacts"]}
         assert any(path.startswith(packages.FOLDER) for path in paths) is (machine["role"] == "master")

@@ -1,4 +1,4 @@
-"""Groups of workers on AWS: machines that join, keep their distance from the control plane's, and leave in order."""
+"""Tests of the user data of worker groups on AWS."""
 
 from collections.abc import Callable
 
@@ -15,13 +15,13 @@ __all__ = ["stack"]
 
 
 @pytest.mark.parametrize("name", ["general", "batch"])
-def test_the_user_data_is_accepted_fits_and_names_files_that_are_in_the_bucket(
+def test_user_data_is_valid_fits_and_refers_to_uploaded_files(
     name: str, stack: list[Registration], accepted: Callable[..., object], tool: Callable[[str], str]
 ) -> None:
     text = user_data(template(stack, name))
     assert len(text.encode()) < LIMIT_BYTES - 1024
     assert {path for path in (*WORKER_ARTIFACT_PATHS.values(), failover.PROGRAM) if path not in text} == set()
-    uploaded = {one.inputs["key"] for one in stack if one.type.endswith(":BucketObjectv2")}
+    uploaded = {resource.inputs["key"] for resource in stack if resource.type.endswith(":BucketObjectv2")}
     wanted = {word for word in text.replace("\\n", " ").split() if word.startswith("artifacts/")}
     assert len(wanted) == len(WORKER_ARTIFACT_PATHS)
     assert wanted <= uploaded

@@ -1,4 +1,4 @@
-"""The stand-in says no where the models of Azure's own libraries do, in the words of the program."""
+"""Check that the Azure mock provider validates inputs against the SDK models and reports Pulumi property names."""
 
 import copy
 import subprocess
@@ -35,17 +35,17 @@ ENUMS = (
     "agentPoolProfiles.0.type",
     "agentPoolProfiles.0.upgradeSettings.undrainableNodeBehavior",
 )
-"""Where the flagship's cluster says something of which Azure publishes the choices."""
+"""Paths of the enum properties that the prod-aks cluster sets."""
 
 
 def named(kind: str, inputs: dict[str, Any]) -> dict[str, Any]:
-    """Inputs with the name that the stand-in would give."""
+    """Return the inputs with a name added, as the mock provider would add it."""
     last = covered()[kind].named
     return {**({last: "named"} if last else {}), **copy.deepcopy(inputs)}
 
 
 def refused(**changes: Any) -> list[str]:
-    """What is wrong with the flagship's cluster once it is changed at some places (`sku__tier`)."""
+    """Return the validation errors of the prod-aks cluster after changes such as `sku__tier=...`."""
     inputs = named(CLUSTER, cluster("prod-aks"))
     for path, value in changes.items():
         node, last = parent(inputs, path.replace("__", "."))
@@ -54,7 +54,7 @@ def refused(**changes: Any) -> list[str]:
 
 
 def parent(inputs: Any, path: str) -> tuple[Any, Any]:
-    """The group that has a property, and its key there."""
+    """Return the container of the property at `path`, and the property's key in it."""
     *above, last = (int(part) if part.isdigit() else part for part in path.split("."))
     node = inputs
     for part in above:
@@ -63,11 +63,11 @@ def parent(inputs: Any, path: str) -> tuple[Any, Any]:
 
 
 @pytest.mark.parametrize("path", ENUMS)
-def test_one_letter_too_many_in_any_enum_of_the_cluster_is_refused(path: str) -> None:
+def test_misspelled_enum_value_is_refused(path: str) -> None:
     node, last = parent(cluster("prod-aks"), path)
-    (said,) = refused(**{path.replace(".", "__"): f"{node[last]}x"})
-    assert f"got '{node[last]}x'; accepted: " in said
-    assert node[last] in said
+    (message,) = refused(**{path.replace(".", "__"): f"{node[last]}x"})
+    assert f"got '{node[last]}x'; accepted: " in message
+    assert node[last] in message
 
 
 @pytest.mark.parametrize(
@@ -84,26 +84,26 @@ def test_one_letter_too_many_in_any_enum_of_the_cluster_is_refused(path: str) ->
         ({"dnsPrefix": 7}, "dnsPrefix: got 7; expected a string"),
     ],
 )
-def test_what_azure_would_refuse_is_named_as_the_program_spells_it(changes: dict[str, Any], says: str) -> None:
-    (said,) = refused(**changes)
-    assert said.startswith(says)
+def test_validation_errors_use_pulumi_property_names(changes: dict[str, Any], says: str) -> None:
+    (message,) = refused(**changes)
+    assert message.startswith(says)
 
 
-def test_what_azure_needs_and_does_not_get_is_named() -> None:
+def test_missing_required_property_is_reported() -> None:
     inputs = named(CLUSTER, cluster("prod-aks"))
     del inputs["location"]
     assert [found.reason for found in covered()[CLUSTER].check(inputs)] == ["location is required"]
 
 
-def test_what_is_not_known_yet_is_not_judged() -> None:
-    for one in asked("prod-aks"):
-        token = f"azure-native:{one.type}"
-        inputs = named(token, one.inputs)
+def test_unknown_values_are_not_validated() -> None:
+    for resource in asked("prod-aks"):
+        token = f"azure-native:{resource.type}"
+        inputs = named(token, resource.inputs)
         unknown = {name: UNKNOWN if isinstance(value, str) else value for name, value in inputs.items()}
-        assert list(covered()[token].check(unknown)) == [], one.name
+        assert list(covered()[token].check(unknown)) == [], resource.name
 
 
-def test_a_type_says_what_it_is_held_against() -> None:
+def test_every_type_names_the_sdk_that_validates_it() -> None:
     assert [token for token, kind in covered().items() if "azure-mgmt-" not in kind.checked_against] == []
 
 
@@ -117,16 +117,16 @@ def preview(project: Project) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.timeout(300)
-def test_a_preview_knows_no_identity_and_goes_through(flagship: Project) -> None:
+def test_preview_succeeds_with_unknown_ids(flagship: Project) -> None:
     shown = preview(flagship)
     assert shown.returncode == 0, shown.stdout + shown.stderr
 
 
 @pytest.mark.timeout(300)
-def test_a_typo_in_one_enum_of_the_program_is_refused_in_its_preview(flagship: Project) -> None:
+def test_preview_refuses_a_misspelled_enum_value(flagship: Project) -> None:
     program = flagship.program / "kube_ha/components/azure/managed/cluster.py"
     program.write_text(program.read_text().replace('load_balancer_sku="standard"', 'load_balancer_sku="standart"'))
     shown = preview(flagship)
-    said = " ".join((shown.stdout + shown.stderr).split())
+    message = " ".join((shown.stdout + shown.stderr).split())
     assert shown.returncode != 0
-    assert "got 'standart'; accepted: " in said
+    assert "got 'standart'; accepted: " in message

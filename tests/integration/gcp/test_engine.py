@@ -1,6 +1,4 @@
-"""The real engine on the stand-in: a typo in the program stops it before anything is made, and a cluster whose provider
-guards it goes once its guard is lifted.
-"""
+"""Tests of the real Pulumi engine with the Google Cloud mock provider."""
 
 import json
 from importlib.metadata import version
@@ -18,19 +16,19 @@ from tests.support.rehearsal import previewing
 
 
 @pytest.mark.timeout(300)
-def test_a_typo_in_one_enum_of_the_program_is_refused_in_its_preview(tmp_path: Path) -> None:
+def test_preview_refuses_a_misspelled_enum_value(tmp_path: Path) -> None:
     project = previewing.project(tmp_path, "dev-gke")
-    levers = project.program / "kube_ha/components/gcp/managed/availability_settings.py"
-    levers.write_text(levers.read_text().replace('release_channel="REGULAR"', 'release_channel="REGULER"'))
+    source_file = project.program / "kube_ha/components/gcp/managed/availability_settings.py"
+    source_file.write_text(source_file.read_text().replace('release_channel="REGULAR"', 'release_channel="REGULER"'))
     given = environment.full_environment(project.home, project.state, {"GOOGLE_PROJECT": PROJECT})
     shown = previewing.preview(project, given)
-    said = " ".join((shown.stdout + shown.stderr).split())
+    output = " ".join((shown.stdout + shown.stderr).split())
     assert shown.returncode != 0
-    assert "got 'REGULER'; accepted: UNSPECIFIED, RAPID, REGULAR, STABLE, EXTENDED" in said
+    assert "got 'REGULER'; accepted: UNSPECIFIED, RAPID, REGULAR, STABLE, EXTENDED" in output
 
 
 def guarded() -> list[dict[str, Any]]:
-    """A state in which there is nothing but a cluster, whose provider does not delete it."""
+    """Return a Pulumi state that has only a cluster with deletion protection."""
     urn = "urn:pulumi:small-gke::kube-ha::"
     stack = {"urn": f"{urn}pulumi:pulumi:Stack::kube-ha-small-gke", "type": "pulumi:pulumi:Stack", "custom": False}
     provider = {
@@ -42,14 +40,14 @@ def guarded() -> list[dict[str, Any]]:
         "outputs": {"project": PROJECT, "version": version("pulumi-gcp")},
         "parent": stack["urn"],
     }
-    asked = {"name": "c", "location": "europe-west1", "deletionProtection": True}
+    inputs = {"name": "c", "location": "europe-west1", "deletionProtection": True}
     cluster = {
         "urn": f"{urn}{CLUSTER}::small-gke",
         "type": CLUSTER,
         "custom": True,
         "id": "c",
-        "inputs": asked,
-        "outputs": asked,
+        "inputs": inputs,
+        "outputs": inputs,
         "parent": stack["urn"],
         "provider": f"{provider['urn']}::7",
     }
@@ -57,7 +55,7 @@ def guarded() -> list[dict[str, Any]]:
 
 
 @pytest.mark.timeout(600)
-def test_a_cluster_goes_once_its_providers_guard_is_lifted(tmp_path: Path) -> None:
+def test_cluster_can_be_destroyed_after_deletion_protection_is_disabled(tmp_path: Path) -> None:
     folder = tmp_path / "ledger"
     engine = Engine(
         previewing.project(tmp_path, "small-gke"), {"GOOGLE_PROJECT": PROJECT, FOLDER_VARIABLE: str(folder)}

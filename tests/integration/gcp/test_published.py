@@ -1,6 +1,4 @@
-"""What Google would refuse of any stack is refused here first: properties by its discovery documents, and requests by
-the roles that `make check` asks a deployer for.
-"""
+"""Validate every stack against Google's discovery documents and the deployer roles that `make check` requires."""
 
 import re
 from collections import Counter
@@ -35,7 +33,7 @@ STACKS: Mapping[str, tuple[str, Settings]] = {
     "with groups of workers": varied("prod-gke", **workers("europe-west1-c", "n2-standard-8")),
     "development with groups of workers": varied("dev-gke", **workers("europe-west1-b", "n2-standard-8")),
 }
-"""In words → name and settings."""
+"""Map from a test ID to the stack name and settings."""
 
 SPELT = {
     "cloudresourcemanager": "resourcemanager",
@@ -43,12 +41,12 @@ SPELT = {
     "insert": "create",
     "patch": "update",
 }
-"""A word of a method → that of its permission, where the two differ."""
+"""Map from a word in an API method name to the word in its permission, where they differ."""
 
 
 @cache
 def asked(stack: str) -> list[tuple[str, str, dict[str, Any]]]:
-    """Type, name and inputs of each resource of Google's."""
+    """Return the type, name and inputs of each Google Cloud resource."""
     return ask(*STACKS[stack])
 
 
@@ -59,33 +57,33 @@ def wrong(stack: str) -> Iterator[str]:
 
 
 def permission(kind: str) -> str:
-    """What the request takes that a resource of a type becomes, by the name of its method."""
+    """Return the permission needed to create a resource type, derived from the API method name."""
     found = re.search(r" of (\w+)\.v\w+ (\S+) ", KINDS[kind].checked_against)
     assert found, kind
-    *_, thing, verb = found[2].split(".")
-    # A pool of nodes is a change of its cluster.
-    if thing == "nodePools":
-        thing, verb = "clusters", "update"
-    return ".".join(SPELT.get(word, word) for word in (found[1], thing, verb))
+    *_, collection, verb = found[2].split(".")
+    # Creating a node pool counts as an update of its cluster.
+    if collection == "nodePools":
+        collection, verb = "clusters", "update"
+    return ".".join(SPELT.get(word, word) for word in (found[1], collection, verb))
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_google_takes_every_property_of_every_resource(stack: str) -> None:
+def test_resource_properties_match_the_discovery_documents(stack: str) -> None:
     assert not "\n".join(wrong(stack))
 
 
-def test_a_deployer_with_the_roles_that_are_asked_for_may_make_every_resource() -> None:
-    granted = {one for permissions in ROLES.values() for one in permissions}
-    taken = {permission(kind) for stack in STACKS for kind, _, _ in asked(stack)}
-    assert taken <= granted
-    # Nodes run as an account of the stack's, and the deployer comes in.
-    assert granted - taken == {"iam.serviceAccounts.actAs", "container.clusters.connect"}
+def test_required_deployer_roles_allow_creating_every_resource() -> None:
+    granted = {name for permissions in ROLES.values() for name in permissions}
+    needed = {permission(kind) for stack in STACKS for kind, _, _ in asked(stack)}
+    assert needed <= granted
+    # Nodes run as the stack's service account, and the deployer connects to the cluster.
+    assert granted - needed == {"iam.serviceAccounts.actAs", "container.clusters.connect"}
 
 
 @pytest.mark.parametrize("grown", [False, True])
 @pytest.mark.parametrize("stack", STACKS)
-def test_a_stack_takes_what_it_says_that_it_needs(stack: str, grown: bool) -> None:
-    told = needs.requirements(STACKS[stack][1], at_max_size=grown)
+def test_requirements_match_the_registered_resources(stack: str, grown: bool) -> None:
+    required = needs.requirements(STACKS[stack][1], at_max_size=grown)
     machines: Counter[Machine] = Counter()
     disk = 0
     for pool in (inputs for kind, _, inputs in asked(stack) if kind.endswith(":NodePool")):
@@ -94,13 +92,13 @@ def test_a_stack_takes_what_it_says_that_it_needs(stack: str, grown: bool) -> No
         count = int(count or int(pool["nodeCount"]) * len(pool["nodeLocations"]))
         machines[Machine(node["machineType"], node["spot"])] += count
         disk += node["diskSizeGb"] * count
-    assert (told.machines, told.disk_gb) == (machines, disk)
+    assert (required.machines, required.disk_gb) == (machines, disk)
 
 
-def test_the_prices_are_those_of_googles_catalogue() -> None:
+def test_prices_match_the_google_catalogue() -> None:
     bill = needs.monthly_cost(needs.requirements(settings_of("small-gke")), "europe-west1")
     assert {item.description: round(item.dollars or 0) for item in bill.items}["e2-standard-4: 3"] == 323
-    strange = needs.monthly_cost(
+    unknown_type = needs.monthly_cost(
         needs.requirements(settings_of("small-gke", nodes={"type": "a9-tiny-1"})), "europe-west1"
     )
-    assert [item.description for item in strange.items if item.dollars is None] == ["a9-tiny-1: 3"]
+    assert [item.description for item in unknown_type.items if item.dollars is None] == ["a9-tiny-1: 3"]

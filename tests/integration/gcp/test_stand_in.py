@@ -1,4 +1,4 @@
-"""The stand-in says no where Google's own discovery documents do, to each property of each resource of the program."""
+"""Check that the Google Cloud mock provider validates inputs against Google's discovery documents."""
 
 import json
 from collections.abc import Iterator
@@ -19,12 +19,12 @@ CLUSTER = "gcp:container/cluster:Cluster"
 
 
 def resources(stack: str) -> Iterator[tuple[str, str, dict[str, Any]]]:
-    """Type, name and inputs of each resource, with the name among them that the stand-in would give it."""
+    """Return the type, name and inputs of each resource. The inputs include the generated name."""
     return ((kind, name, named(kind, name, inputs)) for kind, name, inputs in asked(stack))
 
 
 def flagship() -> dict[str, Any]:
-    """The inputs of the flagship's cluster."""
+    """Return the inputs of the prod-gke cluster."""
     (inputs,) = (inputs for kind, _, inputs in resources("prod-gke") if kind == CLUSTER)
     return inputs
 
@@ -34,7 +34,7 @@ def problems(kind: str, inputs: dict[str, Any]) -> list[Problem]:
 
 
 def cluster(**changes: Any) -> list[str]:
-    """What is wrong with the flagship's cluster once it is changed at some places."""
+    """Return the validation errors of the prod-gke cluster after the given changes."""
     inputs = flagship()
     for path, value in changes.items():
         node: Any = inputs
@@ -46,7 +46,7 @@ def cluster(**changes: Any) -> list[str]:
 
 
 def leaves(value: Any, path: tuple[Any, ...] = ()) -> Iterator[tuple[tuple[Any, ...], str]]:
-    """Every text in a value, with its place."""
+    """Yield the path and value of every string in a nested value."""
     match value:
         case dict():
             for name, item in value.items():
@@ -69,7 +69,7 @@ def with_leaf(inputs: dict[str, Any], path: tuple[Any, ...], value: str) -> dict
 
 @cache
 def misspelt() -> list[tuple[str, str, str]]:
-    """Each text of the flagship in capitals, as enums are, with a letter too many: type, place, and what is said."""
+    """Misspell each enum value of prod-gke in turn, and return the resource type, path and errors for each."""
     found = []
     for kind, _, inputs in resources("prod-gke"):
         for path, text in leaves(inputs):
@@ -79,11 +79,11 @@ def misspelt() -> list[tuple[str, str, str]]:
     return found
 
 
-def test_one_letter_too_many_in_any_enum_of_the_program_is_refused() -> None:
+def test_misspelled_enum_value_is_refused() -> None:
     texts = misspelt()
     assert len(texts) > 40
-    silent = [(kind, path) for kind, path, said in texts if not said]
-    assert silent == []
+    accepted = [(kind, path) for kind, path, message in texts if not message]
+    assert accepted == []
 
 
 def test_a_property_that_does_not_exist_is_refused() -> None:
@@ -133,19 +133,17 @@ def test_a_property_that_does_not_exist_is_refused() -> None:
         ({"resourceLabels__team": 7}, "resourceLabels.team: got 7; expected a string"),
     ],
 )
-def test_what_google_would_refuse_of_a_cluster_is_named_as_the_program_spells_it(
-    changes: dict[str, Any], says: str
-) -> None:
-    (said,) = cluster(**changes)
-    assert says in said
+def test_validation_errors_use_pulumi_property_names(changes: dict[str, Any], says: str) -> None:
+    (message,) = cluster(**changes)
+    assert says in message
 
 
-def test_an_exclusion_is_checked_under_its_own_name() -> None:
+def test_error_path_of_a_maintenance_exclusion_contains_its_name() -> None:
     found = flagship()["maintenancePolicy"]
     exclusions = found["maintenanceExclusions"]
     exclusions[0]["exclusionOptions"]["scope"] = "NOTHING"
-    (said,) = cluster(maintenancePolicy__maintenanceExclusions=exclusions)
-    assert "maintenanceExclusions.minor-upgrades-by-hand.maintenanceExclusionOptions.scope: got 'NOTHING'" in said
+    (message,) = cluster(maintenancePolicy__maintenanceExclusions=exclusions)
+    assert "maintenanceExclusions.minor-upgrades-by-hand.maintenanceExclusionOptions.scope: got 'NOTHING'" in message
 
 
 @pytest.mark.parametrize(
@@ -163,17 +161,17 @@ def test_an_exclusion_is_checked_under_its_own_name() -> None:
          "logConfig.metadata", "accepted: CUSTOM_METADATA"),
     ],
 )  # fmt: skip
-def test_what_google_would_refuse_elsewhere_is_refused(kind: str, inputs: Any, path: str, says: str) -> None:
+def test_invalid_inputs_of_other_resource_types_are_refused(kind: str, inputs: Any, path: str, says: str) -> None:
     found = {problem.path: problem.reason for problem in problems(f"gcp:{kind}", inputs)}
     assert says in found[path]
 
 
-def test_what_is_not_known_yet_is_not_judged() -> None:
+def test_unknown_values_are_not_validated() -> None:
     for kind, name, inputs in resources("prod-gke"):
         assert problems(kind, dict.fromkeys(inputs, UNKNOWN)) == [], name
 
 
-def test_a_mapping_moves_renames_converts_and_remembers_where_a_value_came_from() -> None:
+def test_request_mapping_reports_errors_under_the_original_paths() -> None:
     form = RequestMapping(
         method=Method("container.v1", "projects.locations.clusters.create"),
         within="cluster",
@@ -188,7 +186,7 @@ def test_a_mapping_moves_renames_converts_and_remembers_where_a_value_came_from(
 
 
 @pytest.mark.parametrize("kind", sorted(KINDS))
-def test_a_type_says_what_it_is_held_against(kind: str) -> None:
+def test_every_type_names_the_discovery_document_that_validates_it(kind: str) -> None:
     assert "discovery document of 20" in KINDS[kind].checked_against
 
 
@@ -203,16 +201,16 @@ def test_a_type_says_what_it_is_held_against(kind: str) -> None:
         ("a text about projects/p/topics/t", None),
     ],
 )
-def test_names_of_resources_are_known_from_other_texts(text: str, identity: str | None) -> None:
+def test_refers_to_recognises_only_resource_names(text: str, identity: str | None) -> None:
     assert refers_to(text) == identity
 
 
-def test_two_names_are_not_the_same_and_end_as_the_providers_do() -> None:
+def test_auto_names_are_unique_and_have_a_seven_character_suffix() -> None:
     first, second = auto_name("n"), auto_name("n")
     assert first != second
     assert len(first) == len("n-1234567")
 
 
-def test_a_method_that_a_document_lacks_is_an_error_of_ours() -> None:
+def test_unknown_api_method_raises_key_error() -> None:
     with pytest.raises(KeyError):
         discovery.method_definition(Method("container.v1", "projects.locations.clusters.enlarge"))

@@ -16,27 +16,31 @@ pytestmark = [
 ]
 
 PRODUCTION = ("prod-aws", "prod-eks")
-"""The long group `clouds` has all other stacks and their variants."""
+"""The long test group `clouds` covers all other stacks and their variants."""
 BETA = "gcp:projects/serviceIdentity:ServiceIdentity"
-"""Of Google's beta provider alone."""
+"""Resource type that exists only in Google's beta provider."""
 
 
-def test_that_of_aws_takes_every_resource_and_refuses_a_wrong_one(tmp_path: Path) -> None:
+def test_aws_provider_accepts_every_resource_and_refuses_invalid_inputs(tmp_path: Path) -> None:
     official = Official("aws", tmp_path)
-    asked = [(one.token, one.name, one.inputs) for stack in PRODUCTION for one in ask(stack, settings_of(stack))]
-    assert official.refusals(asked) == []
-    kind, name, inputs = next(one for one in asked if one[0].endswith(":SecurityGroup"))
+    resources = [
+        (resource.token, resource.name, resource.inputs)
+        for stack in PRODUCTION
+        for resource in ask(stack, settings_of(stack))
+    ]
+    assert official.refusals(resources) == []
+    kind, name, inputs = next(resource for resource in resources if resource[0].endswith(":SecurityGroup"))
     wrong = [(kind, name, {**inputs, "colour": "red"}), (kind, name, {**inputs, "description": "x" * 256})]
     unknown, long = official.refusals(wrong)
     assert "SecurityGroup.colour: no such property" in unknown
     assert "expected length of description" in long
 
 
-def test_that_of_google_takes_every_resource(tmp_path: Path) -> None:
-    asked = [
+def test_google_provider_accepts_every_resource(tmp_path: Path) -> None:
+    resources = [
         (kind, name, {"name": name, **inputs} if KINDS[kind].named else inputs)
         for stack in gcp.STACKS
         for kind, name, inputs in gcp.asked(stack)
         if kind != BETA
     ]
-    assert Official("google", tmp_path).refusals(asked) == []
+    assert Official("google", tmp_path).refusals(resources) == []

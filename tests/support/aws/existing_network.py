@@ -10,7 +10,7 @@ RANGES = {"subnet-a": "172.20.0.0/24", "subnet-b": "172.20.1.0/24", "subnet-c": 
 
 
 class Existing(Aws):
-    """An AWS with a VPC of somebody else; `changed` is what its subnets have different."""
+    """An AWS account with an existing VPC. `changed` overrides attributes of its subnets."""
 
     def __init__(self, **changed: object) -> None:
         super().__init__()
@@ -22,7 +22,7 @@ class Existing(Aws):
             return {"id": identity, "availableIpAddressCount": 200, **described, **changed}
 
         def table(given: dict[str, Any]) -> dict[str, Any]:
-            # Two zones share one.
+            # Two zones share a route table.
             name = "rtb-1" if given["subnetId"] in ("subnet-a", "subnet-b") else "rtb-2"
             return {"routeTableId": name, "arn": f"arn:aws:ec2:::route-table/{name}"}
 

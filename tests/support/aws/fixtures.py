@@ -1,4 +1,4 @@
-"""The judges of what is rendered, here for what AWS's machines boot with, and an emulated AWS."""
+"""Fixtures for AWS tests: validators of rendered files, and an emulated AWS."""
 
 import pytest
 
@@ -10,7 +10,7 @@ __all__ = ["accepted", "tool"]
 
 @pytest.fixture(scope="session")
 def aws() -> Aws:
-    """An AWS for whoever makes things of names of their own."""
-    from tests.emulation.providers.aws import emulator  # reads all of moto: for those alone who ask it
+    """Return an emulated AWS for the whole session. Tests must use unique resource names."""
+    from tests.emulation.providers.aws import emulator  # slow: imports all of moto
 
     return Aws(emulator.start(), "eu-west-1")

@@ -1,4 +1,4 @@
-"""The AWS stacks of the repository, built without an engine."""
+"""Build the example AWS stacks with Pulumi mocks."""
 
 import hashlib
 from base64 import b64decode
@@ -24,7 +24,7 @@ HIGHLY_AVAILABLE = ("small-aws", "prod-aws")
 
 
 def artifact(name: str, path: str, roles: tuple[str, ...]) -> artifacts.Artifact:
-    """One that the toolchain says it made."""
+    """Return a fake toolchain artifact."""
     digest = hashlib.sha256(name.encode()).hexdigest()
     return artifacts.Artifact(
         name=name, version="1", source=Path(__file__), sha256=digest, path=path, executable=True, roles=roles
@@ -55,25 +55,25 @@ IMAGES = [
     )
 ]
 MADE = (*BINARIES, *PLUGINS, *IMAGES, PACKAGES, CONTROLLER)
-"""As many as the toolchain makes, under their own names: user data has to have room for them."""
+"""Fake artifacts with the real number and names, so that the size of user data is realistic."""
 
 CERTIFICATE, _ = generation("kubernetes")
 
 
 def everywhere(asked: dict[str, Any]) -> dict[str, Any]:
-    """Every type that is asked for, in every zone."""
-    given = {one["name"]: one["values"] for one in asked["filters"]}
+    """Return offerings of every requested instance type in every requested zone."""
+    given = {item["name"]: item["values"] for item in asked["filters"]}
     offers = [(name, zone) for name in given["instance-type"] for zone in given["location"]]
     return {"instanceTypes": [name for name, _ in offers], "locations": [zone for _, zone in offers]}
 
 
 class Aws(Outputs):
-    """An AWS that answers what it would; all machine types have `memory_mib`."""
+    """Pulumi mocks for AWS. All instance types have `memory_mib` of memory."""
 
     def __init__(self, memory_mib: int = 8192, architecture: str = "x86_64", nvme: str = "required") -> None:
         self.answers: dict[str, Any] = {
-            "aws:eks/getAddonVersion:getAddonVersion": lambda asked: {
-                "version": f"{asked['addonName']} for {asked['kubernetesVersion']}"
+            "aws:eks/getAddonVersion:getAddonVersion": lambda arguments: {
+                "version": f"{arguments['addonName']} for {arguments['kubernetesVersion']}"
             },
             "aws:eks/getClusters:getClusters": {"names": []},
             "aws:ec2/getInstanceType:getInstanceType": {
@@ -89,7 +89,7 @@ class Aws(Outputs):
 
     def new_resource(self, args: MockResourceArgs) -> tuple[str, dict[str, Any]]:
         identity, state = super().new_resource(args)
-        made = {
+        outputs = {
             "allocationId": "eipalloc-1",
             "arn": f"arn:aws:{args.typ}:{args.name}",
             "arnSuffix": f"net/{args.name}/1",
@@ -104,7 +104,7 @@ class Aws(Outputs):
             "zoneId": "Z1",
         }
         signed = {"certPem": CERTIFICATE} if args.typ.endswith(":SelfSignedCert") else {}
-        return identity, {**made, **state, **signed}
+        return identity, {**outputs, **state, **signed}
 
     def call(self, args: MockCallArgs) -> Any:
         answer = self.answers[args.token]
@@ -114,19 +114,19 @@ class Aws(Outputs):
 def register(
     stack: str, settings: Settings | None, *, preview: bool = False, aws: Aws | None = None
 ) -> list[Registration]:
-    """Everything that a stack with these settings registers."""
+    """Return the resources that a stack registers with these settings."""
     with mock.patch.object(cloud_artifacts, "provide", return_value=(*MADE, LIBRARIES)):
         return build(lambda: program(stack, settings), stack, preview=preview, mocks=aws or Aws())
 
 
 @cache
 def built(stack: str) -> list[Registration]:
-    """Everything that a stack of the repository registers."""
+    """Return the resources that an example stack registers."""
     return register(stack, None)
 
 
 def of(stack: str, kind: str) -> dict[str, Registration]:
-    """Resources of a type (`ec2.Vpc`) by name."""
+    """Return the resources of a type, such as `ec2.Vpc`, by name."""
     module, name = kind.split(".")
     return {
         found.name: found
@@ -136,15 +136,15 @@ def of(stack: str, kind: str) -> dict[str, Registration]:
 
 
 def user_data(template: Registration) -> str:
-    """What the machines of a launch template boot with."""
+    """Return the decoded user data of a launch template."""
     return b64decode(template.inputs["userData"]).decode()
 
 
 def documents(stack: str) -> dict[str, dict[str, Any]]:
-    """Launch template → the machine document in its user data."""
+    """Return the machine documents of an example stack, by launch template name."""
     return machine_documents(built(stack))
 
 
 def machine_documents(registered: Iterable[Registration]) -> dict[str, dict[str, Any]]:
-    """The same, of whatever was registered."""
-    return {name: machine_document(user_data(one)) for name, one in of_type(registered, "LaunchTemplate").items()}
+    """Return the machine documents in these registrations, by launch template name."""
+    return {name: machine_document(user_data(item)) for name, item in of_type(registered, "LaunchTemplate").items()}

@@ -1,4 +1,4 @@
-"""A `small-aws` stack with two groups of workers."""
+"""A `small-aws` stack with two worker groups."""
 
 from typing import Any
 
@@ -30,7 +30,9 @@ def stack() -> list[Registration]:
 
 
 def named(stack: list[Registration], kind: str, name: str) -> Registration:
-    (found,) = (one for one in stack if one.type.endswith(f":{kind}") and one.name == f"small-aws-{name}")
+    (found,) = (
+        resource for resource in stack if resource.type.endswith(f":{kind}") and resource.name == f"small-aws-{name}"
+    )
     return found
 
 

@@ -1,4 +1,4 @@
-"""The AKS stacks of the repository, built without an engine on an Azure that answers as the stand-in does."""
+"""Build the example AKS stacks with Pulumi mocks that respond like the mock provider."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -20,13 +20,13 @@ HIGHLY_AVAILABLE: Final = ("small-aks", "prod-aks")
 
 @cache
 def covered() -> Mapping[str, Kind]:
-    """What the stand-in covers; a second or more, in which Azure's own libraries are read."""
+    """Return the resource types of the mock provider. Loading the Azure SDKs takes a second or more."""
     return package("0").kinds
 
 
 @dataclass(frozen=True)
 class Asked:
-    """A resource as Azure is asked for it."""
+    """A resource as the Azure provider receives it."""
 
     type: str
     name: str
@@ -35,7 +35,7 @@ class Asked:
 
 
 class Azure(Outputs):
-    """Remembers what it was asked for."""
+    """Pulumi mocks for Azure that record every resource."""
 
     def __init__(self) -> None:
         self.asked: list[Asked] = []
@@ -59,12 +59,12 @@ class Azure(Outputs):
 def register(
     stack: str, settings: Settings | None, *, preview: bool = False, cloud: Azure | None = None
 ) -> list[Registration]:
-    """Everything that a stack with these settings registers."""
+    """Return the resources that a stack registers with these settings."""
     return build(lambda: program(stack, settings), stack, preview=preview, mocks=cloud or Azure())
 
 
 def ask(stack: str, **changes: Any) -> list[Asked]:
-    """What a stack with these settings asks Azure for."""
+    """Return the Azure resources of a stack with these changes to its settings."""
     cloud = Azure()
     register(stack, settings_of(stack, **changes), cloud=cloud)
     return cloud.asked
@@ -72,26 +72,26 @@ def ask(stack: str, **changes: Any) -> list[Asked]:
 
 @cache
 def asked(stack: str) -> list[Asked]:
-    """What a stack of the repository asks Azure for."""
+    """Return the Azure resources of an example stack."""
     return ask(stack)
 
 
 @cache
 def built(stack: str) -> list[Registration]:
-    """Everything that a stack of the repository registers."""
+    """Return the resources that an example stack registers."""
     return register(stack, None)
 
 
 def of(stack: str, kind: str) -> dict[str, dict[str, Any]]:
-    """Inputs of the resources of a type (`network:Subnet`), by name."""
+    """Return the inputs of the resources of a type, such as `network:Subnet`, by name."""
     return inputs(asked(stack), kind)
 
 
 def inputs(found: list[Asked], kind: str) -> dict[str, dict[str, Any]]:
-    return {one.name: one.inputs for one in found if one.type == kind}
+    return {resource.name: resource.inputs for resource in found if resource.type == kind}
 
 
 def cluster(stack: str, **changes: Any) -> dict[str, Any]:
-    """Inputs of the managed cluster."""
+    """Return the inputs of the managed cluster."""
     (only,) = inputs(ask(stack, **changes) if changes else asked(stack), "containerservice:ManagedCluster").values()
     return only

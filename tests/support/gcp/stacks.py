@@ -1,4 +1,4 @@
-"""The GKE stacks of the repository, built without an engine."""
+"""Build the example GKE stacks with Pulumi mocks."""
 
 import os
 from copy import deepcopy
@@ -17,11 +17,11 @@ from tests.support.program.stacks import program, settings_of
 NAMES: Final = ("dev-gke", "small-gke", "prod-gke")
 PROJECT: Final = "kube-ha-tests"
 LONG_AGO: Final = "01700000-0000-7000-8000-000000000000"
-"""A UUIDv7 of 2020: the project's APIs answer."""
+"""A UUIDv7 from 2020, so that the program does not wait for newly enabled APIs."""
 
 
 class Gcp(Outputs):
-    """A Google Cloud that answers as the stand-in for its provider does, and remembers what it was asked for."""
+    """Pulumi mocks for Google Cloud that respond like the mock provider and record every resource."""
 
     def __init__(self) -> None:
         self.asked: list[tuple[str, str, dict[str, Any]]] = []
@@ -46,15 +46,15 @@ class Gcp(Outputs):
 def register(
     stack: str, settings: Settings | None, *, preview: bool = False, cloud: Gcp | None = None
 ) -> list[Registration]:
-    """Everything that a stack with these settings registers."""
-    # The SDK would tell the provider a developer's default zone.
+    """Return the resources that a stack registers with these settings."""
+    # The SDK would otherwise pass the developer's default zone to the provider.
     others = {name: value for name, value in os.environ.items() if not name.endswith("_ZONE")}
     with mock.patch.dict(os.environ, {**others, "GOOGLE_PROJECT": PROJECT}, clear=True):
         return build(lambda: program(stack, settings), stack, preview=preview, mocks=cloud or Gcp())
 
 
 def ask(stack: str, settings: Settings) -> list[tuple[str, str, dict[str, Any]]]:
-    """What a stack with these settings asks Google for, resource by resource."""
+    """Return the type, name and inputs of each Google Cloud resource of a stack with these settings."""
     cloud = Gcp()
     register(stack, settings, cloud=cloud)
     return [found for found in cloud.asked if found[0].startswith("gcp:")]
@@ -62,21 +62,21 @@ def ask(stack: str, settings: Settings) -> list[tuple[str, str, dict[str, Any]]]
 
 @cache
 def asked(stack: str) -> list[tuple[str, str, dict[str, Any]]]:
-    """The same of a stack of the repository."""
+    """Return the Google Cloud resources of an example stack."""
     return ask(stack, settings_of(stack))
 
 
 def named(kind: str, name: str, inputs: dict[str, Any]) -> dict[str, Any]:
-    """A copy of inputs, with the name among them that the stand-in would give the resource."""
+    """Return a copy of the inputs with a name added, as the mock provider would add it."""
     return deepcopy({"name": name, **inputs} if KINDS[kind].named else inputs)
 
 
 @cache
 def built(stack: str) -> list[Registration]:
-    """Everything that a stack of the repository registers."""
+    """Return the resources that an example stack registers."""
     return register(stack, None)
 
 
 def of(stack: str, kind: str) -> dict[str, Registration]:
-    """Resources of a type (`Cluster`) by name."""
+    """Return the resources of a type, such as `Cluster`, by name."""
     return of_type(built(stack), kind)

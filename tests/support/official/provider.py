@@ -1,4 +1,4 @@
-"""The official providers, run by OpenTofu: what they refuse, `pulumi preview` refuses in every account."""
+"""Validate resources with the official providers, run by OpenTofu. `pulumi preview` refuses the same inputs."""
 
 import fcntl
 import json
@@ -15,7 +15,7 @@ from kube_ha.toolchain import cache
 from tests.support.official.terraform import Schema, UnknownPropertyError, block, type_of
 
 PACKAGES = {"opentofu": "1.11.5", "terraform-provider-aws": "6.46.0", "terraform-provider-google": "7.33.0"}
-"""Of conda-forge."""
+"""Versions of the conda-forge packages."""
 INSTALLER = "micromamba"
 
 Asked = tuple[str, str, Mapping[str, Any]]
@@ -23,25 +23,25 @@ Asked = tuple[str, str, Mapping[str, Any]]
 
 
 def installed() -> Path:
-    """The folder with them, made once, by whichever test comes first."""
+    """Install OpenTofu and the providers once, and return their directory."""
     folder = cache.root() / "tests" / "-".join(["official", *PACKAGES.values()])
     folder.parent.mkdir(parents=True, exist_ok=True)
     with (folder.parent / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not folder.exists():
-            making = folder.parent / f"{folder.name}.part"
-            shutil.rmtree(making, ignore_errors=True)
+            partial_folder = folder.parent / f"{folder.name}.part"
+            shutil.rmtree(partial_folder, ignore_errors=True)
             wanted = [f"{name}={version}" for name, version in PACKAGES.items()]
-            create = (INSTALLER, "create", "--yes", "--quiet", f"--prefix={making}", "--channel=conda-forge")
-            done = subprocess.run([*create, *wanted], capture_output=True, text=True, check=False)
-            if done.returncode != 0:
-                pytest.skip(f"conda-forge does not give the providers: {(done.stdout + done.stderr)[-300:]}")
-            making.rename(folder)
+            create = (INSTALLER, "create", "--yes", "--quiet", f"--prefix={partial_folder}", "--channel=conda-forge")
+            result = subprocess.run([*create, *wanted], capture_output=True, text=True, check=False)
+            if result.returncode != 0:
+                pytest.skip(f"cannot install the providers from conda-forge: {(result.stdout + result.stderr)[-300:]}")
+            partial_folder.rename(folder)
     return folder
 
 
 class Official:
-    """One of them. Without settings it has no credentials and only validates."""
+    """An official provider. Without settings it has no credentials and only validates."""
 
     def __init__(self, name: str, folder: Path) -> None:
         self.source, self.folder, self.tools = f"registry.terraform.io/hashicorp/{name}", folder, installed()
@@ -51,7 +51,7 @@ class Official:
         self.types: Mapping[str, Schema] = found["resource_schemas"]
 
     def refusals(self, asked: Iterable[Asked]) -> list[str]:
-        """What the provider has against any of these resources."""
+        """Return the provider's validation errors for these resources."""
         resources: dict[str, dict[str, Any]] = {}
         refused = []
         for number, (token, name, inputs) in enumerate(asked):
@@ -64,10 +64,13 @@ class Official:
                 resources.setdefault(kind, {})[re.sub(r"[^\w-]", "-", f"r{number}-{name}")] = written
         self.write(resources)
         found = json.loads(self.run("validate", "-json"))["diagnostics"]
-        return refused + [f"{one['snippet']['context']}: {one['summary']}: {one['detail']}" for one in found]
+        return refused + [
+            f"{diagnostic['snippet']['context']}: {diagnostic['summary']}: {diagnostic['detail']}"
+            for diagnostic in found
+        ]
 
     def write(self, resources: Mapping[str, Any], settings: Mapping[str, Any] | None = None) -> None:
-        """What OpenTofu is to look at next, with the provider's settings if it is to ask somebody."""
+        """Write the OpenTofu configuration. Pass `settings` if the provider must call an API."""
         name = self.source.rpartition("/")[2]
         written = {
             "terraform": {"required_providers": {name: {"source": self.source}}},

@@ -1,7 +1,7 @@
-"""A resource of Pulumi's in the words of the Terraform provider that it is made from.
+"""Translate a Pulumi resource to the Terraform provider that it is generated from.
 
-Pulumi's names follow from Terraform's by rule (pulumi-terraform-bridge): `subnet_id` is `subnetId`, a list is a plural,
-and a list of one at most is that one.
+pulumi-terraform-bridge derives names by rule: `subnet_id` becomes `subnetId`, a list gets a plural name, and a list
+with at most one item becomes that item.
 """
 
 import re
@@ -19,59 +19,59 @@ TYPES = {
     "gcp:pubsub/topicIAMMember:TopicIAMMember": "google_pubsub_topic_iam_member",
     "gcp:serviceaccount/account:Account": "google_service_account",
 }
-"""Types whose names do not follow."""
+"""Resource types whose Terraform names do not follow the rules."""
 NAMES = {"aws:cloudwatch/metricAlarm:MetricAlarm.name": "alarm_name"}
-"""Properties whose names do not."""
+"""Properties whose Terraform names do not follow the rules."""
 
 Schema = Mapping[str, Any]
 
 
 class UnknownPropertyError(Exception):
-    """The provider has no word for it."""
+    """The Terraform provider has no such property."""
 
 
 def type_of(token: str, known: Mapping[str, Schema]) -> str:
-    """`aws:ec2/vpcEndpoint:VpcEndpoint` → `aws_vpc_endpoint`"""
+    """Return the Terraform type for a Pulumi token: `aws_vpc_endpoint` for `aws:ec2/vpcEndpoint:VpcEndpoint`."""
     _, module, title = token.split(":")
     name = re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", title).lower()
     owner = next(iter(known)).partition("_")[0]
     candidates = (TYPES.get(token, ""), f"{owner}_{module.partition('/')[0]}_{name}", f"{owner}_{name}")
-    return next(one for one in candidates if one in known)
+    return next(candidate for candidate in candidates if candidate in known)
 
 
 def block(schema: Schema, given: Mapping[str, Any], path: str) -> dict[str, Any]:
-    """An object's properties, by the schema of its block.
+    """Translate an object's properties using its block schema.
 
     Raises:
-        UnknownPropertyError: one has no counterpart.
+        UnknownPropertyError: a property has no Terraform equivalent.
     """
     attributes, blocks = schema.get("attributes", {}), schema.get("block_types", {})
-    ours = {spelling: name for name in (*attributes, *blocks) for spelling in spellings(name)}
-    made = {}
+    terraform_names = {spelling: name for name in (*attributes, *blocks) for spelling in spellings(name)}
+    converted = {}
     for key, value in given.items():
         where = f"{path}.{key}"
-        name = NAMES.get(where) or ours.get(key)
+        name = NAMES.get(where) or terraform_names.get(key)
         if name is None:
             raise UnknownPropertyError(where)
         if name in blocks:
-            made[name] = [block(blocks[name]["block"], item, where) for item in listed(value)]
+            converted[name] = [block(blocks[name]["block"], item, where) for item in listed(value)]
         else:
-            made[name] = attribute(attributes[name], value, where)
-    return made
+            converted[name] = attribute(attributes[name], value, where)
+    return converted
 
 
 def spellings(name: str) -> Iterator[str]:
-    """How Pulumi may write a name: as a plural, and as it is."""
+    """Yield the possible Pulumi names of a Terraform name, in plural and singular."""
     first, *others = name.split("_")
     single = first + "".join(map(str.capitalize, others))
     yield from (f"{single}s", f"{single}es", f"{single.removesuffix('y')}ies", single)
 
 
 def attribute(schema: Schema, value: Any, where: str) -> Any:
-    """A value as the attribute takes it."""
+    """Convert a value to the type of a Terraform attribute."""
     if nested := schema.get("nested_type"):
-        made = [block(nested, item, where) for item in listed(value)]
-        return made[0] if nested["nesting_mode"] == "single" else made
+        converted = [block(nested, item, where) for item in listed(value)]
+        return converted[0] if nested["nesting_mode"] == "single" else converted
     match schema["type"]:
         case ["list" | "set", ["object", members]]:
             inner = {"attributes": {name: {"type": kind} for name, kind in members.items()}}
@@ -86,7 +86,7 @@ def listed(value: Any) -> list[Any]:
 
 
 def escaped(value: Any) -> Any:
-    """Text that Terraform would take for a template stays text."""
+    """Escape text that Terraform would interpret as a template."""
     match value:
         case str():
             return value.replace("${", "$${").replace("%{", "%%{")

@@ -12,7 +12,7 @@ from tests.support.program.stacks import settings_of
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_every_group_and_volume_has_an_alarm_that_somebody_hears(stack: str) -> None:
+def test_every_group_and_volume_has_an_alarm_that_notifies_the_topic(stack: str) -> None:
     alarms = of(stack, "cloudwatch.MetricAlarm")
     (topic,) = of(stack, "sns.Topic").values()
     assert all(alarm.inputs["alarmActions"] == [topic.inputs["arn"]] for alarm in alarms.values())
@@ -26,19 +26,19 @@ def test_every_group_and_volume_has_an_alarm_that_somebody_hears(stack: str) -> 
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_an_outage_of_the_whole_api_is_told_apart_from_a_machine_less(stack: str) -> None:
+def test_full_api_outage_has_its_own_alarm(stack: str) -> None:
     alarm = of(stack, "cloudwatch.MetricAlarm")[f"{stack}-unavailable"].inputs
-    told = alarm["metricName"], alarm["statistic"], alarm["comparisonOperator"], alarm["threshold"]
+    condition = alarm["metricName"], alarm["statistic"], alarm["comparisonOperator"], alarm["threshold"]
     if stack in HIGHLY_AVAILABLE:
-        assert told == ("HealthyHostCount", "Maximum", "LessThanThreshold", 1)
+        assert condition == ("HealthyHostCount", "Maximum", "LessThanThreshold", 1)
     else:
-        assert told == ("Unwell", "Minimum", "GreaterThanOrEqualToThreshold", 1)
+        assert condition == ("Unwell", "Minimum", "GreaterThanOrEqualToThreshold", 1)
     assert alarm["period"] * alarm["evaluationPeriods"] <= 180
     assert alarm["treatMissingData"] == "breaching"
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_widgets_of_the_dashboard_are_within_it_and_none_hides_another(stack: str) -> None:
+def test_dashboard_widgets_fit_the_grid_and_do_not_overlap(stack: str) -> None:
     (dashboard,) = of(stack, "cloudwatch.Dashboard").values()
     places = [(w["x"], w["y"]) for w in json.loads(dashboard.inputs["dashboardBody"])["widgets"]]
     assert len(places) == len(set(places)) >= 3
@@ -46,7 +46,7 @@ def test_widgets_of_the_dashboard_are_within_it_and_none_hides_another(stack: st
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_an_old_snapshot_is_one_that_missed_its_turn_twice(stack: str) -> None:
+def test_snapshot_alarm_fires_after_two_missed_intervals(stack: str) -> None:
     (alarm,) = (
         a.inputs for a in of(stack, "cloudwatch.MetricAlarm").values() if a.inputs["metricName"] == "PutRequests"
     )
@@ -56,7 +56,7 @@ def test_an_old_snapshot_is_one_that_missed_its_turn_twice(stack: str) -> None:
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_attempts_at_a_snapshot_that_fail_are_not_counted_as_snapshots(stack: str) -> None:
+def test_failed_snapshot_attempts_are_not_counted_as_snapshots(stack: str) -> None:
     (counted,) = (metric.inputs["filter"]["prefix"] for metric in of(stack, "s3.BucketMetric").values())
     keys = SnapshotKeys("0123456789abcdef")
     taken = Snapshot(time=int(datetime(2026, 11, 23, tzinfo=UTC).timestamp()), revision=7)

@@ -1,4 +1,4 @@
-"""docs/on-call.md says what to do about every alarm on AWS, and about no other."""
+"""Check that docs/on-call.md documents exactly the alarms that AWS stacks create."""
 
 import re
 
@@ -8,7 +8,7 @@ from tests.support.program.stacks import ROOT
 PAGE = (ROOT / "docs/on-call.md").read_text().split("## Alarms on AWS")[1]
 
 
-def test_every_alarm_is_on_the_page_and_no_other() -> None:
-    made = {name.rsplit("-", 1)[1] for stack in NAMES for name in of(stack, "cloudwatch.MetricAlarm")}
+def test_on_call_page_lists_exactly_the_existing_alarms() -> None:
+    created = {name.rsplit("-", 1)[1] for stack in NAMES for name in of(stack, "cloudwatch.MetricAlarm")}
     explained = re.findall(r"`…-(\w+)`", PAGE)
-    assert sorted(made) == sorted(explained)
+    assert sorted(created) == sorted(explained)

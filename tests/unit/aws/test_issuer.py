@@ -1,4 +1,4 @@
-"""What everybody may read of a stack whose pods have roles: public keys, at an address that its machines know too."""
+"""Tests of the public OIDC issuer that a stack with pod identity creates."""
 
 import json
 from functools import cache
@@ -22,41 +22,41 @@ def registered(keys: tuple[int, ...]) -> list[Registration]:
 
 
 def of(found: list[Registration], kind: str) -> dict[str, dict[str, Any]]:
-    """Inputs of resources of the issuer."""
-    return {one.name: one.inputs for one in found if one.type.endswith(f":{kind}") and "-issuer" in one.name}
+    """Return the inputs of the issuer's resources of a type, by name."""
+    return {item.name: item.inputs for item in found if item.type.endswith(f":{kind}") and "-issuer" in item.name}
 
 
-def test_two_documents_are_public_and_nothing_else() -> None:
+def test_only_the_discovery_document_and_keys_are_public() -> None:
     found = registered((1,))
     (bucket,) = of(found, "Bucket").values()
-    objects = {one["key"]: json.loads(one["content"]) for one in of(found, "BucketObjectv2").values()}
+    objects = {item["key"]: json.loads(item["content"]) for item in of(found, "BucketObjectv2").values()}
     (policy,) = of(found, "BucketPolicy").values()
-    allowed = [one for one in json.loads(policy["policy"])["Statement"] if one["Effect"] == "Allow"]
+    allowed = [item for item in json.loads(policy["policy"])["Statement"] if item["Effect"] == "Allow"]
     (provider,) = of(found, "OpenIdConnectProvider").values()
     assert provider["url"] == f"https://{bucket['bucket']}.s3.eu-west-1.amazonaws.com"
     assert objects[".well-known/openid-configuration"]["issuer"] == provider["url"]
     assert objects["openid/v1/jwks"]["keys"]
-    assert [(one["Action"], len(one["Resource"])) for one in allowed] == [(["s3:GetObject"], len(objects))]
-    assert all(one.rpartition("/")[0] or "*" not in one for one in allowed[0]["Resource"])
+    assert [(item["Action"], len(item["Resource"])) for item in allowed] == [(["s3:GetObject"], len(objects))]
+    assert all(item.rpartition("/")[0] or "*" not in item for item in allowed[0]["Resource"])
 
 
-def test_machines_and_stacks_mean_the_same_issuer() -> None:
+def test_machines_and_stack_outputs_use_the_same_issuer_url() -> None:
     found = registered((1,))
     (provider,) = of(found, "OpenIdConnectProvider").values()
     for document in machine_documents(found).values():
         assert document["kubernetes"]["pod_identity"]
         assert pod_identity.issuer(document["uid"], "eu-west-1") == provider["url"]
-    (plane,) = (one for one in found if one.type.endswith(":ControlPlane"))
+    (plane,) = (item for item in found if item.type.endswith(":ControlPlane"))
     assert plane.outputs["issuer"]["url"] == provider["url"]
     assert plane.outputs["issuer"]["providerArn"]
 
 
 @pytest.mark.parametrize("keys", [(1,), (1, 2), (2,)], ids=str)
-def test_the_keys_of_every_generation_that_is_trusted_are_published(keys: tuple[int, ...]) -> None:
+def test_keys_of_all_trusted_generations_are_published(keys: tuple[int, ...]) -> None:
     found = registered(keys)
     published = of(found, "BucketObjectv2")[f"{STACK}-issuer-openid/v1/jwks"]["content"]
     assert len(json.loads(published)["keys"]) == len(keys)
 
 
-def test_without_the_word_nothing_is_public() -> None:
+def test_no_issuer_bucket_without_pod_identity() -> None:
     assert not of(built(STACK), "Bucket")

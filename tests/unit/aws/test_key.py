@@ -1,4 +1,4 @@
-"""The key that outlives a stack does not take the name that the stack needs when it comes again."""
+"""A retained KMS key must not keep its alias, because a recreated stack needs that name."""
 
 import pytest
 
@@ -7,7 +7,10 @@ from tests.support.program.recorder import build
 
 
 @pytest.mark.parametrize("lasting", [True, False])
-def test_the_keys_name_goes_with_the_stack(lasting: bool) -> None:
+def test_key_alias_is_deleted_even_if_the_key_is_retained(lasting: bool) -> None:
     args = KeyArgs(partition="aws", region="eu-west-1", account="123456789012", outlives_the_stack=lasting)
-    found = {one.type.rpartition(":")[2]: one.outlives for one in build(lambda: Key("small-eks", args), "small-eks")}
+    found = {
+        resource.type.rpartition(":")[2]: resource.outlives
+        for resource in build(lambda: Key("small-eks", args), "small-eks")
+    }
     assert (found["Key"], found["Alias"]) == (lasting, False)

@@ -1,4 +1,4 @@
-"""A stack whose load balancer is the team's own: it makes none, and everything names the team's."""
+"""Tests of a stack that uses a load balancer provided by the user."""
 
 import pytest
 
@@ -19,12 +19,12 @@ def found() -> list[Registration]:
     return register("small-aws", settings("api.example.com:8443"))
 
 
-def test_the_stack_makes_none(found: list[Registration]) -> None:
-    assert not [one.name for one in found if one.type.startswith("aws:lb/")]
+def test_stack_creates_no_load_balancer(found: list[Registration]) -> None:
+    assert not [rule.name for rule in found if rule.type.startswith("aws:lb/")]
     assert not any(group.inputs.get("targetGroupArns") for group in of_type(found, "autoscaling/group:Group").values())
 
 
-def test_machines_certificates_and_clients_name_the_teams(found: list[Registration]) -> None:
+def test_machines_certificates_and_outputs_use_the_given_endpoint(found: list[Registration]) -> None:
     documents = machine_documents(found)
     assert documents
     for machine in documents.values():
@@ -34,14 +34,14 @@ def test_machines_certificates_and_clients_name_the_teams(found: list[Registrati
 
 
 @pytest.mark.parametrize(("endpoint", "kind"), [("api.example.com", "CNAME"), ("192.0.2.10", "A")])
-def test_the_stacks_own_name_of_the_api_leads_there(endpoint: str, kind: str) -> None:
+def test_api_dns_record_points_to_the_given_endpoint(endpoint: str, kind: str) -> None:
     record = of_type(register("small-aws", settings(endpoint)), "route53/record:Record")["small-aws-api"].inputs
     assert (record["type"], record["records"]) == (kind, [endpoint])
 
 
-def test_it_reaches_the_masters_and_they_it(found: list[Registration]) -> None:
+def test_traffic_is_allowed_between_load_balancer_and_control_plane(found: list[Registration]) -> None:
     ingress = of_type(found, "vpc/securityGroupIngressRule:SecurityGroupIngressRule")
-    clients = [one.inputs for name, one in ingress.items() if "masters-clients" in name]
-    assert {one["cidrIpv4"]: one["toPort"] for one in clients} == {"10.77.0.0/16": 6443, OFFICE: 6443}
+    clients = [rule.inputs for name, rule in ingress.items() if "masters-clients" in name]
+    assert {rule["cidrIpv4"]: rule["toPort"] for rule in clients} == {"10.77.0.0/16": 6443, OFFICE: 6443}
     egress = of_type(found, "vpc/securityGroupEgressRule:SecurityGroupEgressRule")["small-aws-masters-endpoint"].inputs
     assert (egress["cidrIpv4"], egress["fromPort"], egress["toPort"]) == ("0.0.0.0/0", 8443, 8443)

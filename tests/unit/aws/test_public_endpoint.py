@@ -1,4 +1,4 @@
-"""A public endpoint is for the named clients; machines and pods go on by the private one."""
+"""Tests of the public API endpoint. Machines and pods continue to use the private endpoint."""
 
 import pytest
 
@@ -17,32 +17,32 @@ def found() -> list[Registration]:
     return register(LONGEST, settings.model_copy(update={"load_balancer": balancer}))
 
 
-def test_there_is_a_public_load_balancer_beside_the_private_one(found: list[Registration]) -> None:
+def test_public_load_balancer_is_added_to_the_private_load_balancer(found: list[Registration]) -> None:
     balancers = of_type(found, "lb/loadBalancer:LoadBalancer")
-    assert {name: one.inputs["internal"] for name, one in balancers.items()} == {
+    assert {name: resource.inputs["internal"] for name, resource in balancers.items()} == {
         LONGEST: True,
         f"{LONGEST}-public": False,
     }
-    for name, one in balancers.items():
+    for name, resource in balancers.items():
         kind = "public" if name.endswith("-public") else "private"
-        assert all(f"{LONGEST}-{kind}-eu-west-1" in subnet for subnet in one.inputs["subnets"])
+        assert all(f"{LONGEST}-{kind}-eu-west-1" in subnet for subnet in resource.inputs["subnets"])
 
 
-def test_its_names_fit_also_after_the_longest_name_of_a_stack(found: list[Registration]) -> None:
+def test_names_fit_the_aws_limit_with_the_longest_stack_name(found: list[Registration]) -> None:
     for kind in ("lb/loadBalancer:LoadBalancer", "lb/targetGroup:TargetGroup"):
         named = of_type(found, kind)[f"{LONGEST}-public"].inputs["name"]
-        assert len(named) <= 32, "what AWS takes"
+        assert len(named) <= 32, "AWS allows at most 32 characters"
 
 
-def test_both_send_to_every_master(found: list[Registration]) -> None:
-    arns = {one.inputs["arn"] for one in of_type(found, "lb/targetGroup:TargetGroup").values()}
+def test_both_load_balancers_target_every_control_plane_node(found: list[Registration]) -> None:
+    arns = {resource.inputs["arn"] for resource in of_type(found, "lb/targetGroup:TargetGroup").values()}
     assert len(arns) == 2
     assert all(
         set(group.inputs["targetGroupArns"]) == arns for group in of_type(found, "autoscaling/group:Group").values()
     )
 
 
-def test_machines_take_the_private_way_and_certificates_have_both_names(found: list[Registration]) -> None:
+def test_machines_use_the_private_endpoint_and_certificates_have_both_names(found: list[Registration]) -> None:
     private, public = (f"{name}.elb.eu-west-1.amazonaws.com" for name in (LONGEST, f"{LONGEST}-public"))
     for machine in machine_documents(found).values():
         assert machine["kubernetes"]["endpoint"] == f"{private}:6443"
@@ -50,12 +50,12 @@ def test_machines_take_the_private_way_and_certificates_have_both_names(found: l
     assert plane(found).outputs["endpoint"] == f"https://{public}:6443"
 
 
-def test_only_the_named_clients_and_the_network_reach_it(found: list[Registration]) -> None:
+def test_only_configured_clients_and_the_vpc_are_allowed(found: list[Registration]) -> None:
     rules = of_type(found, "vpc/securityGroupIngressRule:SecurityGroupIngressRule")
-    clients = {one.inputs["cidrIpv4"] for name, one in rules.items() if "load-balancer-clients" in name}
+    clients = {resource.inputs["cidrIpv4"] for name, resource in rules.items() if "load-balancer-clients" in name}
     assert clients == {"10.77.0.0/16", OFFICE}
 
 
-def test_it_waits_for_the_internet_gateway_without_which_aws_refuses_it(found: list[Registration]) -> None:
+def test_public_load_balancer_depends_on_the_internet_gateway(found: list[Registration]) -> None:
     public = of_type(found, "lb/loadBalancer:LoadBalancer")[f"{LONGEST}-public"]
     assert any(":InternetGateway::" in urn for urn in public.dependencies)

@@ -1,4 +1,4 @@
-"""Every AWS stack of the repository keeps the promises of the design, as the program asks for it."""
+"""Tests of the design rules that every self-managed AWS example stack must follow."""
 
 import inspect
 import json
@@ -32,19 +32,19 @@ UNTAGGABLE = {
     "s3:BucketVersioning",
     "secretsmanager:SecretVersion",
 }
-"""What AWS knows no tags for. Everything else has the provider's default tags."""
+"""Resource types that do not support tags. All other types get the provider's default tags."""
 
 WITH_EVERY_ROLE = "prod-aws"
 
 
 def short(kind: str) -> str:
-    """`aws:ec2/vpc:Vpc` → `ec2:Vpc`."""
+    """Shorten a type token: `aws:ec2/vpc:Vpc` becomes `ec2:Vpc`."""
     _, module, name = kind.split(":")
     return f"{module.split('/')[0]}:{name}"
 
 
 def has_tags(kind: str) -> bool:
-    """Whether the provider's type has tags."""
+    """Return whether a resource type supports tags."""
     module, name = short(kind).split(":")
     resource = getattr(import_module(f"pulumi_aws.{module}"), name)
     return "tags" in inspect.signature(resource._internal_init).parameters
@@ -55,17 +55,17 @@ def aws_resources(stack: str) -> list[Any]:
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_everything_that_can_carry_tags_carries_them(stack: str) -> None:
+def test_every_taggable_resource_gets_the_default_tags(stack: str) -> None:
     (provider,) = (found for found in built(stack) if found.type == "pulumi:providers:aws")
     assert json.loads(provider.inputs["defaultTags"])["tags"] == {"kube-ha:cluster": stack}
     for found in aws_resources(stack):
-        assert f"::{stack}::" in found.provider, f"{found.name} is not of the stack's own provider"
+        assert f"::{stack}::" in found.provider, f"{found.name} does not use the stack's provider"
         assert has_tags(found.type) is (short(found.type) not in UNTAGGABLE), found.type
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_machines_and_what_they_bring_carry_the_clusters_tag(stack: str) -> None:
-    # A provider's default tags do not reach what a group launches.
+def test_instances_interfaces_and_volumes_have_the_cluster_tag(stack: str) -> None:
+    # The provider's default tags do not apply to resources that an Auto Scaling group launches.
     for group in of(stack, "autoscaling.Group").values():
         propagated = {tag["key"]: tag["value"] for tag in group.inputs["tags"] if tag["propagateAtLaunch"]}
         assert propagated["kube-ha:cluster"] == stack
@@ -75,7 +75,7 @@ def test_machines_and_what_they_bring_carry_the_clusters_tag(stack: str) -> None
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_every_member_has_a_group_of_one_a_volume_and_a_reserved_address_in_its_zone(stack: str) -> None:
+def test_each_etcd_member_has_its_own_group_volume_and_reserved_address(stack: str) -> None:
     topology = settings_of(stack).topology
     for member in topology.members:
         volume = of(stack, "ebs.Volume")[member.name]
@@ -90,7 +90,7 @@ def test_every_member_has_a_group_of_one_a_volume_and_a_reserved_address_in_its_
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_groups_judge_machines_by_their_own_check_and_never_replace_two_by_themselves(stack: str) -> None:
+def test_groups_use_ec2_health_checks_and_no_instance_refresh(stack: str) -> None:
     for group in of(stack, "autoscaling.Group").values():
         assert group.inputs["healthCheckType"] == "EC2"
         assert "instanceRefresh" not in group.inputs
@@ -99,7 +99,7 @@ def test_groups_judge_machines_by_their_own_check_and_never_replace_two_by_thems
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_every_group_lets_its_machines_leave_in_time(stack: str) -> None:
+def test_termination_hook_of_every_group_outlasts_the_grace_period(stack: str) -> None:
     from kube_ha.node.health import grace_period_seconds
 
     hooks = of(stack, "autoscaling.LifecycleHook").values()
@@ -108,18 +108,18 @@ def test_every_group_lets_its_machines_leave_in_time(stack: str) -> None:
         assert hook.inputs["lifecycleTransition"] == "autoscaling:EC2_INSTANCE_TERMINATING"
         assert hook.inputs["defaultResult"] == "CONTINUE"
         assert grace_period_seconds("aws") < hook.inputs["heartbeatTimeout"] <= 180
-        assert hook.retain_on_delete, "deleted before its group it would hold none of the machines that end with it"
+        assert hook.retain_on_delete, "the hook must still exist while its group is deleted"
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_machines_know_which_members_there_are_before_any_group_changes(stack: str) -> None:
-    """Else one would begin to replace itself while two others are ended."""
+def test_cluster_size_is_uploaded_before_any_group_changes(stack: str) -> None:
+    """Otherwise a machine could start to replace itself while two others are being terminated."""
     for group in of(stack, "autoscaling.Group").values():
         assert any(urn.endswith("agent/size.json") for urn in group.dependencies)
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_machines_ask_for_their_credentials_with_a_token_and_pods_cannot(stack: str) -> None:
+def test_instances_require_imdsv2_with_a_hop_limit_of_one(stack: str) -> None:
     for template in of(stack, "ec2.LaunchTemplate").values():
         metadata = template.inputs["metadataOptions"]
         assert (metadata["httpTokens"], metadata["httpPutResponseHopLimit"]) == ("required", 1)
@@ -127,7 +127,7 @@ def test_machines_ask_for_their_credentials_with_a_token_and_pods_cannot(stack: 
         assert template.inputs["monitoring"] == {"enabled": True}
 
 
-def test_a_new_image_is_a_decision() -> None:
+def test_configured_image_overrides_the_newest_image() -> None:
     stack = WITH_EVERY_ROLE
     settings = settings_of(stack)
     chosen = settings.model_copy(
@@ -139,7 +139,7 @@ def test_a_new_image_is_a_decision() -> None:
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_what_holds_data_is_encrypted_under_the_stacks_key(stack: str) -> None:
+def test_all_data_is_encrypted_with_the_stack_key(stack: str) -> None:
     (key,) = of(stack, "kms.Key").values()
     assert key.inputs["enableKeyRotation"] is True
     arn = key.inputs["arn"]
@@ -158,7 +158,7 @@ def test_what_holds_data_is_encrypted_under_the_stacks_key(stack: str) -> None:
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_what_holds_data_is_protected_and_outlives_a_production_stack(stack: str) -> None:
+def test_data_is_protected_and_highly_available_stacks_retain_it(stack: str) -> None:
     kept = stack in HIGHLY_AVAILABLE
     for kind in ("kms.Key", "s3.Bucket"):
         assert [(found.protect, found.retain_on_delete) for found in of(stack, kind).values()] == [(True, kept)]
@@ -166,8 +166,8 @@ def test_what_holds_data_is_protected_and_outlives_a_production_stack(stack: str
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_a_new_agent_can_take_the_place_of_the_old_one(stack: str) -> None:
-    # A child of what is protected is protected too, unless it says otherwise.
+def test_uploaded_objects_are_not_protected_so_they_can_be_replaced(stack: str) -> None:
+    # A child of a protected resource inherits the protection unless it overrides it.
     assert not any(uploaded.protect for uploaded in of(stack, "s3.BucketObjectv2").values())
 
 
@@ -185,14 +185,14 @@ def test_no_machine_is_reachable_from_outside(stack: str) -> None:
 
 
 @pytest.mark.parametrize("stack", HIGHLY_AVAILABLE)
-def test_a_health_check_ends_before_the_next_begins(stack: str) -> None:
+def test_health_check_timeout_is_shorter_than_its_interval(stack: str) -> None:
     (group,) = of(stack, "lb.TargetGroup").values()
     check = group.inputs["healthCheck"]
-    assert 2 <= check["timeout"] < check["interval"], "AWS refuses any other"
+    assert 2 <= check["timeout"] < check["interval"], "AWS refuses other timeouts"
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_only_what_the_api_cannot_narrow_has_a_star_for_its_resource(stack: str) -> None:
+def test_wildcard_resources_are_used_only_where_iam_requires_them(stack: str) -> None:
     from kube_ha.components.aws.policies import READ_ONLY, SESSION_MANAGER
 
     for policy in of(stack, "iam.RolePolicy").values():
@@ -203,12 +203,12 @@ def test_only_what_the_api_cannot_narrow_has_a_star_for_its_resource(stack: str)
                 assert set(statement["Action"]) <= narrow or "Condition" in statement, statement
 
 
-def test_the_flow_logs_role_may_find_its_log_group() -> None:
+def test_flow_log_role_can_describe_log_groups() -> None:
     policy = json.loads(of("prod-aws", "iam.RolePolicy")["prod-aws-flow"].inputs["policy"])
     assert {"Effect": "Allow", "Action": ["logs:DescribeLogGroups"], "Resource": "*"} in policy["Statement"]
 
 
-def test_a_master_of_critical_cannot_make_itself_a_member() -> None:
+def test_control_plane_node_cannot_read_the_peer_ca_of_external_etcd() -> None:
     def secrets(role: str) -> set[str]:
         policy = json.loads(of("prod-aws", "iam.RolePolicy")[f"prod-aws-{role}"].inputs["policy"])
         (arns,) = (s["Resource"] for s in policy["Statement"] if s["Action"] == ["secretsmanager:GetSecretValue"])
@@ -219,7 +219,7 @@ def test_a_master_of_critical_cannot_make_itself_a_member() -> None:
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_names_lead_to_the_api_and_the_members(stack: str) -> None:
+def test_api_and_etcd_members_have_dns_records(stack: str) -> None:
     records = of(stack, "route53.Record")
     topology = settings_of(stack).topology
     assert set(records) == {f"{stack}-api"} | {f"{stack}-{member.name}" for member in topology.members}
@@ -228,25 +228,25 @@ def test_names_lead_to_the_api_and_the_members(stack: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["CLUSTER_TAG", "MACHINE_TAG", "PODS_TAG", "METRICS_NAMESPACE"])
-def test_the_stack_and_its_agents_have_one_name_for_a_thing(name: str) -> None:
+def test_program_and_agent_use_the_same_tag_and_metric_names(name: str) -> None:
     assert getattr(policies, name) == getattr(agent, name)
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_a_child_has_a_component_or_its_own_resource_as_parent(stack: str) -> None:
+def test_no_aws_resource_is_a_direct_child_of_the_stack(stack: str) -> None:
     for found in aws_resources(stack):
         assert found.parent, found.name
         assert "::pulumi:pulumi:Stack::" not in found.parent, found.name
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_no_machine_boots_before_its_role_may_do_anything(stack: str) -> None:
+def test_instance_profiles_depend_on_their_role_policy(stack: str) -> None:
     for profile in of(stack, "iam.InstanceProfile").values():
         assert any(":RolePolicy::" in urn for urn in profile.dependencies)
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_no_machine_boots_before_what_it_fetches_and_its_way_out_are_there(stack: str) -> None:
+def test_groups_depend_on_secrets_artifacts_and_networking(stack: str) -> None:
     kinds = {
         *("SecretVersion", "BucketObjectv2", "SubnetCidrReservation", "Route", "RouteTableAssociation"),
         *("SecurityGroupIngressRule", "SecurityGroupEgressRule", "VpcEndpoint"),
@@ -256,7 +256,7 @@ def test_no_machine_boots_before_what_it_fetches_and_its_way_out_are_there(stack
         assert needed <= {urn.rsplit("::", 1)[1] for urn in group.dependencies}
 
 
-def test_where_the_user_brings_a_network_plugin_masters_make_no_routes_and_may_not() -> None:
+def test_custom_network_plugin_disables_pod_routes_and_their_permissions() -> None:
     stack = WITH_EVERY_ROLE
     own = settings_of(stack).model_copy(update={"network_plugin": NetworkPlugin.NONE})
     registered = register(stack, own)
@@ -265,32 +265,32 @@ def test_where_the_user_brings_a_network_plugin_masters_make_no_routes_and_may_n
         assert "Route" not in policy.inputs["policy"]
 
 
-def test_aws_gives_out_no_address_before_those_of_members_are_reserved() -> None:
+def test_member_addresses_are_reserved_before_aws_assigns_addresses() -> None:
     endpoints = [
-        one for one in of("prod-aws", "ec2.VpcEndpoint").values() if one.inputs["vpcEndpointType"] != "Gateway"
+        item for item in of("prod-aws", "ec2.VpcEndpoint").values() if item.inputs["vpcEndpointType"] != "Gateway"
     ]
     for found in (*endpoints, *of("prod-aws", "lb.LoadBalancer").values()):
         assert sum(":SubnetCidrReservation::" in urn for urn in found.dependencies) == 3, found.name
 
 
-def test_a_service_may_have_the_first_load_balancer_of_an_account() -> None:
+def test_role_can_create_the_first_load_balancer_of_an_account() -> None:
     registered = register("dev-aws", settings_of("dev-aws", addOns={"loadBalancers": True}))
-    (policy,) = (one for one in registered if one.type.endswith(":RolePolicy") and one.name == "dev-aws-master")
-    allowed = {action for one in json.loads(policy.inputs["policy"])["Statement"] for action in one["Action"]}
+    (policy,) = (item for item in registered if item.type.endswith(":RolePolicy") and item.name == "dev-aws-master")
+    allowed = {action for item in json.loads(policy.inputs["policy"])["Statement"] for action in item["Action"]}
     assert {"ec2:DescribeAccountAttributes", "ec2:DescribeInternetGateways", "iam:CreateServiceLinkedRole"} <= allowed
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_delete_markers_go_with_the_last_version_that_they_hide(stack: str) -> None:
+def test_bucket_lifecycle_removes_expired_delete_markers(stack: str) -> None:
     (lifecycle,) = of(stack, "s3.BucketLifecycleConfiguration").values()
-    rule, of_changes = lifecycle.inputs["rules"]
-    assert of_changes["filter"]["prefix"].endswith("/changes/")
-    assert of_changes["noncurrentVersionExpiration"] == {"noncurrentDays": 2}
+    rule, changes_rule = lifecycle.inputs["rules"]
+    assert changes_rule["filter"]["prefix"].endswith("/changes/")
+    assert changes_rule["noncurrentVersionExpiration"] == {"noncurrentDays": 2}
     assert rule.get("expiration") == {"expiredObjectDeleteMarker": True}
 
 
-def test_a_launch_that_auto_scaling_tries_again_does_not_end_an_up() -> None:
+def test_groups_ignore_failed_launches_that_auto_scaling_retries() -> None:
     stack = WITH_EVERY_ROLE
     registered = register(stack, settings_of(stack, workers=[{"name": "general"}]))
-    groups = [one for one in registered if one.type == "aws:autoscaling/group:Group"]
-    assert {one.inputs.get("ignoreFailedScalingActivities") for one in groups} == {True}
+    groups = [item for item in registered if item.type == "aws:autoscaling/group:Group"]
+    assert {item.inputs.get("ignoreFailedScalingActivities") for item in groups} == {True}

@@ -1,4 +1,4 @@
-"""Tags of the user's are on everything that can carry them, what a group launches included."""
+"""Check that user tags are on every taggable resource, including those that Auto Scaling groups launch."""
 
 import pytest
 
@@ -14,23 +14,24 @@ def found() -> list[Registration]:
     return register("small-aws", settings_of("small-aws", tags=TAGS))
 
 
-def test_machines_their_volumes_and_interfaces_have_them(found: list[Registration]) -> None:
+def test_instances_volumes_and_interfaces_have_user_tags(found: list[Registration]) -> None:
     for template in inputs_of(found, "LaunchTemplate").values():
-        launched = {one["resourceType"]: one["tags"] for one in template["tagSpecifications"]}
+        launched = {item["resourceType"]: item["tags"] for item in template["tagSpecifications"]}
         assert TAGS.items() <= launched["volume"].items()
         assert TAGS.items() <= launched["network-interface"].items()
-        # EC2 refuses an instance with a space in a key of its tags, where its metadata has them.
+        # EC2 refuses tag keys with spaces on an instance that exposes its tags in instance metadata.
         assert launched["instance"]["Team"] == "platform"
         assert "Cost Center" not in launched["instance"]
 
 
-def test_groups_have_them_and_hand_on_what_an_instance_takes(found: list[Registration]) -> None:
+def test_groups_propagate_only_tags_that_are_valid_on_instances(found: list[Registration]) -> None:
     for group in inputs_of(found, "Group").values():
-        handed_on = {tag["key"]: tag["propagateAtLaunch"] for tag in group["tags"]}
-        assert (handed_on["Team"], handed_on["Cost Center"]) == (True, False)
+        propagated = {tag["key"]: tag["propagateAtLaunch"] for tag in group["tags"]}
+        assert (propagated["Team"], propagated["Cost Center"]) == (True, False)
 
 
-def test_objects_have_none_since_s3_takes_ten(found: list[Registration]) -> None:
+def test_s3_objects_have_no_tags_because_of_the_limit_of_ten(found: list[Registration]) -> None:
     assert all(
-        one["overrideProvider"] == {"defaultTags": {"tags": {}}} for one in inputs_of(found, "BucketObjectv2").values()
+        item["overrideProvider"] == {"defaultTags": {"tags": {}}}
+        for item in inputs_of(found, "BucketObjectv2").values()
     )

@@ -1,4 +1,4 @@
-"""Security groups let through what nodes send each other. Pods reach other nodes with their own node's address."""
+"""Check that security groups allow traffic between nodes. Pods reach other nodes with their node's address."""
 
 import pytest
 
@@ -18,7 +18,7 @@ BETWEEN_NODES = {
     "the Service kubernetes": ("tcp", 6443),
     "agents' metrics": ("tcp", 9900),
     "CoreDNS, for pods on the host's network": ("udp", 53),
-    "its long answers": ("tcp", 53),
+    "CoreDNS over TCP": ("tcp", 53),
     "a webhook": ("tcp", 9443),
     "node-exporter": ("tcp", 9100),
     "kubelets": ("tcp", 10250),
@@ -26,7 +26,7 @@ BETWEEN_NODES = {
 
 
 def passes(stack: str, source: str, target: str, protocol: str, port: int) -> bool:
-    """Whether a packet with a machine's address leaves one group and enters the other."""
+    """Return whether the egress rules of `source` and the ingress rules of `target` both allow a packet."""
     ranges = {"0.0.0.0/0", str(settings_of(stack).network.cidr)}
 
     def allows(kind: str, owner: str, peer: str) -> bool:
@@ -44,18 +44,20 @@ def passes(stack: str, source: str, target: str, protocol: str, port: int) -> bo
 @pytest.mark.parametrize("stack", NAMES)
 @pytest.mark.parametrize("source", ["masters", "workers"])
 @pytest.mark.parametrize("target", ["masters", "workers"])
-def test_nodes_reach_each_other_as_pods_and_network_plugins_need(stack: str, source: str, target: str) -> None:
-    assert [name for name, way in BETWEEN_NODES.items() if not passes(stack, source, target, *way)] == []
+def test_ports_for_pods_and_network_plugins_are_open_between_nodes(stack: str, source: str, target: str) -> None:
+    assert [name for name, traffic in BETWEEN_NODES.items() if not passes(stack, source, target, *traffic)] == []
 
 
 @pytest.mark.parametrize(("stack", "members"), [("small-aws", "masters"), ("prod-aws", "members")])
-def test_workers_reach_the_metrics_of_etcd_and_not_its_data(stack: str, members: str) -> None:
+def test_workers_reach_only_the_metrics_ports_of_etcd_members(stack: str, members: str) -> None:
     ports = (22, 2379, 2380, 2381, 9900)
     assert [port for port in ports if passes(stack, "workers", members, "tcp", port)] == [2381, 9900]
 
 
 @pytest.mark.parametrize("role", ["masters", "members"])
-def test_machines_reach_debians_security_updates(role: str) -> None:
+def test_machines_can_reach_debian_security_updates(role: str) -> None:
     rules = inputs_of(built("prod-aws"), "SecurityGroupEgressRule").values()
-    ways = {(rule["securityGroupId"], rule.get("cidrIpv4"), rule["ipProtocol"], rule.get("toPort")) for rule in rules}
-    assert (f"prod-aws-{role}-id", "0.0.0.0/0", "tcp", 443) in ways, "Debian's EC2 image asks its mirror by HTTPS"
+    allowed = {
+        (rule["securityGroupId"], rule.get("cidrIpv4"), rule["ipProtocol"], rule.get("toPort")) for rule in rules
+    }
+    assert (f"prod-aws-{role}-id", "0.0.0.0/0", "tcp", 443) in allowed, "Debian's EC2 image uses an HTTPS mirror"

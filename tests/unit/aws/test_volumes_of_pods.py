@@ -1,4 +1,4 @@
-"""What a control plane node may do with volumes: those that the EBS CSI driver made for this cluster, and no others."""
+"""Check that control plane nodes can change only the volumes that the EBS CSI driver created for this cluster."""
 
 import json
 from typing import Any
@@ -21,42 +21,42 @@ def statements(stack: str = STACK, role: str = "master") -> list[dict[str, Any]]
 
 
 def may(action: str, kind: str, keys: dict[str, str]) -> bool:
-    """Whether AWS lets the role do this with a thing of this kind and these condition keys."""
+    """Return whether the role allows an action on a resource type, given these condition keys."""
 
     def holds(statement: dict[str, Any]) -> bool:
         resources = statement["Resource"]
         named = [resources] if isinstance(resources, str) else resources
-        asked = statement.get("Condition", {}).get("StringEquals", {})
+        conditions = statement.get("Condition", {}).get("StringEquals", {})
         return (
             action in statement["Action"]
-            and any(one == "*" or f":{kind}/" in one for one in named)
-            and all(keys.get(key) == value for key, value in asked.items())
+            and any(arn == "*" or f":{kind}/" in arn for arn in named)
+            and all(keys.get(key) == value for key, value in conditions.items())
         )
 
     return any(map(holds, statements()))
 
 
-def test_volumes_are_made_in_the_clusters_name_alone() -> None:
+def test_volumes_can_be_created_only_with_the_cluster_volume_tag() -> None:
     assert may("ec2:CreateVolume", "volume", {f"aws:RequestTag/{VOLUME_TAG}": STACK})
     assert not may("ec2:CreateVolume", "volume", {f"aws:RequestTag/{VOLUME_TAG}": "another"})
     assert not may("ec2:CreateVolume", "volume", {})
     assert may("ec2:CreateTags", "volume", {"ec2:CreateAction": "CreateVolume"})
-    assert not may("ec2:CreateTags", "volume", OWN), "whoever tags what is there makes it theirs"
+    assert not may("ec2:CreateTags", "volume", OWN), "tagging an existing volume would grant access to it"
 
 
 @pytest.mark.parametrize("action", CHANGES)
-def test_volumes_of_members_and_of_others_are_out_of_reach(action: str) -> None:
+def test_etcd_volumes_and_volumes_of_other_clusters_cannot_be_changed(action: str) -> None:
     assert may(action, "volume", OWN)
-    assert not may(action, "volume", {"aws:ResourceTag/kube-ha:cluster": STACK}), "a member's"
+    assert not may(action, "volume", {"aws:ResourceTag/kube-ha:cluster": STACK}), "an etcd member's volume"
     assert not may(action, "volume", {f"aws:ResourceTag/{VOLUME_TAG}": "another"})
 
 
 @pytest.mark.parametrize("action", ["ec2:AttachVolume", "ec2:DetachVolume"])
-def test_they_are_attached_to_machines_of_the_cluster(action: str) -> None:
+def test_volumes_can_be_attached_only_to_instances_of_the_cluster(action: str) -> None:
     assert may(action, "instance", {"aws:ResourceTag/kube-ha:cluster": STACK})
     assert not may(action, "instance", {"aws:ResourceTag/kube-ha:cluster": "another"})
 
 
-def test_machines_that_are_members_alone_make_none() -> None:
+def test_dedicated_etcd_members_cannot_create_or_change_volumes() -> None:
     actions = {action for statement in statements("prod-aws", "member") for action in statement["Action"]}
     assert not actions & {"ec2:CreateVolume", *CHANGES}

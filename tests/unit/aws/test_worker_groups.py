@@ -1,4 +1,4 @@
-"""Groups of workers on AWS: machines that join, keep their distance from the control plane's, and leave in order."""
+"""Tests of worker groups in self-managed AWS stacks."""
 
 import json
 
@@ -16,7 +16,7 @@ from tests.unit.aws.test_machine_types import aws_without
 __all__ = ["stack"]
 
 
-def test_workers_have_their_own_role_and_security_group_and_pods_cannot_speak_with_the_role(
+def test_workers_have_their_own_role_security_group_and_imdsv2(
     stack: list[Registration],
 ) -> None:
     given = template(stack, "general").inputs
@@ -28,16 +28,16 @@ def test_workers_have_their_own_role_and_security_group_and_pods_cannot_speak_wi
     assert (root["ebs"]["encrypted"], root["ebs"]["kmsKeyId"]) == ("true", "arn:aws:aws:kms/key:Key:small-aws")
 
 
-def test_interfaces_have_the_tag_by_which_masters_route_pods_and_all_have_the_users(stack: list[Registration]) -> None:
-    launched = {one["resourceType"]: one["tags"] for one in template(stack, "general").inputs["tagSpecifications"]}
+def test_workers_have_the_cluster_tag_and_user_tags_but_no_role_tag(stack: list[Registration]) -> None:
+    launched = {item["resourceType"]: item["tags"] for item in template(stack, "general").inputs["tagSpecifications"]}
     assert launched.keys() == {"instance", "network-interface", "volume"}
     for tags in launched.values():
         assert {"kube-ha:cluster": "small-aws", "Cost Center": "42"}.items() <= tags.items()
         assert "kube-ha:role" not in tags, "drills and `make connect` would take it for a master or a member"
-        assert "kubernetes.io/cluster/small-aws" not in tags, "machines would be replaced for nothing"
+        assert "kubernetes.io/cluster/small-aws" not in tags, "this tag would cause needless replacements"
 
 
-def test_a_number_is_kept_and_between_two_limits_the_autoscaler_decides(stack: list[Registration]) -> None:
+def test_group_has_a_fixed_size_or_an_autoscaler_range(stack: list[Registration]) -> None:
     sizes = {name: group(stack, name).inputs for name in ("general", "batch")}
     assert [sizes["general"][key] for key in ("minSize", "desiredCapacity", "maxSize")] == [3, 3, 3]
     assert [sizes["batch"].get(key) for key in ("minSize", "desiredCapacity", "maxSize")] == [0, None, 10]
@@ -53,16 +53,16 @@ def test_a_number_is_kept_and_between_two_limits_the_autoscaler_decides(stack: l
     assert not any(key.startswith(begin) for key in tags["general"])
 
 
-def test_several_types_and_spot_machines_are_mixed_as_the_settings_say(stack: list[Registration]) -> None:
+def test_mixed_instances_policy_follows_the_type_and_spot_settings(stack: list[Registration]) -> None:
     given = group(stack, "batch").inputs
     assert given["vpcZoneIdentifiers"] == ["small-aws-private-eu-west-1a-id", "small-aws-private-eu-west-1b-id"]
     mixed = given["mixedInstancesPolicy"]
-    assert [one["instanceType"] for one in mixed["launchTemplate"]["overrides"]] == BATCH["types"]
+    assert [item["instanceType"] for item in mixed["launchTemplate"]["overrides"]] == BATCH["types"]
     assert mixed["instancesDistribution"]["onDemandPercentageAboveBaseCapacity"] == 0
     assert given["capacityRebalance"] is True
 
 
-def test_a_changed_template_rolls_and_launches_before_it_terminates(stack: list[Registration]) -> None:
+def test_instance_refresh_launches_before_it_terminates(stack: list[Registration]) -> None:
     given = group(stack, "general").inputs
     for bounds in (given["instanceRefresh"]["preferences"], given["instanceMaintenancePolicy"]):
         assert (bounds["minHealthyPercentage"], bounds["maxHealthyPercentage"]) == (100, 110)
@@ -71,7 +71,7 @@ def test_a_changed_template_rolls_and_launches_before_it_terminates(stack: list[
     )
 
 
-def test_the_group_waits_for_as_long_as_a_drain_may_take(stack: list[Registration]) -> None:
+def test_termination_hook_outlasts_the_drain(stack: list[Registration]) -> None:
     hook = named(stack, "LifecycleHook", "workers-general-drain")
     name = group(stack, "general").inputs["name"]
     assert (hook.inputs["name"], hook.inputs["autoscalingGroupName"]) == (name, name)
@@ -80,7 +80,7 @@ def test_the_group_waits_for_as_long_as_a_drain_may_take(stack: list[Registratio
     assert f":6443 {name}\\n" in user_data(template(stack, "general")), "the machine completes the hook of this name"
 
 
-def test_a_machine_whose_node_does_not_get_ready_takes_nobodys_place(stack: list[Registration]) -> None:
+def test_launch_is_abandoned_if_the_node_does_not_become_ready(stack: list[Registration]) -> None:
     hook = named(stack, "LifecycleHook", "workers-general-ready")
     assert hook.inputs["autoscalingGroupName"] == group(stack, "general").inputs["name"]
     assert hook.inputs["lifecycleTransition"] == "autoscaling:EC2_INSTANCE_LAUNCHING"
@@ -88,66 +88,68 @@ def test_a_machine_whose_node_does_not_get_ready_takes_nobodys_place(stack: list
     assert not hook.retain_on_delete, "workers of an older release never complete it"
 
 
-def test_up_waits_for_no_size_that_an_autoscaler_may_have_changed(stack: list[Registration]) -> None:
+def test_up_does_not_wait_for_the_capacity_of_an_autoscaled_group(stack: list[Registration]) -> None:
     assert group(stack, "batch").inputs.get("waitForCapacityTimeout") == "0"
     assert "waitForCapacityTimeout" not in group(stack, "general").inputs
 
 
-def test_a_machine_that_is_still_joining_raises_no_alarm(stack: list[Registration]) -> None:
-    about = ("GroupInServiceInstances", {"AutoScalingGroupName": group(stack, "general").inputs["name"]})
-    (alarm,) = (one.inputs for one in stack if (one.inputs.get("metricName"), one.inputs.get("dimensions")) == about)
+def test_joining_worker_raises_no_alarm(stack: list[Registration]) -> None:
+    metric = ("GroupInServiceInstances", {"AutoScalingGroupName": group(stack, "general").inputs["name"]})
+    (alarm,) = (
+        item.inputs for item in stack if (item.inputs.get("metricName"), item.inputs.get("dimensions")) == metric
+    )
     hook = named(stack, "LifecycleHook", "workers-general-ready")
     assert alarm["period"] * alarm["evaluationPeriods"] >= hook.inputs["heartbeatTimeout"]
 
 
-def test_a_worker_may_end_the_wait_of_workers_groups_alone(stack: list[Registration]) -> None:
+def test_worker_can_complete_lifecycle_hooks_of_worker_groups_only(stack: list[Registration]) -> None:
     *_, leaving = json.loads(named(stack, "RolePolicy", "worker").inputs["policy"])["Statement"]
     assert leaving["Action"] == ["autoscaling:CompleteLifecycleAction"]
     wanted = {
         key.removeprefix("autoscaling:ResourceTag/"): value
         for key, value in leaving["Condition"]["StringEquals"].items()
     }
-    for found in (one for one in stack if one.type == "aws:autoscaling/group:Group"):
+    for found in (item for item in stack if item.type == "aws:autoscaling/group:Group"):
         tags = {tag["key"]: tag["value"] for tag in found.inputs["tags"]}
         assert (wanted.items() <= tags.items()) is ("-workers-" in found.name), found.name
 
 
-def test_a_worker_imports_the_images_of_our_pods_before_it_joins(stack: list[Registration]) -> None:
+def test_worker_imports_add_on_images_before_it_joins(stack: list[Registration]) -> None:
     config = json.loads(user_data(template(stack, "general")).partition("\n")[2])
     files = {file["path"].rpartition("/")[2]: file["content"] for file in config["write_files"]}
-    everywhere = [one["image"] for one in ebs.node_daemon_set()["spec"]["template"]["spec"]["containers"]]
+    everywhere = [item["image"] for item in ebs.node_daemon_set()["spec"]["template"]["spec"]["containers"]]
     for name in ("pause", "kube-proxy", "coredns", *map(short_name, (*everywhere, network_policies.IMAGE))):
         assert f"/image-{name} {worker_files.IMAGES}/{name}.tar" in files["kube-ha-obtain"]
     assert f"for one in {worker_files.IMAGES}/*.tar; do ctr " in files[worker.JOIN_UNIT]
 
 
-def test_a_type_is_left_out_where_the_region_lacks_it_and_refused_where_a_zone_has_none() -> None:
+def test_unoffered_type_is_skipped_and_a_zone_without_types_is_refused() -> None:
     without = aws_without(*((BATCH["types"][0], f"eu-west-1{zone}") for zone in "abc"))
     overrides = group(registered(BATCH, aws=without), "batch").inputs["mixedInstancesPolicy"]["launchTemplate"]
     assert overrides["overrides"] == [{"instanceType": "m7a.2xlarge"}]
     without = aws_without(*((kind, "eu-west-1b") for kind in BATCH["types"]))
-    says = r"kube-ha:workers\[1\]\.types: eu-west-1b does not offer m7i\.2xlarge or m7a\.2xlarge; add a type that is"
-    with pytest.raises(pulumi.RunError, match=says):
+    message = r"kube-ha:workers\[1\]\.types: eu-west-1b does not offer m7i\.2xlarge or m7a\.2xlarge; add a type that is"
+    with pytest.raises(pulumi.RunError, match=message):
         registered(GENERAL, BATCH, aws=without)
 
 
-def test_workers_run_the_masters_binaries_so_another_architecture_is_refused() -> None:
+def test_worker_architecture_must_match_the_control_plane() -> None:
     aws = Aws()
     kind = "aws:ec2/getInstanceType:getInstanceType"
     usual = aws.answers[kind]
     aws.answers[kind] = lambda asked: (
         {**usual, "supportedArchitectures": ["arm64"]} if asked["instanceType"] == "m7g.large" else usual
     )
-    says = r"kube-ha:workers\[0\]\.types: m7g\.large is arm64, but the control plane is amd64"
-    with pytest.raises(pulumi.RunError, match=says):
+    message = r"kube-ha:workers\[0\]\.types: m7g\.large is arm64, but the control plane is amd64"
+    with pytest.raises(pulumi.RunError, match=message):
         registered({"name": "a", "types": ["m7g.large"]}, aws=aws)
 
 
-def test_load_balancers_of_services_find_workers_and_reach_them() -> None:
+def test_service_load_balancers_can_discover_and_reach_workers() -> None:
     stack = registered(GENERAL, addOns={"loadBalancers": True})
-    launched = {one["resourceType"]: one["tags"] for one in template(stack, "general").inputs["tagSpecifications"]}
+    launched = {item["resourceType"]: item["tags"] for item in template(stack, "general").inputs["tagSpecifications"]}
     marked = {kind for kind, tags in launched.items() if tags.get("kubernetes.io/cluster/small-aws") == "owned"}
-    assert marked == {"instance"}, "a volume with it would be taken for one of a pod"
+    assert marked == {"instance"}, "a volume with this tag would be mistaken for a pod's volume"
     for protocol in ("tcp", "udp"):
         rule = named(stack, "SecurityGroupIngressRule", f"workers-services-{protocol}").inputs
         assert (rule["ipProtocol"], rule["fromPort"], rule["toPort"]) == (protocol, 30000, 32767)

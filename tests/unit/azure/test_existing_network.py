@@ -1,4 +1,4 @@
-"""AKS in a virtual network that is there already: nothing of it is made or changed, and it is looked at first."""
+"""Tests of AKS in an existing virtual network, which the stack validates and does not change."""
 
 from typing import Any
 
@@ -19,7 +19,7 @@ SUBNETS = {"nodes": "aks", "controlPlane": "aks-api"}
 
 
 def network(nodes: dict[str, Any] | None = None, api: dict[str, Any] | None = None, **changed: Any) -> dict[str, Any]:
-    """As Azure's REST API shows it."""
+    """Return a virtual network in the format of Azure's REST API."""
     aks = {"addressPrefix": "172.20.0.0/24", "serviceEndpoints": [{"service": "Microsoft.Storage"}], **(nodes or {})}
     delegation = {"name": "aks", "properties": {"serviceName": "Microsoft.ContainerService/managedClusters"}}
     endpoint = {"addressPrefixes": ["172.20.1.0/28"], "delegations": [delegation], **(api or {})}
@@ -27,8 +27,8 @@ def network(nodes: dict[str, Any] | None = None, api: dict[str, Any] | None = No
     properties = {
         "addressSpace": {"addressPrefixes": ["172.20.0.0/20", "fd00::/64"]},
         "subnets": [
-            {"id": f"{HUB}/subnets/{name}", "name": name, "properties": said}
-            for name, said in {"aks": aks, "aks-api": endpoint}.items()
+            {"id": f"{HUB}/subnets/{name}", "name": name, "properties": subnet_properties}
+            for name, subnet_properties in {"aks": aks, "aks-api": endpoint}.items()
         ],
         "virtualNetworkPeerings": [peering],
         **changed,
@@ -37,7 +37,7 @@ def network(nodes: dict[str, Any] | None = None, api: dict[str, Any] | None = No
 
 
 class Existing(Azure):
-    """An Azure with a network of somebody else."""
+    """Azure mocks with an existing virtual network."""
 
     def __init__(self, found: dict[str, Any], hop: str = "") -> None:
         super().__init__()
@@ -56,10 +56,10 @@ def made(cloud: Azure, stack: str = "prod-aks", **said: Any) -> list[Registratio
     return register(stack, settings_of(stack, network={"existing": existing, **said}), cloud=cloud)
 
 
-def test_the_cluster_is_in_its_subnets_and_nothing_of_the_network_is_made() -> None:
+def test_cluster_uses_the_existing_subnets_and_creates_no_network() -> None:
     cloud = Existing(network())
     found = made(cloud)
-    assert not [one for one in found if one.type.startswith("azure-native:network:")]
+    assert not [resource for resource in found if resource.type.startswith("azure-native:network:")]
     cluster = only(found, "ManagedCluster").inputs
     assert cluster["apiServerAccessProfile"]["subnetId"] == f"{HUB}/subnets/aks-api"
     pools = [*cluster["agentPoolProfiles"], *inputs_of(found, "AgentPool").values()]
@@ -67,15 +67,23 @@ def test_the_cluster_is_in_its_subnets_and_nothing_of_the_network_is_made() -> N
     assert cluster["networkProfile"]["outboundType"] == "loadBalancer"
 
 
-def test_the_clusters_identity_may_join_both_subnets() -> None:
+def test_cluster_identity_can_join_both_subnets() -> None:
     roles = inputs_of(made(Existing(network())), "RoleAssignment").values()
-    scopes = {one["scope"] for one in roles if one["roleDefinitionId"].endswith("4d97b98b-1d4f-4787-a291-c67834d212e7")}
+    scopes = {
+        resource["scope"]
+        for resource in roles
+        if resource["roleDefinitionId"].endswith("4d97b98b-1d4f-4787-a291-c67834d212e7")
+    }
     assert {f"{HUB}/subnets/{name}" for name in SUBNETS.values()} <= scopes
 
 
-def test_a_network_of_another_subscription_is_asked_for_there() -> None:
+def test_network_in_another_subscription_gets_its_own_provider() -> None:
     found = made(Existing(network()))
-    (other,) = [one for one in found if one.type == "pulumi:providers:azure-native" and one.name == "prod-aks-network"]
+    (other,) = [
+        resource
+        for resource in found
+        if resource.type == "pulumi:providers:azure-native" and resource.name == "prod-aks-network"
+    ]
     assert other.inputs["subscriptionId"] == PLATFORM != SUBSCRIPTION
 
 
@@ -88,7 +96,7 @@ def test_a_network_of_another_subscription_is_asked_for_there() -> None:
         ({"routeTable": {"id": TABLE}}, "Internet", "loadBalancer"),
     ],
 )
-def test_traffic_leaves_as_the_network_has_it(nodes: dict[str, Any], hop: str, outbound: str) -> None:
+def test_outbound_type_follows_the_subnet_configuration(nodes: dict[str, Any], hop: str, outbound: str) -> None:
     found = made(Existing(network(nodes), hop))
     assert only(found, "ManagedCluster").inputs["networkProfile"]["outboundType"] == outbound
 
@@ -126,18 +134,18 @@ def test_traffic_leaves_as_the_network_has_it(nodes: dict[str, Any], hop: str, o
         ),
     ],
 )
-def test_a_network_that_does_not_fit_is_refused_before_anything_is_made(found: dict[str, Any], says: str) -> None:
+def test_unsuitable_network_is_refused_before_any_resource_is_created(found: dict[str, Any], says: str) -> None:
     cloud = Existing(found)
     with pytest.raises(pulumi.RunError, match=says):
         made(cloud)
     assert not cloud.asked
 
 
-def test_a_route_that_drops_everything_is_no_way_out() -> None:
+def test_default_route_that_drops_traffic_is_refused() -> None:
     with pytest.raises(pulumi.RunError, match=r"nodes: the subnet's route table drops traffic to 0.0.0.0/0"):
         made(Existing(network({"routeTable": {"id": TABLE}}), "None"))
 
 
-def test_services_may_not_have_addresses_of_a_peered_network() -> None:
+def test_service_range_that_overlaps_a_peered_network_is_refused() -> None:
     with pytest.raises(pulumi.RunError, match=r"serviceCidr: 192.168.0.0/20 overlaps .* of its peering office"):
         made(Existing(network()), serviceCidr="192.168.0.0/20")

@@ -1,4 +1,4 @@
-"""Whoever needs a role assignment waits until it holds, and only while it is new."""
+"""Check that the program waits for new role assignments to propagate."""
 
 import asyncio
 from datetime import UTC, datetime, timedelta
@@ -12,15 +12,15 @@ from kube_ha.control_plane import managed_delays
 
 
 def waited(monkeypatch: pytest.MonkeyPatch, *ages: int) -> list[float]:
-    """For how long a value is held back that needs assignments of these ages in seconds."""
+    """Return the sleeps before a value is available that depends on assignments of these ages, in seconds."""
     slept: list[float] = []
 
     async def sleep(seconds: float) -> None:
         slept.append(seconds)
 
     monkeypatch.setattr(managed_delays, "asyncio", SimpleNamespace(sleep=sleep))
-    made = [datetime.now(UTC) - timedelta(seconds=age) for age in ages]
-    grants: list[Any] = [SimpleNamespace(created_on=when.isoformat().replace("+00:00", "Z")) for when in made]
+    creation_times = [datetime.now(UTC) - timedelta(seconds=age) for age in ages]
+    grants: list[Any] = [SimpleNamespace(created_on=when.isoformat().replace("+00:00", "Z")) for when in creation_times]
 
     async def value() -> Any:
         return await roles.after_propagation("identity", grants).future()
@@ -29,9 +29,9 @@ def waited(monkeypatch: pytest.MonkeyPatch, *ages: int) -> list[float]:
     return slept
 
 
-def test_a_new_assignment_is_waited_for_from_its_own_beginning(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wait_is_measured_from_the_creation_of_the_newest_assignment(monkeypatch: pytest.MonkeyPatch) -> None:
     assert waited(monkeypatch, 1000, 30) == [pytest.approx(roles.PROPAGATION_SECONDS - 30, abs=10)]
 
 
-def test_an_old_one_is_not(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_old_assignments_cause_no_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     assert waited(monkeypatch, 1000, 200) == []

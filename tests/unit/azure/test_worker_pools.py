@@ -1,4 +1,4 @@
-"""Groups of workers on AKS."""
+"""Tests of worker groups on AKS."""
 
 from typing import Any
 
@@ -13,7 +13,7 @@ def pools() -> dict[str, dict[str, Any]]:
     return inputs(ask("small-aks", **WORKERS, tags={"team": "shop"}), "containerservice:AgentPool")
 
 
-def test_a_group_is_a_pool_beside_those_of_the_cluster() -> None:
+def test_each_worker_group_is_an_additional_agent_pool() -> None:
     found = pools()
     assert set(found) == {*(f"small-aks-zone{zone}" for zone in "123"), GENERAL, BATCH}
     general, batch = found[GENERAL], found[BATCH]
@@ -25,14 +25,14 @@ def test_a_group_is_a_pool_beside_those_of_the_cluster() -> None:
     assert batch["availabilityZones"] == ["2"]
 
 
-def test_the_autoscaler_alone_says_how_many_nodes_there_are() -> None:
+def test_autoscaled_pool_has_a_range_and_no_count() -> None:
     batch = pools()[BATCH]
     assert (batch["enableAutoScaling"], batch["minCount"], batch["maxCount"]) == (True, 1, 10)
     assert "count" not in batch
     assert batch["type"] == "VirtualMachineScaleSets", "without it AKS asks for a count"
 
 
-def test_spot_nodes_say_themselves_what_aks_says_of_them() -> None:
+def test_spot_pool_declares_the_label_and_taint_that_aks_adds() -> None:
     batch = pools()[BATCH]
     assert (batch["scaleSetPriority"], batch["spotMaxPrice"]) == ("Spot", -1)
     assert batch["nodeLabels"]["kubernetes.azure.com/scalesetpriority"] == "spot"

@@ -1,4 +1,4 @@
-"""Cloud Monitoring takes every alert: an aligner fits its metric, and a metric need not have been seen yet."""
+"""Check that Cloud Monitoring would accept every alert policy."""
 
 import re
 
@@ -8,11 +8,11 @@ from tests.emulation.providers.gcp.discovery import document
 from tests.support.gcp.stacks import NAMES, asked
 
 METRICS = {"gkebackup.googleapis.com/backup_completion_times": ("DELTA", "distribution")}
-"""Google's list of metrics ("Backup for GKE"): type → kind and values."""
+"""Kind and value type of each metric, from Google's list of metrics ("Backup for GKE")."""
 
 
 def taken_by(aligner: str) -> str:
-    """Google's own words for the metrics that an aligner is valid for."""
+    """Return Google's description of the metrics that an aligner is valid for."""
     known = document("monitoring.v3")["schemas"]["Aggregation"]["properties"]["perSeriesAligner"]
     described: str = dict(zip(known["enum"], known["enumDescriptions"], strict=True))[aligner]
     (valid,) = re.findall(r"is valid for (.*?)\.", described)
@@ -39,7 +39,7 @@ def test_an_aligner_is_valid_for_its_metric(stack: str) -> None:
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_an_alert_is_taken_before_its_metric_is_there(stack: str) -> None:
+def test_alert_can_be_created_before_its_metric_exists(stack: str) -> None:
     for kind, name, inputs in asked(stack):
         for condition in inputs["conditions"] if kind.endswith(":AlertPolicy") else ():
             query = condition.get("conditionPrometheusQueryLanguage", {"disableMetricValidation": True})

@@ -1,6 +1,4 @@
-"""GKE in a network that is there already, here of a host project (Shared VPC): nothing of it is made or changed, and it
-is looked at first.
-"""
+"""Tests of GKE in an existing Shared VPC, which the stack validates and does not change."""
 
 from typing import Any
 
@@ -20,7 +18,7 @@ SERVICES = {"rangeName": "services", "ipCidrRange": "172.22.0.0/20"}
 
 
 def subnetwork(name: str, **changed: Any) -> dict[str, Any]:
-    """As both the provider and Compute Engine show it."""
+    """Return a subnetwork in the format that the provider and Compute Engine share."""
     return {
         "name": name,
         "network": f"https://www.googleapis.com/compute/v1/{VPC}",
@@ -32,7 +30,7 @@ def subnetwork(name: str, **changed: Any) -> dict[str, Any]:
 
 
 class Existing(Gcp):
-    """A Google Cloud with a network of somebody else; `changed` is what the nodes' subnetwork has different."""
+    """Google Cloud mocks with an existing network. `changed` overrides attributes of the node subnetwork."""
 
     def __init__(self, **changed: Any) -> None:
         super().__init__()
@@ -50,30 +48,30 @@ def made(cloud: Gcp, **said: Any) -> list[Registration]:
     return register("prod-gke", settings_of("prod-gke", network=network), cloud=cloud)
 
 
-def test_the_cluster_is_in_its_subnetworks_and_nothing_of_the_network_is_made() -> None:
+def test_cluster_uses_the_existing_subnetworks_and_creates_no_network() -> None:
     found = made(Existing())
-    assert not [one for one in found if one.type.startswith("gcp:compute/")]
+    assert not [item for item in found if item.type.startswith("gcp:compute/")]
     cluster = only(found, "Cluster").inputs
     place = f"{HOST}/regions/europe-west1/subnetworks"
     assert (cluster["network"], cluster["subnetwork"]) == (VPC, f"{place}/gke")
     assert cluster["privateClusterConfig"]["privateEndpointSubnetwork"] == f"{place}/gke-api"
 
 
-def test_pods_and_services_have_the_ranges_that_the_stack_names() -> None:
+def test_pods_and_services_use_the_configured_secondary_ranges() -> None:
     ranges = [{**PODS, "rangeName": "shop-pods"}, {**SERVICES, "rangeName": "shop-services"}]
     found = made(Existing(secondaryIpRanges=ranges), podRange="shop-pods", serviceRange="shop-services")
     policy = only(found, "Cluster").inputs["ipAllocationPolicy"]
     assert (policy["clusterSecondaryRangeName"], policy["servicesSecondaryRangeName"]) == ("shop-pods", "shop-services")
 
 
-def test_the_endpoint_is_among_the_nodes_where_it_has_no_subnetwork() -> None:
+def test_endpoint_uses_the_node_subnetwork_by_default() -> None:
     private = only(made(Existing(), privateSubnets={"nodes": "gke"}), "Cluster").inputs["privateClusterConfig"]
     assert "privateEndpointSubnetwork" not in private
 
 
-def test_its_nodes_may_connect_to_the_api() -> None:
+def test_node_range_is_authorised_to_reach_the_api() -> None:
     allowed = only(made(Existing()), "Cluster").inputs["masterAuthorizedNetworksConfig"]["cidrBlocks"]
-    assert [one["cidrBlock"] for one in allowed] == ["172.20.0.0/24"]
+    assert [item["cidrBlock"] for item in allowed] == ["172.20.0.0/24"]
 
 
 @pytest.mark.parametrize(
@@ -93,13 +91,13 @@ def test_its_nodes_may_connect_to_the_api() -> None:
         ),
     ],
 )
-def test_a_subnetwork_that_does_not_fit_is_refused_before_anything_is_made(changed: dict[str, Any], says: str) -> None:
+def test_unsuitable_subnetwork_is_refused_before_any_resource_is_created(changed: dict[str, Any], says: str) -> None:
     cloud = Existing(**changed)
     with pytest.raises(pulumi.RunError, match=says):
         made(cloud)
     assert not [kind for kind, *_ in cloud.asked if kind.startswith("gcp:")]
 
 
-def test_one_range_is_not_enough_for_both() -> None:
+def test_pods_and_services_cannot_share_a_range() -> None:
     with pytest.raises(pulumi.RunError, match=r"serviceRange: pods is also the podRange"):
         made(Existing(), serviceRange="pods")

@@ -1,4 +1,4 @@
-"""The rules that every GKE stack follows, and what its settings change; the stored previews have the values."""
+"""Tests of the rules that every GKE stack follows, and of its settings. The stored previews have the exact values."""
 
 from datetime import timedelta
 from typing import Any
@@ -20,13 +20,13 @@ LASTING = ("small-gke", "prod-gke")
 
 
 def cluster(stack: str) -> dict[str, Any]:
-    """What a stack asks of its cluster."""
+    """Return the inputs of a stack's cluster."""
     (inputs,) = (inputs for kind, _, inputs in asked(stack) if kind.endswith(":Cluster"))
     return inputs
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_disks_and_secrets_are_under_the_stacks_own_key(stack: str) -> None:
+def test_disks_and_secrets_use_the_stack_key(stack: str) -> None:
     key = of(stack, "CryptoKey")[stack]
     identity = f"projects/{PROJECT}/locations/europe-west1/keyRings/{stack}/cryptoKeys/{stack}"
     assert value(cluster(stack), "databaseEncryption.keyName") == identity
@@ -37,44 +37,44 @@ def test_disks_and_secrets_are_under_the_stacks_own_key(stack: str) -> None:
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_a_key_is_used_by_those_who_encrypt_and_nobody_else(stack: str) -> None:
+def test_only_the_encrypting_service_agents_can_use_the_key(stack: str) -> None:
     users = {found.inputs["member"].split("@")[1].split(".")[0] for found in of(stack, "CryptoKeyIAMMember").values()}
     assert users == {"container-engine-robot", "compute-system", "gcp-sa-gkebackup"}
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_the_nodes_disks_fit_into_a_new_projects_quota(stack: str) -> None:
+def test_node_disks_fit_the_quota_of_a_new_project(stack: str) -> None:
     pools = [pool.inputs for pool in of(stack, "NodePool").values()]
     total = sum(pool["nodeConfig"]["diskSizeGb"] * pool["nodeCount"] * len(pool["nodeLocations"]) for pool in pools)
     assert 0 < total <= 250
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_backups_are_under_a_key_of_their_own_region_and_outlive_a_stack_that_lasts(stack: str) -> None:
+def test_backups_use_a_regional_key_and_highly_available_stacks_retain_them(stack: str) -> None:
     for plan in of(stack, "BackupPlan").values():
         key = value(plan.inputs, "backupConfig.encryptionKey.gcpKmsEncryptionKey")
         assert key.split("/")[3] == plan.inputs["location"]
         assert (plan.protect, plan.retain_on_delete) == (stack in LASTING, stack in LASTING)
 
 
-def test_no_tier_is_kept_longer_than_google_takes() -> None:
-    tiers = [tier for levers in AVAILABILITY_SETTINGS.values() for tier in levers.backups]
+def test_backup_retention_is_within_google_limits() -> None:
+    tiers = [tier for availability in AVAILABILITY_SETTINGS.values() for tier in availability.backups]
     assert all(tier.keep <= 360 * tier.every for tier in tiers)
     assert all(tier.keep <= timedelta(days=90) for tier in tiers if tier.locked)
 
 
-def test_every_region_has_another_for_what_outlives_it() -> None:
+def test_every_region_has_a_different_remote_backup_region() -> None:
     assert set(REMOTE_REGIONS) == set(REGIONS)
-    assert all(far in REGIONS and far != region for region, far in REMOTE_REGIONS.items())
+    assert all(remote in REGIONS and remote != region for region, remote in REMOTE_REGIONS.items())
 
 
 @pytest.mark.parametrize(("hours", "schedule"), [(1, "0 * * * *"), (6, "0 */6 * * *"), (24, "0 3 * * *")])
-def test_a_schedule_is_of_whole_hours(hours: int, schedule: str) -> None:
+def test_cron_converts_whole_hours_to_a_schedule(hours: int, schedule: str) -> None:
     assert cron(timedelta(hours=hours)) == schedule
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_alarms_reach_a_topic_and_name_the_cluster(stack: str) -> None:
+def test_alerts_notify_a_topic_and_filter_by_cluster(stack: str) -> None:
     policies = of(stack, "AlertPolicy")
     assert policies
     (channel,) = of(stack, "NotificationChannel").values()
@@ -86,13 +86,13 @@ def test_alarms_reach_a_topic_and_name_the_cluster(stack: str) -> None:
             assert query is None or f'"{stack}"' in query
 
 
-def test_an_alarm_reaches_whom_the_stack_names_beside_the_topic() -> None:
-    made = register("dev-gke", settings_of("dev-gke", monitoring={"emails": ["a@example.com"]}))
-    channels = {one["type"]: one for one in inputs_of(made, "NotificationChannel").values()}
+def test_alerts_notify_the_configured_emails_and_the_topic() -> None:
+    resources = register("dev-gke", settings_of("dev-gke", monitoring={"emails": ["a@example.com"]}))
+    channels = {item["type"]: item for item in inputs_of(resources, "NotificationChannel").values()}
     assert channels["email"]["labels"] == {"email_address": "a@example.com"}
-    policies = [one["notificationChannels"] for one in inputs_of(made, "AlertPolicy").values()]
+    policies = [item["notificationChannels"] for item in inputs_of(resources, "AlertPolicy").values()]
     assert policies
-    assert all(told == [channels[kind]["name"] for kind in ("pubsub", "email")] for told in policies)
+    assert all(notified == [channels[kind]["name"] for kind in ("pubsub", "email")] for notified in policies)
 
 
 @pytest.mark.parametrize("stack", NAMES)
@@ -107,7 +107,7 @@ def test_nothing_is_public(stack: str) -> None:
     assert not of(stack, "Address")
 
 
-def test_an_endpoint_is_public_only_for_the_ranges_that_the_stack_names() -> None:
+def test_public_endpoint_allows_only_the_configured_ranges() -> None:
     settings = settings_of("small-gke", loadBalancer={"public": True, "cidrs": ["203.0.113.0/24"]})
     found = only(register("small-gke", settings), "Cluster").inputs
     assert value(found, "privateClusterConfig.enablePrivateEndpoint") is False
@@ -123,65 +123,65 @@ LABELLED = {
     "AlertPolicy": "userLabels",
     "NotificationChannel": "userLabels",
 }
-"""Types that the provider's default labels do not reach → where theirs are."""
+"""Label path of each resource type that the provider's default labels do not apply to."""
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_everything_that_takes_labels_has_them(stack: str) -> None:
+def test_every_resource_that_supports_labels_has_them(stack: str) -> None:
     (provider,) = (found for found in built(stack) if found.type == "pulumi:providers:gcp")
     assert '"kube-ha-cluster": "' + stack in str(provider.inputs["defaultLabels"]).replace("'", '"')
     for kind, path in LABELLED.items():
         assert all(value(found.inputs, path) == {CLUSTER_LABEL: stack} for found in of(stack, kind).values()), kind
-    ours = [found for found in built(stack) if found.type.startswith("gcp:")]
-    assert all(f"$pulumi:providers:gcp::{stack}::" in found.provider for found in ours)
+    gcp_resources = [found for found in built(stack) if found.type.startswith("gcp:")]
+    assert all(f"$pulumi:providers:gcp::{stack}::" in found.provider for found in gcp_resources)
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_nodes_may_do_what_a_node_must_and_nothing_else(stack: str) -> None:
+def test_node_service_account_has_only_the_required_roles(stack: str) -> None:
     roles = {found.inputs["role"] for found in of(stack, "IAMMember").values()}
     assert roles == {"roles/container.defaultNodeServiceAccount", "roles/artifactregistry.reader"}
 
 
-def test_administrators_are_those_that_the_stack_names() -> None:
+def test_only_configured_administrators_get_the_admin_role() -> None:
     settings = settings_of("small-gke", administrators=["group:oncall@example.com"])
     members = [found for found in register("small-gke", settings) if found.type.endswith(":IAMMember")]
-    assert [one.inputs["member"] for one in members if one.inputs["role"] == "roles/container.admin"] == [
+    assert [item.inputs["member"] for item in members if item.inputs["role"] == "roles/container.admin"] == [
         "group:oncall@example.com"
     ]
 
 
-def test_nodes_are_of_the_type_and_number_that_the_stack_says() -> None:
+def test_node_type_and_count_follow_the_settings() -> None:
     settings = settings_of("small-gke", nodes={"type": "c3-standard-8", "perZone": 2})
     pool = only(register("small-gke", settings), "NodePool").inputs
     assert (pool["nodeConfig"]["machineType"], pool["nodeCount"]) == ("c3-standard-8", 2)
 
 
-def test_a_cluster_is_of_the_version_that_the_stack_says_and_else_of_googles_choice() -> None:
+def test_version_is_set_only_when_configured() -> None:
     assert "minMasterVersion" not in cluster("small-gke")
     settings = settings_of("small-gke", kubernetesVersion="1.36")
     assert only(register("small-gke", settings), "Cluster").inputs["minMasterVersion"] == "1.36"
 
 
 def kubeconfig(found: list[Registration]) -> tuple[Any, str]:
-    """What is in a stack's kubeconfig, and its endpoint."""
+    """Return a stack's parsed kubeconfig and its endpoint."""
     outputs = plane(found).outputs
     return yaml.safe_load(outputs["kubeconfig"]), outputs["endpoint"]
 
 
-def test_a_kubeconfig_holds_no_credential_but_the_way_to_one() -> None:
-    read, endpoint = kubeconfig(built("prod-gke"))
-    # Google's front has a certificate that everybody trusts, and the cluster's own authority did not sign it.
-    assert read["clusters"][0]["cluster"] == {"server": endpoint}
+def test_kubeconfig_uses_the_auth_plugin_and_holds_no_credentials() -> None:
+    config, endpoint = kubeconfig(built("prod-gke"))
+    # The DNS endpoint has a publicly trusted certificate that the cluster CA did not sign.
+    assert config["clusters"][0]["cluster"] == {"server": endpoint}
     assert endpoint == f"https://{DNS_ENDPOINT}"
-    assert list(read["users"][0]["user"]) == ["exec"]
-    assert read["users"][0]["user"]["exec"]["command"] == "gke-gcloud-auth-plugin"
+    assert list(config["users"][0]["user"]) == ["exec"]
+    assert config["users"][0]["user"]["exec"]["command"] == "gke-gcloud-auth-plugin"
 
 
-def test_a_public_endpoint_is_checked_by_the_clusters_own_authority() -> None:
+def test_public_endpoint_is_verified_with_the_cluster_ca() -> None:
     settings = settings_of("small-gke", loadBalancer={"public": True, "cidrs": ["203.0.113.0/24"]})
-    read, endpoint = kubeconfig(register("small-gke", settings))
+    config, endpoint = kubeconfig(register("small-gke", settings))
     assert endpoint == f"https://{PUBLIC_ENDPOINT}"
-    assert read["clusters"][0]["cluster"]["certificate-authority-data"]
+    assert config["clusters"][0]["cluster"]["certificate-authority-data"]
 
 
 @pytest.mark.parametrize(
@@ -195,17 +195,17 @@ def test_a_public_endpoint_is_checked_by_the_clusters_own_authority() -> None:
         ({"masters": 3}, "masters: does not apply to a managed control plane on gcp"),
     ],
 )
-def test_what_cannot_be_is_refused_before_anything_is_made(said: dict[str, Any], says: str) -> None:
+def test_invalid_settings_are_refused(said: dict[str, Any], says: str) -> None:
     with pytest.raises(ValueError, match=says):
         _ = settings_of("small-gke", **said).topology
 
 
-def test_an_administrator_that_iam_cannot_know_is_refused_before_anything_is_made() -> None:
+def test_administrator_that_is_not_an_iam_principal_is_refused() -> None:
     with pytest.raises(pulumi.RunError, match=r"kube-ha:administrators: invalid value 'ann@example\.com'"):
         register("small-gke", settings_of("small-gke", administrators=["ann@example.com"]))
 
 
-def test_a_stack_without_a_project_says_how_to_name_one(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_project_error_explains_how_to_set_it(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("GOOGLE_PROJECT", "GOOGLE_CLOUD_PROJECT", "GCLOUD_PROJECT", "CLOUDSDK_CORE_PROJECT"):
         monkeypatch.delenv(name, raising=False)
     with pytest.raises(pulumi.RunError, match=r"gcp:project: missing\. Run `pulumi config set gcp:project"):

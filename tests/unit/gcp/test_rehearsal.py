@@ -1,4 +1,4 @@
-"""A rehearsal of GKE looks at what was made, not at what the program says that it wanted."""
+"""Check that an emulated GKE run inspects the created resources, not the program's inputs."""
 
 from pathlib import Path
 from typing import Any
@@ -16,21 +16,21 @@ KINDS = ("Cluster", "NodePool", "AlertPolicy", "CryptoKey")
 
 @pytest.fixture
 def stage(tmp_path: Path) -> Gke:
-    """A cloud that holds what matters of a stack."""
-    made = Gke(tmp_path, settings_of(STACK))
+    """Return an emulated Google Cloud that holds the main resources of a stack."""
+    gke = Gke(tmp_path, settings_of(STACK))
     for kind in KINDS:
         for name, found in of(STACK, kind).items():
-            made.ledger.add(f"{kind}/{name}", found.type, found.inputs)
-    return made
+            gke.ledger.add(f"{kind}/{name}", found.type, found.inputs)
+    return gke
 
 
 def change(stage: Gke, kind: str, **changes: Any) -> None:
-    """As if the cloud held something else."""
+    """Change the stored state of a resource."""
     (entry,) = (found for found in stage.ledger.entries() if found.type.endswith(f":{kind}"))
     stage.ledger.change(entry.identity, entry.type, {**entry.state, **changes})
 
 
-def test_what_is_as_promised_is_said(stage: Gke) -> None:
+def test_inspect_describes_a_correct_cluster(stage: Gke) -> None:
     assert stage.inspect()[0] == "a regional cluster with nodes in 3 zone(s)"
 
 
@@ -57,19 +57,19 @@ def test_what_is_as_promised_is_said(stage: Gke) -> None:
         ),
     ],
 )
-def test_what_is_not_as_promised_stops_the_rehearsal(stage: Gke, kind: str, changes: Any, says: str) -> None:
+def test_inspect_fails_on_an_unexpected_resource_state(stage: Gke, kind: str, changes: Any, says: str) -> None:
     change(stage, kind, **changes)
     with pytest.raises(EmulationError, match=says):
         stage.inspect()
 
 
-def test_an_alarm_is_taken_away(stage: Gke) -> None:
+def test_delete_out_of_band_removes_an_alert_policy(stage: Gke) -> None:
     before = len(list(stage.ledger.entries(stage.alarms)))
     assert "AlertPolicy" in stage.delete_out_of_band()
     assert len(list(stage.ledger.entries(stage.alarms))) == before - 1
 
 
-def test_only_what_outlives_a_stack_may_be_left(stage: Gke) -> None:
+def test_only_retained_resources_may_remain_after_destroy(stage: Gke) -> None:
     with pytest.raises(EmulationError, match=r"destroy left .*Cluster"):
         stage.describe_retained()
     for entry in list(stage.ledger.entries()):

@@ -1,4 +1,4 @@
-"""A first `up` waits until Google's APIs answer in the project; no later one does."""
+"""Check that only the first `up` waits for newly enabled Google APIs."""
 
 import asyncio
 from types import SimpleNamespace
@@ -23,16 +23,16 @@ def waited(monkeypatch: pytest.MonkeyPatch, since: str) -> list[float]:
     return slept
 
 
-def test_apis_that_are_new_are_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_newly_enabled_apis_cause_a_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     now = str(random.KINDS["random:index/randomUuid7:RandomUuid7"].make({})["result"])
     assert waited(monkeypatch, now) == [pytest.approx(services.PROPAGATION_SECONDS, abs=10)]
 
 
-def test_apis_that_are_there_are_not(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_apis_enabled_long_ago_cause_no_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     assert waited(monkeypatch, LONG_AGO) == []
 
 
-def test_apis_of_an_emulated_cloud_answer_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_emulated_cloud_causes_no_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv(FOLDER_VARIABLE, "ledger")
     since = str(random.KINDS["random:index/randomUuid7:RandomUuid7"].make({})["result"])
     assert waited(monkeypatch, since) == []

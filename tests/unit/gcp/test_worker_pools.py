@@ -1,4 +1,4 @@
-"""Groups of workers on GKE."""
+"""Tests of worker groups on GKE."""
 
 from typing import Any
 
@@ -15,15 +15,19 @@ def registered(**said: Any) -> list[Registration]:
 
 
 def pools(**said: Any) -> dict[str, Registration]:
-    """By their names in the program."""
-    return {one.name: one for one in registered(**said) if one.type.endswith(":NodePool") and one.custom}
+    """Return the node pools by Pulumi resource name."""
+    return {
+        resource.name: resource
+        for resource in registered(**said)
+        if resource.type.endswith(":NodePool") and resource.custom
+    }
 
 
-def test_a_group_is_a_pool_beside_that_of_the_cluster() -> None:
+def test_each_worker_group_is_an_additional_node_pool() -> None:
     found = pools()
     assert set(found) == {"small-gke-nodes", GENERAL, BATCH}
     general, batch = found[GENERAL].inputs, found[BATCH].inputs
-    assert (general["nodeCount"], len(general["nodeLocations"])) == (1, 3), "3 in all"
+    assert (general["nodeCount"], len(general["nodeLocations"])) == (1, 3), "3 nodes in total"
     assert general["nodeConfig"]["labels"] == {"kube-ha/worker-group": "general", "example.com/team": "shop"}
     assert general["nodeConfig"]["machineType"] == "e2-standard-4"
     assert general["nodeConfig"]["bootDiskKmsKey"] == found["small-gke-nodes"].inputs["nodeConfig"]["bootDiskKmsKey"]
@@ -36,20 +40,24 @@ def test_a_group_is_a_pool_beside_that_of_the_cluster() -> None:
     ]
 
 
-def test_the_autoscaler_counts_the_whole_group_and_alone_says_how_many_nodes_there_are() -> None:
+def test_autoscaled_pool_has_total_limits_and_no_node_count() -> None:
     batch = pools()[BATCH]
     assert batch.inputs["autoscaling"] == {"totalMinNodeCount": 1, "totalMaxNodeCount": 10, "locationPolicy": "ANY"}
     assert "nodeCount" not in batch.inputs
     assert (batch.inputs["initialNodeCount"], batch.ignore_changes) == (1, ("initialNodeCount",))
 
 
-def test_a_scaled_group_begins_with_no_more_than_it_may_have() -> None:
+def test_initial_size_of_an_autoscaled_pool_does_not_exceed_its_maximum() -> None:
     def first(fewest: int, most: int) -> Any:
         return pools(workers=[{"name": "general", "min": fewest, "max": most}])[GENERAL].inputs["initialNodeCount"]
 
     assert [first(0, 9), first(3, 9), first(4, 9), first(4, 5)] == [0, 1, 2, 1], "in each of three zones"
 
 
-def test_missing_nodes_of_a_group_raise_an_alarm_and_missing_spot_machines_do_not() -> None:
-    (alarm,) = (one for one in registered() if one.type.endswith(":AlertPolicy") and one.name == "small-gke-nodes")
+def test_node_count_alert_includes_workers_but_not_spot_instances() -> None:
+    (alarm,) = (
+        resource
+        for resource in registered()
+        if resource.type.endswith(":AlertPolicy") and resource.name == "small-gke-nodes"
+    )
     assert "< 6" in str(alarm.inputs["conditions"])

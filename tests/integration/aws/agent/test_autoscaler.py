@@ -1,4 +1,4 @@
-"""cluster-autoscaler is in the cluster while the stack wants it, and its account may do what it is for."""
+"""Tests of the cluster-autoscaler add-on and its RBAC rules, against a real API server."""
 
 from collections.abc import Iterator
 
@@ -15,7 +15,7 @@ from tests.support.rendering.fixtures import with_kubernetes
 
 
 def wanting(wanted: bool) -> Machine:
-    """A master of a stack that does, or does not."""
+    """Return the machine document of a control plane node with the autoscaler enabled or disabled."""
     master = bare(a_master("aws:///eu-west-1a/i-1"))
     return with_kubernetes(master, autoscaler=wanted)
 
@@ -27,13 +27,13 @@ def installed(api: ApiServer) -> Iterator[ApiServer]:
     apply_objects(api.kubectl, wanting(False))
 
 
-def test_it_goes_with_the_setting(installed: ApiServer) -> None:
+def test_autoscaler_objects_are_created_and_deleted_with_the_setting(installed: ApiServer) -> None:
     def there() -> set[str]:
         kinds = "deployments,serviceaccounts,roles,rolebindings,poddisruptionbudgets,clusterroles,clusterrolebindings"
         found = (installed.kubectl.get(kinds, f"--namespace={NAMESPACE}") or {}).get("items", [])
-        return {one["kind"] for one in found if one["metadata"]["name"] == autoscaler.NAME}
+        return {resource["kind"] for resource in found if resource["metadata"]["name"] == autoscaler.NAME}
 
-    assert there() == {one["kind"] for one in autoscaler.objects(wanting(True))}
+    assert there() == {resource["kind"] for resource in autoscaler.objects(wanting(True))}
     apply_objects(installed.kubectl, wanting(False))
     assert there() == set()
 
@@ -48,7 +48,7 @@ def test_it_goes_with_the_setting(installed: ApiServer) -> None:
         ("create pods", "no"),
     ],
 )
-def test_its_account_moves_pods_and_no_more(installed: ApiServer, asked: str, answer: str) -> None:
+def test_service_account_can_evict_pods_and_update_nodes_only(installed: ApiServer, asked: str, answer: str) -> None:
     account = f"--as=system:serviceaccount:{NAMESPACE}:{autoscaler.NAME}"
     verb, resource = asked.split()
     rules = installed.kubectl("auth", "can-i", "--list", account, "--no-headers")

@@ -1,4 +1,4 @@
-"""AWS's controller manager itself, started as the DaemonSet starts it: with a master's role, on an emulated AWS."""
+"""Tests of the real AWS cloud controller manager, with its DaemonSet's flags and IAM role, on emulated AWS."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -26,22 +26,20 @@ pytestmark = pytest.mark.timeout(240)
 WAITING = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}
 SECONDS = 60
 ADDRESS = "10.77.16.30"
-"""A member's, reserved: not the one that EC2 gave its machine."""
+"""Reserved address of an etcd member. It differs from the address that EC2 assigned to the instance."""
 
 
 @dataclass
 class Controlled:
-    """A cluster whose Nodes the controller looks after."""
+    """A cluster whose Nodes are managed by the cloud controller manager."""
 
     api: ApiServer
-    public_source: World
+    world: World
     log: Path
 
     def register(self, name: str, instance: str, address: str) -> None:
-        """What a kubelet does."""
-        found = self.public_source.ask("ec2", "describe_instances", InstanceIds=[instance])["Reservations"][0][
-            "Instances"
-        ][0]
+        """Register a Node as the kubelet does."""
+        found = self.world.ask("ec2", "describe_instances", InstanceIds=[instance])["Reservations"][0]["Instances"][0]
         provider_id = f"aws:///{found['Placement']['AvailabilityZone']}/{instance}"
         given = {"alpha.kubernetes.io/provided-node-ip": address}
         metadata, spec = {"name": name, "annotations": given}, {"providerID": provider_id, "taints": [WAITING]}
@@ -65,7 +63,7 @@ def a_master(identity: str) -> Document:
 
 @pytest.fixture(scope="module")
 def controlled(machine: Machine, world: World, api: ApiServer) -> Iterator[Controlled]:
-    """The manifests are applied and the program runs as their account; `machine` is the master that it runs on."""
+    """Apply the manifests and run the controller with its service account on the control plane node `machine`."""
     require()
     master = a_master(machine.cloud.instance().provider_id)
     api.kubectl.apply(cloud_controller.manifests(master))
@@ -74,7 +72,7 @@ def controlled(machine: Machine, world: World, api: ApiServer) -> Iterator[Contr
 
 
 def require() -> None:
-    """Skip what takes the program where there is none."""
+    """Skip the test if the controller binary is not installed."""
     try:
         cache.binary("aws-cloud-controller-manager")
     except cache.MissingToolError as error:
@@ -83,15 +81,15 @@ def require() -> None:
 
 @contextmanager
 def running(master: Document, api: ApiServer, name: str) -> Iterator[Path]:
-    """The program, as this master runs it; its log."""
+    """Run the controller as `master` would, and yield the path of its log."""
     with api_server.process(name, command(master, api), api.folder):
         yield api.folder / f"{name}.log"
-    # Others on this API server ask who leads.
+    # Other tests that share this API server check which controller is the leader.
     api.kubectl("delete", "lease", cloud_controller.NAME, "--namespace=kube-system", "--ignore-not-found")
 
 
 def command(master: Document, api: ApiServer) -> list[str]:
-    """Its flags, with the files and the ports of this test."""
+    """Return the controller's command line, with the files and ports of this test."""
     token = api.kubectl("create", "token", cloud_controller.NAME, "--namespace=kube-system").strip()
     configuration = api.folder / "cloud.conf"
     (content,) = cloud_controller.configuration(master)["data"].values()
@@ -106,7 +104,7 @@ def command(master: Document, api: ApiServer) -> list[str]:
     return [str(cache.binary("aws-cloud-controller-manager")), *(f"--{name}={value}" for name, value in given.items())]
 
 
-def test_a_node_learns_what_its_machine_is_and_takes_pods(controlled: Controlled, machine: Machine) -> None:
+def test_controller_initialises_node_labels_and_address(controlled: Controlled, machine: Machine) -> None:
     machine.cloud.take_address(ADDRESS)
     controlled.register("master-1", machine.instance, ADDRESS)
     controlled.await_initialised("master-1")
@@ -117,29 +115,29 @@ def test_a_node_learns_what_its_machine_is_and_takes_pods(controlled: Controlled
     assert labels["topology.kubernetes.io/region"] == "eu-west-1"
     assert labels["node.kubernetes.io/instance-type"] == "m7a.large"
     inside = [entry["address"] for entry in node["status"]["addresses"] if entry["type"] == "InternalIP"]
-    assert inside == [ADDRESS], "where its kubelet is reached, not the address that EC2 gave it first"
+    assert inside == [ADDRESS], "expected the reserved address, not the primary EC2 address"
 
 
-def test_the_node_of_a_terminated_instance_goes_and_those_of_others_stay(controlled: Controlled, world: World) -> None:
+def test_only_the_node_of_a_terminated_instance_is_deleted(controlled: Controlled, world: World) -> None:
     ended, kept = world.launch("more-masters", 2)
     for name, instance in (("ended", ended), ("kept", kept)):
         controlled.register(name, instance, world.interface(instance)["PrivateIpAddress"])
         controlled.await_initialised(name)
     world.ask("ec2", "terminate_instances", InstanceIds=[ended])
-    eventually(lambda: controlled.node("ended") is None, f"its Node goes; see {controlled.log}")
+    eventually(lambda: controlled.node("ended") is None, f"the Node is deleted; see {controlled.log}")
     assert controlled.node("kept") is not None
 
 
-def test_it_is_refused_nothing(controlled: Controlled, world: World) -> None:
+def test_controller_log_has_no_permission_errors(controlled: Controlled, world: World) -> None:
     (instance,) = world.launch("another-master")
     controlled.register("asked-about", instance, world.interface(instance)["PrivateIpAddress"])
     controlled.await_initialised("asked-about")
-    said = controlled.log.read_text()
-    assert "is forbidden" not in said
-    assert "not authorized to perform" not in said
+    log_text = controlled.log.read_text()
+    assert "is forbidden" not in log_text
+    assert "not authorized to perform" not in log_text
 
 
-def test_its_account_may_read_no_secret(controlled: Controlled) -> None:
+def test_service_account_cannot_read_secrets(controlled: Controlled) -> None:
     account = f"--as=system:serviceaccount:kube-system:{cloud_controller.NAME}"
     with pytest.raises(KubectlError, match="forbidden"):
         controlled.api.kubectl("get", "secrets", "--all-namespaces", account)

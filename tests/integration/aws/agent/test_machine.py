@@ -1,4 +1,4 @@
-"""What a machine on AWS finds out, takes and says, with the role that the stack gives it and nothing else."""
+"""Tests of the agent's AWS client on emulated AWS, with only the IAM role that the stack grants."""
 
 import json
 from pathlib import Path
@@ -17,14 +17,14 @@ OF_CLUSTER = [{"Name": "Cluster", "Value": CLUSTER}]
 PODS = "10.244.1.0/24"
 
 
-def test_a_machine_finds_itself(machine: Machine, world: World) -> None:
+def test_instance_reports_its_id_group_zone_and_address(machine: Machine, world: World) -> None:
     found = machine.cloud.instance()
     assert (found.id, found.machine, found.group) == (machine.instance, "test_machine-1", "test_machine-1")
     assert (found.zone, found.address) == ("eu-west-1a", world.interface(machine.instance)["PrivateIpAddress"])
     assert found.template == found.desired_template
 
 
-def test_it_learns_that_its_groups_template_changed(machine: Machine, world: World) -> None:
+def test_instance_detects_a_new_launch_template_version(machine: Machine, world: World) -> None:
     data = {"ImageId": "ami-0abc", "InstanceType": "m7a.large", "UserData": "aGk="}
     world.ask("ec2", "create_launch_template_version", LaunchTemplateId=world.template, LaunchTemplateData=data)
     launch_from(world, "2")
@@ -35,12 +35,12 @@ def test_it_learns_that_its_groups_template_changed(machine: Machine, world: Wor
 
 
 def launch_from(world: World, version: str) -> None:
-    """Give the machine's group this version of its template."""
+    """Set the launch template version of the machine's Auto Scaling group."""
     change = {"LaunchTemplateId": world.template, "Version": version}
     world.ask("autoscaling", "update_auto_scaling_group", AutoScalingGroupName="test_machine-1", LaunchTemplate=change)
 
 
-def test_it_takes_its_address_and_speaks_from_it(machine: Machine, world: World) -> None:
+def test_take_address_assigns_the_address_and_uses_it_as_source(machine: Machine, world: World) -> None:
     machine.cloud.take_address(ADDRESS)
     taken = [command[3].split("/")[0] for command in machine.commands if command[:3] == ["ip", "address", "replace"]]
     assert ADDRESS in taken
@@ -50,10 +50,10 @@ def test_it_takes_its_address_and_speaks_from_it(machine: Machine, world: World)
 
 
 def holding(world: World, address: str, uid: str) -> str:
-    """A new interface of the cluster with this uid, whose second address this is."""
+    """Create a network interface for the cluster `uid`, with `address` as its secondary address."""
     tags = worlds.tags("network-interface", uid=uid)
-    made = world.ask("ec2", "create_network_interface", SubnetId=world.subnet, TagSpecifications=tags)
-    interface = str(made["NetworkInterface"]["NetworkInterfaceId"])
+    response = world.ask("ec2", "create_network_interface", SubnetId=world.subnet, TagSpecifications=tags)
+    interface = str(response["NetworkInterface"]["NetworkInterfaceId"])
     world.ask("ec2", "assign_private_ip_addresses", NetworkInterfaceId=interface, PrivateIpAddresses=[address])
     return interface
 
@@ -64,7 +64,7 @@ def holder(world: World, address: str) -> str:
     return str(found["NetworkInterfaceId"])
 
 
-def test_it_takes_its_address_from_its_predecessor(machine: Machine, world: World) -> None:
+def test_take_address_moves_the_address_from_the_previous_machine(machine: Machine, world: World) -> None:
     holding(world, address := "10.77.16.20", worlds.UID)
     machine.cloud.take_address(address)
     assert holder(world, address) == world.interface(machine.instance)["NetworkInterfaceId"]
@@ -73,7 +73,9 @@ def test_it_takes_its_address_from_its_predecessor(machine: Machine, world: Worl
     )
 
 
-def test_it_never_takes_a_foreign_address(machine: Machine, world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_take_address_refuses_an_address_of_another_cluster(
+    machine: Machine, world: World, monkeypatch: pytest.MonkeyPatch
+) -> None:
     foreign = holding(world, address := "10.77.16.21", "of-another-cluster")
     with pytest.raises(CloudError, match=f"{address} is in use by {foreign}"):
         machine.cloud.take_address(address)
@@ -84,7 +86,7 @@ def test_it_never_takes_a_foreign_address(machine: Machine, world: World, monkey
     assert holder(world, address) == foreign
 
 
-def test_it_attaches_its_volume_once(machine: Machine, world: World) -> None:
+def test_attach_volume_is_idempotent(machine: Machine, world: World) -> None:
     disk = machine.cloud.attach_volume()
     with world.without(machine.role, "ec2:AttachVolume"):
         assert machine.cloud.attach_volume() == disk
@@ -94,7 +96,7 @@ def test_it_attaches_its_volume_once(machine: Machine, world: World) -> None:
     assert disk.endswith(volume["VolumeId"].replace("-", ""))
 
 
-def test_it_reads_its_secret_and_knows_when_there_is_none(machine: Machine) -> None:
+def test_secret_returns_the_value_or_raises_not_found(machine: Machine) -> None:
     assert json.loads(machine.cloud.secret("etcd-peer-ca")) == {"key": "k"}
     with pytest.raises(NotFoundError):
         machine.cloud.secret("no-such")
@@ -102,7 +104,7 @@ def test_it_reads_its_secret_and_knows_when_there_is_none(machine: Machine) -> N
         machine.cloud.secret(SECRET)
 
 
-def test_its_pods_are_reached_through_it_until_somebody_says_otherwise(machine: Machine, world: World) -> None:
+def test_pod_route_is_removed_only_if_its_target_matches(machine: Machine, world: World) -> None:
     machine.cloud.route(PODS)
     machine.cloud.route(PODS)
     via = machine.cloud.routes()[PODS]
@@ -114,32 +116,32 @@ def test_its_pods_are_reached_through_it_until_somebody_says_otherwise(machine: 
     assert machine.cloud.routes() == {}
 
 
-def test_routes_of_machines_without_an_agent_move_to_their_next_machine(machine: Machine, world: World) -> None:
-    one, other = (world.interface(instance)["PrivateIpAddress"] for instance in world.launch("workers", 2))
-    machine.cloud.route(PODS, one)
-    assert machine.cloud.routes() == {PODS: one}
-    machine.cloud.route(PODS, other)
-    assert machine.cloud.routes() == {PODS: other}
-    machine.cloud.unroute(PODS, other)
+def test_route_for_a_worker_moves_to_the_next_worker(machine: Machine, world: World) -> None:
+    first, second = (world.interface(instance)["PrivateIpAddress"] for instance in world.launch("workers", 2))
+    machine.cloud.route(PODS, first)
+    assert machine.cloud.routes() == {PODS: first}
+    machine.cloud.route(PODS, second)
+    assert machine.cloud.routes() == {PODS: second}
+    machine.cloud.unroute(PODS, second)
     with pytest.raises(CloudError, match=r"no network interface has the address 10\.77\.99\.99"):
         machine.cloud.route(PODS, "10.77.99.99")
 
 
-def test_what_it_wraps_is_not_readable(machine: Machine) -> None:
+def test_wrap_encrypts_the_content(machine: Machine) -> None:
     wrapped = machine.cloud.wrap(b"recovery key" * 1000)
     assert b"recovery" not in wrapped
     assert set(json.loads(wrapped)) == {"key", "nonce", "content"}
 
 
-def test_it_tells_how_it_is(machine: Machine, world: World) -> None:
+def test_report_publishes_cloudwatch_metrics(machine: Machine, world: World) -> None:
     machine.cloud.report(ready=False, phase="etcd", message="waiting", certificate_days=None, concerns=())
-    machine.cloud.report(ready=True, phase="ready", message="all is well", certificate_days=120.0, concerns=["dns"])
+    machine.cloud.report(ready=True, phase="ready", message="healthy", certificate_days=120.0, concerns=["dns"])
     metrics = world.ask("cloudwatch", "list_metrics", Namespace="kube-ha")["Metrics"]
     of_cluster = [metric["MetricName"] for metric in metrics if metric["Dimensions"] == OF_CLUSTER]
     assert sorted(of_cluster) == ["CertificateDays", "Concerns", "Outages", "Unwell"]
 
 
-def test_it_answers_the_groups_hook_when_it_is_to_end(world: World, tmp_path: Path) -> None:
+def test_terminating_machine_extends_and_completes_the_lifecycle_hook(world: World, tmp_path: Path) -> None:
     (instance,) = world.launch("ending", machine="ending", role="master")
     with boot(world, instance, "role-of-ending", tmp_path) as machine:
         assert not machine.cloud.ending()
@@ -147,27 +149,27 @@ def test_it_answers_the_groups_hook_when_it_is_to_end(world: World, tmp_path: Pa
         world.ask("autoscaling", "terminate_instance_in_auto_scaling_group", **end)
         assert machine.cloud.ending()
         machine.cloud.stay()
-        assert instance in world.instances("ending"), "the hook holds it"
+        assert instance in world.instances("ending"), "the hook delays termination"
         machine.cloud.let_go()
         assert instance not in world.instances("ending")
 
 
-def test_it_has_a_worker_replaced_by_its_group(machine: Machine, world: World) -> None:
+def test_replace_worker_terminates_it_through_its_group(machine: Machine, world: World) -> None:
     (unready,) = world.launch("unready")
     machine.cloud.replace_worker(unready)
-    assert len(world.instances("unready")) == 2, "its successor starts while its hook holds it"
+    assert len(world.instances("unready")) == 2, "the replacement starts while the hook delays termination"
     with pytest.raises(CloudError, match="i-0123"):
         machine.cloud.replace_worker("i-0123")
 
 
-def test_it_knows_which_machines_have_ended_for_good(machine: Machine, world: World) -> None:
-    ended, runs = world.launch("some", 2)
+def test_terminated_returns_only_terminated_instances(machine: Machine, world: World) -> None:
+    ended, running = world.launch("some", 2)
     world.ask("ec2", "terminate_instances", InstanceIds=[ended])
     others = [f"i-{number}" for number in range(300)]
-    assert machine.cloud.terminated([ended, runs, *others]) == {ended}
+    assert machine.cloud.terminated([ended, running, *others]) == {ended}
 
 
-def test_an_instance_of_no_stack_says_so(machine: Machine, world: World) -> None:
+def test_instance_without_the_cluster_tag_raises_an_error(machine: Machine, world: World) -> None:
     tag = {"Resources": [machine.instance], "Tags": [{"Key": "kube-ha:cluster", "Value": worlds.CLUSTER}]}
     world.ask("ec2", "delete_tags", **tag)
     try:

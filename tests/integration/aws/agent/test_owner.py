@@ -1,4 +1,4 @@
-"""Whoever owns the account reads, orders and unwraps what machines have put into the stack's bucket."""
+"""Tests of the CLI's access to the stack's bucket, with the account owner's credentials."""
 
 from pathlib import Path
 from types import SimpleNamespace
@@ -20,20 +20,20 @@ STORE = {"type": "aws:s3/bucket:Bucket", "urn": "small-aws", "outputs": {"bucket
 
 
 def engine(*resources: dict[str, Any]) -> Any:
-    """`Engine` of a stack with these resources."""
+    """Return a fake `Engine` for a stack with these resources."""
     return SimpleNamespace(stack="small-aws", cluster="small-aws", repository=ROOT, resources=lambda: list(resources))
 
 
 @pytest.fixture
 def owned(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> ClusterStorage:
-    """The stack's memory, with the credentials of the account's owner in the environment."""
+    """Open the cluster's storage with the account owner's credentials."""
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "owner")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "owner")
     monkeypatch.setattr(boto3, "DEFAULT_SESSION", None)
     return open_storage(engine(PLANE, PKI, STORE))
 
 
-def test_the_owner_orders_what_nobody_ordered_before(owned: ClusterStorage) -> None:
+def test_owner_can_write_conditionally_list_and_delete(owned: ClusterStorage) -> None:
     key = f"clusters/{owned.uid}/restore.json"
     with pytest.raises(NotFoundError):
         owned.store.get(key)
@@ -47,7 +47,7 @@ def test_the_owner_orders_what_nobody_ordered_before(owned: ClusterStorage) -> N
     assert owned.store.list(key) == []
 
 
-def test_the_owner_fetches_and_unwraps_what_a_machine_wrapped(
+def test_owner_can_download_and_decrypt_what_a_machine_encrypted(
     owned: ClusterStorage, machine: Machine, tmp_path: Path
 ) -> None:
     content = b"recovery key" * 1000
@@ -61,13 +61,13 @@ def test_the_owner_fetches_and_unwraps_what_a_machine_wrapped(
 @pytest.mark.parametrize(
     ("cloud", "way"), [("aws", "AWS Backup"), ("azure", "Azure Backup"), ("gcp", "Backup for GKE")]
 )
-def test_a_managed_stack_is_told_its_clouds_way(cloud: str, way: str) -> None:
+def test_error_for_a_managed_stack_names_the_cloud_backup_service(cloud: str, way: str) -> None:
     plane = {"type": f"kube-ha:{cloud}:ControlPlane", "inputs": {"cloud": cloud, "controlPlane": "managed"}}
     with pytest.raises(EngineError, match=way):
         open_storage(engine(plane))
 
 
-def test_a_stack_without_a_store_that_is_reached_says_so() -> None:
+def test_stack_without_a_supported_bucket_raises_an_error() -> None:
     with pytest.raises(EngineError, match=r"is not deployed\. Run `kube-ha up --stack"):
         open_storage(engine())
     with pytest.raises(EngineError, match="its state has no bucket that kube-ha supports"):

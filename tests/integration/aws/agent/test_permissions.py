@@ -1,4 +1,4 @@
-"""A role may do what its machine's agent calls, and nothing else: each action is missed when it is not there."""
+"""Check that a machine's IAM role allows exactly the actions that its agent needs."""
 
 from collections.abc import Callable
 
@@ -43,7 +43,7 @@ CALLS: dict[str, Call] = {
     "secretsmanager:GetSecretValue": lambda cloud: cloud.secret("etcd-peer-ca"),
     "secretsmanager:PutSecretValue": lambda cloud: cloud.keep_secret("worker-token", b"t"),
 }
-"""Action → what the agent asks for that takes it."""
+"""Map from an IAM action to an agent call that requires it."""
 
 VOLUME_CHANGES = ("ec2:CreateTags", "ec2:CreateVolume", "ec2:DeleteVolume", "ec2:DetachVolume", "ec2:ModifyVolume")
 UNJUDGED = {
@@ -58,29 +58,29 @@ UNJUDGED = {
     **dict.fromkeys(INSTANCES, "called by the cloud controller manager: test_cloud_controller.py"),
     **dict.fromkeys(SESSION_MANAGER, "called by the SSM agent, not by ours"),
 }
-"""What no call above is refused without, and why a role has it all the same."""
+"""Actions that no call in CALLS requires, each with the reason why the role has it."""
 
 
 def actions(rendered: dict[str, list[dict[str, list[str]]]]) -> set[str]:
     return {action for statement in rendered["Statement"] for action in statement["Action"]}
 
 
-def test_a_role_has_no_action_that_nobody_calls() -> None:
+def test_role_has_no_unused_actions() -> None:
     assert actions(policy(CLUSTER, "master")) == {*CALLS, *UNJUDGED}
 
 
-def test_machines_without_a_member_or_without_pods_have_less() -> None:
+def test_roles_have_address_or_route_actions_only_where_needed() -> None:
     master, member = actions(policy("prod-aws", "master")), actions(policy("prod-aws", "member"))
-    # Volumes of pods a master attaches as well: test_volumes_of_pods.py.
+    # Control plane nodes also attach volumes, for pods: see test_volumes_of_pods.py.
     assert "ec2:AssignPrivateIpAddresses" in member - master
     assert "ec2:DescribeNetworkInterfaces" in member
     assert {"ec2:CreateRoute", "ec2:ModifyNetworkInterfaceAttribute", "ec2:DescribeRouteTables"} <= master - member
 
 
-def test_a_node_may_change_its_interface_whichever_of_the_clusters_resources_ec2_asks_about() -> None:
-    """As in "Scope-down IAM policy per EKS cluster" of amazon-vpc-cni-k8s; the emulator judges actions alone."""
+def test_modify_interface_is_allowed_on_every_resource_type_that_ec2_checks() -> None:
+    """Follow "Scope-down IAM policy per EKS cluster" in amazon-vpc-cni-k8s. The emulator checks only actions."""
     action = "ec2:ModifyNetworkInterfaceAttribute"
-    (statement,) = (one for one in policy("prod-aws", "master")["Statement"] if action in one["Action"])
+    (statement,) = (entry for entry in policy("prod-aws", "master")["Statement"] if action in entry["Action"])
     kinds = {arn.rpartition(":")[2] for arn in statement["Resource"]}
     assert kinds == {"instance/*", "network-interface/*", "security-group/*"}
     assert statement["Condition"] == {"StringEquals": {"aws:ResourceTag/kube-ha:cluster": "prod-aws"}}
@@ -88,15 +88,13 @@ def test_a_node_may_change_its_interface_whichever_of_the_clusters_resources_ec2
 
 @pytest.fixture(scope="module")
 def used(machine: Machine) -> Machine:
-    """A machine that has something to delete and a route to end."""
+    """Return a machine that has an object and a route to delete."""
     machine.cloud.put(KEY, b"content")
     machine.cloud.route(ROUTED)
     return machine
 
 
 @pytest.mark.parametrize("action", CALLS)
-def test_without_an_action_that_it_needs_the_agent_is_refused_and_says_so(
-    action: str, used: Machine, world: World
-) -> None:
+def test_agent_call_raises_access_denied_without_its_action(action: str, used: Machine, world: World) -> None:
     with world.without(used.role, action), pytest.raises(AccessDeniedError):
         CALLS[action](used.cloud)

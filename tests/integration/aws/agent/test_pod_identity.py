@@ -1,4 +1,4 @@
-"""Pods get the role of their service account, by the API server alone."""
+"""Tests of IAM roles for service accounts, which the API server injects without a webhook."""
 
 import json
 import re
@@ -47,12 +47,12 @@ TOKEN = {"audience": "sts.amazonaws.com", "expirationSeconds": 3600, "path": "to
 
 @pytest.fixture(scope="module")
 def cluster(api: ApiServer) -> Iterator[ApiServer]:
-    """One whose pods have roles."""
+    """Yield an API server with pod identity enabled."""
     for name, annotations in ACCOUNTS.items():
         metadata = {"name": name, "namespace": "default", "annotations": annotations}
         api.kubectl.apply([{"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata}])
     apply_objects(api.kubectl, ON)
-    # An API server reads its policies a moment after they were written.
+    # The API server loads admission policies with a short delay.
     eventually(lambda: tokens(made(api, pod("orders"))) == [TOKEN], "the policy is in force")
     yield api
     apply_objects(api.kubectl, OFF)
@@ -65,45 +65,45 @@ def pod(account: str, **spec: Any) -> dict[str, Any]:
 
 
 def made(api: ApiServer, wanted: dict[str, Any]) -> dict[str, Any]:
-    """What the API server would keep."""
+    """Return the pod spec after admission, using a server-side dry run."""
     text = api.kubectl("create", "--dry-run=server", "--output=json", "--filename=-", stdin=json.dumps(wanted))
     found: dict[str, Any] = json.loads(text)["spec"]
     return found
 
 
 def tokens(spec: dict[str, Any]) -> list[dict[str, Any]]:
-    """Those for AWS."""
-    found = [one for one in spec.get("volumes", []) if one["name"] == pod_identity.VOLUME]
-    return [source["serviceAccountToken"] for one in found for source in one["projected"]["sources"]]
+    """Return the projected service account tokens for AWS."""
+    found = [item for item in spec.get("volumes", []) if item["name"] == pod_identity.VOLUME]
+    return [source["serviceAccountToken"] for item in found for source in item["projected"]["sources"]]
 
 
 def variables(container: dict[str, Any]) -> dict[str, str]:
-    return {one["name"]: one["value"] for one in container.get("env", [])}
+    return {item["name"]: item["value"] for item in container.get("env", [])}
 
 
 @pytest.mark.parametrize("spec", [{}, {"automountServiceAccountToken": False}], ids=["usual", "without a token"])
-def test_every_container_finds_the_role_and_its_token(cluster: ApiServer, spec: dict[str, Any]) -> None:
+def test_every_container_gets_the_role_and_the_token(cluster: ApiServer, spec: dict[str, Any]) -> None:
     spec = made(cluster, pod("orders", initContainers=[{"name": "first", "image": "first"}], **spec))
     assert tokens(spec) == [TOKEN]
     assert len(spec["containers"] + spec["initContainers"]) == 3
     for container in spec["containers"] + spec["initContainers"]:
         assert variables(container) == VARIABLES
-        mounts = {one["name"]: one["mountPath"] for one in container["volumeMounts"]}
+        mounts = {item["name"]: item["mountPath"] for item in container["volumeMounts"]}
         assert f"{mounts[pod_identity.VOLUME]}/token" == VARIABLES["AWS_WEB_IDENTITY_TOKEN_FILE"]
 
 
-def test_what_a_pod_says_itself_stays(cluster: ApiServer) -> None:
+def test_variables_and_volumes_of_the_pod_are_kept(cluster: ApiServer) -> None:
     own = {"name": "app", "image": "app", "env": [{"name": "AWS_REGION", "value": "us-east-1"}, {"name": "A"}]}
     spec = made(cluster, pod("orders", containers=[own], volumes=[{"name": "data", "emptyDir": {}}]))
-    assert [one["name"] for one in spec["containers"][0]["env"]][:2] == ["AWS_REGION", "A"]
-    assert [one["value"] for one in spec["containers"][0]["env"] if one["name"] == "AWS_REGION"] == ["us-east-1"]
-    assert {"data", pod_identity.VOLUME} <= {one["name"] for one in spec["volumes"]}
-    # One that the webhook of EKS has been at.
+    assert [item["name"] for item in spec["containers"][0]["env"]][:2] == ["AWS_REGION", "A"]
+    assert [item["value"] for item in spec["containers"][0]["env"] if item["name"] == "AWS_REGION"] == ["us-east-1"]
+    assert {"data", pod_identity.VOLUME} <= {item["name"] for item in spec["volumes"]}
+    # A pod that the EKS webhook has already mutated.
     volume = {"name": pod_identity.VOLUME, "emptyDir": {}}
     assert not variables(made(cluster, pod("orders", volumes=[volume]))["containers"][0])
 
 
-def test_other_pods_are_left_alone(cluster: ApiServer) -> None:
+def test_pods_without_an_annotated_account_are_not_mutated(cluster: ApiServer) -> None:
     for account in ("plain", "default", ""):
         spec = made(cluster, pod(account))
         assert not tokens(spec)
@@ -111,17 +111,17 @@ def test_other_pods_are_left_alone(cluster: ApiServer) -> None:
     mirrored = pod("")
     mirrored["spec"] = {"nodeName": "master-1", "containers": mirrored["spec"]["containers"]}
     mirrored["metadata"]["annotations"] = {"kubernetes.io/config.mirror": "x"}
-    assert "serviceAccountName" not in made(cluster, mirrored), "the kubelet's own have none"
+    assert "serviceAccountName" not in made(cluster, mirrored), "mirror pods have no service account"
 
 
-def test_the_published_keys_are_those_of_the_api_server(cluster: ApiServer) -> None:
+def test_published_keys_match_the_api_server(cluster: ApiServer) -> None:
     served = json.loads(cluster.kubectl("get", "--raw=/openid/v1/jwks"))
     assert json.loads(issuer_documents.keys(public(cluster))) == served
     ours = json.loads(issuer_documents.discovery("https://issuer.example.com"))
     assert set(ours) == set(json.loads(cluster.kubectl("get", "--raw=/.well-known/openid-configuration")))
 
 
-def test_a_token_is_good_by_the_published_keys_and_becomes_the_role(
+def test_token_verifies_with_the_published_key_and_assumes_the_role(
     cluster: ApiServer, emulated: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     token = cluster.kubectl("create", "token", "orders", "--audience=sts.amazonaws.com", "--duration=1h").strip()
@@ -135,7 +135,7 @@ def test_a_token_is_good_by_the_published_keys_and_becomes_the_role(
     checked = ec.EllipticCurvePublicNumbers(x, y, ec.SECP256R1()).public_key()
     checked.verify(encode_dss_signature(r, s), f"{head}.{claims}".encode(), ec.ECDSA(SHA256()))
     assert json.loads(decoded(claims))["sub"] == "system:serviceaccount:default:orders"
-    # An SDK with nothing but what the pod has.
+    # Use the SDK with only the pod's environment.
     (tmp_path / "token").write_text(token)
     for name, value in (VARIABLES | {"AWS_WEB_IDENTITY_TOKEN_FILE": str(tmp_path / "token")}).items():
         monkeypatch.setenv(name, value)
@@ -147,7 +147,7 @@ def test_a_token_is_good_by_the_published_keys_and_becomes_the_role(
     assert found.startswith("arn:aws:sts::123456789012:assumed-role/shop-orders/")
 
 
-def test_the_role_of_the_page_is_one_that_iam_takes(emulated: str) -> None:
+def test_iam_accepts_the_trust_policy_from_the_docs(emulated: str) -> None:
     page = (Path(__file__).parents[4] / "docs/workers.md").read_text()
     function = re.search(r"^def trust.*?^\n", page, re.DOTALL | re.MULTILINE)
     assert function
@@ -161,7 +161,7 @@ def test_the_role_of_the_page_is_one_that_iam_takes(emulated: str) -> None:
     iam("iam", "create_role", RoleName="shop-orders", AssumeRolePolicyDocument=policy)
 
 
-def test_a_cluster_that_kubeadm_made_has_rsa_keys() -> None:
+def test_rsa_keys_from_kubeadm_can_be_published() -> None:
     key = rsa.generate_private_key(65537, 2048).public_key()
     form = serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo
     (published,) = json.loads(issuer_documents.keys(key.public_bytes(*form).decode()))["keys"]
@@ -169,10 +169,8 @@ def test_a_cluster_that_kubeadm_made_has_rsa_keys() -> None:
     assert int.from_bytes(decoded(published["n"])) == key.public_numbers().n
 
 
-def test_while_control_plane_nodes_are_replaced_each_takes_the_tokens_of_the_others(
-    api: ApiServer, tmp_path: Path
-) -> None:
-    """Two API servers of one cluster: the one of before, and the one that issues for AWS."""
+def test_old_and_new_api_servers_accept_each_others_tokens(api: ApiServer, tmp_path: Path) -> None:
+    """During a rolling replacement, one API server has the old issuer and another has the AWS issuer."""
     client, peer, *ports = free_ports(4)
     api_server.keys(tmp_path)
     administrator = {"client-certificate": str(tmp_path / "admin.crt"), "client-key": str(tmp_path / "admin.key")}
@@ -181,34 +179,34 @@ def test_while_control_plane_nodes_are_replaced_each_takes_the_tokens_of_the_oth
         servers = []
         for machine, port in zip((OFF, ON), ports, strict=True):
             url = f"https://{api_server.HOST}:{port}"
-            flags = [one for one in api_server.api(tmp_path, client, port) if "-account-issuer=" not in one]
-            issuers = [f"--service-account-issuer={one}" for one in pod_identity.issuers(machine)]
+            flags = [item for item in api_server.api(tmp_path, client, port) if "-account-issuer=" not in item]
+            issuers = [f"--service-account-issuer={item}" for item in pod_identity.issuers(machine)]
             server = processes.enter_context(api_server.process(f"api-{port}", [*flags, *issuers], tmp_path))
             (tmp_path / "kubeconfig").write_text(json.dumps(api_server.kubeconfig(tmp_path, url, administrator)))
             kubectl = Kubectl(cache.binary("kubectl"), tmp_path / "kubeconfig", url)
             eventually(partial(api_server.answers, server, kubectl), f"the API server answers; see {tmp_path}")
             servers.append(ApiServer(tmp_path, url, kubectl))
         servers[0].kubectl("create", "serviceaccount", "orders")
-        tokens = [one.kubectl("create", "token", "orders").strip() for one in servers]
-        said = [json.loads(decoded(token.split(".")[1]))["iss"] for token in tokens]
-        assert said == [pod_identity.issuers(OFF)[0], pod_identity.issuers(ON)[0]]
+        tokens = [item.kubectl("create", "token", "orders").strip() for item in servers]
+        token_issuers = [json.loads(decoded(token.split(".")[1]))["iss"] for token in tokens]
+        assert token_issuers == [pod_identity.issuers(OFF)[0], pod_identity.issuers(ON)[0]]
         for server in servers:
             for token in tokens:
-                asking = Kubectl(cache.binary("kubectl"), server.kubeconfig({"token": token}), server.url)
-                assert "system:serviceaccount:default:orders" in asking("auth", "whoami", "--output=json")
+                token_kubectl = Kubectl(cache.binary("kubectl"), server.kubeconfig({"token": token}), server.url)
+                assert "system:serviceaccount:default:orders" in token_kubectl("auth", "whoami", "--output=json")
 
 
-def test_tokens_of_either_issuer_are_accepted_before_and_after() -> None:
+def test_both_issuers_are_accepted_with_pod_identity_on_or_off() -> None:
     own, public = pod_identity.issuers(OFF)
     assert public == "https://kube-ha-0123456789ab-issuer.s3.eu-west-1.amazonaws.com"
-    assert own == "https://kubernetes.default.svc.cluster.local", "as kubeadm has it"
+    assert own == "https://kubernetes.default.svc.cluster.local", "kubeadm's default issuer"
     assert pod_identity.issuers(ON) == [public, own]
     flags = kubeadm.cluster(ON)["apiServer"]["extraArgs"]
-    assert [one["value"] for one in flags if one["name"] == "service-account-issuer"] == [public, own]
+    assert [item["value"] for item in flags if item["name"] == "service-account-issuer"] == [public, own]
 
 
 def public(api: ApiServer) -> str:
-    """The key that checks this API server's tokens."""
+    """Return the public key that verifies this API server's tokens."""
     key = serialization.load_pem_private_key((api.folder / "accounts.key").read_bytes(), None)
     form = serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo
     return key.public_key().public_bytes(*form).decode()

@@ -1,4 +1,4 @@
-"""Services of type LoadBalancer get a Network Load Balancer from AWS's own controller manager, on an emulated AWS."""
+"""Tests of LoadBalancer Services with the real AWS cloud controller manager, on emulated AWS."""
 
 import json
 from collections.abc import Iterator
@@ -24,7 +24,7 @@ SOURCES = ["192.0.2.0/24"]
 
 @pytest.fixture(scope="module")
 def balanced(machine: Machine, world: World, api: ApiServer) -> Iterator[Controlled]:
-    """A cluster with a worker, whose API server and controller are as the stack has them."""
+    """Yield a cluster with one worker and the load balancer add-on enabled."""
     require()
     publish(world)
     world.allow(machine.role, worlds.policy_with("master", addOns={"loadBalancers": True}))
@@ -36,7 +36,7 @@ def balanced(machine: Machine, world: World, api: ApiServer) -> Iterator[Control
     with running(on, api, "balancing") as log:
         cluster = Controlled(api, world, log)
         (worker,) = world.launch("workers")
-        # As the templates of its group have it.
+        # The launch template of a worker group sets this tag.
         world.ask("ec2", "create_tags", Resources=[worker], Tags=[MARK])
         cluster.register("worker", worker, world.interface(worker)["PrivateIpAddress"])
         ready = {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}
@@ -46,15 +46,15 @@ def balanced(machine: Machine, world: World, api: ApiServer) -> Iterator[Control
 
 
 def publish(world: World) -> None:
-    """A subnet for what the internet reaches."""
+    """Create a public subnet."""
     (private,) = world.ask("ec2", "describe_subnets", SubnetIds=[world.subnet])["Subnets"]
     vpc = private["VpcId"]
-    made = world.ask("ec2", "create_subnet", VpcId=vpc, CidrBlock="10.77.0.0/24", AvailabilityZone=ZONE)["Subnet"]
+    created = world.ask("ec2", "create_subnet", VpcId=vpc, CidrBlock="10.77.0.0/24", AvailabilityZone=ZONE)["Subnet"]
     gateway = world.ask("ec2", "create_internet_gateway")["InternetGateway"]["InternetGatewayId"]
     world.ask("ec2", "attach_internet_gateway", InternetGatewayId=gateway, VpcId=vpc)
     table = world.ask("ec2", "create_route_table", VpcId=vpc)["RouteTable"]["RouteTableId"]
     world.ask("ec2", "create_route", RouteTableId=table, DestinationCidrBlock="0.0.0.0/0", GatewayId=gateway)
-    world.ask("ec2", "associate_route_table", RouteTableId=table, SubnetId=made["SubnetId"])
+    world.ask("ec2", "associate_route_table", RouteTableId=table, SubnetId=created["SubnetId"])
 
 
 def service(name: str, **spec: Any) -> dict[str, Any]:
@@ -68,40 +68,40 @@ def balancers(world: World) -> list[dict[str, Any]]:
 
 
 def reached(cluster: Controlled, name: str) -> str:
-    """The name under which a Service is reached from outside."""
+    """Wait for the external hostname of a Service and return it."""
 
     def host() -> str:
         found = cluster.api.kubectl.get("service", name) or {}
         (at,) = found["status"]["loadBalancer"].get("ingress") or [{}]
         return str(at.get("hostname", ""))
 
-    eventually(lambda: bool(host()), f"Service {name} is reached; see {cluster.log}")
+    eventually(lambda: bool(host()), f"Service {name} has a hostname; see {cluster.log}")
     return host()
 
 
-def test_a_service_has_a_load_balancer_for_as_long_as_it_is_there(balanced: Controlled, world: World) -> None:
+def test_load_balancer_is_created_and_deleted_with_its_service(balanced: Controlled, world: World) -> None:
     # This Service stays. The controller updates its load balancer for the new Node in another thread, and would
     # create the load balancer again if the Service were deleted during that update.
     earlier = reached(balanced, "before")
     balanced.api.kubectl.apply([service("web", loadBalancerSourceRanges=SOURCES)])
     host = reached(balanced, "web")
-    (made,) = [one for one in balancers(world) if one["DNSName"] == host]
-    assert made["Type"] == "network"
-    (zone,) = made["AvailabilityZones"]
-    assert zone["SubnetId"] != world.subnet, "machines are in a private one"
-    arn = made["LoadBalancerArn"]
+    (created,) = [item for item in balancers(world) if item["DNSName"] == host]
+    assert created["Type"] == "network"
+    (zone,) = created["AvailabilityZones"]
+    assert zone["SubnetId"] != world.subnet, "the load balancer must not be in the private subnet"
+    arn = created["LoadBalancerArn"]
     assert MARK in world.ask("elbv2", "describe_tags", ResourceArns=[arn])["TagDescriptions"][0]["Tags"]
-    (group,) = world.ask("ec2", "describe_security_groups", GroupIds=made["SecurityGroups"])["SecurityGroups"]
-    (web,) = [one for one in group["IpPermissions"] if one.get("FromPort") == 80]
-    assert [one["CidrIp"] for one in web["IpRanges"]] == SOURCES
+    (group,) = world.ask("ec2", "describe_security_groups", GroupIds=created["SecurityGroups"])["SecurityGroups"]
+    (web,) = [item for item in group["IpPermissions"] if item.get("FromPort") == 80]
+    assert [item["CidrIp"] for item in web["IpRanges"]] == SOURCES
     (targets,) = world.ask("elbv2", "describe_target_groups", LoadBalancerArn=arn)["TargetGroups"]
     health = world.ask("elbv2", "describe_target_health", TargetGroupArn=targets["TargetGroupArn"])
-    assert [one["Target"]["Id"] for one in health["TargetHealthDescriptions"]] == world.instances("workers")
+    assert [item["Target"]["Id"] for item in health["TargetHealthDescriptions"]] == world.instances("workers")
     balanced.api.kubectl("delete", "service", "web")
-    assert [one["DNSName"] for one in balancers(world)] == [earlier]
+    assert [item["DNSName"] for item in balancers(world)] == [earlier]
     groups = world.ask("ec2", "describe_security_groups")["SecurityGroups"]
     assert MARK in group["Tags"]
-    assert group["GroupId"] not in [one["GroupId"] for one in groups]
+    assert group["GroupId"] not in [item["GroupId"] for item in groups]
     assert "not authorized to perform" not in balanced.log.read_text()
     assert "is forbidden" not in balanced.log.read_text()
 
@@ -111,12 +111,12 @@ def test_a_service_has_a_load_balancer_for_as_long_as_it_is_there(balanced: Cont
     [({"type": "ClusterIP"}, {}), ({"loadBalancerClass": "example.com/own"}, {}), ({}, {"external": True})],
     ids=["no load balancer", "another class", "another type"],
 )
-def test_what_others_look_after_stays_theirs(
+def test_services_of_other_controllers_are_not_mutated(
     balanced: Controlled, spec: dict[str, Any], annotations: dict[str, bool]
 ) -> None:
     wanted = service("other", **spec)
     given = {service_balancers.TYPE_ANNOTATION: "external"} if annotations else {}
     wanted["metadata"]["annotations"] = given
     create = ("create", "--dry-run=server", "--output=json", "--filename=-")
-    made = json.loads(balanced.api.kubectl(*create, stdin=json.dumps(wanted)))
-    assert made["metadata"].get("annotations", {}) == given
+    created = json.loads(balanced.api.kubectl(*create, stdin=json.dumps(wanted)))
+    assert created["metadata"].get("annotations", {}) == given

@@ -1,4 +1,4 @@
-"""A service that takes connections and never answers: a round waits for it once, and then goes on without it."""
+"""Tests of the circuit breaker for an AWS service that accepts connections but never responds."""
 
 import json
 import socket
@@ -32,7 +32,7 @@ LIMIT_SECONDS = 1
 
 @pytest.fixture
 def silent():
-    """A server that never answers."""
+    """Yield a server that never responds."""
     with socket.create_server(("127.0.0.1", 0)) as server:
         server.setblocking(False)
         yield server
@@ -47,7 +47,7 @@ def clock(monkeypatch):
 
 @pytest.fixture
 def cloud(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, silent, clock) -> Iterator[Aws]:
-    """A machine's AWS client, whose every request goes to the silent server."""
+    """Yield an AWS client that sends every request to the unresponsive server."""
     with serving(lambda address: TREE) as metadata:
         as_machine(monkeypatch, metadata, f"http://127.0.0.1:{silent.getsockname()[1]}", tmp_path)
         monkeypatch.setattr(aws, "OBJECT_SECONDS", LIMIT_SECONDS)
@@ -67,17 +67,17 @@ def requests_of(call: Callable[[], object], silent) -> int:
     return count
 
 
-def test_a_silent_store_is_waited_for_once_in_a_round(cloud: Aws, silent) -> None:
+def test_requests_fail_fast_after_one_timeout(cloud: Aws, silent) -> None:
     calls = (lambda: cloud.get("a"), lambda: cloud.get("b"), lambda: cloud.list("c"), lambda: cloud.put("d", b""))
     assert [requests_of(call, silent) for call in calls] == [1, 0, 0, 0]
 
 
-def test_a_silent_store_is_asked_again_after_a_while(cloud: Aws, silent, clock) -> None:
+def test_service_is_retried_after_the_open_period(cloud: Aws, silent, clock) -> None:
     assert requests_of(lambda: cloud.get("a"), silent) == 1
     clock.now += aws_circuit_breaker.OPEN_SECONDS
     assert requests_of(lambda: cloud.get("a"), silent) == 1
 
 
-def test_a_silent_service_does_not_pause_requests_to_another(cloud: Aws, silent) -> None:
+def test_timeout_of_one_service_does_not_block_another(cloud: Aws, silent) -> None:
     assert requests_of(lambda: cloud.get("a"), silent) == 1
     assert requests_of(lambda: cloud.secret("b"), silent) == 1

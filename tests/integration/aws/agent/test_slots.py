@@ -1,4 +1,4 @@
-"""Machines of a group that has several: each holds a numbered slot, and its successor takes it."""
+"""Tests of slots: each machine of a group holds a numbered slot, which its replacement takes over."""
 
 import pytest
 from hypothesis import given
@@ -15,14 +15,14 @@ def claim(store: MemoryCloud, instance: str, living: set[str]) -> str:
     return aws_slots.claim(store, "slots/", instance, living, role="master", count=COUNT)
 
 
-def test_machines_of_a_group_hold_a_slot_each_and_keep_it() -> None:
+def test_each_machine_claims_and_keeps_its_own_slot() -> None:
     store = MemoryCloud()
     living = {"i-1", "i-2", "i-3"}
     assert {claim(store, instance, living) for instance in sorted(living)} == {"master-1", "master-2", "master-3"}
     assert claim(store, "i-2", living) == "master-2"
 
 
-def test_a_replacement_takes_the_slot_of_the_dead_one() -> None:
+def test_replacement_takes_the_slot_of_the_terminated_machine() -> None:
     store = MemoryCloud()
     for instance in ("i-1", "i-2", "i-3"):
         claim(store, instance, {"i-1", "i-2", "i-3"})
@@ -32,7 +32,7 @@ def test_a_replacement_takes_the_slot_of_the_dead_one() -> None:
 
 
 @given(deaths=st.lists(st.integers(0, COUNT - 1), max_size=20))
-def test_however_machines_come_and_go_no_two_living_ones_have_the_same_slot(deaths: list[int]) -> None:
+def test_running_machines_never_share_a_slot(deaths: list[int]) -> None:
     store = MemoryCloud()
     living = [f"i-{number}" for number in range(COUNT)]
     held = {instance: claim(store, instance, set(living)) for instance in living}
@@ -44,7 +44,7 @@ def test_however_machines_come_and_go_no_two_living_ones_have_the_same_slot(deat
         assert len({held[instance] for instance in living}) == COUNT
 
 
-def test_a_members_node_has_its_reserved_address() -> None:
+def test_node_address_prefers_the_reserved_address() -> None:
     first = {"Primary": True, "PrivateIpAddress": "10.77.16.40"}
     reserved = {"Primary": False, "PrivateIpAddress": "10.77.16.16"}
     assert node_address({"PrivateIpAddresses": [first, reserved]}) == "10.77.16.16"

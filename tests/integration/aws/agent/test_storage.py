@@ -1,4 +1,4 @@
-"""Volumes of pods on AWS, in a real API: what is installed, when it keeps away, and what stays for volumes."""
+"""Tests of the EBS CSI driver add-on, against a real API server."""
 
 import re
 from collections.abc import Iterator
@@ -19,37 +19,37 @@ SYSTEM = "--namespace=kube-system"
 
 @pytest.fixture
 def cluster(api: ApiServer) -> Iterator[ApiServer]:
-    """Without any storage, before and after."""
+    """Yield an API server without storage objects, and clean up afterwards."""
     yield api
     api.kubectl("delete", "storageclasses,csidrivers", "--all")
     apply_objects(api.kubectl, OFF)
 
 
 def there(cluster: ApiServer) -> tuple[set[str], set[str]]:
-    """StorageClasses, and the workloads of the driver."""
+    """Return the names of the StorageClasses and of the driver's workloads."""
     classes = cluster.kubectl.items("storageclasses")
     found = (cluster.kubectl.get("deployments,daemonsets", SYSTEM) or {"items": []})["items"]
-    workloads = {one["metadata"]["name"] for one in found}
-    return {one["metadata"]["name"] for one in classes}, workloads & {ebs.CONTROLLER, ebs.NODE}
+    workloads = {item["metadata"]["name"] for item in found}
+    return {item["metadata"]["name"] for item in classes}, workloads & {ebs.CONTROLLER, ebs.NODE}
 
 
 WHOLE = ({"encrypted"}, {ebs.CONTROLLER, ebs.NODE})
 
 
-def test_claims_get_encrypted_volumes_under_the_stacks_key(cluster: ApiServer) -> None:
+def test_default_storage_class_encrypts_with_the_stack_key(cluster: ApiServer) -> None:
     apply_objects(cluster.kubectl, ON)
     apply_objects(cluster.kubectl, ON)
     assert there(cluster) == WHOLE
-    (made,) = cluster.kubectl.items("storageclasses")
-    assert storage_class.default_class_names([made]) == {"encrypted"}
-    assert made["parameters"] == {"type": "gp3", "encrypted": "true", "kmsKeyId": "alias/kube-ha/prod-aws"}
+    (created_class,) = cluster.kubectl.items("storageclasses")
+    assert storage_class.default_class_names([created_class]) == {"encrypted"}
+    assert created_class["parameters"] == {"type": "gp3", "encrypted": "true", "kmsKeyId": "alias/kube-ha/prod-aws"}
     apply_objects(cluster.kubectl, OFF)
     assert there(cluster) == (set(), set())
     assert cluster.kubectl.get("csidriver", ebs.DRIVER) is None
 
 
 @pytest.mark.parametrize("kind", ["driver", "default"])
-def test_what_the_user_installed_stays_as_it_is(cluster: ApiServer, kind: str) -> None:
+def test_user_installed_driver_or_default_class_is_left_unchanged(cluster: ApiServer, kind: str) -> None:
     driver = {**ebs.csi_driver(), "metadata": {"name": ebs.DRIVER}}
     default = storage_class.default("mine", "nfs.csi.k8s.io", {})
     default["metadata"].pop("labels")
@@ -60,7 +60,7 @@ def test_what_the_user_installed_stays_as_it_is(cluster: ApiServer, kind: str) -
     assert (cluster.kubectl.get("csidriver", ebs.DRIVER) is not None) is (kind == "driver")
 
 
-def test_the_driver_stays_for_as_long_as_there_are_volumes(cluster: ApiServer) -> None:
+def test_driver_is_kept_while_volumes_exist(cluster: ApiServer) -> None:
     apply_objects(cluster.kubectl, ON)
     volume = {
         "apiVersion": "v1",
@@ -78,7 +78,7 @@ def test_the_driver_stays_for_as_long_as_there_are_volumes(cluster: ApiServer) -
     assert cluster.kubectl.get("persistentvolume", "data") is not None
     apply_objects(cluster.kubectl, ON)
     assert there(cluster) == WHOLE
-    # What would let it go is a controller, and none runs here.
+    # No controller runs here to remove the finalizer.
     cluster.kubectl("patch", "persistentvolume", "data", '--patch={"metadata": {"finalizers": null}}')
     cluster.kubectl("delete", "persistentvolume", "data")
     apply_objects(cluster.kubectl, OFF)
@@ -90,8 +90,8 @@ def pod(workload: dict[str, Any]) -> dict[str, Any]:
     return spec
 
 
-def test_only_the_controller_can_use_the_machines_role() -> None:
-    """Whose pods are in the machine's own network: for all others the metadata service is one hop too far."""
+def test_only_the_controller_can_use_the_instance_role() -> None:
+    """The hop limit of the metadata service blocks all pods that are not on the host network."""
     controller, node = pod(ebs.controller_deployment(ON)), pod(ebs.node_daemon_set())
     assert controller["hostNetwork"] is True
     assert controller["nodeSelector"] == {"node-role.kubernetes.io/control-plane": ""}
@@ -106,13 +106,13 @@ def test_every_image_is_pinned() -> None:
     assert all(re.fullmatch(r"public\.ecr\.aws/[a-z/-]+:v[\d.]+(-eksbuild\.\d+)?", image) for image in images)
 
 
-def test_workers_change_nothing_and_the_controller_no_lease_but_its_own() -> None:
-    rules = {one["kind"] + one["metadata"]["name"]: one["rules"] for one in ebs.objects(ON) if "rules" in one}
+def test_node_role_is_read_only_and_controller_updates_only_its_leases() -> None:
+    rules = {item["kind"] + item["metadata"]["name"]: item["rules"] for item in ebs.objects(ON) if "rules" in item}
     assert {verb for rule in rules[f"ClusterRole{ebs.NODE}"] for verb in rule["verbs"]} == {"get", "list", "watch"}
     changing = [rule for rule in rules[f"Role{ebs.CONTROLLER}"] if "update" in rule["verbs"]]
     assert [rule["resourceNames"] for rule in changing] == [list(ebs.LEASES)]
 
 
-def test_all_masters_ask_for_the_same_objects() -> None:
+def test_all_control_plane_nodes_render_the_same_objects() -> None:
     other = ON.model_copy(update={"name": "master-2", "zone": "eu-west-1b"})
     assert ebs.objects(other) == ebs.objects(ON)

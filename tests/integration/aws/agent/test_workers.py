@@ -1,4 +1,4 @@
-"""A worker on AWS joins with a token that the masters keep in the secret store, and reads nothing else."""
+"""Tests of the worker join token in Secrets Manager, and of the worker IAM role."""
 
 import json
 import os
@@ -24,9 +24,7 @@ NOW = datetime.now(UTC)
 
 
 @pytest.mark.timeout(240)
-def test_masters_keep_a_token_that_the_api_server_knows_and_renew_it_before_it_ends(
-    machine: Machine, api: ApiServer
-) -> None:
+def test_join_token_is_renewed_before_expiry_and_after_a_restore(machine: Machine, api: ApiServer) -> None:
     assert renew(machine.cloud, api.kubectl, NOW)
     first = machine.cloud.secret(SECRET).decode()
     assert not renew(machine.cloud, api.kubectl, NOW + timedelta(hours=11))
@@ -41,9 +39,7 @@ def test_masters_keep_a_token_that_the_api_server_knows_and_renew_it_before_it_e
     assert token_secret(api.kubectl, third) is not None
 
 
-def test_a_workers_role_reads_its_token_and_binaries_and_nothing_else(
-    machine: Machine, world: World, tmp_path: Path
-) -> None:
+def test_worker_role_can_read_only_the_token_and_binaries(machine: Machine, world: World, tmp_path: Path) -> None:
     machine.cloud.keep_secret(SECRET, b"abcdef.0123456789abcdef")
     machine.cloud.put("clusters/snapshot", b"everything")
     world.ask("s3", "put_object", Bucket=worlds.BUCKET, Key="artifacts/0123/kubelet", Body=b"binary")
@@ -63,7 +59,7 @@ def test_a_workers_role_reads_its_token_and_binaries_and_nothing_else(
                 refused()
 
 
-def test_a_worker_of_a_group_may_say_that_it_is_drained_and_ask_the_group_nothing_else(
+def test_worker_can_complete_its_lifecycle_hook_but_not_change_its_group(
     world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     group = "small-aws-workers-general"
@@ -78,7 +74,7 @@ def test_a_worker_of_a_group_may_say_that_it_is_drained_and_ask_the_group_nothin
         autoscaling = boto3.client("autoscaling", region_name=worlds.REGION)
 
         def run(command: list[str], *, check: bool) -> SimpleNamespace:
-            """What AWS's command line does."""
+            """Imitate the AWS CLI."""
             words = dict(zip(command[5::2], command[6::2], strict=True))
             given = {"".join(map(str.title, name[2:].split("-"))): value for name, value in words.items()}
             autoscaling.complete_lifecycle_action(**given)
@@ -89,7 +85,7 @@ def test_a_worker_of_a_group_may_say_that_it_is_drained_and_ask_the_group_nothin
         end = {"InstanceId": instance, "ShouldDecrementDesiredCapacity": False}
         world.ask("autoscaling", "terminate_instance_in_auto_scaling_group", **end)
         assert worker_drain.taken()
-        assert instance in world.instances(group), "its group waits"
+        assert instance in world.instances(group), "the hook delays termination"
         worker_drain.let_go(group)
         assert instance not in world.instances(group)
         for refused in (
@@ -102,19 +98,22 @@ def test_a_worker_of_a_group_may_say_that_it_is_drained_and_ask_the_group_nothin
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_a_workers_role_is_for_one_secret_and_for_what_is_public_in_the_bucket(stack: str) -> None:
+def test_worker_policy_covers_only_the_token_and_artifacts(stack: str) -> None:
     policy = json.loads(of(stack, "iam.RolePolicy")[f"{stack}-worker"].inputs["policy"])
-    token, opened, files, read = policy["Statement"]
+    token, decrypt_token, files, decrypt_files = policy["Statement"]
     assert (token["Action"], files["Action"]) == (["secretsmanager:GetSecretValue"], ["s3:GetObject"])
     assert token["Resource"].endswith(f"{stack}-worker-token")
     assert files["Resource"].endswith(f":{stack}/artifacts/*")
-    for decrypting, context, what in ((opened, "SecretARN", token["Resource"]), (read, "aws:s3:arn", f":{stack}")):
+    for decrypting, context, suffix in (
+        (decrypt_token, "SecretARN", token["Resource"]),
+        (decrypt_files, "aws:s3:arn", f":{stack}"),
+    ):
         assert decrypting["Action"] == ["kms:Decrypt"]
-        assert decrypting["Condition"]["StringEquals"][f"kms:EncryptionContext:{context}"].endswith(what)
+        assert decrypting["Condition"]["StringEquals"][f"kms:EncryptionContext:{context}"].endswith(suffix)
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_masters_alone_write_the_token_and_no_other_secret(stack: str) -> None:
+def test_only_control_plane_nodes_write_a_secret_and_only_the_token(stack: str) -> None:
     for role, policy in of(stack, "iam.RolePolicy").items():
         writing = [
             statement["Resource"]

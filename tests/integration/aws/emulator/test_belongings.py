@@ -1,4 +1,4 @@
-"""A volume and an address are one instance's at a time."""
+"""Tests of the AWS emulator: a volume or an address belongs to one instance at a time."""
 
 import pytest
 from botocore.exceptions import ClientError
@@ -13,13 +13,13 @@ def port(region: Region, instance: str) -> str:
 
 
 def holder(region: Region, address: str) -> list[str]:
-    """Network interfaces that an address finds."""
+    """Return the IDs of the network interfaces that have the address."""
     wanted = [{"Name": "addresses.private-ip-address", "Values": [address, "10.90.0.201"]}]
     found = region.aws("ec2", "describe_network_interfaces", Filters=wanted)["NetworkInterfaces"]
-    return [one["NetworkInterfaceId"] for one in found]
+    return [interface["NetworkInterfaceId"] for interface in found]
 
 
-def test_a_volume_is_free_when_its_instance_is_terminated_and_not_before(region: Region) -> None:
+def test_volume_is_detached_only_when_its_instance_is_terminated(region: Region) -> None:
     group = region.group(hook_seconds=HOOK_SECONDS)
     (old,) = region.states(group)
     volume = region.aws("ec2", "create_volume", AvailabilityZone="eu-west-1a", Size=1)["VolumeId"]
@@ -34,14 +34,14 @@ def test_a_volume_is_free_when_its_instance_is_terminated_and_not_before(region:
     assert [attachment["InstanceId"] for attachment in found["Attachments"]] == [new]
 
 
-def test_an_instance_that_is_gone_may_be_terminated_again(region: Region) -> None:
+def test_terminating_an_instance_is_idempotent(region: Region) -> None:
     (old,) = region.states(region.group())
     for _ in range(2):
         region.aws("ec2", "terminate_instances", InstanceIds=[old])
         assert region.instance(old)["State"]["Name"] == "terminated"
 
 
-def test_an_address_moves_if_that_is_allowed(region: Region) -> None:
+def test_address_moves_only_with_allow_reassignment(region: Region) -> None:
     one, other = (port(region, instance) for instance in region.states(region.group(2)))
     region.aws("ec2", "assign_private_ip_addresses", NetworkInterfaceId=one, PrivateIpAddresses=[ADDRESS])
     assert holder(region, ADDRESS) == [one]
@@ -52,7 +52,7 @@ def test_an_address_moves_if_that_is_allowed(region: Region) -> None:
     assert holder(region, ADDRESS) == [other]
 
 
-def test_an_instances_first_address_stays_with_it(region: Region) -> None:
+def test_primary_address_cannot_be_reassigned(region: Region) -> None:
     one, other = region.states(region.group(2))
     wanted = {
         "NetworkInterfaceId": port(region, other),
@@ -62,20 +62,20 @@ def test_an_instances_first_address_stays_with_it(region: Region) -> None:
         region.aws("ec2", "assign_private_ip_addresses", **wanted, AllowReassignment=True)
 
 
-def test_a_terminated_instance_has_no_address(region: Region) -> None:
+def test_terminated_instance_releases_its_address(region: Region) -> None:
     (old,) = region.states(region.group())
     address, gone = region.instance(old)["PrivateIpAddress"], port(region, old)
     region.aws("ec2", "terminate_instances", InstanceIds=[old])
-    assert gone not in holder(region, address), "a successor may have it"
+    assert gone not in holder(region, address), "the address must be free for a replacement"
 
 
-def test_an_instance_without_a_group_takes_its_interface_along_but_not_one_that_was_there(region: Region) -> None:
+def test_termination_deletes_only_an_interface_created_at_launch(region: Region) -> None:
     subnet = region.subnets[0]
-    there = region.aws("ec2", "create_network_interface", SubnetId=subnet)["NetworkInterface"]["NetworkInterfaceId"]
+    existing = region.aws("ec2", "create_network_interface", SubnetId=subnet)["NetworkInterface"]["NetworkInterfaceId"]
     common = {"ImageId": "ami-0abc", "InstanceType": "m7a.large", "MinCount": 1, "MaxCount": 1}
-    for where in ({"SubnetId": subnet}, {"NetworkInterfaces": [{"DeviceIndex": 0, "NetworkInterfaceId": there}]}):
-        (made,) = region.aws("ec2", "run_instances", **common, **where)["Instances"]
-        own = port(region, made["InstanceId"])
-        region.aws("ec2", "terminate_instances", InstanceIds=[made["InstanceId"]])
+    for where in ({"SubnetId": subnet}, {"NetworkInterfaces": [{"DeviceIndex": 0, "NetworkInterfaceId": existing}]}):
+        (launched,) = region.aws("ec2", "run_instances", **common, **where)["Instances"]
+        own = port(region, launched["InstanceId"])
+        region.aws("ec2", "terminate_instances", InstanceIds=[launched["InstanceId"]])
         left = region.aws("ec2", "describe_network_interfaces")["NetworkInterfaces"]
-        assert (own in {one["NetworkInterfaceId"] for one in left}) is (own == there)
+        assert (own in {one["NetworkInterfaceId"] for one in left}) is (own == existing)

@@ -1,4 +1,4 @@
-"""Where somebody boots the instances, they are off when their machine is, and healthy when a load balancer finds so."""
+"""Tests of how the emulator follows reports on running machines and on target health."""
 
 import urllib.error
 from collections.abc import Iterator
@@ -19,7 +19,7 @@ GROUP = KINDS["aws:autoscaling/group:Group"]
 
 @pytest.fixture
 def booted(region: Region) -> Iterator[Region]:
-    """Somebody boots machines; none runs yet."""
+    """Yield a region in which machines are booted, with no machine running yet."""
     region.report({"running": [], "targets": {}})
     yield region
     region.report(None)
@@ -27,9 +27,11 @@ def booted(region: Region) -> Iterator[Region]:
 
 @pytest.fixture
 def targets(region: Region) -> str:
-    """A target group."""
-    made = region.aws("elbv2", "create_target_group", Name=auto_name("t"), Protocol="TCP", Port=6443, VpcId=region.vpc)
-    arn = made["TargetGroups"][0]["TargetGroupArn"]
+    """Create a target group and return its ARN."""
+    result = region.aws(
+        "elbv2", "create_target_group", Name=auto_name("t"), Protocol="TCP", Port=6443, VpcId=region.vpc
+    )
+    arn = result["TargetGroups"][0]["TargetGroupArn"]
     delay = [{"Key": "deregistration_delay.timeout_seconds", "Value": "2"}]
     region.aws("elbv2", "modify_target_group_attributes", TargetGroupArn=arn, Attributes=delay)
     return str(arn)
@@ -37,10 +39,10 @@ def targets(region: Region) -> str:
 
 def health(region: Region, targets: str) -> dict[str, str]:
     found = region.aws("elbv2", "describe_target_health", TargetGroupArn=targets)["TargetHealthDescriptions"]
-    return {one["Target"]["Id"]: one["TargetHealth"]["State"] for one in found}
+    return {target["Target"]["Id"]: target["TargetHealth"]["State"] for target in found}
 
 
-def test_an_instance_shuts_down_and_keeps_its_volume_until_its_machine_is_off(booted: Region) -> None:
+def test_terminating_instance_keeps_its_volume_until_it_is_powered_off(booted: Region) -> None:
     old, new = booted.states(booted.group(2))
     booted.report({"running": [old, new], "targets": {}})
     volume = booted.aws("ec2", "create_volume", AvailabilityZone="eu-west-1a", Size=1)["VolumeId"]
@@ -54,13 +56,13 @@ def test_an_instance_shuts_down_and_keeps_its_volume_until_its_machine_is_off(bo
     booted.aws("ec2", "attach_volume", VolumeId=volume, InstanceId=new, Device="/dev/sdf")
 
 
-def test_a_target_is_as_its_load_balancer_finds_it(booted: Region, targets: str) -> None:
+def test_target_health_follows_the_report(booted: Region, targets: str) -> None:
     one, other, third = booted.states(booted.group(3, TargetGroupARNs=[targets]))
     booted.report({"running": [], "targets": {targets: {one: "healthy", other: "unhealthy"}}})
     assert health(booted, targets) == {one: "healthy", other: "unhealthy", third: "initial"}
 
 
-def test_a_hook_begins_when_the_load_balancers_are_done(booted: Region, targets: str) -> None:
+def test_lifecycle_hook_starts_after_the_deregistration_delay(booted: Region, targets: str) -> None:
     group = booted.group(TargetGroupARNs=[targets], hook_seconds=HOOK_SECONDS)
     (old,) = booted.states(group)
     booted.end(old)
@@ -74,7 +76,7 @@ def test_a_hook_begins_when_the_load_balancers_are_done(booted: Region, targets:
 
 
 def properties(region: Region, targets: str, **more: Any) -> dict[str, Any]:
-    """Of a group, as the program gives them."""
+    """Return the inputs of an Auto Scaling group, as the program sets them."""
     return {
         "name": auto_name("masters"),
         "minSize": 1,
@@ -91,39 +93,39 @@ def properties(region: Region, targets: str, **more: Any) -> dict[str, Any]:
     }
 
 
-def test_up_waits_until_a_master_answers(booted: Region, targets: str) -> None:
+def test_group_creation_waits_for_a_healthy_target(booted: Region, targets: str) -> None:
     with ThreadPoolExecutor() as pool:
-        made = pool.submit(GROUP.create, booted.aws, Request(inputs=properties(booted, targets), tags={}))
+        result = pool.submit(GROUP.create, booted.aws, Request(inputs=properties(booted, targets), tags={}))
         eventually(lambda: "initial" in health(booted, targets).values(), "it is launched")
         (master,) = health(booted, targets)
-        assert not made.done()
+        assert not result.done()
         booted.report({"running": [master], "targets": {targets: {master: "healthy"}}})
-        assert made.result(10).id
+        assert result.result(10).id
 
 
-def test_up_says_what_it_waited_for_in_vain(booted: Region, targets: str) -> None:
-    given = properties(booted, targets, waitForCapacityTimeout="1s")
+def test_group_creation_timeout_reports_the_missing_capacity(booted: Region, targets: str) -> None:
+    inputs = properties(booted, targets, waitForCapacityTimeout="1s")
     with pytest.raises(ValueError, match="want 1 healthy to load balancers, have 0"):
-        GROUP.create(booted.aws, Request(inputs=given, tags={}))
+        GROUP.create(booted.aws, Request(inputs=inputs, tags={}))
 
 
-def test_a_group_goes_after_its_machines(region: Region, targets: str) -> None:
-    given = properties(region, targets)
-    identity = GROUP.create(region.aws, Request(inputs=given, tags={})).id
+def test_deleting_a_group_terminates_its_instances(region: Region, targets: str) -> None:
+    inputs = properties(region, targets)
+    identity = GROUP.create(region.aws, Request(inputs=inputs, tags={})).id
     (master,) = region.states(identity)
-    GROUP.delete(region.aws, identity, given)
+    GROUP.delete(region.aws, identity, inputs)
     assert region.instance(master)["State"]["Name"] == "terminated"
-    assert not GROUP.find(region.aws, identity, given)
+    assert not GROUP.find(region.aws, identity, inputs)
 
 
-def test_a_report_that_is_none_is_refused(region: Region) -> None:
+def test_invalid_report_is_refused(region: Region) -> None:
     with pytest.raises(urllib.error.HTTPError, match="400"):
         region.report({"running": ["i-1"], "targets": {"t": {"i-1": "fine"}}})
 
 
-def test_a_protected_load_balancer_stays(region: Region) -> None:
-    made = region.aws("elbv2", "create_load_balancer", Name=auto_name("lb"), Type="network", Subnets=region.subnets)
-    arn = made["LoadBalancers"][0]["LoadBalancerArn"]
+def test_load_balancer_with_deletion_protection_cannot_be_deleted(region: Region) -> None:
+    result = region.aws("elbv2", "create_load_balancer", Name=auto_name("lb"), Type="network", Subnets=region.subnets)
+    arn = result["LoadBalancers"][0]["LoadBalancerArn"]
     for protected in ("true", "false"):
         attribute = {"Key": "deletion_protection.enabled", "Value": protected}
         region.aws("elbv2", "modify_load_balancer_attributes", LoadBalancerArn=arn, Attributes=[attribute])

@@ -1,4 +1,4 @@
-"""A machine learns about itself what EC2 knows, by the second version of the service alone."""
+"""Tests of the emulated instance metadata service (IMDSv2 only)."""
 
 import json
 import urllib.error
@@ -41,13 +41,15 @@ def service(region: Region, instance: str) -> Iterator[str]:
 
 @pytest.fixture
 def ask(service: str, monkeypatch: pytest.MonkeyPatch) -> Callable[[str], str]:
-    """The agent's own way to ask."""
+    """Return the agent's metadata client."""
     monkeypatch.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", service)
     monkeypatch.setenv("AWS_METADATA_SERVICE_TIMEOUT", str(METADATA_SECONDS))
     return Metadata()
 
 
-def test_a_machine_learns_who_and_where_it_is(ask: Callable[[str], str], region: Region, instance: str) -> None:
+def test_metadata_has_instance_id_zone_hostname_subnet_and_tags(
+    ask: Callable[[str], str], region: Region, instance: str
+) -> None:
     found = region.instance(instance)
     assert ask("instance-id") == instance
     assert ask("placement/availability-zone") == found["Placement"]["AvailabilityZone"]
@@ -56,14 +58,14 @@ def test_a_machine_learns_who_and_where_it_is(ask: Callable[[str], str], region:
     assert ask("tags/instance/made-by") == "template"
 
 
-def test_folders_list_what_is_in_them(ask: Callable[[str], str]) -> None:
+def test_directories_list_their_entries(ask: Callable[[str], str]) -> None:
     assert ask("network/interfaces/macs/") == f"{ask('mac')}/"
     assert {"instance-id", "placement/", "tags/"} <= set(ask("").splitlines())
     with pytest.raises(NotFoundError):
         ask("placement/moon")
 
 
-def test_it_sees_an_address_that_it_takes(ask: Callable[[str], str], region: Region, instance: str) -> None:
+def test_metadata_lists_a_newly_assigned_address(ask: Callable[[str], str], region: Region, instance: str) -> None:
     port = region.instance(instance)["NetworkInterfaces"][0]
     taken = {"NetworkInterfaceId": port["NetworkInterfaceId"], "PrivateIpAddresses": ["10.90.0.210"]}
     region.aws("ec2", "assign_private_ip_addresses", **taken)
@@ -73,7 +75,7 @@ def test_it_sees_an_address_that_it_takes(ask: Callable[[str], str], region: Reg
     ]
 
 
-def test_it_gets_its_roles_credentials(service: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sdk_gets_the_instance_role_credentials(service: str, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_PROFILE"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", service)
@@ -84,17 +86,19 @@ def test_it_gets_its_roles_credentials(service: str, monkeypatch: pytest.MonkeyP
     assert keys.get_frozen_credentials().token
 
 
-def test_it_is_told_when_its_group_ends_it(ask: Callable[[str], str], region: Region, instance: str) -> None:
+def test_target_lifecycle_state_changes_on_termination(
+    ask: Callable[[str], str], region: Region, instance: str
+) -> None:
     assert ask("autoscaling/target-lifecycle-state") == "InService"
     region.end(instance)
     assert ask("autoscaling/target-lifecycle-state") == "Terminated"
 
 
-def test_without_a_token_it_says_nothing(service: str) -> None:
+def test_request_without_a_token_is_refused(service: str) -> None:
     with pytest.raises(urllib.error.HTTPError, match="401"):
         urllib.request.urlopen(f"{service}/latest/meta-data/instance-id")  # noqa: S310 - ours
 
 
-def test_credentials_end_in_the_future(ask: Callable[[str], str]) -> None:
-    told = json.loads(ask("iam/security-credentials/role-of-machines"))
-    assert datetime.fromisoformat(told["Expiration"]) > datetime.now(UTC)
+def test_credentials_expire_in_the_future(ask: Callable[[str], str]) -> None:
+    credentials = json.loads(ask("iam/security-credentials/role-of-machines"))
+    assert datetime.fromisoformat(credentials["Expiration"]) > datetime.now(UTC)

@@ -1,4 +1,4 @@
-"""Machines reach the emulator by AWS's own names, and IAM judges what they sign."""
+"""Check that the emulator applies IAM policies to requests signed for AWS host names."""
 
 import http.client
 import json
@@ -25,7 +25,7 @@ def bucket(region: Region) -> str:
 
 @pytest.fixture(scope="module")
 def machine(region: Region, bucket: str) -> Credentials:
-    """May read what is public in the bucket."""
+    """Return the credentials of a role that can read only `public/*` in the bucket."""
     role = region.aws("iam", "create_role", RoleName=auto_name("judged"), AssumeRolePolicyDocument=TRUST)["Role"]
     statement = {"Effect": "Allow", "Action": ["s3:GetObject"], "Resource": f"arn:aws:s3:::{bucket}/public/*"}
     policy = json.dumps({"Version": "2012-10-17", "Statement": [statement]})
@@ -35,12 +35,12 @@ def machine(region: Region, bucket: str) -> Credentials:
 
 
 @pytest.mark.parametrize(("key", "status"), [("public/kubelet", 200), ("private/key", 403)])
-def test_a_role_reads_by_the_buckets_own_name_what_it_may(
+def test_policy_applies_to_virtual_hosted_bucket_requests(
     region: Region, bucket: str, machine: Credentials, key: str, status: int
 ) -> None:
     signed = AWSRequest("GET", f"https://{bucket}.s3.eu-west-1.amazonaws.com/{key}")
     S3SigV4Auth(machine, "s3", "eu-west-1").add_auth(signed)
-    # What ends TLS for AWS's names hands on the request as it is.
+    # The proxy that terminates TLS for AWS host names forwards the request unchanged.
     emulator = http.client.HTTPConnection(urlsplit(region.aws.client("s3").meta.endpoint_url).netloc)
     named = {"Host": f"{bucket}.s3.eu-west-1.amazonaws.com"}
     emulator.request("GET", f"/{key}", headers={**dict(signed.headers), **named})

@@ -1,4 +1,4 @@
-"""The stand-in says no to a cluster where EKS, AWS Backup or Route 53 would."""
+"""Check that the mock provider refuses the inputs that EKS, AWS Backup or Route 53 would refuse."""
 
 from typing import Any
 
@@ -23,7 +23,7 @@ def make(aws: Aws, token: str, **inputs: Any) -> Created:
 
 @pytest.fixture(scope="module")
 def cluster(aws: Aws) -> dict[str, Any]:
-    """A cluster that EKS would make; a test changes one thing."""
+    """Return valid inputs for an EKS cluster. Each test changes one input."""
     vpc = make(aws, "Vpc", cidrBlock="10.77.0.0/16").id
     subnets = [
         make(aws, "Subnet", vpcId=vpc, availabilityZone=f"eu-west-1{letter}", cidrBlock=f"10.77.{number}.0/24").id
@@ -48,7 +48,7 @@ def made(aws: Aws, cluster: dict[str, Any]) -> Created:
     return make(aws, "Cluster", **cluster)
 
 
-def test_what_is_made_is_what_eks_describes(aws: Aws, made: Created) -> None:
+def test_created_cluster_matches_describe_cluster(aws: Aws, made: Created) -> None:
     found = aws("eks", "describe_cluster", name="prod")["cluster"]
     assert found["endpoint"] == made.outputs["endpoint"]
     assert found["logging"]["clusterLogging"] == [{"types": ["api", "audit"], "enabled": True}]
@@ -66,7 +66,7 @@ def test_what_is_made_is_what_eks_describes(aws: Aws, made: Created) -> None:
         ({"roleArn": "arn:aws:iam::123456789012:role/nobody"}, "nobody"),
     ],
 )
-def test_a_cluster_that_eks_would_refuse_is_refused(
+def test_invalid_cluster_inputs_are_refused(
     aws: Aws, cluster: dict[str, Any], change: dict[str, Any], says: str
 ) -> None:
     with pytest.raises(Refusal, match=says):
@@ -79,13 +79,13 @@ def test_a_cluster_in_one_zone_is_refused(aws: Aws, cluster: dict[str, Any]) -> 
         make(aws, "Cluster", **{**cluster, "name": "lonely", "vpcConfig": config})
 
 
-def test_a_cluster_that_nobody_reaches_is_refused(aws: Aws, cluster: dict[str, Any]) -> None:
+def test_cluster_with_both_endpoints_disabled_is_refused(aws: Aws, cluster: dict[str, Any]) -> None:
     config = {**cluster["vpcConfig"], "endpointPrivateAccess": False}
     with pytest.raises(ValueError, match="the private and public endpoints are both disabled"):
         make(aws, "Cluster", **{**cluster, "name": "closed", "vpcConfig": config})
 
 
-def test_a_policy_that_aws_does_not_keep_cannot_be_attached(aws: Aws, cluster: dict[str, Any]) -> None:
+def test_unknown_managed_policy_cannot_be_attached(aws: Aws, cluster: dict[str, Any]) -> None:
     make(aws, "RolePolicyAttachment", role="cluster", policyArn="arn:aws:iam::aws:policy/AmazonEKSClusterPolicy")
     with pytest.raises(ClientError, match="AmazonEKSClusterPolice"):
         make(aws, "RolePolicyAttachment", role="cluster", policyArn="arn:aws:iam::aws:policy/AmazonEKSClusterPolice")
@@ -101,7 +101,7 @@ def test_a_policy_that_aws_does_not_keep_cannot_be_attached(aws: Aws, cluster: d
         ({"subnetIds": ["subnet-0"]}, "InvalidSubnetID"),
     ],
 )
-def test_nodes_that_eks_would_refuse_are_refused(
+def test_invalid_node_group_inputs_are_refused(
     aws: Aws, cluster: dict[str, Any], made: Created, change: dict[str, Any], says: str
 ) -> None:
     nodes = {
@@ -131,7 +131,7 @@ def test_nodes_that_eks_would_refuse_are_refused(
         ),
     ],
 )
-def test_what_the_emulator_lacks_of_eks_is_held_against_its_model(
+def test_unemulated_eks_types_are_validated_against_the_service_model(
     aws: Aws, made: Created, token: str, inputs: dict[str, Any], says: str
 ) -> None:
     assert not next(kind for name, kind in KINDS.items() if name.endswith(f":{token}")).emulated
@@ -139,7 +139,7 @@ def test_what_the_emulator_lacks_of_eks_is_held_against_its_model(
         make(aws, token, clusterName=made.id, **inputs)
 
 
-def test_a_plan_for_a_vault_that_is_not_there_is_refused(aws: Aws, cluster: dict[str, Any]) -> None:
+def test_backup_plan_requires_an_existing_vault_and_valid_rules(aws: Aws, cluster: dict[str, Any]) -> None:
     rule = {
         "ruleName": "hourly",
         "targetVaultName": "vault",
@@ -158,7 +158,7 @@ def test_a_plan_for_a_vault_that_is_not_there_is_refused(aws: Aws, cluster: dict
         make(aws, "Plan", name="other", rules=[{**rule, "keep": 7}])
 
 
-def test_a_health_check_asks_as_often_as_route_53_can(aws: Aws) -> None:
+def test_health_check_interval_must_be_supported_by_route_53(aws: Aws) -> None:
     check = {"type": "HTTPS", "fqdn": "shop.example.com", "port": 443, "resourcePath": "/", "failureThreshold": 3}
     identity = make(aws, "HealthCheck", **check, requestInterval=10).id
     found = aws("route53", "get_health_check", HealthCheckId=identity)["HealthCheck"]["HealthCheckConfig"]
@@ -167,7 +167,7 @@ def test_a_health_check_asks_as_often_as_route_53_can(aws: Aws) -> None:
         make(aws, "HealthCheck", **check, requestInterval=5)
 
 
-def test_an_add_on_takes_the_version_that_is_looked_up(aws: Aws, cluster: dict[str, Any]) -> None:
+def test_add_on_accepts_the_looked_up_version(aws: Aws, cluster: dict[str, Any]) -> None:
     name = make(aws, "Cluster", **{**cluster, "name": "versioned"}).id
     found = LOOKUPS["aws:eks/getAddonVersion:getAddonVersion"](
         aws, {"addonName": "coredns", "kubernetesVersion": "1.36"}

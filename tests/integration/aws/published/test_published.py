@@ -1,4 +1,4 @@
-"""What EC2, S3, IAM and the others would refuse of any stack is refused here first, on one line each."""
+"""Validate every stack against the schemas, service models and limits that AWS publishes."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -30,48 +30,48 @@ def show(violations: Iterator[Violation]) -> str:
 
 def against_schemas(stack: str) -> Iterator[Violation]:
     region = region_of(stack)
-    for one in asked(stack):
-        spelling = spell(one, region)
+    for resource in asked(stack):
+        spelling = spell(resource, region)
         if spelling.counterpart:
             kind = spelling.counterpart.type
             for error in schemas.wrong(kind, region, spelling.properties):
-                yield Violation(one, error.json_path, error.instance, error.message, f"schema of {kind}")
+                yield Violation(resource, error.json_path, error.instance, error.message, f"schema of {kind}")
 
 
 def against_requests(stack: str) -> Iterator[Violation]:
     reader = Reader(region_of(stack))
-    for one in asked(stack):
-        for refusal in refused(reader, one):
-            yield Violation(one, "request", refusal, "AWS's service model", one.type.split(":")[0])
+    for resource in asked(stack):
+        for refusal in refused(reader, resource):
+            yield Violation(resource, "request", refusal, "AWS's service model", resource.type.split(":")[0])
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_aws_takes_every_property_of_every_resource(stack: str) -> None:
+def test_resource_properties_match_the_published_schemas(stack: str) -> None:
     assert not show(against_schemas(stack))
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_aws_takes_every_request(stack: str) -> None:
+def test_requests_match_the_service_models(stack: str) -> None:
     assert not show(against_requests(stack))
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_stacks_are_within_what_aws_documents(stack: str) -> None:
+def test_stacks_are_within_documented_limits(stack: str) -> None:
     assert not show(limits.broken(asked(stack)))
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_policies_are_ones_that_iam_reads(stack: str) -> None:
-    assert not show(violation for one in asked(stack) for violation in policies.broken(one))
+def test_iam_policies_are_valid(stack: str) -> None:
+    assert not show(violation for resource in asked(stack) for violation in policies.broken(resource))
 
 
 def test_most_properties_have_a_published_schema() -> None:
     checked, unchecked = defaultdict(set), defaultdict(set)
     for stack in STACKS:
-        for one in asked(stack):
-            spelling = spell(one, region_of(stack))
-            checked[one.type] |= spelling.checked
-            unchecked[one.type] |= spelling.unchecked
+        for resource in asked(stack):
+            spelling = spell(resource, region_of(stack))
+            checked[resource.type] |= spelling.checked
+            unchecked[resource.type] |= spelling.unchecked
     share = sum(map(len, checked.values())) / sum(len(checked[kind] | unchecked[kind]) for kind in checked)
     without = {kind: sorted(names) for kind, names in unchecked.items() if names}
     print(f"{sum(len(asked(stack)) for stack in STACKS)} registrations of {len(STACKS)} stacks")

@@ -1,4 +1,4 @@
-"""What Azure would refuse of any stack is refused here first, on one line each."""
+"""Validate every stack against the SDK models and limits that Azure publishes."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -24,17 +24,17 @@ def asked(stack: str) -> Sequence[Asked]:
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_azures_own_models_take_every_property_of_every_resource(stack: str) -> None:
+def test_resource_properties_match_the_sdk_models(stack: str) -> None:
     wrong = []
-    for one in asked(stack):
-        kind = covered()[f"azure-native:{one.type}"]
-        given = {**({kind.named: one.identity.rsplit("/", 1)[1]} if kind.named else {}), **one.inputs}
-        wrong += [f"{one.type} {one.name}: {found.path}: {found.reason}" for found in kind.check(given)]
+    for resource in asked(stack):
+        kind = covered()[f"azure-native:{resource.type}"]
+        given = {**({kind.named: resource.identity.rsplit("/", 1)[1]} if kind.named else {}), **resource.inputs}
+        wrong += [f"{resource.type} {resource.name}: {found.path}: {found.reason}" for found in kind.check(given)]
     assert not wrong
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_stacks_are_within_what_azure_documents(stack: str) -> None:
+def test_stacks_are_within_documented_limits(stack: str) -> None:
     assert not list(limits.broken(asked(stack)))
 
 
@@ -50,7 +50,7 @@ def test_stacks_are_within_what_azure_documents(stack: str) -> None:
         ("dataprotection:BackupVault", {"properties": vault(7)}, "soft delete for 7 days"),
     ],
 )
-def test_what_azure_documents_is_refused(kind: str, change: dict[str, Any], said: str) -> None:
-    one = next(one for one in asked("prod-aks") if one.type == kind)
-    (wrong, *_) = limits.broken([replace(one, inputs={**one.inputs, **change})])
+def test_violations_of_documented_limits_are_reported(kind: str, change: dict[str, Any], said: str) -> None:
+    resource = next(resource for resource in asked("prod-aks") if resource.type == kind)
+    (wrong, *_) = limits.broken([replace(resource, inputs={**resource.inputs, **change})])
     assert said in wrong

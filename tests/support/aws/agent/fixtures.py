@@ -1,4 +1,4 @@
-"""An emulated AWS for each file of the agent's AWS side, and a machine in it."""
+"""Fixtures for the agent's AWS tests: an emulated AWS account and a machine in it, for each test module."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -22,12 +22,12 @@ METADATA_SECONDS = 60
 
 @dataclass
 class Machine:
-    """A machine, as its agent sees it."""
+    """An emulated instance and its agent's AWS client."""
 
     cloud: Aws
     instance: str
     commands: list[list[str]]
-    """What it did to its own network."""
+    """Network commands that the agent ran."""
     role: str
 
 
@@ -37,9 +37,9 @@ def world(emulated: str) -> World:
 
 
 def as_machine(patch: pytest.MonkeyPatch, metadata: str, endpoint: str, folder: Path) -> None:
-    """The SDK asks this metadata service for the role's credentials and no one else."""
+    """Make the SDK get credentials only from the given metadata service."""
     patch.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", metadata)
-    # The real service answers from memory. This one asks the emulator several times for each request.
+    # The real service answers from memory. The fake service calls the emulator several times per request.
     patch.setenv("AWS_METADATA_SERVICE_TIMEOUT", str(METADATA_SECONDS))
     patch.setattr(ec2_metadata, "TIMEOUT", METADATA_SECONDS)
     patch.setenv("AWS_ENDPOINT_URL", endpoint)
@@ -54,11 +54,11 @@ def as_machine(patch: pytest.MonkeyPatch, metadata: str, endpoint: str, folder: 
 def boot(
     world: World, instance: str, role: str, disks: Path, *, policy: dict[str, Any] | None = None
 ) -> Iterator[Machine]:
-    """This process is the machine."""
+    """Make this process act as the given instance."""
     commands: list[list[str]] = []
     world.employ(instance, role, policy or worlds.policy(worlds.CLUSTER, "master"))
     records = InstanceMetadata(world.owner)
-    # What never changes about a machine takes longer to look up than its agent waits.
+    # Fill the cache first: looking up static metadata takes longer than the agent's timeout.
     records(instance)
     with serving(lambda address: records(instance)) as service, pytest.MonkeyPatch.context() as patch:
         as_machine(patch, service, world.url, disks)
@@ -71,7 +71,7 @@ def boot(
 def machine(
     world: World, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Machine]:
-    """A master of production, which carries a member: the only machine of its group."""
+    """Yield a control plane node with an etcd member. It is the only machine in its group."""
     name = f"{request.module.__name__.rsplit('.', 1)[1]}-1"
     disks = tmp_path_factory.mktemp("disks")
     worlds.disk(disks, worlds.volume(world, name))

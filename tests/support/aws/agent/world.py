@@ -1,4 +1,4 @@
-"""An AWS with machines of a stack, each with the role that the stack gives it, and an emulator that judges calls."""
+"""An emulated AWS account that enforces the IAM roles that a stack gives to its machines."""
 
 import json
 from collections.abc import Iterator
@@ -19,7 +19,7 @@ SUBNET = "10.77.16.0/20"
 UID = "0123456789abcdef"
 BUCKET = "stack"
 CLUSTER = "small-aws"
-"""Also the stack whose masters' policy the machines have: one that carries members and pods."""
+"""Cluster name, and the stack whose control plane policy the machines get. Its nodes run both etcd and pods."""
 POLICY = "machine"
 TEMPLATE = {
     "ImageId": "ami-0abc",
@@ -31,18 +31,18 @@ TEMPLATE = {
 
 @dataclass
 class World:
-    """What is there beside the machines."""
+    """An emulated AWS account with the resources that machines need."""
 
     url: str
     owner: Aws
-    """Of the account, who is not judged; machines are."""
+    """Client of the account owner. IAM policies apply to machines, but not to this client."""
     subnet: str
     template: str
     roles: dict[str, dict[str, Any]] = field(default_factory=dict)
-    """Role → its policy."""
+    """Map from a role name to its policy."""
 
     def ask(self, service: str, operation: str, **parameters: Any) -> Any:
-        """What the account's owner asks for."""
+        """Call an AWS API as the account owner."""
         return self.owner(service, operation, **parameters)
 
     def employ(self, instance: str, role: str, policy: dict[str, Any]) -> None:
@@ -56,25 +56,27 @@ class World:
         self.ask("ec2", "associate_iam_instance_profile", IamInstanceProfile={"Name": role}, InstanceId=instance)
 
     def allow(self, role: str, policy: dict[str, Any]) -> None:
-        """Give a role this policy in place of the one that it has."""
+        """Replace the policy of a role."""
         document = json.dumps(policy)
         self.ask("iam", "put_role_policy", RoleName=role, PolicyName=POLICY, PolicyDocument=document)
         self.roles[role] = policy
 
     @contextmanager
     def without(self, role: str, action: str) -> Iterator[None]:
-        """Within this, a role may do all that it could, but not `action`."""
-        whole = self.roles[role]
-        left = [(statement, [one for one in statement["Action"] if one != action]) for statement in whole["Statement"]]
-        statements = [{**statement, "Action": actions} for statement, actions in left if actions]
-        self.allow(role, {**whole, "Statement": statements})
+        """Temporarily remove `action` from a role's policy."""
+        original = self.roles[role]
+        remaining = [
+            (statement, [item for item in statement["Action"] if item != action]) for statement in original["Statement"]
+        ]
+        statements = [{**statement, "Action": actions} for statement, actions in remaining if actions]
+        self.allow(role, {**original, "Statement": statements})
         try:
             yield
         finally:
-            self.allow(role, whole)
+            self.allow(role, original)
 
     def launch(self, name: str, count: int = 1, **own: str) -> list[str]:
-        """A group with a hook for machines that end; its instances, with tags of their own."""
+        """Create a group with a termination hook and return its instance IDs. `own` holds extra tags."""
         self.ask(
             "autoscaling",
             "create_auto_scaling_group",
@@ -95,34 +97,33 @@ class World:
         return self.instances(name)
 
     def instances(self, group: str) -> list[str]:
-        """A group's instances, those that are ending too."""
+        """Return the instance IDs of a group, including terminating instances."""
         found = self.ask("autoscaling", "describe_auto_scaling_groups", AutoScalingGroupNames=[group])
         return [str(instance["InstanceId"]) for instance in found["AutoScalingGroups"][0]["Instances"]]
 
     def interface(self, instance: str) -> dict[str, Any]:
-        """An instance's network interface."""
         found = self.ask("ec2", "describe_instances", InstanceIds=[instance])
         interface: dict[str, Any] = found["Reservations"][0]["Instances"][0]["NetworkInterfaces"][0]
         return interface
 
 
 def policy(stack: str, role: str) -> dict[str, Any]:
-    """What the stack allows machines of a role, with its bucket and its secrets named as they are here."""
+    """Return a role's policy in a stack, with the bucket and secret ARNs of the emulated account."""
     return named(stack, of(stack, "iam.RolePolicy")[f"{stack}-{role}"].inputs["policy"])
 
 
 def policy_with(role: str, **settings: Any) -> dict[str, Any]:
-    """The same, where `CLUSTER` has these settings."""
+    """Return a role's policy when `CLUSTER` has the given settings."""
     (found,) = (
-        one.inputs["policy"]
-        for one in register(CLUSTER, settings_of(CLUSTER, **settings))
-        if (one.type, one.name) == ("aws:iam/rolePolicy:RolePolicy", f"{CLUSTER}-{role}")
+        item.inputs["policy"]
+        for item in register(CLUSTER, settings_of(CLUSTER, **settings))
+        if (item.type, item.name) == ("aws:iam/rolePolicy:RolePolicy", f"{CLUSTER}-{role}")
     )
     return named(CLUSTER, found)
 
 
 def named(stack: str, text: str) -> dict[str, Any]:
-    """A policy with the names of what is here."""
+    """Parse a policy and replace the mock ARNs with the ARNs of the emulated account."""
     rendered: dict[str, Any] = json.loads(
         text.replace(f"arn:aws:aws:s3/bucket:Bucket:{stack}", f"arn:aws:s3:::{BUCKET}").replace(
             f"arn:aws:aws:secretsmanager/secret:Secret:{stack}-",
@@ -133,18 +134,18 @@ def named(stack: str, text: str) -> dict[str, Any]:
 
 
 def bare(machine: Document) -> Document:
-    """A machine whose cluster has no add-ons that other tests ask for: they share its API server."""
+    """Return the machine document without default add-ons, because other tests share the API server."""
     return with_kubernetes(machine, storage=False, metrics_server=False)
 
 
 def tags(kind: str, **more: str) -> list[dict[str, Any]]:
-    """Of something of the cluster."""
+    """Return the tag specifications for a resource of the cluster."""
     pairs = {"kube-ha:cluster": CLUSTER, **{f"kube-ha:{key}": value for key, value in more.items()}}
     return [{"ResourceType": kind, "Tags": [{"Key": key, "Value": value} for key, value in pairs.items()]}]
 
 
 def make(url: str) -> World:
-    """Network, bucket, key and a secret."""
+    """Create the network, launch template, secrets, bucket and key."""
     owner = Aws(url, REGION)
     vpc = owner("ec2", "create_vpc", CidrBlock="10.77.0.0/16")["Vpc"]["VpcId"]
     subnet = owner("ec2", "create_subnet", VpcId=vpc, CidrBlock=SUBNET, AvailabilityZone=ZONE)["Subnet"]["SubnetId"]
@@ -170,13 +171,13 @@ def make(url: str) -> World:
 
 
 def volume(world: World, machine: str) -> str:
-    """A member's volume."""
-    made = world.ask(
+    """Create the volume of an etcd member."""
+    response = world.ask(
         "ec2", "create_volume", AvailabilityZone=ZONE, Size=20, TagSpecifications=tags("volume", machine=machine)
     )
-    return str(made["VolumeId"])
+    return str(response["VolumeId"])
 
 
 def disk(folder: Path, identity: str) -> None:
-    """Let an attached volume appear where Debian shows it."""
+    """Create the device file under which Debian shows an attached volume."""
     (folder / f"nvme-Amazon_Elastic_Block_Store_{identity.replace('-', '')}").touch()

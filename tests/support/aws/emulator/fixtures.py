@@ -1,4 +1,4 @@
-"""A network of two zones, and groups in it."""
+"""Fixtures for the emulator's tests: a VPC with two zones, and helpers for Auto Scaling groups."""
 
 import json
 import urllib.request
@@ -14,7 +14,7 @@ from tests.emulation.providers.aws.connection import Aws
 from tests.support.agent.processes import eventually
 
 HOOK_SECONDS = 3600
-"""No hook expires during a test."""
+"""Long enough that no hook expires during a test."""
 TEMPLATE = {
     "ImageId": "ami-0abc",
     "InstanceType": "m7a.large",
@@ -37,14 +37,14 @@ class Region:
     subnets: list[str]
 
     def template(self, **more: Any) -> str:
-        """A launch template."""
-        made = self.aws(
+        """Create a launch template and return its ID."""
+        response = self.aws(
             "ec2", "create_launch_template", LaunchTemplateName=auto_name("t"), LaunchTemplateData=TEMPLATE | more
         )
-        return str(made["LaunchTemplate"]["LaunchTemplateId"])
+        return str(response["LaunchTemplate"]["LaunchTemplateId"])
 
     def group(self, count: int = 1, *, hook_seconds: int | None = None, template: str = "", **more: Any) -> str:
-        """A group over both zones; with a hook if it has seconds."""
+        """Create a group in both zones, with a termination hook if `hook_seconds` is set."""
         name = auto_name("group")
         launched = {"LaunchTemplateId": template or self.template(), "Version": "1"}
         self.aws(
@@ -68,15 +68,15 @@ class Region:
         return name
 
     def states(self, group: str) -> dict[str, str]:
-        """Instance → its state in the group."""
-        return {one["InstanceId"]: one["LifecycleState"] for one in instances(self.aws, group)}
+        """Return a map from instance ID to lifecycle state."""
+        return {instance["InstanceId"]: instance["LifecycleState"] for instance in instances(self.aws, group)}
 
     def instance(self, identity: str) -> Any:
-        """What EC2 says of an instance."""
+        """Return the EC2 description of an instance."""
         return self.aws("ec2", "describe_instances", InstanceIds=[identity])["Reservations"][0]["Instances"][0]
 
     def end(self, identity: str) -> None:
-        """Have its group end an instance and launch another one."""
+        """Terminate an instance through its group, which launches a replacement."""
         self.aws(
             "autoscaling",
             "terminate_instance_in_auto_scaling_group",
@@ -85,7 +85,7 @@ class Region:
         )
 
     def complete(self, group: str, identity: str) -> None:
-        """Say that an instance has left."""
+        """Complete the termination hook of an instance."""
         self.aws(
             "autoscaling",
             "complete_lifecycle_action",
@@ -96,16 +96,17 @@ class Region:
         )
 
     def report(self, report: Any) -> None:
-        """Say how the machines are that somebody boots."""
+        """Report the running machines and the target health to the emulator."""
         url = f"{self.aws.client('ec2').meta.endpoint_url}/moto-api/machines"
         kind = {"Content-Type": "application/json"}
-        asked = urllib.request.Request(url, json.dumps(report).encode(), kind)  # noqa: S310 - ours
-        urllib.request.urlopen(asked).close()  # noqa: S310 - as above
+        request = urllib.request.Request(url, json.dumps(report).encode(), kind)  # noqa: S310 - ours
+        urllib.request.urlopen(request).close()  # noqa: S310 - as above
 
     def await_successor(self, group: str, old: str) -> str:
-        """Who takes the place of a group's only instance."""
+        """Wait until the only instance of a group is replaced, and return the new instance ID."""
         eventually(
-            lambda: list(self.states(group).values()) == ["InService"] and old not in self.states(group), "another"
+            lambda: list(self.states(group).values()) == ["InService"] and old not in self.states(group),
+            "the instance is replaced",
         )
         return next(iter(self.states(group)))
 

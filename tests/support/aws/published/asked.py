@@ -1,4 +1,4 @@
-"""What AWS stacks ask of AWS, property by property, with identities as AWS writes them: its patterns hold for those."""
+"""Record the resources of AWS stacks, with realistic IDs and ARNs that match AWS's validation patterns."""
 
 import hashlib
 import json
@@ -28,7 +28,7 @@ EC2 = {
     "Vpc": "vpc",
     "VpcEndpoint": "vpce",
 }
-"""How EC2's identities begin."""
+"""Prefixes of EC2 resource IDs."""
 
 ARNS = {
     "autoscaling:Group": "autoscaling:{region}:{account}:autoScalingGroup:{uuid}:autoScalingGroupName/{name}",
@@ -47,27 +47,27 @@ ARNS = {
     "secretsmanager:Secret": "secretsmanager:{region}:{account}:secret:{name}-a1B2c3",
     "sns:Topic": "sns:{region}:{account}:{name}",
 }
-"""ARNs that a stack passes on, after `arn:aws:`."""
+"""Formats of the ARNs that a stack passes to other resources, without the `arn:aws:` prefix."""
 
 
 @dataclass(frozen=True)
 class Asked:
-    """A resource as the official provider gets it: with its automatic name and the provider's default tags."""
+    """A resource as the official provider receives it, with its generated name and default tags."""
 
     type: str
-    """`ec2:Vpc`"""
+    """Short type, such as `ec2:Vpc`."""
     token: str
-    """`aws:ec2/vpc:Vpc`"""
+    """Pulumi type token, such as `aws:ec2/vpc:Vpc`."""
     name: str
     inputs: Mapping[str, Any]
     tags: Mapping[str, str]
-    """All that it ends up with; empty where it has none."""
+    """All tags, including default tags. Empty if the type has no tags."""
     identity: str
 
 
 @dataclass
 class Listening(Aws):
-    """An AWS that keeps what it is asked for."""
+    """AWS mocks that record every resource."""
 
     region: str
     default_tags: Mapping[str, str] = field(default_factory=dict)
@@ -94,12 +94,12 @@ class Listening(Aws):
         _, outputs = super().new_resource(args)
         identity, arn = self.identify(short, inputs.get(kind.name_property or "", args.name))
         self.asked.append(Asked(short, args.typ, args.name, inputs, tags, identity))
-        made = {"allocationId": identity, "arn": arn, "bucket": identity, "name": identity}
+        generated = {"allocationId": identity, "arn": arn, "bucket": identity, "name": identity}
         named = {kind.name_property: inputs[kind.name_property]} if kind.name_property else {}
-        return identity, {**outputs, **made, **args.inputs, **named}
+        return identity, {**outputs, **generated, **args.inputs, **named}
 
     def identify(self, short: str, name: str) -> tuple[str, str]:
-        """A resource's identity and its ARN."""
+        """Return the ID and ARN of a resource."""
         digits = hashlib.sha256(f"{short} {name}".encode()).hexdigest()
         uuid = "-".join((digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:32]))
         prefix = EC2.get(short.split(":")[1])
@@ -111,7 +111,7 @@ class Listening(Aws):
 
 
 def plain(value: Any) -> Any:
-    """Properties without the engine's marks: a secret's value, a file's path."""
+    """Unwrap secrets to their values and file assets to their paths."""
     match value:
         case {"value": secret, **marks} if _special_sig_key in marks:
             return plain(secret)
@@ -125,7 +125,7 @@ def plain(value: Any) -> Any:
 
 
 def ask(stack: str, settings: Settings) -> list[Asked]:
-    """Everything that a stack with these settings asks of AWS."""
+    """Return all AWS resources that a stack registers with these settings."""
     aws = Listening(settings.region)
     if settings.network.existing:
         aws.answers |= Existing().answers

@@ -1,7 +1,5 @@
-"""Which resource of CloudFormation each of Pulumi's types is, and the properties that the two spell differently.
-
-Both describe the same requests to AWS. Names that differ by case, a plural or the resource's own name before them are
-found without being listed.
+"""Map Pulumi resource types and properties to CloudFormation. Names that differ only by case, a plural or the resource
+name as a prefix are matched automatically and are not listed.
 """
 
 from collections.abc import Mapping
@@ -10,15 +8,15 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True)
 class Counterpart:
-    """A resource of CloudFormation."""
+    """The CloudFormation resource type that corresponds to a Pulumi type."""
 
     type: str
     within: str = ""
-    """Property that holds most of the others."""
+    """CloudFormation property that contains most of the other properties."""
     spelt: Mapping[str, str] = field(default_factory=dict)
-    """Pulumi's path → CloudFormation's, from the object that the property is in; items of a list count as the list."""
+    """Map from a Pulumi path to a CloudFormation path, relative to the containing object. Paths omit list indexes."""
     added: Mapping[str, str] = field(default_factory=dict)
-    """CloudFormation's path → what the official provider puts there by itself."""
+    """Map from a CloudFormation path to the value that the official provider adds by itself."""
 
 
 BUCKET = "AWS::S3::Bucket"

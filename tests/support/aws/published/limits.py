@@ -1,4 +1,4 @@
-"""What AWS documents of its requests and no schema says: quotas, sizes, and rules between two properties."""
+"""Documented AWS limits that are in no schema: quotas, sizes, and rules that involve two properties."""
 
 import json
 import re
@@ -19,13 +19,13 @@ PROVIDER_RANGES = {
     "lb:TargetGroup": {"deregistrationDelay": (0, 3600)},
     "secretsmanager:Secret": {"recoveryWindowInDays": (7, 30)},
 }
-"""Type → property that no schema has → from where to where the official provider takes it."""
+"""Ranges that the official provider accepts for properties without a schema, by type and property."""
 RULES = 60
 TAGS = 50
 OBJECT_TAGS = 10
 USER_DATA_BYTES = 16 * 1024
 S3_PREFIX_LIST = 1
-"""Rules that it counts for ("AWS-managed prefix list weight")."""
+"""Number of rules that the S3 prefix list counts as ("AWS-managed prefix list weight")."""
 
 
 def descriptions(asked: Asked) -> Iterator[Violation]:
@@ -40,7 +40,7 @@ def descriptions(asked: Asked) -> Iterator[Violation]:
 
 
 def inline(asked: Asked) -> Sequence[Any]:
-    """Rules of a group that are no resources of their own."""
+    """Return the inline ingress rules of a security group."""
     rules: Sequence[Any] = asked.inputs.get("ingress", [])
     return rules
 
@@ -52,7 +52,7 @@ def tags(asked: Asked) -> Iterator[Violation]:
 
 
 def tags_in_metadata(asked: Asked) -> Iterator[Violation]:
-    """A machine that shows its tags to itself has none whose key its metadata cannot have in a path."""
+    """Check that tag keys are valid metadata paths if tags are exposed in instance metadata."""
     if asked.inputs.get("metadataOptions", {}).get("instanceMetadataTags") != "enabled":
         return
     for given in asked.inputs["tagSpecifications"]:
@@ -76,7 +76,7 @@ def user_data(asked: Asked) -> Iterator[Violation]:
 
 
 def automatic_names(asked: Asked) -> Iterator[Violation]:
-    """With what Pulumi adds to them."""
+    """Check the length and characters of names, including the suffix that Pulumi adds."""
     longest, taken = TAKEN.get(asked.token, (0, ""))
     named = KINDS[asked.token].name_property
     if longest and named:
@@ -111,7 +111,7 @@ def clusters(asked: Asked) -> Iterator[Violation]:
 
 
 def rules(everything: Sequence[Asked]) -> Iterator[Violation]:
-    """Of each group, in each direction: how many, and none twice."""
+    """Check each security group for too many rules and for duplicates, in each direction."""
     found: dict[tuple[str, str], list[tuple[Any, ...]]] = defaultdict(list)
     groups = {}
     for asked in everything:
@@ -137,7 +137,7 @@ def rules(everything: Sequence[Asked]) -> Iterator[Violation]:
 
 
 def role_policies(everything: Sequence[Asked]) -> Iterator[Violation]:
-    """All policies of a role's own together; white space does not count."""
+    """Check the total size of each role's inline policies. White space does not count."""
     sizes: Counter[str] = Counter()
     for asked in everything:
         if asked.type == "iam:RolePolicy":
@@ -153,7 +153,7 @@ OF_ALL = (rules, role_policies)
 
 
 def broken(everything: Sequence[Asked]) -> Iterator[Violation]:
-    """Everything that a stack asks against these rules."""
+    """Yield every violation of these limits in a stack's resources."""
     for asked in everything:
         for rule in OF_ONE:
             yield from rule(asked)

@@ -1,4 +1,4 @@
-"""IAM's grammar of policies and the actions that AWS knows, as cfn-lint ships them."""
+"""Validate IAM policies against the policy grammar and the action list in cfn-lint."""
 
 import json
 from collections.abc import Iterator, Mapping
@@ -19,12 +19,12 @@ DOCUMENTS = {
     "kms:Key": ("policy", "policy_resource", 32_768),
     "s3:BucketPolicy": ("policy", "policy_resource", 20 * 1024),
 }
-"""Type of a resource → its policy, what it may consist of, and how many characters AWS takes by default."""
+"""Map from a resource type to its policy property, the policy's schema, and the default size limit in characters."""
 
 
 @cache
 def grammar(name: str) -> Any:
-    """A validator of one kind of policy."""
+    """Return the validator for a kind of policy."""
     folder = shipped() / "other" / "iam"
     known = Registry().with_resource("policy", DRAFT7.create_resource(json.loads((folder / "policy.json").read_text())))
     return Validator(json.loads((folder / f"{name}.json").read_text()), registry=known)
@@ -32,19 +32,19 @@ def grammar(name: str) -> Any:
 
 @cache
 def actions() -> Mapping[str, Any]:
-    """Service → its actions, in lower case."""
+    """Return a map from each service to its actions, in lower case."""
     file = shipped().parent / "AdditionalSpecs" / "Policies.json"
     return {service: known["Actions"] for service, known in json.loads(file.read_text()).items() if "Actions" in known}
 
 
 def unknown(action: str) -> bool:
-    """Whether no service has an action, or any that a pattern means."""
+    """Return whether an action, or a pattern of actions, matches no known action."""
     service, _, name = action.lower().partition(":")
     return not any(fnmatchcase(known, name) for known in actions().get(service, ()))
 
 
 def broken(asked: Asked) -> Iterator[Violation]:
-    """Everything that AWS would not take in a resource's policy, or that would never grant a thing."""
+    """Yield the size, grammar and unknown-action violations in a resource's policy."""
     if asked.type not in DOCUMENTS:
         return
     name, kind, longest = DOCUMENTS[asked.type]

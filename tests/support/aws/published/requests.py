@@ -1,4 +1,4 @@
-"""The requests that a resource becomes, held against AWS's own service models; nothing is sent."""
+"""Validate the API requests for a resource against AWS's service models, without sending them."""
 
 from typing import Any
 
@@ -18,11 +18,11 @@ ANSWERS: dict[str, Any] = {
     "create_target_group": {"TargetGroups": [{"TargetGroupArn": "arn:1"}]},
     "describe_subnets": {"Subnets": [{"AvailabilityZone": zone, "VpcId": "vpc-1"} for zone in "ab"]},
 }
-"""To requests whose answer decides on the next."""
+"""Fixed responses for requests whose result determines the next request."""
 
 
 class Reader(Aws):
-    """An AWS that reads requests and answers as its models say answers look."""
+    """An AWS client that validates requests and returns example responses built from the service models."""
 
     def __init__(self, region: str) -> None:
         super().__init__(LOOPBACK, region)
@@ -47,7 +47,7 @@ class Reader(Aws):
 
 
 def example(shape: Any, depth: int = 0) -> Any:
-    """Something of a shape."""
+    """Return an example value for a botocore shape."""
     match shape and shape.type_name:
         case "structure" if depth < 6:
             return {name: example(member, depth + 1) for name, member in shape.members.items()}
@@ -63,7 +63,7 @@ def example(shape: Any, depth: int = 0) -> Any:
 
 
 def refused(reader: Reader, asked: Asked) -> list[str]:
-    """What AWS would not take of the requests for a resource."""
+    """Return the validation errors of the requests that create a resource."""
     reader.refused = []
     at_once = {"waitForCapacityTimeout": "0"} if asked.type == "autoscaling:Group" else {}
     KINDS[asked.token].create(reader, Request(inputs={**asked.inputs, **at_once}, tags=asked.tags))

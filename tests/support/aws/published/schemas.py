@@ -1,4 +1,4 @@
-"""CloudFormation's resource schemas, as cfn-lint ships them: what AWS publishes of each property that it takes."""
+"""Validate resource properties against the CloudFormation schemas in cfn-lint."""
 
 import json
 from collections.abc import Iterator, Mapping
@@ -16,28 +16,28 @@ Schema = Mapping[str, Any]
 
 
 def shipped() -> Path:
-    """The folder of the data; importing the package would take seconds."""
+    """Return cfn-lint's schema directory without importing the package, which takes seconds."""
     found = find_spec("cfnlint")
-    assert found and found.origin, "cfn-lint is of the dev group"
+    assert found and found.origin, "cfn-lint is missing; install the dev dependency group"
     return Path(found.origin).parent / "data" / "schemas"
 
 
 @cache
 def published_in(region: str) -> Mapping[str, str]:
-    """Type of a resource → the file of its schema, for all that a region has."""
+    """Return a map from each resource type in a region to the name of its schema file."""
     found: dict[str, str] = json.loads((shipped() / "providers" / f"{region}.json").read_text())
     return found
 
 
 @cache
 def schema_of(kind: str, region: str) -> Schema:
-    """What a region takes for a resource."""
+    """Return the schema of a resource type in a region."""
     found: Schema = json.loads((shipped() / "resources" / f"{published_in(region)[kind]}.json").read_text())
     return found
 
 
 def resolved(schema: Schema, root: Schema) -> Schema:
-    """A schema itself, where another names it."""
+    """Follow `$ref` and return the referenced schema."""
     while "$ref" in schema:
         found: Any = root
         for part in schema["$ref"].split("/")[1:]:
@@ -47,7 +47,7 @@ def resolved(schema: Schema, root: Schema) -> Schema:
 
 
 def matches(validator: Any, pattern: str, value: Any, schema: Any) -> Iterator[ValidationError]:
-    """AWS writes patterns in a dialect that Python's own module does not read."""
+    """Validate `pattern` with the regex module, because `re` does not support AWS's dialect."""
     if isinstance(value, str) and not regex.search(pattern, value):
         yield ValidationError(f"what matches {pattern}")
 
@@ -64,9 +64,9 @@ def excluded(validator: Any, others: Mapping[str, list[str]], value: Any, schema
 
 
 Validator = extend(Draft7Validator, {"pattern": matches, "requiredXor": exactly_one, "dependentExcluded": excluded})
-"""With the words that CloudFormation's schemas have beside JSON Schema's."""
+"""JSON Schema validator with CloudFormation's additional keywords."""
 
 
 def wrong(kind: str, region: str, properties: Mapping[str, Any]) -> Iterator[ValidationError]:
-    """Everything that AWS would refuse of a resource."""
+    """Yield the schema violations in a resource's properties."""
     yield from Validator(schema_of(kind, region)).iter_errors(properties)

@@ -1,4 +1,4 @@
-"""A resource of Pulumi's in CloudFormation's words."""
+"""Translate the inputs of a Pulumi resource to CloudFormation properties."""
 
 import json
 from collections.abc import Iterator, Mapping
@@ -11,7 +11,7 @@ from tests.support.aws.published.schemas import Schema, resolved, schema_of
 
 
 def spell(asked: Asked, region: str) -> "Spelling":
-    """The resource as CloudFormation takes it."""
+    """Translate a resource to its CloudFormation form."""
     spelling = Spelling(COUNTERPARTS.get(asked.type))
     given = {**asked.inputs, "tags": asked.tags} if asked.tags else asked.inputs
     if spelling.counterpart is None:
@@ -26,30 +26,30 @@ def spell(asked: Asked, region: str) -> "Spelling":
 
 @dataclass
 class Spelling:
-    """One resource, and what could be said of it."""
+    """The CloudFormation form of a resource, and which of its properties could be translated."""
 
     counterpart: Counterpart | None
     root: Schema = field(default_factory=dict)
     properties: dict[str, Any] = field(default_factory=dict)
     checked: set[str] = field(default_factory=set)
-    """Pulumi's paths that CloudFormation has a word for."""
+    """Pulumi paths that have a CloudFormation equivalent."""
     unchecked: set[str] = field(default_factory=set)
 
     def place_all(self, given: Mapping[str, Any], path: str, schema: Schema, into: dict[str, Any]) -> None:
-        """Put each property of an object where CloudFormation has it."""
+        """Translate each property of an object and store it in `into`."""
         for name, value in given.items():
             ours = f"{path}.{name}".strip(".")
             theirs = self.find(ours, schema)
             if theirs:
                 self.place(value, ours, theirs, schema, into)
             elif isinstance(inner := only(value), dict) and name != "tags":
-                # An object whose properties CloudFormation has in its owner.
+                # CloudFormation has the properties of this object in its parent.
                 self.place_all(inner, ours, schema, into)
             else:
                 self.unchecked.add(ours)
 
     def find(self, ours: str, schema: Schema) -> str | None:
-        """CloudFormation's word for a property of an object."""
+        """Return the CloudFormation path of a property, or None."""
         assert self.counterpart
         if ours in self.counterpart.spelt:
             return self.counterpart.spelt[ours]
@@ -71,27 +71,27 @@ class Spelling:
 
     @property
     def titles(self) -> Iterator[str]:
-        """What CloudFormation may put before a property: `Type` of a volume is its VolumeType."""
+        """Yield the prefixes that CloudFormation may add to a property name, as in VolumeType for a volume's `type`."""
         assert self.counterpart
         title = self.counterpart.type.rpartition("::")[2]
         yield from (title, title.removeprefix("Backup"), "Log")
 
     def inside(self, schema: Schema, name: str) -> Schema:
-        """The schema of an object's property; of a list, that of its items."""
+        """Return the schema of a property or, for a list, the schema of its items."""
         found = resolved(schema["properties"][name], self.root)
         return resolved(found["items"], self.root) if "items" in found else found
 
     def place(self, value: Any, ours: str, theirs: str, schema: Schema, into: dict[str, Any]) -> None:
-        """Put one property there, making the objects on the way."""
-        *way, last = theirs.split(".")
-        for name in way:
+        """Store a property at its CloudFormation path, creating parent objects as needed."""
+        *parents, last = theirs.split(".")
+        for name in parents:
             listed = "items" in resolved(schema["properties"][name], self.root)
             found = into.setdefault(name, [{}] if listed else {})
             into, schema = found[0] if listed else found, self.inside(schema, name)
         into[last] = self.convert(value, ours, resolved(schema["properties"][last], self.root))
 
     def convert(self, value: Any, ours: str, schema: Schema) -> Any:
-        """A value in the form that CloudFormation takes."""
+        """Convert a value to the type that CloudFormation expects."""
         kinds = schema.get("type", "object" if "properties" in schema else "")
         match value:
             case _ if "array" in kinds:
@@ -100,10 +100,10 @@ class Spelling:
             case str() if "string" not in kinds and value[:1] == "{":
                 return self.convert(json.loads(value), ours, schema)
             case dict() if schema.get("properties"):
-                made: dict[str, Any] = {}
-                self.place_all(value, ours, schema, made)
-                return made
-            case [first, *_]:  # one for each, of which the first is as good as any
+                converted: dict[str, Any] = {}
+                self.place_all(value, ours, schema, converted)
+                return converted
+            case [first, *_]:  # CloudFormation takes a single item, so check the first
                 return self.convert(first, ours, schema)
         self.checked.add(ours)
         if value in ("true", "false") and "boolean" in kinds:
@@ -112,12 +112,12 @@ class Spelling:
 
 
 def only(value: Any) -> Any:
-    """The one item of a list, which is how the blocks of the official provider come."""
+    """Unwrap a single-item list, which is how the official provider represents a block."""
     return value[0] if isinstance(value, list) and len(value) == 1 else value
 
 
 def listed(value: Any, items: Schema) -> list[Any]:
-    """Items of a list, which is a map or a single object in Pulumi."""
+    """Convert a Pulumi map or single object to a CloudFormation list."""
     if isinstance(value, dict):
         key = next((word for word in ("Key", "Name") if {word, "Value"} == set(items.get("properties", {}))), None)
         return [{key: name, "Value": item} for name, item in value.items()] if key else [value]
@@ -125,5 +125,5 @@ def listed(value: Any, items: Schema) -> list[Any]:
 
 
 def plain(word: str) -> str:
-    """A name without what the two write differently."""
+    """Normalise a name by ignoring case and a plural ending."""
     return word.lower().removesuffix("s")

@@ -1,4 +1,4 @@
-"""The stacks that are held against AWS's rules: the repository's own, and what users make of them."""
+"""Stacks that are validated against AWS's rules: the example stacks, and variants that users may configure."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -12,11 +12,11 @@ from tests.support.aws.stacks import NAMES
 from tests.support.program.stacks import settings_of, varied, workers
 
 TAGS = {f"Cost centre {number}".ljust(127, "x"): "é" * 255 for number in range(MAX_TAGS)}
-"""As many as are accepted; the schemas of EKS have room for one character less than its API."""
+"""The maximum number of tags. Keys have 127 characters, because the EKS schemas allow one less than its API."""
 
 CERTIFICATE = "arn:aws:acm:eu-west-1:123456789012:certificate/0123abcd-0123-0123-0123-0123456789ab"
 SCRIPT = Path(__file__).resolve().parents[4] / ".ci/run"
-"""Any."""
+"""Any existing script."""
 
 
 def clients(count: int, *, public: bool = True) -> dict[str, Any]:
@@ -83,4 +83,4 @@ STACKS: Mapping[str, tuple[str, Settings]] = {
     ),
     "EKS, private, for the most clients": varied("dev-eks", loadBalancer=clients(SECURITY_GROUP_RANGES, public=False)),
 }
-"""In words → name and settings."""
+"""Map from a test ID to the stack name and settings."""

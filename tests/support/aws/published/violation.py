@@ -1,4 +1,4 @@
-"""What AWS would refuse, on one line."""
+"""A violation of an AWS rule, formatted as one line."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -10,14 +10,14 @@ SHOWN = 120
 
 @dataclass(frozen=True)
 class Violation:
-    """A property that AWS does not take."""
+    """A property value that AWS would refuse."""
 
     resource: Asked
     property: str
     got: Any
     accepted: str
     rule: str
-    """Where it stands."""
+    """Source that documents the rule."""
 
     def __str__(self) -> str:
         got = repr(self.got)

@@ -1,4 +1,4 @@
-"""What Azure documents of its requests and no model says: sizes, names, and rules between two properties."""
+"""Documented Azure limits that are in no SDK model: sizes, names, and rules that involve two properties."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -22,13 +22,14 @@ METRICS: Mapping[str, tuple[set[str], set[str]]] = {
     "kube_pod_status_phase": ({"Total", "Average"}, {"phase", "namespace", "pod"}),
     "kube_pod_status_ready": ({"Total", "Average"}, {"condition", "namespace", "pod"}),
 }
-"""Of AKS → how they can be aggregated, and by what they can be told apart ("Supported metrics for
-Microsoft.ContainerService/managedClusters")."""
+"""Aggregations and dimensions of each AKS metric, from "Supported metrics for
+Microsoft.ContainerService/managedClusters".
+"""
 
 WINDOWS = {"PT1M", "PT5M", "PT15M", "PT30M", "PT1H", "PT6H", "PT12H"}
 POOL = re.compile(r"[a-z][a-z0-9]{0,11}")
 SOFT_DELETE_DAYS = range(14, 181)
-"""Of a backup vault."""
+"""Allowed soft-delete retention of a backup vault."""
 
 Violation = str
 
@@ -44,7 +45,7 @@ def tags(asked: Asked) -> Iterator[Violation]:
 
 
 def names(asked: Asked) -> Iterator[Violation]:
-    """With what Pulumi adds to them."""
+    """Check the length and characters of names, including the suffix that Pulumi adds."""
     token = f"azure-native:{asked.type}"
     if token in TAKEN:
         longest, taken = TAKEN[token]
@@ -59,13 +60,13 @@ def names(asked: Asked) -> Iterator[Violation]:
 
 def pools(asked: Asked) -> Iterator[Violation]:
     profiles: Sequence[Any] = asked.inputs.get("agentPoolProfiles", [])
-    given = [one["name"] for one in profiles]
+    given = [profile["name"] for profile in profiles]
     given += [asked.inputs["agentPoolName"]] if asked.type == "containerservice:AgentPool" else []
     yield from (f"pool {name}: up to 12 small letters and digits" for name in given if not POOL.fullmatch(name))
 
 
 def spot_pools(asked: Asked) -> Iterator[Violation]:
-    """ "Add an Azure Spot node pool to an AKS cluster", and what AKS answers a pool that asks for more."""
+    """Check the limits in "Add an Azure Spot node pool to an AKS cluster", and those that the AKS API reports."""
     if asked.type != "containerservice:AgentPool" or asked.inputs.get("scaleSetPriority") != "Spot":
         return
     if (asked.inputs.get("upgradeSettings") or {}).get("maxSurge"):
@@ -75,7 +76,7 @@ def spot_pools(asked: Asked) -> Iterator[Violation]:
 
 
 def scaled_pools(asked: Asked) -> Iterator[Violation]:
-    """Either a number or an autoscaler's range; a pool without either has one node."""
+    """Check that a pool has either a count or an autoscaling range. Without either, it has one node."""
     if asked.type != "containerservice:AgentPool":
         return
     given = {name for name in ("count", "minCount", "maxCount") if asked.inputs.get(name) is not None}
@@ -107,7 +108,7 @@ def vaults(asked: Asked) -> Iterator[Violation]:
 
 
 def private_vault(asked: Asked) -> Iterator[Violation]:
-    """ "Add KMS etcd encryption to an AKS cluster", limitations."""
+    """Check the limitations in "Add KMS etcd encryption to an AKS cluster"."""
     kms = (asked.inputs.get("securityProfile") or {}).get("azureKeyVaultKms") or {}
     if (
         kms.get("keyVaultNetworkAccess") == "Private"
@@ -117,7 +118,7 @@ def private_vault(asked: Asked) -> Iterator[Violation]:
 
 
 def broken(everything: Sequence[Asked]) -> Iterator[Violation]:
-    """Everything that a stack asks against these rules."""
+    """Yield every violation of these limits in a stack's resources."""
     for asked in everything:
         for rule in (tags, names, pools, spot_pools, scaled_pools, alerts, vaults, private_vault):
-            yield from (f"{asked.type} {asked.name}: {wrong}" for wrong in rule(asked))
+            yield from (f"{asked.type} {asked.name}: {violation}" for violation in rule(asked))

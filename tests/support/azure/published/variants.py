@@ -1,4 +1,4 @@
-"""The stacks that are held against Azure's rules: the repository's own, and what users make of them."""
+"""Stacks that are validated against Azure's rules: the example stacks, and variants that users may configure."""
 
 from collections.abc import Mapping
 
@@ -31,4 +31,4 @@ STACKS: Mapping[str, tuple[str, Settings]] = {
         network={"cidr": "10.90.0.0/16", "podCidr": "10.128.0.0/14", "serviceCidr": "10.91.0.0/16"},
     ),
 }
-"""In words → name and settings."""
+"""Map from a test ID to the stack name and settings."""

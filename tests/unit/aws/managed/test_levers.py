@@ -1,4 +1,4 @@
-"""The rules that every EKS stack follows, and what its settings change; the stored previews have the values."""
+"""Tests of the rules that every EKS stack follows, and of its settings. The stored previews have the exact values."""
 
 from typing import Any
 
@@ -38,32 +38,32 @@ def cluster(stack: str) -> Registration:
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_the_log_group_is_there_before_the_cluster_under_the_name_that_eks_uses(stack: str) -> None:
+def test_log_group_has_the_eks_name_and_is_created_before_the_cluster(stack: str) -> None:
     assert of(stack, "cloudwatch.LogGroup")[f"{stack}-control-plane"].inputs["name"] == f"/aws/eks/{stack}/cluster"
     assert any("-control-plane" in urn for urn in cluster(stack).dependencies), "EKS would make the group itself"
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_control_plane_and_nodes_have_the_zones_of_the_scenario(stack: str) -> None:
+def test_control_plane_and_nodes_use_the_zones_of_the_scenario(stack: str) -> None:
     subnets = [f"{stack}-private-{zone}-id" for zone in settings_of(stack).topology.zones]
     assert len(subnets) == (2 if stack == "dev-eks" else 3)
     assert cluster(stack).inputs["vpcConfig"]["subnetIds"] == subnets
     assert only(built(stack), "NodeGroup").inputs["subnetIds"] == subnets
 
 
-def test_nodes_are_of_the_type_and_number_that_the_stack_says() -> None:
+def test_node_type_and_count_follow_the_settings() -> None:
     settings = settings_of("small-eks", nodes={"type": "m7g.xlarge", "perZone": 2})
     nodes = only(register("small-eks", settings, aws=Aws(architecture="arm64")), "NodeGroup").inputs
     assert nodes["scalingConfig"]["desiredSize"] == 6
     assert (nodes["instanceTypes"], nodes["amiType"]) == (["m7g.xlarge"], "AL2023_ARM_64_STANDARD")
 
 
-def test_a_node_with_too_little_memory_is_refused_before_anything_is_made() -> None:
+def test_node_type_with_too_little_memory_is_refused() -> None:
     with pytest.raises(pulumi.RunError, match=r"kube-ha:nodes.type: \S+ has 1024 MiB of memory; a node needs 4096"):
         register("small-eks", settings_of("small-eks"), aws=Aws(memory_mib=1024))
 
 
-def test_nodes_are_of_the_first_type_that_all_zones_have_and_stay_so() -> None:
+def test_default_node_type_is_the_first_offered_in_all_zones_and_is_kept() -> None:
     aws = aws_without(("m7a.large", "eu-west-1c"))
     nodes = only(register("small-eks", settings_of("small-eks"), aws=aws), "NodeGroup")
     assert (nodes.inputs["instanceTypes"], nodes.ignore_changes) == (["m7i.large"], ("instanceTypes",))
@@ -72,16 +72,16 @@ def test_nodes_are_of_the_first_type_that_all_zones_have_and_stay_so() -> None:
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_session_manager_finds_a_way_in_through_the_nodes(stack: str) -> None:
+def test_nodes_are_reachable_through_session_manager(stack: str) -> None:
     (template,) = of(stack, "ec2.LaunchTemplate").values()
-    tags = {one["resourceType"]: one["tags"] for one in template.inputs["tagSpecifications"]}
-    assert tags["instance"]["kube-ha:cluster"] == stack, "what `make connect` looks for"
-    attached = {one.inputs["policyArn"] for one in of(stack, "iam.RolePolicyAttachment").values()}
+    tags = {item["resourceType"]: item["tags"] for item in template.inputs["tagSpecifications"]}
+    assert tags["instance"]["kube-ha:cluster"] == stack, "`make connect` finds nodes by this tag"
+    attached = {item.inputs["policyArn"] for item in of(stack, "iam.RolePolicyAttachment").values()}
     assert "arn:aws:iam::aws:policy/AmazonSSMManagedInstanceCore" in attached
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_secrets_logs_backups_and_alarms_are_under_the_stacks_own_key(stack: str) -> None:
+def test_secrets_logs_backups_and_alarms_use_the_stack_key(stack: str) -> None:
     (key,) = of(stack, "kms.Key").values()
     arn = key.inputs["arn"]
     assert key.protect
@@ -100,7 +100,7 @@ def test_nothing_is_public(stack: str) -> None:
     assert "publicAccessCidrs" not in cluster(stack).inputs["vpcConfig"]
 
 
-def test_a_public_endpoint_is_for_the_named_ranges_only() -> None:
+def test_public_endpoint_allows_only_the_configured_ranges() -> None:
     said = {"public": True, "cidrs": ["9.9.9.0/24"]}
     found = register("small-eks", settings_of("small-eks", loadBalancer=said))
     config = only(found, "Cluster").inputs["vpcConfig"]
@@ -108,25 +108,25 @@ def test_a_public_endpoint_is_for_the_named_ranges_only() -> None:
     assert config["endpointPrivateAccess"] is True
 
 
-def test_clients_beside_the_network_reach_a_private_endpoint_too() -> None:
+def test_private_endpoint_allows_the_configured_client_ranges() -> None:
     found = register("small-eks", settings_of("small-eks", loadBalancer={"cidrs": ["10.1.0.0/16"]}))
-    rules = [one.inputs for one in found if one.type.endswith(":SecurityGroupIngressRule")]
+    rules = [item.inputs for item in found if item.type.endswith(":SecurityGroupIngressRule")]
     assert {rule["cidrIpv4"] for rule in rules} == {"10.77.0.0/16", "10.1.0.0/16"}
     assert {(rule["fromPort"], rule["toPort"]) for rule in rules} == {(443, 443)}
     assert only(found, "Cluster").inputs["vpcConfig"]["endpointPublicAccess"] is False
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_nothing_that_nodes_call_needs_the_internet_where_availability_is_the_point(stack: str) -> None:
+def test_highly_available_stacks_have_vpc_endpoints_for_node_traffic(stack: str) -> None:
     endpoints = of(stack, "ec2.VpcEndpoint").values()
     called = {found.inputs["serviceName"].removeprefix("com.amazonaws.eu-west-1.") for found in endpoints}
-    asked = {"ecr.api", "ecr.dkr", "s3", "sts", "ec2", "eks", "eks-auth", "logs", "ssm"}
-    asked |= {"elasticloadbalancing", "autoscaling"}
-    assert called == {"s3"} if stack == "dev-eks" else called >= asked
+    required = {"ecr.api", "ecr.dkr", "s3", "sts", "ec2", "eks", "eks-auth", "logs", "ssm"}
+    required |= {"elasticloadbalancing", "autoscaling"}
+    assert called == {"s3"} if stack == "dev-eks" else called >= required
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_add_ons_come_before_or_after_the_nodes_that_they_need(stack: str) -> None:
+def test_add_ons_are_ordered_before_or_after_the_node_group(stack: str) -> None:
     add_ons = of(stack, "eks.Addon")
     nodes = only(built(stack), "NodeGroup")
     before = {"vpc-cni", "kube-proxy", "eks-pod-identity-agent", "eks-node-monitoring-agent"}
@@ -138,19 +138,19 @@ def test_add_ons_come_before_or_after_the_nodes_that_they_need(stack: str) -> No
         assert waits is (add_on.inputs["addonName"] in after), add_on.name
     awaited = {urn.rsplit("::", 1)[1].removeprefix(f"{stack}-") for urn in nodes.dependencies}
     assert before <= awaited
-    ways_out = {f"private-{zone}" for zone in settings_of(stack).topology.zones}
+    egress_routes = {f"private-{zone}" for zone in settings_of(stack).topology.zones}
     routes = {urn.rsplit("::", 1)[1].removeprefix(f"{stack}-") for urn in nodes.dependencies if ":Route::" in urn}
-    assert ways_out <= routes, "a node without a way out does not join"
+    assert egress_routes <= routes, "a node without an egress route cannot join"
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_somebody_hears_what_goes_wrong(stack: str) -> None:
+def test_every_alarm_notifies_the_stack_topic(stack: str) -> None:
     (topic,) = of(stack, "sns.Topic").values()
-    told = {tuple(alarm.inputs["alarmActions"]) for alarm in of(stack, "cloudwatch.MetricAlarm").values()}
-    assert told == {(topic.inputs["arn"],)}
+    actions = {tuple(alarm.inputs["alarmActions"]) for alarm in of(stack, "cloudwatch.MetricAlarm").values()}
+    assert actions == {(topic.inputs["arn"],)}
 
 
-def test_kubectl_is_whoever_made_the_cluster() -> None:
+def test_kubeconfig_uses_the_deployer_profile_and_role() -> None:
     from kube_ha.components.aws.managed.control_plane import aws_cli_kubeconfig
 
     def user(**said: Any) -> dict[str, Any]:
@@ -165,17 +165,17 @@ def test_kubectl_is_whoever_made_the_cluster() -> None:
     assert deploying["args"][-2:] == ["--role-arn", "arn:last"]
 
 
-def test_administrators_are_named_and_nobody_else_is() -> None:
+def test_only_configured_administrators_get_access_entries() -> None:
     assert not of("prod-eks", "eks.AccessEntry")
-    who = "arn:aws:iam::123456789012:role/admin"
-    found = register("prod-eks", settings_of("prod-eks", administrators=[who]))
-    assert only(found, "AccessEntry").inputs["principalArn"] == who
+    principal = "arn:aws:iam::123456789012:role/admin"
+    found = register("prod-eks", settings_of("prod-eks", administrators=[principal]))
+    assert only(found, "AccessEntry").inputs["principalArn"] == principal
     association = only(found, "AccessPolicyAssociation").inputs
     assert association["policyArn"] == "arn:aws:eks::aws:cluster-access-policy/AmazonEKSClusterAdminPolicy"
     assert association["accessScope"] == {"type": "cluster"}
 
 
-def test_an_administrator_that_iam_does_not_know_is_refused() -> None:
+def test_administrator_that_is_not_an_iam_arn_is_refused() -> None:
     with pytest.raises(
         pulumi.RunError,
         match=r"kube-ha:administrators: invalid value 'ops@example.com'. EKS expects the ARN of an IAM role",
@@ -183,26 +183,26 @@ def test_an_administrator_that_iam_does_not_know_is_refused() -> None:
         register("prod-eks", settings_of("prod-eks", administrators=["ops@example.com"]))
 
 
-def test_a_version_is_asked_for_only_when_it_is_named() -> None:
-    """Of nodes too: EKS leaves them at the version that they were made with."""
+def test_version_is_set_only_when_configured() -> None:
+    """Node groups need the version too, because EKS leaves them at their initial version."""
     named = register("prod-eks", settings_of("prod-eks", kubernetesVersion="1.36", workers=[{"name": "general"}]))
     for found, version in ((built("prod-eks"), None), (named, "1.36")):
-        of_nodes = [one.inputs.get("version") for one in found if one.type.endswith("nodeGroup:NodeGroup")]
-        assert {only(found, "Cluster").inputs.get("version"), *of_nodes} == {version}
-        assert of_nodes
+        node_versions = [item.inputs.get("version") for item in found if item.type.endswith("nodeGroup:NodeGroup")]
+        assert {only(found, "Cluster").inputs.get("version"), *node_versions} == {version}
+        assert node_versions
 
 
-def test_add_ons_follow_the_version_that_is_named() -> None:
-    """EKS leaves them as they were made, and refuses an upgrade in the end."""
+def test_add_on_versions_follow_the_configured_kubernetes_version() -> None:
+    """EKS does not upgrade add-ons by itself, and eventually refuses to upgrade the cluster."""
     named = register("prod-eks", settings_of("prod-eks", kubernetesVersion="1.36"))
-    add_ons = [one.inputs for one in named if one.type.endswith("addon:Addon")]
+    add_ons = [item.inputs for item in named if item.type.endswith("addon:Addon")]
     assert len(add_ons) == len(of("prod-eks", "eks.Addon"))
-    assert all(one.get("addonVersion") == f"{one['addonName']} for 1.36" for one in add_ons)
-    assert not any("addonVersion" in one.inputs for one in of("prod-eks", "eks.Addon").values())
+    assert all(item.get("addonVersion") == f"{item['addonName']} for 1.36" for item in add_ons)
+    assert not any("addonVersion" in item.inputs for item in of("prod-eks", "eks.Addon").values())
 
 
 @pytest.mark.parametrize(("failover", "seconds"), [(PUBLIC, 60), (PRIVATE, 90)])
-def test_a_name_moves_to_the_other_cluster_in_the_time_that_is_declared(failover: Any, seconds: int) -> None:
+def test_dns_failover_takes_the_declared_time(failover: Any, seconds: int) -> None:
     found = register("small-eks", settings_of("small-eks", dns={"failover": failover}))
     record = only(found, "Record").inputs
     assert record["failoverRoutingPolicies"] == [{"type": failover["role"].upper()}]
@@ -210,21 +210,21 @@ def test_a_name_moves_to_the_other_cluster_in_the_time_that_is_declared(failover
     check = only(found, "HealthCheck").inputs
     if "healthPath" in failover:
         assert (check["type"], check["resourcePath"]) == ("HTTPS", "/healthz")
-        noticed = check["requestInterval"] * check["failureThreshold"]
+        detection_seconds = check["requestInterval"] * check["failureThreshold"]
     else:
         assert (check["type"], check["insufficientDataHealthStatus"]) == ("CLOUDWATCH_METRIC", "Unhealthy")
-        (alarm,) = (one.inputs for one in found if one.name == "small-eks-failover" and "metricName" in one.inputs)
+        (alarm,) = (item.inputs for item in found if item.name == "small-eks-failover" and "metricName" in item.inputs)
         assert alarm["dimensions"] == {
             "LoadBalancer": "net/shop/50dc6c495c0c9188",
             "TargetGroup": "targetgroup/shop/73e2d6bc24d8a067",
         }
-        noticed = alarm["period"] * alarm["evaluationPeriods"]
-    (component,) = (one for one in found if one.type == "kube-ha:aws:DnsFailover")
-    assert component.inputs["failoverSeconds"] == noticed + record["ttl"] == seconds
+        detection_seconds = alarm["period"] * alarm["evaluationPeriods"]
+    (component,) = (item for item in found if item.type == "kube-ha:aws:DnsFailover")
+    assert component.inputs["failoverSeconds"] == detection_seconds + record["ttl"] == seconds
 
 
 @pytest.mark.parametrize("failover", [PUBLIC, PRIVATE])
-def test_the_times_of_a_failover_that_are_written_down_are_those_that_are_computed(failover: Any) -> None:
+def test_documented_failover_times_match_the_computed_times(failover: Any) -> None:
     from kube_ha.components.aws.managed.dns_failover import failover_seconds
 
     seconds = failover_seconds(FailoverSettings.model_validate(failover))

@@ -1,4 +1,4 @@
-"""Groups of workers on EKS."""
+"""Tests of worker groups on EKS."""
 
 from typing import Any
 
@@ -19,11 +19,11 @@ def settings(**said: Any) -> Settings:
 
 
 def groups(settings: Settings, aws: Aws | None = None) -> dict[str, Registration]:
-    """By their names in the program."""
+    """Return the node groups by Pulumi resource name."""
     return of_type(register("small-eks", settings, aws=aws), "NodeGroup")
 
 
-def test_a_group_is_a_managed_group_of_nodes_beside_that_of_the_cluster() -> None:
+def test_each_worker_group_is_an_additional_managed_node_group() -> None:
     found = groups(settings())
     assert set(found) == {"small-eks-nodes", GENERAL, BATCH}
     general, batch = found[GENERAL].inputs, found[BATCH].inputs
@@ -37,21 +37,25 @@ def test_a_group_is_a_managed_group_of_nodes_beside_that_of_the_cluster() -> Non
         {"key": "slow", "value": "", "effect": "PREFER_NO_SCHEDULE"},
         {"key": "old", "value": "", "effect": "NO_EXECUTE"},
     ]
-    assert {one.inputs["nodeRoleArn"] for one in found.values()} == {general["nodeRoleArn"]}
-    assert {one.inputs["updateConfig"]["maxUnavailable"] for one in found.values()} == {1}
+    assert {item.inputs["nodeRoleArn"] for item in found.values()} == {general["nodeRoleArn"]}
+    assert {item.inputs["updateConfig"]["maxUnavailable"] for item in found.values()} == {1}
 
 
-def test_machines_of_a_group_carry_the_users_tags_and_have_encrypted_disks() -> None:
-    made = register("small-eks", settings(tags={"team": "shop"}))
-    (template,) = (one.inputs for one in made if one.type.endswith(":LaunchTemplate") and one.name == BATCH)
-    assert {one["resourceType"] for one in template["tagSpecifications"]} == {"instance", "volume", "network-interface"}
-    assert all(one["tags"]["team"] == "shop" for one in template["tagSpecifications"])
+def test_workers_have_user_tags_and_encrypted_disks() -> None:
+    resources = register("small-eks", settings(tags={"team": "shop"}))
+    (template,) = (item.inputs for item in resources if item.type.endswith(":LaunchTemplate") and item.name == BATCH)
+    assert {item["resourceType"] for item in template["tagSpecifications"]} == {
+        "instance",
+        "volume",
+        "network-interface",
+    }
+    assert all(item["tags"]["team"] == "shop" for item in template["tagSpecifications"])
     (disk,) = template["blockDeviceMappings"]
     assert disk["ebs"]["encrypted"] == "true"
 
 
 class Standing(Aws):
-    """An account in which an autoscaler has made a group of this range larger."""
+    """An account with an existing node group that the autoscaler has scaled to `now` nodes."""
 
     def __init__(self, name: str, fewest: int, most: int, now: int) -> None:
         super().__init__()
@@ -66,8 +70,8 @@ class Standing(Aws):
         }
 
 
-def test_an_autoscaler_alone_says_how_many_nodes_there_are() -> None:
-    """The provider sends the number along with a new range, and only then."""
+def test_update_keeps_the_size_set_by_the_autoscaler() -> None:
+    """The provider sends the desired size only together with a changed range."""
     first = groups(settings())[BATCH]
     name = first.inputs["nodeGroupName"]
     assert first.inputs["scalingConfig"] == {"minSize": 1, "desiredSize": 1, "maxSize": 10}
@@ -79,23 +83,25 @@ def test_an_autoscaler_alone_says_how_many_nodes_there_are() -> None:
     assert (wider.inputs["scalingConfig"]["desiredSize"], wider.ignore_changes) == (7, ())
 
 
-def test_a_group_of_other_machines_begins_as_large_as_the_one_that_it_replaces() -> None:
+def test_replacement_group_starts_at_the_size_of_the_old_group() -> None:
     found = groups(settings(), Standing("another", 1, 10, 7))[BATCH]
     assert (found.inputs["scalingConfig"]["desiredSize"], found.ignore_changes) == (7, ())
 
 
-def test_a_group_without_machines_has_the_room_that_eks_asks_for() -> None:
+def test_empty_group_has_the_max_size_of_one_that_eks_requires() -> None:
     empty = groups(settings(workers=[{"name": "general", "count": 0}]))[GENERAL]
     assert empty.inputs["scalingConfig"] == {"minSize": 0, "desiredSize": 0, "maxSize": 1}
 
 
-def test_missing_nodes_of_a_group_raise_an_alarm_and_missing_spot_machines_do_not() -> None:
-    made = register("small-eks", settings())
-    (alarm,) = (one.inputs for one in made if one.name == "small-eks-nodes" and one.type.endswith(":MetricAlarm"))
+def test_node_count_alarm_includes_workers_but_not_spot_instances() -> None:
+    resources = register("small-eks", settings())
+    (alarm,) = (
+        item.inputs for item in resources if item.name == "small-eks-nodes" and item.type.endswith(":MetricAlarm")
+    )
     assert alarm["threshold"] == 3 + 3
 
 
-def test_types_of_two_architectures_are_refused_before_anything_is_made() -> None:
+def test_group_with_mixed_architectures_is_refused() -> None:
     aws = Aws()
 
     def described(asked: dict[str, Any]) -> dict[str, Any]:
