@@ -31,7 +31,7 @@ def test_member_with_an_altered_value_is_detected_and_rebuilt(three: Machines) -
         three, "three voters, one value differs", "compaction compares hashes", "CORRUPT alarm, rebuilt, cleared"
     ):
         alter(database(three, name))
-        eventually(lambda: compared(three, name, before), "the member is another")
+        eventually(lambda: compared(three, name, before), "the member has a new ID")
         rebuilt(three, name, before)
     assert not cluster(three.machines[name]).etcdctl.alarms((client_url(three.machines[name].machine.address),))
     assert three.value("marker", by=name) == MARKER.decode()
@@ -48,12 +48,14 @@ def test_member_with_an_unreadable_database_is_rebuilt(three: Machines) -> None:
 
 
 def test_corruption_without_an_identified_member_is_left_to_the_operator(three: Machines) -> None:
-    with case(three, "three voters", "CORRUPT without a majority that agrees", "said, nobody rebuilt, cleared by hand"):
+    with case(
+        three, "three voters", "CORRUPT without a majority that agrees", "reported, not rebuilt, cleared by hand"
+    ):
         before = three.listed("member-1")
         with three.client() as client:
             assert client.raise_alarm(0, AlarmKind.CORRUPT)
         for name in three.names:
-            three.await_said(name, "make restore")
+            three.await_said(name, "kube-ha restore")
         assert three.listed("member-1") == before
         three.etcdctl("member-1", "alarm", "disarm")
         three.heal()

@@ -95,6 +95,6 @@ def test_member_that_dies_during_scale_down_is_removed_by_the_others(machines: M
         machines.die("member-5")
         kept = resize(machines, 3)
         eventually(lambda: machines.voters() == set(kept), "three voters")
-        eventually(lambda: machines.whole(kept), "all three are well")
+        eventually(lambda: machines.whole(kept), "all three are healthy")
     assert set(machines.record().members) == set(kept)
-    machines.await_said("member-4", "the stack has no member-4 any more")
+    machines.await_said("member-4", "member-4 was removed from the stack")

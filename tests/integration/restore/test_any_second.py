@@ -45,7 +45,7 @@ def test_restore_to_the_second_before_a_deletion(writing: Restorable, capsys: py
     writing.etcdctl("member-1", "del", "--prefix", "shop/")
     await_kept(writing, "after")
     assert writing.restore(at=before.isoformat(), yes=True) == 0
-    assert "then      all until" in capsys.readouterr().err
+    assert "replay    all changes until" in capsys.readouterr().err
     writing.heal()
     assert writing.value("shop/a") == "2"
     assert writing.value("after") == ""
@@ -65,7 +65,7 @@ def test_changes_after_a_gap_are_skipped_and_reported(writing: Restorable, capsy
     writing.store.delete(KEYS.segment(deleted))
     assert writing.restore(dry_run=True) == 0
     output = " ".join(capsys.readouterr().err.split())
-    assert f"revisions {deleted.first} to {deleted.last} were not kept" in output
+    assert f"revisions {deleted.first} to {deleted.last} were not recorded" in output
 
 
 def test_replay_stops_at_a_corrupt_segment_and_refuses_a_missing_revision(
@@ -78,7 +78,7 @@ def test_replay_stops_at_a_corrupt_segment_and_refuses_a_missing_revision(
     writing.store.put(KEYS.segment(second), content[:-9])
     assert writing.restore(dry_run=True) == 0
     output = " ".join(capsys.readouterr().err.split())
-    assert f"revision {first.last}; {second.name} is damaged" in output
+    assert f"revision {first.last}; change log segment {second.name} is damaged" in output
     writing.store.put(KEYS.segment(second), content)
     with pytest.raises(RefusedError, match=f"revision {second.first} is missing"):
         writing.restore(dry_run=True)

@@ -38,7 +38,7 @@ def test_data_loss_matches_the_dry_run(machines: Restorable, capsys: pytest.Capt
     with pytest.raises(CloudError):
         machines.store.get(Keys(UID).restore)
     assert machines.restore(yes=True) == 0
-    lost = re.search(r"lost (\d+) revisions; kept aside", words := said(capsys))
+    lost = re.search(r"discarded (\d+) revisions\. The members keep the old data", words := said(capsys))
     assert lost is not None, words
     assert lost[1] == predicted[1] == "5"
     machines.heal()
@@ -51,13 +51,13 @@ def test_data_loss_matches_the_dry_run(machines: Restorable, capsys: pytest.Capt
 
 def test_second_restore_is_refused_unless_it_supersedes_the_first(machines: Restorable) -> None:
     machines.put("k", "v")
-    with restoring(machines, "two of three without the store", "SUPERSEDE=1", "the later order") as snapshot:
+    with restoring(machines, "two of three without the store", "--supersede", "the later order") as snapshot:
         others = [machines.machines[name].cloud for name in ("member-2", "member-3")]
         for cloud in others:
             cloud.down = True  # type: ignore[attr-defined]
         order = machines.order(snapshot)
         eventually(lambda: machines.progress(order).prepared == {"member-1"}, "it waits for the others")
-        with pytest.raises(RefusedError, match=r"runs: 1 of 2 members have the snapshot.*SUPERSEDE=1"):
+        with pytest.raises(RefusedError, match=r"in progress: 1 of 2 members have the snapshot.*--supersede"):
             machines.restore(yes=True)
         for cloud in others:
             cloud.down = False  # type: ignore[attr-defined]
@@ -75,10 +75,10 @@ def test_restore_of_a_corrupt_snapshot_fails_without_affecting_the_cluster(
     content = machines.content(snapshot)
     machines.damage(snapshot, content[:5000] + b"?" + content[5001:])
     assert machines.restore(yes=True) == 1
-    assert "nothing was stopped, nothing is lost" in said(capsys)
+    assert "Nothing was stopped and no data was lost" in said(capsys)
     machines.heal()
     assert machines.value("k") == "v"
-    assert machines.restore(dry_run=True) == 0, "an order that is void is in nobody's way"
+    assert machines.restore(dry_run=True) == 0, "a withdrawn order must not block the next restore"
 
 
 def test_invalid_restore_is_refused_before_the_order_is_written(
@@ -94,11 +94,11 @@ def test_invalid_restore_is_refused_before_the_order_is_written(
         with pytest.raises(CloudError):
             machines.store.get(Keys(UID).restore)
 
-    refused("there is no such snapshot; the newest are", snapshot="20200101T000000Z-1")
-    refused("confirming it takes a terminal; YES=1 answers", yes=False)
+    refused("not found. The newest snapshots are", snapshot="20200101T000000Z-1")
+    refused("confirmation requires a terminal.*--yes", yes=False)
     with monkeypatch.context() as patch:
         patch.setattr(time, "time", lambda: snapshot.time - 3600.0)
-        refused("a clock jumped")
+        refused("ahead of this workstation's clock")
     with monkeypatch.context() as patch:
         patch.setattr(machines.store, "put", Mock(side_effect=AccessDeniedError("403: not yours to write")))
         refused("403: not yours to write", AccessDeniedError)
@@ -116,6 +116,6 @@ def test_invalid_restore_is_refused_before_the_order_is_written(
     rewritten(etcd="3.10.0")
     refused(r"was written by etcd 3\.10\.0")
     rewritten(uid="u2")
-    refused("is of cluster u2, not of u1")
+    refused("belongs to cluster u2, expected u1")
     rewritten(bytes=metadata.bytes + 1)
-    refused("bytes were written, the object store has")
+    refused("bytes, but the stored object has")

@@ -23,8 +23,8 @@ def test_restore_loads_the_snapshot_and_sets_old_data_aside(machines: Restorable
         machines.await_finished(machines.order(snapshot))
         machines.heal()
     assert machines.values("k") == {"before"}
-    assert machines.value("/registry/masterleases/10.0.0.1") == "", "it says where API servers of another time are"
-    assert int(machines.status("member-1").revision) > 1_000_000_000, "watches of before must not go on"
+    assert machines.value("/registry/masterleases/10.0.0.1") == "", "stale API server leases must be deleted"
+    assert int(machines.status("member-1").revision) > 1_000_000_000, "old watches must not resume"
     assert (machines.record().generation, machines.record().state) == (2, State.FORMED)
     for name in machines.names:
         (kept,) = (machines.volume(name) / "set-aside").iterdir()
@@ -93,8 +93,8 @@ def test_corrupt_snapshot_does_not_stop_any_member(machines: Restorable, damage:
             "another": another,
         }[damage])  # fmt: skip
         order = machines.order(snapshot)
-        eventually(lambda: machines.progress(order).is_impossible, "they say that they cannot")
-        eventually(is_void, "nobody has to obey it any more")
+        eventually(lambda: machines.progress(order).is_impossible, "the members report the failure")
+        eventually(is_void, "the order is withdrawn")
         machines.heal()
     assert (machines.listed("member-1"), [machines.pid(name) for name in machines.names]) == before
     assert machines.value("k") == "v"
@@ -117,7 +117,9 @@ def test_restore_recovers_the_cluster_after_all_disks_are_lost(machines: Restora
 
 def test_restore_resumes_after_an_object_store_outage(machines: Restorable) -> None:
     machines.put("k", "before")
-    with restoring(machines, "three voters", "restore; the store is silent a while", "done when it speaks") as snapshot:
+    with restoring(
+        machines, "three voters", "restore; the store is silent a while", "done when it is back"
+    ) as snapshot:
         machines.put("k", "after")
         order = machines.order(snapshot)
         eventually(lambda: bool(machines.progress(order).prepared), "somebody has the snapshot")
@@ -161,7 +163,7 @@ def test_full_disk_is_reported_and_does_not_stop_any_member(
     with restoring(machines, "three voters, disks full", "restore", "refused, nobody stopped") as snapshot:
         monkeypatch.setattr(type(machines.store), "download", Mock(side_effect=OSError(28, "No space left on device")))
         order = machines.order(snapshot)
-        eventually(lambda: machines.progress(order).is_impossible, "they say that they cannot")
+        eventually(lambda: machines.progress(order).is_impossible, "the members report the failure")
         assert all("No space left on device" in reason for reason in machines.progress(order).failed.values())
         machines.heal()
     assert machines.value("k") == "v"

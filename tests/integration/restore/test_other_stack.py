@@ -43,14 +43,14 @@ def test_corrupt_file_and_corrupt_snapshot_are_refused(machines: Restorable, tmp
     snapshot = machines.snapshot()
     content = machines.content(snapshot)
     file.write_bytes(content[:5000] + b"?" + content[5001:])
-    with pytest.raises(RefusedError, match="bytes are missing or were changed"):
+    with pytest.raises(RefusedError, match="is truncated or modified"):
         machines.restore(source=file, yes=True)
     with pytest.raises(RefusedError, match="No such file"):
         machines.restore(source=tmp_path / "none.db", yes=True)
-    with pytest.raises(RefusedError, match="give one of them"):
+    with pytest.raises(RefusedError, match="--from cannot be combined with --snapshot"):
         machines.restore(source=file, snapshot=snapshot.name, yes=True)
     machines.damage(snapshot, file.read_bytes())
-    with pytest.raises(RefusedError, match="bytes are missing or were changed"):
+    with pytest.raises(RefusedError, match="is truncated or modified"):
         fetch(machines.memory, None, tmp_path / "fetched.db")
     assert [path.name for path in tmp_path.iterdir() if "fetched" in path.name] == []
 
@@ -75,7 +75,7 @@ def test_file_encrypted_with_an_unknown_key_is_refused_before_any_change(
     capsys.readouterr()
     assert machines.restore(source=file, dry_run=True) == 0
     stderr = capsys.readouterr().err
-    assert "the stack's own open its Secrets" in stderr
+    assert "the stack's key decrypts the snapshot's Secrets" in stderr
     assert "Nodes: old-worker\n" in stderr
     keep_key(machines, bytes(32), key1=BOX_KEY, key2=bytes(32))
     assert machines.restore(source=file, dry_run=True) == 0, "the file is from before a rotation"

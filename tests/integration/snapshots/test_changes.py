@@ -55,8 +55,7 @@ def test_next_member_uploads_when_the_first_cannot(kept: Kept, monkeypatch: pyte
         kept.etcdctl("put", "/registry/a", "x")
         time.sleep(4.5)
         uploaded = {
-            item.name: kept.gauge(item.address, change_writer.UPLOADED_REVISION_GAUGE, 0)
-            for item in kept.world.members
+            item.name: kept.gauge(item.address, change_writer.UPLOADED_REVISION_GAUGE, 0) for item in kept.world.members
         }
         return [name for name, revision in uploaded.items() if revision == kept.revision()]
 
@@ -120,17 +119,17 @@ def test_gap_is_reported_and_closed_by_a_new_snapshot(kept: Kept) -> None:
     context, other = kept.world.context("member-1"), snapshot_lock(kept.world.context("member-2"))
     with (
         other.hold("test", 60),
-        pytest.raises(StepError, match=f"from revision {snapshot.revision + 1} to {snapshot.revision + 4} "),
+        pytest.raises(StepError, match=f"revisions {snapshot.revision + 1} to {snapshot.revision + 4} "),
     ):
         Changes().round(context)
-    assert "is in no snapshot and was not kept" in context.warnings["changes"]
+    assert "are missing from the snapshots and the change log" in context.warnings["changes"]
     with kept.written_by("member-1"):
         eventually(lambda: len(store(context).catalogue().snapshots) == 2, "another snapshot")
         kept.etcdctl("put", "/registry/a", "after")
         newest = store(context).catalogue().newest
         assert newest is not None
         kept.await_kept(newest, end := kept.revision())
-        eventually(lambda: "changes" not in context.warnings, "the gap is no concern any more")
+        eventually(lambda: "changes" not in context.warnings, "the warning is cleared")
     assert hash_of(TOOLS, kept.replayed(newest, end), end)[0] == kept.live_hash(end)
 
 
@@ -181,7 +180,7 @@ def test_change_log_verification_detects_altered_changes(kept: Kept) -> None:
         packing.add(field(2, field(1, b"/registry/a") + field(3, revision) + field(5, b"else")), revision, segment.time)
     kept.world.bucket.delete(KEYS.segment(segment), force=True)
     context.cloud.put(KEYS.segment(segment), packing.finish()[1])
-    assert "give something else than" in str(verify_change_log(context, third.name))
+    assert "does not reproduce" in str(verify_change_log(context, third.name))
 
 
 def test_slow_watch_reader_uses_bounded_memory(kept: Kept) -> None:

@@ -26,7 +26,7 @@ pytestmark = pytest.mark.timeout(400)
 def test_drill_verifies_a_valid_snapshot_and_cleans_up(live: Live) -> None:
     proof = live.proof(live.filled)
     assert proof.proven, proof.message
-    assert "changed since" in proof.message
+    assert "changed after the snapshot" in proof.message
     assert "kube_ha_restore_drill_proven 1" in live.context.metrics.render()
     assert "proof" not in live.context.warnings
 
@@ -47,7 +47,7 @@ def test_drill_detects_a_corrupt_snapshot(live: Live, damage: Callable[[bytes], 
 def test_drill_detects_a_snapshot_of_another_cluster(live: Live) -> None:
     proof = live.proof(live.empty)
     assert not proof.proven
-    assert "of another cluster" in proof.message
+    assert "from another cluster" in proof.message
 
 
 def test_drill_detects_a_lost_encryption_key(live: Live, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -86,7 +86,7 @@ def test_corrupt_newest_snapshot_raises_a_warning(live: Live) -> None:
     content = cloud.get(KEYS.database(live.filled))[0]
     cloud.put(KEYS.database(live.filled), flipped(content))
     live.proof(live.filled)
-    assert "is not good" in live.context.warnings["proof"]
+    assert "failed its restore test" in live.context.warnings["proof"]
     assert "kube_ha_restore_drill_proven 0" in live.context.metrics.render()
     cloud.put(KEYS.database(live.filled), content)
     live.proof(live.filled)
@@ -100,22 +100,22 @@ def test_undelete_restores_missing_objects_and_keeps_existing_ones(live: Live) -
     context, request = live.context, Request(id="r", namespace="default", snapshot=live.filled)
     planned = undelete.handle_request(context, request)
     assert planned.error is None
-    assert planned.report[0] == "brings back 1 Secret"
+    assert planned.report[0] == "would recover 1 Secret"
     assert live.kubectl.get("secret", "login") is None, "nothing is made before it was confirmed"
     done = undelete.handle_request(context, request.model_copy(update={"carry_out": True}))
-    assert done.report == ("brought back 1 Secret",)
+    assert done.report == ("recovered 1 Secret",)
     assert live.kubectl("get", "secret", "login", "--output=jsonpath={.data.password}") == "dg=="
     assert live.kubectl("get", "configmap", "settings", "--output=jsonpath={.data.k}") == "mine"
-    assert undelete.handle_request(context, request).report == ("brings back nothing",)
+    assert undelete.handle_request(context, request).report == ("would recover nothing",)
 
 
 @pytest.mark.parametrize(
     ("asked", "words"),
     [
-        ({"namespace": "--all-namespaces"}, "NAMESPACE=--all-namespaces: no name of a namespace"),
-        ({"object": "web", "namespace": "default"}, "accepted: kind/name"),
-        ({}, "nothing is named"),
-        ({"namespace": "never-there"}, "namespace never-there: not in "),
+        ({"namespace": "--all-namespaces"}, "--namespace --all-namespaces: invalid namespace name"),
+        ({"object": "web", "namespace": "default"}, "expected kind/name"),
+        ({}, "nothing is selected"),
+        ({"namespace": "never-there"}, "namespace never-there: not found in "),
     ],
 )
 def test_invalid_undelete_request_returns_an_error(live: Live, asked: dict[str, str], words: str) -> None:

@@ -197,7 +197,7 @@ def test_clock_skew_prevents_taking_and_deleting_snapshots(
     monkeypatch.setattr(SnapshotStore, "clock", lambda self, written: now())
     world.round(name)
     assert snapshots(world) == before
-    assert "clock is +31536000 s off" in world.context(name).warnings["clock"]
+    assert "clock differs from the object store's clock by +31536000 s" in world.context(name).warnings["clock"]
     monkeypatch.undo()
     world.snapshots.clear()
     age(world.bucket, before[0], "u1", PLAN.interval_seconds)
@@ -236,5 +236,5 @@ def test_metadata_of_another_cluster_is_refused(world: SnapshotWorld, name: str)
     (taken,) = snapshots(world)
     store = world.store_of("member-1")
     store.put(KEYS.metadata(taken), store.get(KEYS.metadata(taken))[0].replace(b'"u1"', b'"u2"'))
-    with pytest.raises(BrokenSnapshotError, match="is of cluster u2, not of u1"):
+    with pytest.raises(BrokenSnapshotError, match="belongs to cluster u2, expected u1"):
         SnapshotStore(store, "u1").metadata(taken)

@@ -107,7 +107,7 @@ def test_row_9_empty_disk_without_quorum_never_forms_a_second_cluster(stack: Sta
 
 
 def removed(stack: Stack, asked: str, identity: str) -> bool:
-    """Try to remove a member and return whether it is gone. etcd refuses until the others have been connected for 5 s."""
+    """Try to remove a member. Return whether it is gone. etcd refuses until the others have been connected for 5 s."""
     with suppress(InjectionError):
         stack.etcdctl(asked, "member", "remove", identity)
     return identity not in stack.member_ids(asked).values()

@@ -106,7 +106,7 @@ class Machines(World):
         return closing(Kv(self.machines[name], self.machines[name].machine.address))
 
     def await_said(self, name: str, words: str) -> None:
-        eventually(lambda: words in self.agents[name].said, f"{name} says {words!r}")
+        eventually(lambda: words in self.agents[name].said, f"{name} reports {words!r}")
 
     def data(self, name: str) -> Path:
         """Return etcd's data directory."""
@@ -135,7 +135,7 @@ class Machines(World):
                         leaders.append(name)
             return bool(leaders)
 
-        eventually(leads, "somebody leads")
+        eventually(leads, "a leader is elected")
         return leaders[0]
 
     def follower(self) -> str:
@@ -166,12 +166,12 @@ class Machines(World):
 
     def heal(self, seconds: float = SLOW) -> None:
         """Wait until the cluster has repaired itself."""
-        assert wait_until(self.whole, seconds, 0.1), f"not whole within {seconds:g} s: {self.words()}"
+        assert wait_until(self.whole, seconds, 0.1), f"not healthy within {seconds:g} s: {self.words()}"
 
     def words(self) -> str:
         """Describe the state of each machine, for failure messages."""
         return "; ".join(
-            f"{name}: {agent.said or 'well'}, {'serves' if self.serving(name) else 'does not serve'},"
+            f"{name}: {agent.said or 'healthy'}, {'serves' if self.serving(name) else 'does not serve'},"
             f" has {sorted(path.name for path in self.volume(name).iterdir())}"
             for name, agent in self.agents.items()
         )

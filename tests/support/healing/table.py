@@ -30,4 +30,4 @@ def lines(rows: Sequence[Row]) -> Iterator[str]:
         lost = f"{row.lost}" if row.after_snapshot is None else f"{row.lost}*"
         yield LINE.format(row.start, row.action, row.end, f"{row.seconds:.1f}", row.acknowledged, lost)
     if any(row.after_snapshot is not None for row in rows):
-        yield "* all of what was acknowledged after the snapshot that was restored, and nothing else"
+        yield "* exactly the writes acknowledged after the restored snapshot"

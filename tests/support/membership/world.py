@@ -1,7 +1,8 @@
-"""A model of an etcd cluster for membership tests: disks, an object store, network partitions and Raft logs. Each disk
-has a log that contains the configuration. A member can lead if it reaches a majority of its voters whose logs are no
-longer than its own. Every possible leader must have all entries committed in its generation. This one invariant detects
-both split brain and lost writes.
+"""A model of an etcd cluster for membership tests: disks, an object store, network partitions and Raft logs.
+
+Each disk has a log that contains the configuration. A member can lead if it reaches a majority of its voters whose logs
+are no longer than its own. Every possible leader must have all entries committed in its generation. This one invariant
+detects both split brain and lost writes.
 """
 
 import itertools
@@ -167,9 +168,7 @@ class Etcd:
     def remove(self, member_id: int) -> None:
         now, generation = self._configuration()
         voters = now.voters - {member_id}
-        alive = {
-            self.world.running[name].member_id for name in self.world.group(self.owner, generation)
-        }
+        alive = {self.world.running[name].member_id for name in self.world.group(self.owner, generation)}
         if len(voters & alive) <= len(voters) // 2:
             raise NotYetError("unhealthy cluster")
         urls = tuple(entry for entry in now.urls if entry[0] != member_id)

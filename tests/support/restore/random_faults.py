@@ -1,7 +1,7 @@
-"""Kills, lost and found disks, cuts, silent stores and restores at random over real etcd processes, by a seed.
+"""Seeded random faults on real etcd processes: crashes, disk loss, partitions, store outages and restores.
 
-Never two clusters of one generation, never a lost write other than by a restore, and what a restore loses is what came
-after its snapshot. By hand:
+There must never be two clusters of one generation. Only a restore may lose writes, and only writes made after its
+snapshot. To run the test by hand:
 
     unshare --net python -m tests.support.restore.random_faults --seed 7 --seconds 120
 """
@@ -83,10 +83,10 @@ class Run:
         self.lost_disks.clear()
         self.snapshot()
         if self.draw.random() < 0.3:
-            self.done.append("restore of a whole cluster")
+            self.done.append("restore of a healthy cluster")
             self.restore()
             self.machines.heal()
-        return f"{time.monotonic() - begun:5.1f} s to whole after: {'; '.join(self.done)}"
+        return f"{time.monotonic() - begun:5.1f} s to recover from: {'; '.join(self.done)}"
 
     def fault(self) -> str:
         """Inject one random fault and pause for a random time."""
@@ -154,7 +154,7 @@ def main(seed: int, seconds: float) -> None:
                 try:
                     print(f"seed {seed}: {run.episode()}", flush=True)
                 except AssertionError:
-                    print(f"seed {seed}: not whole after: {'; '.join(run.done)}", flush=True)
+                    print(f"seed {seed}: not healthy after: {'; '.join(run.done)}", flush=True)
                     raise
                 episodes += 1
             writer.stop()
@@ -164,7 +164,7 @@ def main(seed: int, seconds: float) -> None:
     known = [write for write in writer.acknowledged.values() if run.history.holds(write)]
     print(
         f"seed {seed}: {episodes} episodes, {run.restores} restores, {len(writer.acknowledged)} acknowledged writes,"
-        f" {len(known)} of them in the history that is, none lost"
+        f" {len(known)} of them in the current history, none lost"
     )
 
 

@@ -109,7 +109,7 @@ def taken(world: SnapshotWorld, kept: dict[str, bytes]) -> str:
 
 @pytest.fixture(scope="module")
 def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Live]:
-    """Take one snapshot before the API server starts and one with a Secret and a ConfigMap. Then change the ConfigMap."""
+    """Take a snapshot before the API server starts and one with a Secret and a ConfigMap. Then edit the ConfigMap."""
     formed.clear()
     if shutil.disk_usage(formed.folder).free < 2 * 1024**3:
         pytest.skip("needs 2 GiB of disk")
@@ -118,7 +118,7 @@ def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Ite
     patch = pytest.MonkeyPatch()
     patch.setattr("kube_ha.node.agent.backup.snapshots.FIRST_ROUNDS", -10)
     for step in (restore_drill, undelete):
-        patch.setattr(step, "kit", lambda context: inputs)
+        patch.setattr(step, "control_plane_inputs", lambda context: inputs)
     empty = taken(formed, kept)
     write_credentials(inputs, folder)
     (port,) = free_ports(1)
@@ -133,7 +133,7 @@ def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Ite
             kubectl = Kubectl(inputs.kubectl, folder / "kubeconfig", f"https://{HOST}:{port}")
             wait_until_ready(kubectl, {"API server": server}, folder)
             for step in (restore_drill, undelete):
-                patch.setattr(step, "local", lambda context: kubectl)
+                patch.setattr(step, "local_kubectl", lambda context: kubectl)
             eventually(lambda: all(kubectl.get("namespace", name) for name in ("default", "kube-system")), "namespaces")
             kubectl("create", "secret", "generic", "login", "--from-literal=password=v")
             kubectl("create", "configmap", "settings", "--from-literal=k=v")

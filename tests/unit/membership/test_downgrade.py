@@ -32,8 +32,10 @@ def older(target: tuple[int, int] | None = None) -> Member:
         (OLD, [older(), older()], Task.NOTHING),
     ],
     ids=[
-        "nobody answers", "none is older", "up, half-way", "back", "told", "half of the data is ready", "ready",
-        "the first is older", "back, half-way", "the last one is newer since a moment", "up after all", "all are older",
+        "no members", "all new", "upgrade halfway", "downgrade requested", "downgrade enabled",
+        "storage partly converted", "storage converted",
+        "first member downgraded", "downgrade halfway",
+        "last member just upgraded", "downgrade abandoned", "all old",
     ],
 )  # fmt: skip
 def test_next_downgrade_task(wanted: tuple[int, int], members: list[Member], next_task: Task) -> None:

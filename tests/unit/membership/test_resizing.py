@@ -50,7 +50,7 @@ def test_scaling_down_and_up_updates_the_members_and_the_record(before: int, aft
     assert listed(world) == set(names[:after]) == world.record().members.keys()
     assert (world.record().cluster_id, world.record().state) == (original.cluster_id, State.FORMED)
     for name in names[after:]:
-        assert world.settle(name) == "NotYetError", "its data is of nobody, and it has no place to come back to"
+        assert world.settle(name) == "NotYetError", "a removed member cannot rejoin"
         world.wipe(name)
         assert world.settle(name) == "NotYetError"
     world.resize(before)
@@ -107,7 +107,7 @@ def test_removed_founding_members_cannot_form_a_second_cluster(monkeypatch: pyte
     assert world.record().state is State.FORMING
 
     def removed(self: Etcd, member_id: int) -> None:
-        assert world.record().state is State.FORMED, "whoever removes them may die right afterwards"
+        assert world.record().state is State.FORMED, "the removing agent may crash right afterwards"
         remove(self, member_id)
 
     monkeypatch.setattr(Etcd, "remove", removed)

@@ -44,12 +44,10 @@ class Membership(RuleBasedStateMachine):
         deletes: tuple[int | None, int],
     ) -> None:  # fmt: skip
         self.world.kill(self.name(number))
-        self.world.settle(
-            self.name(number), crash_at, lost_at, (meanwhile[0], self.name(meanwhile[1])), deletes
-        )
+        self.world.settle(self.name(number), crash_at, lost_at, (meanwhile[0], self.name(meanwhile[1])), deletes)
 
     @rule(number=names, crash_at=touches)
-    def the_agent_starts_again(self, number: int, crash_at: int | None) -> None:
+    def restart_agent(self, number: int, crash_at: int | None) -> None:
         self.world.settle(self.name(number), crash_at)
 
     @rule()
@@ -68,7 +66,7 @@ class Membership(RuleBasedStateMachine):
         self.world.wipe(name)
 
     @rule(number=names)
-    def an_old_disk_comes_back(self, number: int) -> None:
+    def reattach_old_disk(self, number: int) -> None:
         name = self.name(number)
         if self.world.old_disks[name]:
             self.world.kill(name)
@@ -85,11 +83,11 @@ class Membership(RuleBasedStateMachine):
         self.world.replicate()
 
     @rule(down=st.booleans())
-    def the_store_fails_or_answers(self, down: bool) -> None:
+    def set_store_availability(self, down: bool) -> None:
         self.world.store_down = down
 
     @rule(which=objects)
-    def somebody_deletes_an_object(self, which: int) -> None:
+    def delete_object(self, which: int) -> None:
         self.world.delete(which)
 
     @rule(seconds=st.sampled_from([1, 100]))
@@ -97,7 +95,7 @@ class Membership(RuleBasedStateMachine):
         self.world.clock += seconds
 
     @rule(number=names)
-    def a_member_looks_after_its_cluster(self, number: int) -> None:
+    def run_member_maintenance(self, number: int) -> None:
         name = self.name(number)
         data = self.world.running.get(name)
         if data is None:
@@ -114,12 +112,12 @@ class Membership(RuleBasedStateMachine):
 
     @precondition(lambda self: getattr(self, "writes", 0))
     @rule(members=st.sampled_from([1, 3, 5]))
-    def the_stack_gets_fewer_or_more_members(self, members: int) -> None:
+    def resize_stack(self, members: int) -> None:
         """The first `up` waits until the cluster serves, so a resize can only follow a successful write."""
         self.world.resize(min(members, len(self.world.urls)))
 
     @rule(number=names)
-    def a_machine_is_ended_that_the_stack_has_no_more(self, number: int) -> None:
+    def terminate_surplus_machine(self, number: int) -> None:
         """Terminate the machine and its disk. The cloud waits until the record no longer lists the member."""
         name, stored = self.name(number), self.world.objects.get(Keys(UID).record)
         if self.world.stack is None or name in self.world.stack or stored is None:
@@ -137,7 +135,7 @@ class Membership(RuleBasedStateMachine):
 
     @precondition(lambda self: Keys(UID).record in self.world.objects)
     @rule()
-    def an_operator_orders_a_restore(self) -> None:
+    def order_restore(self) -> None:
         record = self.world.record()
         newest = max([record.generation, *self.world.cluster_ids])
         self.world.order_restore(newest + 1, tuple(self.world.acknowledged.get(record.generation, ())))
@@ -193,7 +191,7 @@ def test_a_disk_lost_after_a_restore_is_not_restored_again() -> None:
 
 
 def test_restore_marks_of_an_earlier_release_are_honored() -> None:
-    """Earlier releases stored the marks as separate objects. A disk lost after an upgrade must not be restored again."""
+    """Earlier releases stored the marks as separate objects. A disk lost after an upgrade is not restored again."""
     world = formed()
     world.order_restore(2, (1,))
     assert [world.settle(name) for name in world.urls] == ["RESTORE", "RESTORE", "RESTORE"]

@@ -55,7 +55,7 @@ def test_node_that_never_reported_is_not_ready_but_not_lost() -> None:
     fresh = {"metadata": {"name": "fresh", "labels": {nodes.CONTROL_PLANE: ""}}}
     assert nodes.lost_control_plane_nodes([fresh], [], NOW) == []
     assert not nodes.ready(fresh)
-    assert nodes.why_not_ready(fresh) == "its kubelet has not reported"
+    assert nodes.why_not_ready(fresh) == "the kubelet has not reported its status"
 
 
 @given(st.integers(0, 255))

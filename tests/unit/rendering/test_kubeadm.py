@@ -128,7 +128,7 @@ def test_secrets_are_encrypted_at_rest() -> None:
     assert first["secretbox"]["keys"][0]["secret"] == KEY
 
 
-@pytest.mark.parametrize(("key", "complaint"), [("c2hvcnQ=", "5 bytes; it takes 32"), ("no base64!", "not base64")])
+@pytest.mark.parametrize(("key", "complaint"), [("c2hvcnQ=", "5 bytes; expected 32"), ("no base64!", "not base64")])
 def test_a_wrong_encryption_key_is_refused_and_not_shown(key: str, complaint: str) -> None:
     with pytest.raises(ValueError, match=complaint) as raised:
         encryption.render({"key1": key})

@@ -56,7 +56,7 @@ def test_health_checks_remove_a_node_within_its_shutdown_delay() -> None:
 def test_appliance_needs_an_address_if_the_endpoint_is_a_hostname() -> None:
     settings = own("api.example.com")
     for kind in balancer.KINDS_WITH_ADDRESS:
-        with pytest.raises(RefusedError, match=f"KIND={kind} takes the address that api.example.com stands for"):
+        with pytest.raises(RefusedError, match=f"--kind {kind} needs the IP address of api.example.com"):
             text(settings, kind)
         assert "192.0.2.7" in text(settings, kind, "192.0.2.7")
     assert text(settings, "haproxy")
@@ -65,8 +65,8 @@ def test_appliance_needs_an_address_if_the_endpoint_is_a_hostname() -> None:
 @pytest.mark.parametrize(
     ("kind", "address", "says"),
     [
-        ("alb", "", "KIND=alb: accepted: haproxy, nginx, envoy, f5, citrix"),
-        ("f5", "api.example.com", "ADDRESS=api.example.com: expected an IPv4 address"),
+        ("alb", "", "--kind alb: expected one of haproxy, nginx, envoy, f5, citrix"),
+        ("f5", "api.example.com", "--address api.example.com: expected an IPv4 address"),
     ],
 )
 def test_invalid_kind_or_address_is_refused(kind: str, address: str, says: str) -> None:
@@ -75,7 +75,7 @@ def test_invalid_kind_or_address_is_refused(kind: str, address: str, says: str) 
 
 
 def test_stack_with_a_managed_load_balancer_is_refused_with_a_hint() -> None:
-    with pytest.raises(RefusedError, match=r"set kube-ha:loadBalancer\.endpoint to its address or name"):
+    with pytest.raises(RefusedError, match=r"Set kube-ha:loadBalancer\.endpoint to your load balancer's address"):
         text(settings_of("local"), "haproxy")
 
 

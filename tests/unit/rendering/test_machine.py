@@ -26,12 +26,14 @@ def test_user_data_contains_the_machine_document(kind: str) -> None:
 def test_oversized_user_data_is_rejected_with_its_size(master: Machine) -> None:
     artifact = Artifact(name="tool", key="k" * 200, sha256="0" * 64, path="/opt/kube-ha/bin/tool")
     large = master.model_copy(update={"artifacts": (artifact,) * 50})
-    with pytest.raises(cloud_init.UserDataTooLargeError, match=r"master master-2: \d{5} bytes; clouds take 16384"):
+    with pytest.raises(
+        cloud_init.UserDataTooLargeError, match=r"master master-2 is \d{5} bytes, but the limit is 16384"
+    ):
         cloud_init.render(large, AGENT)
 
 
 def test_cloud_without_a_download_method_is_rejected(master: Machine) -> None:
-    with pytest.raises(ValueError, match="'mars' has no way to fetch the agent"):
+    with pytest.raises(ValueError, match="'mars' has no command to download the agent"):
         cloud_init.render(master.model_copy(update={"cloud": "mars"}), AGENT)
 
 

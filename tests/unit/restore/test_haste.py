@@ -62,7 +62,7 @@ def test_first_two_members_restore_without_a_quorum_query(world: World, asked: l
         situation = world.joining(name).observe()
         assert decide(situation).action is Action.RESTORE
         assert world.settle(name) == "RESTORE"
-    assert asked == [], "of the old generation it does not matter, and of the new one there can be none"
+    assert asked == [], "the old quorum is irrelevant, and the new one cannot exist yet"
 
 
 def test_late_member_queries_only_the_new_generation(world: World, asked: list[int]) -> None:

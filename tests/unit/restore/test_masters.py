@@ -59,7 +59,7 @@ def test_api_server_runs_until_a_majority_has_the_snapshot(master: Context) -> N
     assert step.tick(master) is None
     assert running(master)
     order(master, prepared=2)
-    assert "stopping" in str(step.tick(master)) or "left" in str(step.tick(master))
+    assert "stopping" in str(step.tick(master)) or "switched" in str(step.tick(master))
     assert not running(master)
     assert master.cloud.get(KEYS.stopped("master-1"))
 

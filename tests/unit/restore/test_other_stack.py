@@ -33,9 +33,9 @@ def test_incomplete_keys_are_refused_without_leaking_them(name: str) -> None:
         with pytest.raises(recovery.RecoveryKeysError, match=name) as refused:
             recovery.parse(json.dumps(broken))
         assert "'s key" not in str(refused.value)
-    with pytest.raises(recovery.RecoveryKeysError, match="none of the generations"):
+    with pytest.raises(recovery.RecoveryKeysError, match="does not match any of the listed key generations"):
         recovery.parse(json.dumps({**KEYS, "encryption-at-rest": {"key": "c", "key1": "a", "key2": "b"}}))
-    with pytest.raises(recovery.RecoveryKeysError, match="not JSON"):
+    with pytest.raises(recovery.RecoveryKeysError, match="invalid JSON"):
         recovery.parse("secret" + json.dumps(KEYS))
 
 
@@ -74,12 +74,14 @@ def test_keys_can_be_adopted_only_before_the_first_up(tmp_path: Path) -> None:
     (call,) = engine.read.mock_calls
     assert call.args == ("config", "set", "--secret", "recovery:keys", "--stack", "new"), "no key among arguments"
     assert json.loads(call.kwargs["typed"]) == KEYS
-    with pytest.raises(RefusedError, match="has its own keys already"):
+    with pytest.raises(RefusedError, match="is already deployed, and its keys cannot be replaced"):
         recovery_keys.adopt(stack_with(SimpleNamespace()), file)
     file.write_text("{}")
     with pytest.raises(RefusedError, match=r"kubernetes-ca\.certificate"):
         recovery_keys.adopt(engine, file)
-    with pytest.raises(RefusedError, match=r"absent\.json: No such file or directory; recovery-keys of the other"):
+    with pytest.raises(
+        RefusedError, match=r"absent\.json: No such file or directory\. .*`kube-ha recovery-keys` on the original"
+    ):
         recovery_keys.adopt(engine, tmp_path / "absent.json")
 
 

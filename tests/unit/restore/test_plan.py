@@ -62,18 +62,18 @@ def test_time_selects_the_newest_snapshot_at_or_before_it(ago: int) -> None:
     if fitting:
         assert plan.select_snapshot(SNAPSHOTS, None, at, NOW) == fitting[-1]
     else:
-        with pytest.raises(RefusedError, match="the oldest snapshot is younger"):
+        with pytest.raises(RefusedError, match="there is no snapshot from before this time"):
             plan.select_snapshot(SNAPSHOTS, None, at, NOW)
 
 
 @pytest.mark.parametrize(
     ("name", "at", "words"),
     [
-        ("20200101T000000Z-1", None, "no such snapshot; the newest are"),
+        ("20200101T000000Z-1", None, "not found. The newest snapshots are"),
         (None, "2126-01-01T00:00:00Z", "in the future"),
-        (None, "yesterday", "expected a time with its zone"),
-        (None, "2026-11-22T19:15:00", "expected a time with its zone"),
-        (NEWEST.name, "2026-11-22T19:15:00Z", "give one"),
+        (None, "yesterday", "expected a time with a time zone"),
+        (None, "2026-11-22T19:15:00", "expected a time with a time zone"),
+        (NEWEST.name, "2026-11-22T19:15:00Z", "--snapshot and --at cannot be combined"),
     ],
 )
 def test_invalid_snapshot_selection_is_refused(name: str | None, at: str | None, words: str) -> None:
@@ -99,10 +99,10 @@ def test_a_good_snapshot_is_accepted() -> None:
 @pytest.mark.parametrize(
     ("wrong", "words"),
     [
-        ({"uid": "v"}, "is of cluster v, not of u"),
-        ({"etcd": "3.10.0"}, r"was written by etcd 3\.10\.0, this stack runs 3\.7\.3"),
-        ({"size": 9}, "10 bytes were written, the object store has 9"),
-        ({"now": NEWEST.time - 61}, "a clock jumped"),
+        ({"uid": "v"}, "belongs to cluster v, not to u"),
+        ({"etcd": "3.10.0"}, r"was written by etcd 3\.10\.0, but this stack runs etcd 3\.7\.3"),
+        ({"size": 9}, "expected 10 bytes, but the stored object has 9"),
+        ({"now": NEWEST.time - 61}, "61 s ahead of this workstation's clock"),
     ],
 )
 def test_incompatible_snapshot_is_refused(wrong: dict[str, Any], words: str) -> None:
@@ -121,7 +121,7 @@ def test_file_is_checked_against_the_configured_etcd_version(
     monkeypatch.setattr(restore_source, "inspect", lambda *_, **__: written)
     monkeypatch.setattr(restore_source, "summarize", lambda _: None)
     monkeypatch.setattr(restore_source, "binary", Path)
-    with pytest.raises(RefusedError, match=rf"was written by etcd 3\.8\.0, this stack runs {re.escape(ETCD[runs])}:"):
+    with pytest.raises(RefusedError, match=rf"by etcd 3\.8\.0, but this stack runs etcd {re.escape(ETCD[runs])}\."):
         restore_source.source_from_file(ClusterStorage("u", store), tmp_path)
 
 
@@ -157,7 +157,9 @@ def test_default_revision_bump_equals_that_of_a_first_restore() -> None:
 
 
 def test_unknown_current_revision_is_not_reported_as_no_loss() -> None:
-    assert "no member says" in str(plan.loss(METADATA.revision, METADATA.time, None, NOW))
+    assert "number of revisions unknown: no etcd member is reachable" in str(
+        plan.loss(METADATA.revision, METADATA.time, None, NOW)
+    )
     assert str(plan.loss(METADATA.revision, METADATA.time, METADATA.revision, NOW)) == "nothing"
 
 
@@ -171,7 +173,7 @@ def said(**objects: object) -> Progress:
 def test_progress_beyond_a_majority_is_shown_out_of_all_members() -> None:
     prepared = {f"prepared__{name}": Preparation() for name in ORDER.members}
     left = {f"left__{name}": Ended(revision=1) for name in ORDER.members}
-    assert said(**prepared, **left).stage().startswith("3 of 3 members have left the old history")
+    assert said(**prepared, **left).stage().startswith("3 of 3 members have switched to the restored data")
 
 
 @pytest.mark.parametrize(
@@ -196,13 +198,15 @@ def test_file_with_a_different_service_cidr_is_refused(
     monkeypatch.setattr(restore_source, "binary", Path)
     stash = {"type": "pulumi:index:Stash", "outputs": {"input": {"network.serviceCidr": services}}}
     engine = cast(Engine, Up(stash) if services else Up())
-    message = f"its Service kubernetes has {address}, and this stack's kube-ha:network.serviceCidr is {services}"
+    message = rf"address {address}, which does not match this stack's kube-ha:network.serviceCidr \({services}\)"
     with pytest.raises(RefusedError, match=message) if refused else nullcontext():
         restore.select_source(engine, storage, restore.RestoreOptions(source=file), tmp_path)
 
 
 def test_second_restore_is_refused_with_the_progress_of_the_first() -> None:
-    with pytest.raises(RefusedError, match=r"ordered 30 s ago and runs: 1 of 2 members have the snapshot.*SUPERSEDE=1"):
+    with pytest.raises(
+        RefusedError, match=r"30 s ago and is still in progress: 1 of 2 members have the snapshot.*--supersede"
+    ):
         plan.require_no_active_restore(said(prepared__a=Preparation()), NOW)
     plan.require_no_active_restore(None, NOW)
     plan.require_no_active_restore(said(finished=Finished(member="a")), NOW)
@@ -219,7 +223,7 @@ def test_generation_is_never_reused() -> None:
     assert plan.next_generation(record, ORDER, NOW) == 5
     assert plan.next_generation(record, ORDER.model_copy(update={"generation": 7, "withdrawn": "x"}), NOW) == 8
     lost = record.model_copy(update={"generation": 1, "state": State.FORMING, "joined": {}})
-    assert plan.next_generation(lost, None, NOW) > NOW, "nobody knows what a machine has that is away"
+    assert plan.next_generation(lost, None, NOW) > NOW, "an offline machine may have any earlier generation"
 
 
 @given(st.lists(st.tuples(st.booleans(), st.integers(0, REVISIONS - 1)), min_size=1, max_size=8))

@@ -109,18 +109,18 @@ def test_second_requester_shares_the_pending_request(memory: ClusterStorage) -> 
 
 def test_pending_drill_of_another_snapshot_is_refused(memory: ClusterStorage) -> None:
     memory.store.put(KEYS.request(RequestKind.DRILL), Request(id="first", snapshot="a").encode())
-    with pytest.raises(RefusedError, match="drill: somebody asked for another one"):
+    with pytest.raises(RefusedError, match="another drill request is still in progress"):
         request_and_wait(memory, RequestKind.DRILL, snapshot="b")
 
 
 def test_timeout_message_says_that_the_request_remains(memory: ClusterStorage) -> None:
-    with pytest.raises(RefusedError, match="the request stays"):
+    with pytest.raises(RefusedError, match="The request stays queued"):
         request_and_wait(memory, RequestKind.SNAPSHOT, sleep=lambda seconds: None)
 
 
 def test_unknown_snapshot_is_refused_with_the_newest_names(memory: ClusterStorage) -> None:
     name = store(memory, 5)
-    with pytest.raises(RefusedError, match=f"no such snapshot; the newest are {name}"):
+    with pytest.raises(RefusedError, match=f"not found. The newest snapshots are: {name}"):
         find_snapshot(SnapshotStore(memory.store, "u1"), "20200101T000000Z-1")
 
 

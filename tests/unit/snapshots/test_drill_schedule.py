@@ -68,7 +68,7 @@ def test_drill_result_of_another_master_is_reported_by_all(context: Context, dri
     store(context, HOUR, (60, False))
     RestoreDrill().round(context)
     assert "kube_ha_restore_drill_proven 0" in context.metrics.render()
-    assert "is not good: a page" in context.warnings["proof"]
+    assert "failed its restore test: a page" in context.warnings["proof"]
 
 
 def test_requested_drill_runs_once_and_gets_a_response(context: Context, drilled: list[str | None]) -> None:

@@ -198,9 +198,9 @@ def test_since_accepts_a_duration(text: str, ago: int) -> None:
 
 
 def test_invalid_since_or_object_is_refused_with_the_accepted_forms() -> None:
-    with pytest.raises(RefusedError, match=r"SINCE=soon: accepted: .*30m"):
+    with pytest.raises(RefusedError, match=r"--since soon: expected .*30m"):
         parse_since("soon", datetime.now(UTC))
-    with pytest.raises(RefusedError, match="OBJECT=web: accepted: kind/namespace/name"):
+    with pytest.raises(RefusedError, match="--object web: expected kind/namespace/name"):
         parse_object(ChangesOptions("30m", object="web"))
     assert parse_object(ChangesOptions("30m", namespace="shop", object="deploy/web")) == ("deploy", "shop", "web")
     assert parse_object(ChangesOptions("30m", object="deploy/shop/web")) == ("deploy", "shop", "web")

@@ -65,8 +65,8 @@ def member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
     context.cloud.put(Keys("u1").record, record.encode())
     streams(monkeypatch)
     for module in (snapshots, take_snapshot):
-        monkeypatch.setattr(module, "serves", lambda address: True)
-        monkeypatch.setattr(module, "size_at", lambda address: Size(1000, 1000, leader=False))
+        monkeypatch.setattr(module, "is_serving", lambda address: True)
+        monkeypatch.setattr(module, "database_size", lambda address: Size(1000, 1000, leader=False))
     monkeypatch.setattr(snapshots, "FIRST_ROUNDS", 0)
     return context
 
@@ -111,7 +111,7 @@ def test_requested_snapshot_is_left_to_the_lock_holder(member: Context) -> None:
     member.cloud.put(KEYS.request(RequestKind.SNAPSHOT), Request(id="r").encode())
     Snapshots().round(member)
     assert len(names(member)) == 1
-    assert member.cloud.get(KEYS.request(RequestKind.SNAPSHOT)), "whoever is at it answers it"
+    assert member.cloud.get(KEYS.request(RequestKind.SNAPSHOT)), "the lock holder handles the request"
 
 
 def test_request_handled_by_another_member_is_not_handled_again(
@@ -142,7 +142,7 @@ def test_member_that_loses_the_lock_while_saving_uploads_nothing(
 
 def test_truncated_upload_is_not_a_snapshot(member: Context) -> None:
     member.cloud.keeps = 5
-    with pytest.raises(BrokenSnapshotError, match=f"{len(CONTENT)} bytes were sent, the store has 5"):
+    with pytest.raises(BrokenSnapshotError, match=f"uploaded {len(CONTENT)} bytes, but the stored size is 5"):
         taken(member)
     assert names(member) == []
 
@@ -176,7 +176,7 @@ def test_interrupted_prune_leaves_no_snapshot_without_content(member: Context) -
         snapshot_store.prune(PLAN, now)
     assert names(member) == [newest]
     member.cloud.deletions = 10**6
-    assert snapshot_store.prune(PLAN, now) == [old], "what is left of it goes the next time"
+    assert snapshot_store.prune(PLAN, now) == [old], "the next prune deletes the rest"
 
 
 def test_prune_keeps_an_upload_that_may_be_in_progress(member: Context) -> None:
@@ -243,7 +243,7 @@ def test_naming_and_pruning_use_the_store_clock(member: Context, store_clock: li
     )
     (ahead,) = re.findall("^kube_ha_clock_offset_seconds (.*)$", member.metrics.render(), re.M)
     assert float(ahead) == pytest.approx(time.time() - store_clock[-1], abs=60)
-    assert "off the object store's" in member.warnings["clock"]
+    assert "differs from the object store's clock" in member.warnings["clock"]
 
 
 def test_each_snapshot_is_locked_for_its_retention_tier(member: Context, store_clock: list[float]) -> None:
@@ -304,6 +304,6 @@ def test_drill_timeout_is_inconclusive(member: Context, monkeypatch: pytest.Monk
 
     late = TookTooLongError("etcdutl snapshot restore took longer than 600 s")
     monkeypatch.setattr(restore_drill, "compare_with_live", Mock(side_effect=late))
-    with pytest.raises(NotYetError, match="says nothing of the snapshot"):
+    with pytest.raises(NotYetError, match="the restore test is inconclusive"):
         restore_drill.drill(member, name)
     assert SnapshotStore(member.cloud, "u1").proof(name) is None

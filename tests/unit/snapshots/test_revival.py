@@ -48,7 +48,7 @@ def test_finished_job_is_skipped_and_unfinished_job_gets_a_new_selector() -> Non
     result = plan([made("Job", "paid", spec=JOB, status=ENDED), made("Job", "due", spec=JOB)], [], [])
     assert [item["metadata"]["name"] for item in result.objects] == ["due"]
     assert result.objects[0]["spec"] == {"template": {"metadata": {"labels": {"app": "a"}}}}
-    assert result.left == ["Job paid: it has ended, and is not run again"]
+    assert result.left == ["Job paid: it has finished and is not run again"]
 
 
 def test_claim_is_rebound_to_its_retained_volume() -> None:
@@ -57,7 +57,7 @@ def test_claim_is_rebound_to_its_retained_volume() -> None:
     result = plan(old, [], [volume])
     assert [item["spec"] for item in result.objects] == [{}, {"volumeName": "pv-kept"}]
     assert result.left == [
-        "PersistentVolumeClaim deleted: its volume pv-deleted was deleted with it; it gets an empty one"
+        "PersistentVolumeClaim deleted: its volume pv-deleted was also deleted, so it gets a new, empty volume"
     ]
     assert released(result.objects, [volume]) == ["pv-kept"]
 
@@ -119,5 +119,7 @@ def test_missing_object_that_was_terminating_in_the_snapshot_is_reported() -> No
     old = [made("Secret", name, metadata=ending) for name in ("gone", "there")]
     live = [made("Secret", "there", data={"k": "dg=="})]
     result = plan([*old, made("Pod", "web-1", owner=True, metadata=ending)], live, [])
-    assert result.left == ["Secret gone: it was already being deleted then; AT=<an earlier time> brings it back"]
+    assert result.left == [
+        "Secret gone: it was already being deleted at that time. Pass an earlier time with --at to recover it"
+    ]
     assert result.objects == changed(old, live) == []

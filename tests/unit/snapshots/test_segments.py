@@ -58,7 +58,7 @@ def test_last_reachable_revision_stops_at_the_first_gap(ranges: list[tuple[int, 
 
 
 def test_malformed_event_is_rejected() -> None:
-    with pytest.raises(ValueError, match="number without an end"):
+    with pytest.raises(ValueError, match="varint is not terminated"):
         change(b"\xff")
 
 
