@@ -224,10 +224,10 @@ def test_every_aks_panel_has_data_with_only_the_default_metrics(promtool: str, t
 
 
 def test_managed_objective_does_not_exceed_the_cloud_sla() -> None:
-    found = {
+    by_cloud = {
         cloud: objectives.managed_objective(cloud, Scenario.CRITICAL) for cloud in (Cloud.AWS, Cloud.AZURE, Cloud.GCP)
     }
-    assert found == {Cloud.AWS: 0.9999, Cloud.AZURE: 0.9995, Cloud.GCP: 0.9995}
+    assert by_cloud == {Cloud.AWS: 0.9999, Cloud.AZURE: 0.9995, Cloud.GCP: 0.9995}
     assert objectives.managed_objective(Cloud.AZURE, Scenario.DEVELOPMENT) == 0.995
 
 

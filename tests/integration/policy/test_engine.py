@@ -74,14 +74,14 @@ def test_undecidable_rule_is_reported_and_fails_in_ci(engine: Engine) -> None:
     program = changed(GOOD["aws"](), "RolePolicy/masters", "policy", Ref("Bucket/plane"))
     ordered = {key: program[key] for key in sorted(program, key=lambda key: key == "RolePolicy/masters")}
     outside_ci, in_ci = engine.preview(ordered), engine.preview(ordered, CI="true")
-    assert "no-policy-allows-everything: cannot be decided yet: policy" in outside_ci.output
+    assert "no-policy-allows-everything: cannot be checked yet: the value of policy" in outside_ci.output
     assert (outside_ci.status, outside_ci.rules()) == (0, set()), outside_ci.output
     assert in_ci.rules() == {"no-policy-allows-everything"}, in_ci.output
     assert in_ci.status != 0
 
 
 @pytest.mark.parametrize(
-    ("configuration", "says"),
+    ("configuration", "message"),
     [
         (
             {"members-are-odd": {"most": "many"}},
@@ -91,12 +91,12 @@ def test_undecidable_rule_is_reported_and_fails_in_ci(engine: Engine) -> None:
     ],
 )
 def test_invalid_policy_configuration_is_rejected_with_accepted_values(
-    engine: Engine, configuration: dict[str, object], says: str
+    engine: Engine, configuration: dict[str, object], message: str
 ) -> None:
     path = engine.folder / "configuration.json"
     path.write_text(json.dumps(configuration))
     result = engine.preview(GOOD["local"](), "--policy-pack-config", str(path))
-    assert says in result.output
+    assert message in result.output
     assert result.status != 0
 
 
@@ -113,10 +113,10 @@ def test_drift_check_reports_changes_and_violations_without_changing_state(
         output = capfd.readouterr().out
         echo.touched = {}
         assert drift.main("test", tmp_path) == 0
-    assert 'Cluster cluster: location was "europe-west1", is "europe-west1-b"' in output
-    assert "AlertPolicy api-errors: is gone" in output
+    assert 'Cluster cluster: location changed from "europe-west1" to "europe-west1-b"' in output
+    assert "AlertPolicy api-errors: was deleted" in output
     assert "[mandatory] [severity: critical]  clusters-span-zones" in output
-    assert "no changes behind the program's back" in capfd.readouterr().out
+    assert "no changes made outside Pulumi" in capfd.readouterr().out
 
 
 def test_drift_check_explains_why_it_cannot_read_a_stack(
@@ -125,4 +125,4 @@ def test_drift_check_explains_why_it_cannot_read_a_stack(
     for name, value in engine.environment.items():
         monkeypatch.setenv(name, value)
     assert drift.main("nobody", engine.folder) == 2
-    assert "stack nobody: cannot tell what is there:" in capfd.readouterr().err
+    assert "stack nobody: cannot read the resources:" in capfd.readouterr().err

@@ -1,4 +1,4 @@
-"""Tests of a user's program under the real engine. The long test groups `components` and `toolchain` run all examples."""
+"""Tests of a user's program under the real engine. The long groups `components` and `toolchain` run all examples."""
 
 import json
 import subprocess

@@ -12,22 +12,22 @@ pytestmark = engine
 
 PROGRAM = """
 import pulumi
-from kube_ha.settings import memory
+from kube_ha.settings import saved_settings
 
-print("before:", memory.recall())
+print("before:", saved_settings.load())
 plane = pulumi.ComponentResource("kube-ha:local:ControlPlane", "plane")
 if {fails}:
     raise pulumi.RunError("half-way")
 pulumi.export("zones", ["zone-a"])
-memory.keep({{"network.cidr": "{cidr}"}}, plane)
+saved_settings.save({{"network.cidr": "{cidr}"}}, plane)
 """
 
 
 OLDER = """
 import pulumi
-from kube_ha.settings import memory
+from kube_ha.settings import saved_settings
 
-print("before:", memory.recall())
+print("before:", saved_settings.load())
 pulumi.export("zones", ["zone-a"])
 pulumi.export("masters", ["master-1"])
 pulumi.export("members", {members})

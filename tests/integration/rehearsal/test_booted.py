@@ -44,8 +44,8 @@ def test_cloud_emulator_has_the_cpu_weight_of_all_machines_together(tmp_path: Pa
 from pathlib import Path
 from kube_ha.local.provider import cgroups
 from tests.emulation.runs.region import sandbox
-sandbox.joined(sandbox.label() + "-machine", 64)
-sandbox.weigh_cloud(10)
+sandbox.cgroup_prefix(sandbox.label() + "-machine", 64)
+sandbox.set_cloud_cpu_weight(10)
 names = (sandbox.label() + "-cloud", sandbox.label() + "-machine")
 groups = [top / cgroups.PARENT / name for top in cgroups.hierarchies() for name in names]
 files = [group / name for group in groups for name in ("cpu.weight", "cpu.shares")]

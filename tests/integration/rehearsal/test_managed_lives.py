@@ -1,4 +1,4 @@
-"""Lifecycle test of a GKE stack under the real engine. The long test group `managed` covers the other managed stacks."""
+"""Lifecycle test of a GKE stack under the real engine. The long group `managed` covers the other managed stacks."""
 
 from tests.support.rehearsal.managed_life import QUICKEST, live, make_down
 

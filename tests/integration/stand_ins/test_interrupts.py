@@ -1,4 +1,4 @@
-"""Tests that a plugin exits silently when interrupted at startup, because the engine shows plugin output to the user."""
+"""Tests that a plugin exits silently when interrupted at startup, because the engine prints plugin output."""
 
 import os
 import signal
@@ -34,7 +34,7 @@ def test_plugin_interrupted_at_startup_prints_nothing(tmp_path: Path, plugin: st
         env={**os.environ, "PYTHONPATH": str(tmp_path)}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
     ) as process:  # fmt: skip
         try:
-            eventually(started.exists, "it imports what takes long")
+            eventually(started.exists, "the plugin starts its slow import")
             process.send_signal(number)
             output, _ = process.communicate(timeout=20)
         finally:

@@ -37,5 +37,5 @@ def resolved(value: Any) -> Any:
     return [resolved(item) for item in value] if isinstance(value, list) else value
 
 
-for each in written:
-    resource(each)
+for resource_key in written:
+    resource(resource_key)

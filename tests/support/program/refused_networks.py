@@ -16,7 +16,7 @@ SHARED = {"vpc": "projects/network-1/global/networks/shared", "privateSubnets": 
 NETWORKS: list[tuple[dict[str, Any], str]] = [
     (
         {**AWS, "network": {"existing": {"vpc": "vpc-1", "privateSubnets": {"eu-west-1a": "subnet-1"}}}},
-        "kube-ha:network.existing.privateSubnets: no subnet for eu-west-1b, eu-west-1c; or name other zones",
+        "kube-ha:network.existing.privateSubnets: no subnet for eu-west-1b, eu-west-1c; add a subnet for each zone, or",
     ),
     (
         {**AWS, "loadBalancer": {"public": True, "cidrs": ["203.0.113.0/24"]}, "network": {"existing": EXISTING}},
@@ -24,9 +24,9 @@ NETWORKS: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**AWS, "network": {"cidr": "10.1.0.0/16", "existing": EXISTING}},
-        "kube-ha:network.cidr: network.existing has a range already; remove it",
+        "kube-ha:network.cidr: network.existing already has an address range; remove it",
     ),
-    ({"network": {"existing": EXISTING}}, "kube-ha:network.existing: only for aws, azure and gcp; remove it"),
+    ({"network": {"existing": EXISTING}}, "kube-ha:network.existing: only supported on aws, azure and gcp; remove it"),
     (
         {**MANAGED, "network": {"existing": {**EXISTING, "publicSubnets": {"eu-west-1a": "subnet-2"}}}},
         "kube-ha:network.existing.publicSubnets: does not apply to EKS; remove it",
@@ -61,7 +61,7 @@ NETWORKS: list[tuple[dict[str, Any], str]] = [
                 VNET,
                 {"privateSubnets": {"nodes": "a", "controlPlane": "a"}},
                 {},
-                "existing.privateSubnets: nodes and controlPlane are both a; AKS takes a subnet for each",
+                "existing.privateSubnets: nodes and controlPlane are both a; AKS requires a separate subnet for each",
             ),
             (AZURE, VNET, {"publicSubnets": {"1": "a"}}, {}, "existing.publicSubnets: does not apply to cloud azure"),
             (
@@ -85,7 +85,13 @@ NETWORKS: list[tuple[dict[str, Any], str]] = [
                 {},
                 "existing.privateSubnets.nodes: got 'regions/a'; expected the name of a subnet of existing.vpc",
             ),
-            (GCP, SHARED, {}, {"podCidr": "10.1.0.0/16"}, "podCidr: network.existing has a range already; remove it"),
+            (
+                GCP,
+                SHARED,
+                {},
+                {"podCidr": "10.1.0.0/16"},
+                "podCidr: network.existing already has an address range; remove it",
+            ),
         )
     ],
 ]

@@ -35,22 +35,23 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
         {"etcd": {"member": 3}},
         "kube-ha:etcd.member: no such setting; accepted: changes, electionMs, heartbeatMs, members, version",
     ),
-    ({"zones": ["zone-a", "zone-x"]}, "kube-ha:zones: local has no zone-x; accepted: zone-a, zone-b"),
+    ({"zones": ["zone-a", "zone-x"]}, "kube-ha:zones: zone-x not found in local; accepted: zone-a, zone-b"),
     ({"region": "mars"}, "kube-ha:region: got 'mars'; accepted on local: local"),
     ({"etcd": {"members": "four"}}, "kube-ha:etcd.members: got 'four'; input should be a valid integer"),
     ({"etcd": {"version": "3.5"}}, "kube-ha:etcd.version: got '3.5'; accepted: 3.7, 3.6"),
-    ({"etcd": {"heartbeatMs": 200}}, "kube-ha:etcd: electionMs 400 is under five heartbeats of 200 ms"),
+    ({"etcd": {"heartbeatMs": 200}}, "kube-ha:etcd: electionMs 400 is less than five heartbeats of 200 ms"),
     ({"network": {"cidr": "10.96.0.0/16"}}, "kube-ha:network: cidr 10.96.0.0/16 overlaps serviceCidr 10.96.0.0/16"),
     *NETWORKS,
-    ({"network": {"cidr": "10.1.0.0/20"}}, "kube-ha:network.cidr: got '10.1.0.0/20'; a /16 is needed"),
-    ({"loadBalancer": {"public": True}}, "kube-ha:loadBalancer: public without cidrs; list the ranges"),
+    ({"network": {"cidr": "10.1.0.0/20"}}, "kube-ha:network.cidr: got '10.1.0.0/20'; expected a /16"),
+    ({"loadBalancer": {"public": True}}, "kube-ha:loadBalancer: public requires cidrs; list the ranges"),
     (
         {"loadBalancer": {"cidrs": ["203.0.113.0/24"]}},
         "kube-ha:loadBalancer.cidrs: does not apply to cloud local; remove it.",
     ),
     (
         {"loadBalancer": {"kind": "f5"}},
-        "kube-ha:loadBalancer.kind: got 'f5'; accepted: haproxy, nginx, envoy; `make balancer KIND=f5` configures one",
+        "kube-ha:loadBalancer.kind: got 'f5'; accepted: haproxy, nginx, envoy; to configure your own load balancer,"
+        " run `kube-ha balancer --kind f5`.",
     ),
     (
         {"loadBalancer": {"kind": "traefik"}},
@@ -58,7 +59,7 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**AWS, "loadBalancer": {"kind": "nginx"}},
-        "kube-ha:loadBalancer.kind: aws has load balancers of its own; remove it.",
+        "kube-ha:loadBalancer.kind: not supported by the load balancer that aws provides; remove it.",
     ),
     (
         {"scenario": "development", "loadBalancer": {"kind": "nginx"}},
@@ -66,7 +67,7 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"loadBalancer": {"kind": "nginx", "endpoint": "api.example.com"}},
-        "kube-ha:loadBalancer.kind: with an endpoint of your own the stack makes no load balancer; remove one of the",
+        "kube-ha:loadBalancer.kind: the stack creates no load balancer when endpoint is set; remove kind or endpoint.",
     ),
     (
         {**AWS, "loadBalancer": {"certificate": "api.pem"}},
@@ -74,11 +75,12 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**AWS, "loadBalancer": {"certificate": "arn:aws:acm:us-east-1:123456789012:certificate/0123abcd"}},
-        "kube-ha:loadBalancer.certificate: got one in us-east-1; the stack's load balancer takes one in eu-west-1.",
+        "kube-ha:loadBalancer.certificate: the certificate is in us-east-1; use a certificate in the stack's region,"
+        " eu-west-1.",
     ),
     (
         {**MANAGED, "loadBalancer": {"probe": "probe.sh"}},
-        "kube-ha:loadBalancer.probe: aws has load balancers of its own",
+        "kube-ha:loadBalancer.probe: not supported by the load balancer that aws provides",
     ),
     (
         {"scenario": "development", "loadBalancer": {"probe": "probe.sh"}},
@@ -86,39 +88,43 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**AWS, "loadBalancer": {"probe": "probe.sh", "endpoint": "api.example.com"}},
-        "kube-ha:loadBalancer.probe: with an endpoint of your own the stack makes no load balancer; remove one of the",
+        "kube-ha:loadBalancer.probe: the stack creates no load balancer when endpoint is set; remove probe or",
     ),
     (
         {"loadBalancer": {"endpoint": "https://api.example.com"}},
-        "kube-ha:loadBalancer.endpoint: got 'https://api.example.com'; expected an IPv4 address or a DNS name, and",
+        "kube-ha:loadBalancer.endpoint: got 'https://api.example.com'; expected an IPv4 address or a DNS name with a",
     ),
-    ({"loadBalancer": {"endpoint": "api.example.com:0"}}, "and after a colon its port: api.example.com:443."),
+    ({"loadBalancer": {"endpoint": "api.example.com:0"}}, "with a valid port, such as api.example.com:443."),
     ({"loadBalancer": {"endpoint": "API.example.com"}}, "or a DNS name in lower case, such as api.example.com."),
     ({"loadBalancer": {"endpoint": "10.0.0.256"}}, "got '10.0.0.256'; expected an IPv4 address, or a DNS name"),
-    ({"loadBalancer": {"endpoint": "127.0.0.1"}}, "got '127.0.0.1'; 127.0.0.0/8 is loopback"),
+    ({"loadBalancer": {"endpoint": "127.0.0.1"}}, "got '127.0.0.1'; 127.0.0.0/8 is a special-purpose range (loopback)"),
     (
         {"loadBalancer": {"endpoint": "10.77.0.10"}},
-        "kube-ha:loadBalancer.endpoint: got 10.77.0.10, which is in network.cidr, where only the stack has"
-        " addresses; this machine is 10.77.255.2 there.",
+        "kube-ha:loadBalancer.endpoint: got 10.77.0.10, which is in network.cidr, a range reserved for the stack;"
+        " the workstation's address in that network is 10.77.255.2.",
     ),
-    ({"loadBalancer": {"endpoint": "10.96.0.1:443"}}, "got 10.96.0.1, which is in network.serviceCidr, where only"),
+    (
+        {"loadBalancer": {"endpoint": "10.96.0.1:443"}},
+        "got 10.96.0.1, which is in network.serviceCidr, a range reserved",
+    ),
     (
         {**AWS, "scenario": "critical", "loadBalancer": {"endpoint": "api.example.com"}},
-        "kube-ha:loadBalancer.endpoint: control plane nodes of the critical scenario have no fixed addresses",
+        "kube-ha:loadBalancer.endpoint: not supported in the critical scenario on aws, where control plane nodes"
+        " have no fixed addresses",
     ),
     (
         {**MANAGED, "loadBalancer": {"endpoint": "api.example.com"}},
-        "kube-ha:loadBalancer.endpoint: aws makes a managed control plane's own; remove it.",
+        "kube-ha:loadBalancer.endpoint: aws provides the endpoint of a managed control plane; remove it.",
     ),
     (
         {**AWS, "loadBalancer": {"endpoint": "10.0.0.1", "public": True, "cidrs": ["203.0.113.0/24"]}},
-        "kube-ha:loadBalancer.public: with an endpoint of your own the stack makes no load balancer; remove one",
+        "kube-ha:loadBalancer.public: the stack creates no load balancer when endpoint is set; remove public or",
     ),
     ({"machines": {"masterType": "m7g.large"}}, "kube-ha:machines: does not apply to cloud local; remove it"),
     ({"cloud": "aws", "region": "eu-west-9"}, "kube-ha:region: got 'eu-west-9'; accepted on aws: af-south-1"),
     (
         {"cloud": "aws", "region": "eu-west-1", "zones": ["eu-west-1a", "eu-west-1d"]},
-        "kube-ha:zones: eu-west-1 has no eu-west-1d; accepted: eu-west-1a, eu-west-1b, eu-west-1c",
+        "kube-ha:zones: eu-west-1d not found in eu-west-1; accepted: eu-west-1a, eu-west-1b, eu-west-1c",
     ),
     (
         {
@@ -145,7 +151,7 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**MANAGED, "etcd": {"members": 5}},
-        "kube-ha:etcd: does not apply to a managed control plane of cloud aws; remove it",
+        "kube-ha:etcd: does not apply to a managed control plane on aws; remove it",
     ),
     (
         {**MANAGED, "networkPlugin": "none"},
@@ -154,41 +160,42 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"networkPlugin": "calico"}, "kube-ha:networkPlugin: got 'calico'; input should be 'reference' or 'none'"),
     (
         {"networkPlugin": "none", "networkPolicies": True},
-        "kube-ha:networkPolicies: with networkPlugin none your own plugin enforces them; remove it",
+        "kube-ha:networkPolicies: does not apply to networkPlugin none, where your own plugin enforces policies;"
+        " remove it",
     ),
     (
         {**MANAGED, "networkPolicies": False},
-        "kube-ha:networkPolicies: does not apply to a managed control plane of cloud aws",
+        "kube-ha:networkPolicies: does not apply to a managed control plane on aws",
     ),
     (
         {**MANAGED, "addOns": {"metricsServer": False}},
-        "kube-ha:addOns: does not apply to a managed control plane of cloud aws",
+        "kube-ha:addOns: does not apply to a managed control plane on aws",
     ),
     (
         {"addOns": {"metrics": True}},
         "kube-ha:addOns.metrics: no such setting; accepted: autoscaler, loadBalancers, metricsServer, podIdentity,"
         " storage",
     ),
-    ({"addOns": {"podIdentity": True}}, "kube-ha:addOns.podIdentity: only on aws; remove it"),
-    ({"addOns": {"loadBalancers": True}}, "kube-ha:addOns.loadBalancers: only on aws; remove it"),
+    ({"addOns": {"podIdentity": True}}, "kube-ha:addOns.podIdentity: only supported on aws; remove it"),
+    ({"addOns": {"loadBalancers": True}}, "kube-ha:addOns.loadBalancers: only supported on aws; remove it"),
     ({"networkPolicies": "maybe"}, "kube-ha:networkPolicies: got 'maybe'; input should be a valid boolean"),
-    ({**MANAGED, "masters": 3}, "kube-ha:masters: does not apply to a managed control plane of cloud aws"),
+    ({**MANAGED, "masters": 3}, "kube-ha:masters: does not apply to a managed control plane on aws"),
     (
         {**MANAGED, "network": {"podCidr": "10.1.0.0/16"}},
-        "kube-ha:network.podCidr: EKS gives pods addresses of network.cidr; remove it",
+        "kube-ha:network.podCidr: does not apply to EKS, which gives pods addresses from network.cidr; remove it",
     ),
     (
         {**MANAGED, "kubernetesVersion": "1.37.2"},
-        "kube-ha:kubernetesVersion: got '1.37.2'; a managed control plane takes a minor version, such as 1.36",
+        "kube-ha:kubernetesVersion: got '1.37.2'; expected a minor version for a managed control plane, such as 1.36",
     ),
     (
         {**MANAGED, "kubernetesVersion": "1.25"},
-        "kube-ha:kubernetesVersion: got '1.25'; cloud aws makes no cluster of it any more; the oldest is 1.32",
+        "kube-ha:kubernetesVersion: got '1.25'; aws no longer creates clusters of this version; the oldest is 1.32",
     ),
-    ({**MANAGED, "loadBalancer": {"public": True}}, "kube-ha:loadBalancer: public without cidrs; list the ranges"),
+    ({**MANAGED, "loadBalancer": {"public": True}}, "kube-ha:loadBalancer: public requires cidrs; list the ranges"),
     (
         {**MANAGED, "dns": {"failover": {**FAILOVER, "healthPath": None}}},
-        "kube-ha:dns.failover: set healthPath for a public target or watched for a private one, and not both",
+        "kube-ha:dns.failover: set either healthPath for a public target or watched for a private target, but not both",
     ),
     (
         {
@@ -197,22 +204,25 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
             "controlPlane": "managed",
             "dns": {"failover": FAILOVER},
         },
-        "kube-ha:dns: does not apply to a managed control plane of cloud gcp; remove it",
+        "kube-ha:dns: does not apply to a managed control plane on gcp; remove it",
     ),
     ({"tags": {"team": "platform"}}, "kube-ha:tags: does not apply to cloud local; remove it"),
     (
         {**MANAGED, "cloud": "azure", "region": "westeurope", "loadBalancer": {"cidrs": ["203.0.113.0/24"]}},
-        "kube-ha:loadBalancer.cidrs: a private endpoint of AKS accepts none; remove it, or set public.",
+        "kube-ha:loadBalancer.cidrs: not supported for a private AKS endpoint; remove it, or set public to true.",
     ),
     ({"cloud": "aws"}, "kube-ha:region: missing; accepted on aws: af-south-1"),
-    ({"zones": []}, "kube-ha:zones: got []; expected at least one; remove it to use the default."),
-    ({**MANAGED, "zones": []}, "kube-ha:zones: got []; expected at least one; remove it to use the default."),
+    ({"zones": []}, "kube-ha:zones: got []; expected at least one item; remove the setting to use the default."),
+    (
+        {**MANAGED, "zones": []},
+        "kube-ha:zones: got []; expected at least one item; remove the setting to use the default.",
+    ),
     ({"zones": "zone-a"}, "kube-ha:zones: got 'zone-a'; expected a list, such as [zone-a]."),
     (
         {"etcd": 3},
         "kube-ha:etcd: got 3; expected a group of settings: changes, electionMs, heartbeatMs, members, version.",
     ),
-    ({"tags": "red"}, "kube-ha:tags: got 'red'; expected names with a value each."),
+    ({"tags": "red"}, "kube-ha:tags: got 'red'; expected a map of names to values."),
     (
         {"authentication": {"oidc": 1}},
         "kube-ha:authentication.oidc: got 1; expected a group of settings: clientId,",
@@ -223,94 +233,114 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"network": {"cidr": "10.77.1.0/16"}},
-        "kube-ha:network.cidr: got '10.77.1.0/16'; expected an IPv4 range by its first address, such as",
+        "kube-ha:network.cidr: got '10.77.1.0/16'; expected an IPv4 CIDR range that starts at its network address",
     ),
-    ({"network": {"cidr": "169.254.0.0/16"}}, "kube-ha:network.cidr: got '169.254.0.0/16'; 169.254.0.0/16 is link"),
-    ({"network": {"podCidr": "0.0.0.0/0"}}, "kube-ha:network.podCidr: got '0.0.0.0/0'; 0.0.0.0/8 is this host"),
-    ({"network": {"podCidr": "10.244.0.0/24"}}, "kube-ha:network.podCidr: got '10.244.0.0/24'; a /8 to a /20 is"),
-    ({"network": {"serviceCidr": "10.96.0.0/28"}}, "kube-ha:network.serviceCidr: got '10.96.0.0/28'; a /12 to a"),
-    ({"network": {"serviceCidr": "10.0.0.0/8"}}, "kube-ha:network.serviceCidr: got '10.0.0.0/8'; a /12 to a /24"),
+    (
+        {"network": {"cidr": "169.254.0.0/16"}},
+        "kube-ha:network.cidr: got '169.254.0.0/16'; 169.254.0.0/16 is a special-purpose range (link-local)",
+    ),
+    (
+        {"network": {"podCidr": "0.0.0.0/0"}},
+        "kube-ha:network.podCidr: got '0.0.0.0/0'; 0.0.0.0/8 is a special-purpose range (this host)",
+    ),
+    (
+        {"network": {"podCidr": "10.244.0.0/24"}},
+        "kube-ha:network.podCidr: got '10.244.0.0/24'; expected a range from /8 to /20",
+    ),
+    (
+        {"network": {"serviceCidr": "10.96.0.0/28"}},
+        "kube-ha:network.serviceCidr: got '10.96.0.0/28'; expected a range from /12 to /24",
+    ),
+    (
+        {"network": {"serviceCidr": "10.0.0.0/8"}},
+        "kube-ha:network.serviceCidr: got '10.0.0.0/8'; expected a range from /12 to /24",
+    ),
     ({"network": {"podCidr": "10.64.0.0/12"}}, "kube-ha:network: cidr 10.77.0.0/16 overlaps podCidr 10.64.0.0/12"),
-    ({**AWS, "tags": {"aws:team": "a"}}, "kube-ha:tags: got aws:team: a; a tag of AWS has letters, digits, spaces"),
-    ({**AWS, "tags": {"team": "a" * 257}}, "a; a tag of AWS has"),
-    ({**AWS, "tags": {"team": "a,b"}}, "kube-ha:tags: got team: a,b; a tag of AWS has letters, digits, spaces"),
-    ({**AZURE, "tags": {"a<b": "x"}}, "kube-ha:tags: got a<b: x; a tag of Azure has at most 128 characters in its"),
+    (
+        {**AWS, "tags": {"aws:team": "a"}},
+        "kube-ha:tags: got aws:team: a; an AWS tag may contain letters, digits, spaces",
+    ),
+    ({**AWS, "tags": {"team": "a" * 257}}, "a; an AWS tag may contain"),
+    ({**AWS, "tags": {"team": "a,b"}}, "kube-ha:tags: got team: a,b; an AWS tag may contain letters, digits, spaces"),
+    ({**AZURE, "tags": {"a<b": "x"}}, "kube-ha:tags: got a<b: x; an Azure tag key has at most 128 characters"),
     (
         {**AZURE, "tags": {"kube-ha:cluster": "x"}},
-        "kube-ha:tags: got kube-ha:cluster: x; keys that begin with kube",
+        "kube-ha:tags: got kube-ha:cluster: x; keys that start with kube-ha are reserved",
     ),
     ({**AZURE, "tags": {f"k{n}": "x" for n in range(41)}}, "kube-ha:tags: got 41; accepted: up to 40."),
-    ({**GCP, "tags": {"Team": "x"}}, "kube-ha:tags: got Team: x; a label of Google Cloud has lower-case letters"),
-    ({**GCP, "tags": {"1a": "x"}}, "kube-ha:tags: got 1a: x; a label of Google Cloud has"),
-    ({**GCP, "tags": {"a" * 64: "x"}}, "a: x; a label of Google Cloud has"),
+    ({**GCP, "tags": {"Team": "x"}}, "kube-ha:tags: got Team: x; a Google Cloud label may contain lower-case letters"),
+    ({**GCP, "tags": {"1a": "x"}}, "kube-ha:tags: got 1a: x; a Google Cloud label may contain"),
+    ({**GCP, "tags": {"a" * 64: "x"}}, "a: x; a Google Cloud label may contain"),
     (
         {**AZURE, "nodes": {"type": "e2-standard-4"}},
-        "kube-ha:nodes.type: got 'e2-standard-4'; expected a type of cloud azure",
+        "kube-ha:nodes.type: got 'e2-standard-4'; expected a machine type of azure",
     ),
     (
         {**GCP, "nodes": {"type": "m7g.xlarge"}},
-        "nodes.type: got 'm7g.xlarge'; expected a type of cloud gcp, such as e2-standard-4.",
+        "nodes.type: got 'm7g.xlarge'; expected a machine type of gcp, such as e2-standard-4.",
     ),
     (
         {**MANAGED, "nodes": {"type": "Standard_D4ds_v5"}},
-        "nodes.type: got 'Standard_D4ds_v5'; expected a type of cloud aws, such as",
+        "nodes.type: got 'Standard_D4ds_v5'; expected a machine type of aws, such as",
     ),
     ({**GCP, "nodes": {"type": ""}}, "kube-ha:nodes.type: got ''; string should have at least 1 character."),
     (
         {**AZURE, "network": {"serviceCidr": "172.30.0.0/16"}},
-        "kube-ha:network.serviceCidr: got 172.30.0.0/16; cloud azure reserves 172.30.0.0/16.",
+        "kube-ha:network.serviceCidr: got 172.30.0.0/16; azure reserves 172.30.0.0/16, so choose another range.",
     ),
     (
         {**AZURE, "network": {"cidr": "168.63.0.0/16"}},
-        "kube-ha:network.cidr: got 168.63.0.0/16; cloud azure reserves 168.63.129.16/32.",
+        "kube-ha:network.cidr: got 168.63.0.0/16; azure reserves 168.63.129.16/32, so choose another range.",
     ),
     (
         {**GCP, "network": {"cidr": "199.36.0.0/16"}},
-        "kube-ha:network.cidr: got 199.36.0.0/16; cloud gcp reserves 199.36.153.4/30.",
+        "kube-ha:network.cidr: got 199.36.0.0/16; gcp reserves 199.36.153.4/30, so choose another range.",
     ),
     (
         {**MANAGED, **open_to(41)},
-        "kube-ha:loadBalancer.cidrs: got 41 ranges; an endpoint of cloud aws accepts up to",
+        "kube-ha:loadBalancer.cidrs: got 41 ranges; an endpoint on aws accepts up to",
     ),
-    ({**AZURE, **open_to(201)}, "loadBalancer.cidrs: got 201 ranges; an endpoint of cloud azure accepts up to 200"),
+    ({**AZURE, **open_to(201)}, "loadBalancer.cidrs: got 201 ranges; an endpoint on azure accepts up to 200"),
     (
         {**GCP, **open_to(100)},
-        "loadBalancer.cidrs: got 100 ranges; an endpoint of cloud gcp accepts up to 99; merge",
+        "loadBalancer.cidrs: got 100 ranges; an endpoint on gcp accepts up to 99; merge",
     ),
     (
         {**GCP, "kubernetesVersion": "1.38"},
-        "kube-ha:kubernetesVersion: got '1.38'; no such version is known; the newest is 1.37.",
+        "kube-ha:kubernetesVersion: got '1.38'; unknown version; the newest is 1.37.",
     ),
-    ({**AZURE, "network": {"podCidr": "172.16.0.0/12"}}, "kube-ha:network.podCidr: got 172.16.0.0/12; cloud azure"),
+    ({**AZURE, "network": {"podCidr": "172.16.0.0/12"}}, "kube-ha:network.podCidr: got 172.16.0.0/12; azure reserves"),
     (
         {**AWS, **open_to(51)},
-        "kube-ha:loadBalancer.cidrs: got 51 ranges; an endpoint of cloud aws accepts up to 50",
+        "kube-ha:loadBalancer.cidrs: got 51 ranges; an endpoint on aws accepts up to 50",
     ),
     (
         {**AWS, "loadBalancer": {"cidrs": ["9.9.9.9/32", "9.9.9.9"]}},
-        "kube-ha:loadBalancer.cidrs: got ['9.9.9.9/32', '9.9.9.9']; 9.9.9.9/32 is there more than once; name each",
+        "kube-ha:loadBalancer.cidrs: got ['9.9.9.9/32', '9.9.9.9']; 9.9.9.9/32 is listed more than once; list each",
     ),
     (
         {**AWS, "loadBalancer": {"cidrs": ["10.77.0.0/16"]}},
-        "kube-ha:loadBalancer.cidrs: got 10.77.0.0/16, the stack's own network, which always reaches the API",
+        "kube-ha:loadBalancer.cidrs: got 10.77.0.0/16, the stack's own network, which can always reach the API",
     ),
     (
         {**MANAGED, "loadBalancer": {"public": True, "cidrs": ["9.9.9.0/24", "203.0.113.0/24", "10.0.0.0/8"]}},
-        "kube-ha:loadBalancer.cidrs: got 203.0.113.0/24, 10.0.0.0/8; a public endpoint of EKS takes addresses of",
+        "kube-ha:loadBalancer.cidrs: got 203.0.113.0/24, 10.0.0.0/8; a public EKS endpoint accepts only public",
     ),
     (
         {**MANAGED, "network": {"serviceCidr": "100.64.0.0/16"}},
-        "kube-ha:network.serviceCidr: got 100.64.0.0/16; EKS takes a part of 10.0.0.0/8, 172.16.0.0/12, 192.168.0",
+        "kube-ha:network.serviceCidr: got 100.64.0.0/16; EKS requires a range within 10.0.0.0/8, 172.16.0.0/12,"
+        " 192.168.0.0/16.",
     ),
     (
         {**AWS, "tags": {"CostCentre": 272}},
         "kube-ha:tags.CostCentre: without quotes YAML reads it as 272; put it in quotes.",
     ),
     ({**AWS, "tags": {"live": True}}, "kube-ha:tags.live: without quotes YAML reads it as true; put it in quotes."),
-    ({**AWS, "tags": {"team": None}}, 'kube-ha:tags.team: got nothing; write "" for an empty text.'),
+    ({**AWS, "tags": {"team": None}}, 'kube-ha:tags.team: got no value; write "" for an empty string.'),
     (
         {**MANAGED, "kubernetesVersion": 1.3},
-        """kube-ha:kubernetesVersion: got '1.3'; put it in quotes: without them YAML takes "1.30" for the number""",
+        """kube-ha:kubernetesVersion: got '1.3'; put the version in quotes: without quotes YAML reads "1.30" as"""
+        " the number",
     ),
     ({"masters": True}, "kube-ha:masters: got 'true'; input should be a valid integer"),
     ({"etcd": {"members": True}}, "kube-ha:etcd.members: got true; expected a number."),

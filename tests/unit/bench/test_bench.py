@@ -89,5 +89,5 @@ def test_timeout_error_names_the_unready_machine_and_its_status(monkeypatch: pyt
 
 @pytest.mark.parametrize("text", ["0", "-1", "three"])
 def test_run_count_must_be_a_positive_integer(text: str) -> None:
-    with pytest.raises(ArgumentTypeError, match=f"got '{text}'; a number from 1 on"):
+    with pytest.raises(ArgumentTypeError, match=f"expected a positive integer, got '{text}'"):
         positive_int(text)

@@ -66,7 +66,7 @@ def test_monitoring_files_are_written_to_the_given_directory(
     assert {"row", "timeseries"} == {panel["type"] for panel in page["panels"]}
     (tmp_path / "file").touch()
     assert command_line.main(["monitoring", "prod-aws", str(tmp_path / "file")]) == 1
-    assert f"FOLDER={tmp_path / 'file'}: " in capsys.readouterr().err
+    assert f"--folder {tmp_path / 'file'}: " in capsys.readouterr().err
 
 
 def test_cloud_monitoring_accepts_the_dashboard_of_a_gke_stack(tmp_path: Path) -> None:

@@ -43,4 +43,4 @@ def test_every_checked_resource_type_occurs_in_a_compliant_program() -> None:
     """A rule with a misspelled resource type would pass every program."""
     seen = [resource for build in GOOD.values() for resource in as_stack(build()).resources]
     checked_types = {kind for rule in RULES.values() for kind in rule.types}
-    assert {kind for kind in checked_types if not any(found.is_a(kind) for found in seen)} == set()
+    assert {kind for kind in checked_types if not any(resource.is_a(kind) for resource in seen)} == set()

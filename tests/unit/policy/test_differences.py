@@ -23,14 +23,16 @@ def step(old: dict[str, Any], new: dict[str, Any] | None) -> dict[str, Any]:
 
 
 def test_changed_input_is_reported_with_both_values() -> None:
-    found = differences([step({"inputs": {"a": {"b": [1, 2]}}}, {"inputs": {"a": {"b": [1, 3]}}})])
-    assert [str(difference) for difference in found] == ["aws:lb/loadBalancer:LoadBalancer plane: a.b[1] was 2, is 3"]
+    changes = differences([step({"inputs": {"a": {"b": [1, 2]}}}, {"inputs": {"a": {"b": [1, 3]}}})])
+    assert [str(difference) for difference in changes] == [
+        "aws:lb/loadBalancer:LoadBalancer plane: a.b[1] changed from 2 to 3"
+    ]
 
 
 def test_outputs_are_compared_if_the_provider_does_not_read_inputs() -> None:
     old = {"inputs": {"flag": True}, "outputs": {"flag": True, "requests": 1}}
     new = {"inputs": {"flag": True}, "outputs": {"flag": False, "requests": 2}}
-    assert [(found.path, found.now) for found in differences([step(old, new)])] == [("flag", False)]
+    assert [(change.path, change.now) for change in differences([step(old, new)])] == [("flag", False)]
 
 
 def test_defaults_added_by_the_cloud_are_not_drift() -> None:
@@ -39,7 +41,7 @@ def test_defaults_added_by_the_cloud_are_not_drift() -> None:
 
 def test_deleted_resource_is_reported_and_left_out_of_the_policy_check() -> None:
     deleted = step({"inputs": {}}, None)
-    assert [str(found) for found in differences([deleted])] == ["aws:lb/loadBalancer:LoadBalancer plane: is gone"]
+    assert [str(change) for change in differences([deleted])] == ["aws:lb/loadBalancer:LoadBalancer plane: was deleted"]
     exported = {"version": 3, "deployment": {"resources": [{"urn": URN, "inputs": {}}, {"urn": "urn:other"}]}}
     assert real_state(exported, [deleted]) == {"version": 3, "deployment": {"resources": [{"urn": "urn:other"}]}}
 
@@ -63,10 +65,12 @@ def test_only_changed_resources_are_taken_from_the_events() -> None:
         {"resOutputsEvent": {"metadata": {"op": "same", "urn": "urn:same"}}},
         {"resOutputsEvent": {"metadata": step({}, None)}},
     ]
-    assert [found["urn"] for found in steps(events)] == [URN]
+    assert [change["urn"] for change in steps(events)] == [URN]
 
 
 @settings(deadline=None)
 @given(VALUES, VALUES)
-def test_path_is_reported_if_and_only_if_values_differ(one: Any, other: Any) -> None:
-    assert bool(list(compare(one, other, ""))) is (json.dumps(one, sort_keys=True) != json.dumps(other, sort_keys=True))
+def test_path_is_reported_if_and_only_if_values_differ(value: Any, other: Any) -> None:
+    assert bool(list(compare(value, other, ""))) is (
+        json.dumps(value, sort_keys=True) != json.dumps(other, sort_keys=True)
+    )

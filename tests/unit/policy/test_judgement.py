@@ -37,7 +37,7 @@ def test_enforcement_level_depends_on_the_scenario_and_strict_mode(
     scenario: Scenario, strict: bool, violations: list[str], advice: list[str]
 ) -> None:
     judgement = judge(rule(levels=NOT_IN_DEVELOPMENT), findings(), scenario, strict=strict)
-    undecided = "cannot be decided yet: a.b is not known here."
+    undecided = "cannot be checked yet: the value of a.b is unknown."
     assert judgement.violations == [undecided if line == "undecided" else line for line in violations]
     assert judgement.advice == [undecided if line == "undecided" else line for line in advice]
 
@@ -81,7 +81,7 @@ def test_component_declaration_is_used_when_a_policy_document_is_unknown() -> No
     statement = {"Effect": "Allow", "Action": ["s3:*"], "Resource": "unknown"}
     role = seen("role", "aws:iam/rolePolicy:RolePolicy", policy=UNKNOWN)
     declared = replace(role, component=Properties({"policy": {"Statement": [statement]}}))
-    for resource, expected in ((role, "cannot be decided yet"), (declared, "a statement allows s3:*")):
+    for resource, expected in ((role, "cannot be checked yet"), (declared, "a statement allows s3:*")):
         policy_rule = RULES["no-policy-allows-everything"]
         assert isinstance(policy_rule, ResourceRule)
         (line,) = judge(policy_rule, policy_rule.check(resource, {}), Scenario.PRODUCTION, strict=True).violations

@@ -63,7 +63,7 @@ def test_unknown_value_is_an_advisory_or_in_strict_mode_a_violation() -> None:
     unknown = request("aws:iam/rolePolicy:RolePolicy", {"policy": UNKNOWN_STRING_VALUE})
     response = servicer().Analyze(unknown, None)
     assert said(response) == [("advisory", ADVICE)]
-    assert "no-policy-allows-everything: cannot be decided yet: policy" in response.diagnostics[0].message
+    assert "no-policy-allows-everything: cannot be checked yet: the value of policy" in response.diagnostics[0].message
     assert said(servicer(strict=True).Analyze(unknown, None)) == [("mandatory", "no-policy-allows-everything")]
 
 
@@ -85,14 +85,14 @@ def test_stack_rules_see_property_dependencies() -> None:
     subnets = [f"urn:pulumi:s::p::aws:ec2/subnet:Subnet::{zone}" for zone in zones]
     analyze_request = analyzer_pb2.AnalyzeStackRequest()
     for zone, urn in zip(zones, subnets, strict=True):
-        found = analyze_request.resources.add(type="aws:ec2/subnet:Subnet", name=zone, urn=urn)
-        found.properties.update({"availabilityZone": f"eu-west-1{zone}"})
+        subnet = analyze_request.resources.add(type="aws:ec2/subnet:Subnet", name=zone, urn=urn)
+        subnet.properties.update({"availabilityZone": f"eu-west-1{zone}"})
     cluster = analyze_request.resources.add(
         type="aws:eks/cluster:Cluster", name="c", urn="urn:pulumi:s::p::aws:eks/cluster:Cluster::c"
     )
     cluster.properties.update({"vpcConfig": UNKNOWN_STRING_VALUE})
     cluster.propertyDependencies["vpcConfig"].urns.extend(subnets)
-    messages = [found.message for found in servicer().AnalyzeStack(analyze_request, None).diagnostics]
+    messages = [diagnostic.message for diagnostic in servicer().AnalyzeStack(analyze_request, None).diagnostics]
     assert any("subnets in 2 zone(s) (eu-west-1a, eu-west-1b)" in message for message in messages)
 
 
@@ -101,11 +101,11 @@ def test_only_ci_is_strict() -> None:
 
 
 def test_analyzer_info_has_remediation_references_and_config_schema() -> None:
-    found = {policy.name: policy for policy in servicer().GetAnalyzerInfo(None, None).policies}
-    assert set(found) == {*RULES, ADVICE, STACK_ADVICE}
-    assert "CKV_AWS_38" in found["apis-name-their-clients"].framework.reference
-    assert found["masters-span-zones"].remediation_steps == RULES["masters-span-zones"].satisfy
-    assert found["members-are-odd"].configSchema.properties["most"]["default"] == 7
+    policies = {policy.name: policy for policy in servicer().GetAnalyzerInfo(None, None).policies}
+    assert set(policies) == {*RULES, ADVICE, STACK_ADVICE}
+    assert "CKV_AWS_38" in policies["apis-name-their-clients"].framework.reference
+    assert policies["masters-span-zones"].remediation_steps == RULES["masters-span-zones"].satisfy
+    assert policies["members-are-odd"].configSchema.properties["most"]["default"] == 7
 
 
 def judged(*resources, strict=True):

@@ -84,5 +84,5 @@ def test_pack_recognizes_the_resources_of_each_stack(stack: str) -> None:
         volume for volume in resources.of_type("aws:ebs/volume:Volume", "local:index:Volume") if volume.in_control_plane
     ]
     assert len(volumes) == len(topology.members)
-    zones = {zone for found in machine_zones(plane, resources) for zone in found}
+    zones = {zone for group_zones in machine_zones(plane, resources) for zone in group_zones}
     assert zones == set(topology.zones)

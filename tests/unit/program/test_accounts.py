@@ -24,10 +24,10 @@ def test_aws_provider_gets_profile_roles_and_allowed_accounts() -> None:
     roles = [{"roleArn": "arn:aws:iam::123456789012:role/deploy", "externalId": "7"}]
     config = {"assumeRoles": json.dumps(roles), "allowedAccountIds": '["123456789012"]'}
     inputs = provider("dev-aws", "aws", profile="1234", region="us-east-1", **config)
-    assert inputs["profile"] == "1234", "text stays text"
+    assert inputs["profile"] == "1234", "a string is not parsed as JSON"
     assert json.loads(inputs["assumeRoles"]) == roles
     assert json.loads(inputs["allowedAccountIds"]) == ["123456789012"]
-    assert inputs["region"] == "eu-west-1", "the stack's own, kube-ha:region"
+    assert inputs["region"] == "eu-west-1", "kube-ha:region takes precedence"
 
 
 def test_provider_without_settings_leaves_credentials_to_the_environment() -> None:
@@ -36,9 +36,9 @@ def test_provider_without_settings_leaves_credentials_to_the_environment() -> No
 
 def test_azure_provider_gets_subscription_and_login_settings() -> None:
     inputs = provider("dev-aks", "azure-native", subscriptionId="1234", useOidc="true", location="eastus")
-    assert inputs["subscriptionId"] == "1234", "text stays text"
+    assert inputs["subscriptionId"] == "1234", "a string is not parsed as JSON"
     assert json.loads(inputs["useOidc"]) is True
-    assert inputs["location"] == "westeurope", "the stack's own"
+    assert inputs["location"] == "westeurope", "the stack's settings take precedence"
 
 
 def test_gcp_provider_gets_credential_and_impersonation_settings() -> None:
@@ -48,4 +48,4 @@ def test_gcp_provider_gets_credential_and_impersonation_settings() -> None:
     )
     assert inputs["impersonateServiceAccount"] == deployer
     assert json.loads(inputs["userProjectOverride"]) is True
-    assert (inputs["project"], inputs["region"]) == (PROJECT, "europe-west1"), "the stack's own"
+    assert (inputs["project"], inputs["region"]) == (PROJECT, "europe-west1"), "the stack's settings take precedence"

@@ -33,10 +33,10 @@ def test_three_steps_lead_to_the_next_generation() -> None:
 
 @given(st.integers(0, 20), st.integers(0, 20))
 def test_only_adjacent_steps_are_reachable_and_they_trust_each_other(before: int, after: int) -> None:
-    one, other = step(before), step(after)
-    assert other.reachable_from(one) == (abs(before - after) <= 1)
-    if other.reachable_from(one):
-        assert understand(one, other)
+    first, second = step(before), step(after)
+    assert second.reachable_from(first) == (abs(before - after) <= 1)
+    if second.reachable_from(first):
+        assert understand(first, second)
 
 
 def test_skipping_a_step_breaks_mutual_trust() -> None:
@@ -53,12 +53,12 @@ def test_every_step_is_a_valid_stack_setting(number: int) -> None:
 @pytest.mark.parametrize(
     ("value", "message"),
     [
-        ({"trusted": []}, r"authorities: trusted \[\]; accepted: one generation, such as \[1\], or two"),
-        ({"trusted": [1, 3]}, r"trusted \[1, 3\]; accepted"),
-        ({"trusted": [2, 1]}, r"trusted \[2, 1\]; accepted"),
-        ({"trusted": [1, 2, 3]}, r"trusted \[1, 2, 3\]; accepted"),
-        ({"trusted": [0]}, r"trusted \[0\]; accepted"),
-        ({"trusted": [2]}, r"signing 1 is not among trusted \[2\]"),
+        ({"trusted": []}, r"authorities: trusted is \[\]; expected one generation, such as \[1\], or two"),
+        ({"trusted": [1, 3]}, r"trusted is \[1, 3\]; expected"),
+        ({"trusted": [2, 1]}, r"trusted is \[2, 1\]; expected"),
+        ({"trusted": [1, 2, 3]}, r"trusted is \[1, 2, 3\]; expected"),
+        ({"trusted": [0]}, r"trusted is \[0\]; expected"),
+        ({"trusted": [2]}, r"signing 1 is not in trusted \[2\]"),
         ({"signing": 0}, r"authorities\.signing: got 0"),
         ({"generation": 2}, r"authorities\.generation: no such setting; accepted: signing, trusted"),
     ],

@@ -39,11 +39,11 @@ def exported(settings: Settings) -> Any:
     return outputs.get("balancer")
 
 
-@pytest.mark.parametrize("said", [{"endpoint": ADDRESS}, {"endpoint": "api.example.com", "address": ADDRESS}])
+@pytest.mark.parametrize("overrides", [{"endpoint": ADDRESS}, {"endpoint": "api.example.com", "address": ADDRESS}])
 def test_output_matches_the_balancer_command(
-    said: dict[str, str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    overrides: dict[str, str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    settings = settings_of("small-aws", loadBalancer=said)
+    settings = settings_of("small-aws", loadBalancer=overrides)
     output = exported(settings)
     monkeypatch.setattr(configuration, "load_settings", lambda _: settings)
     monkeypatch.setattr(configuration, "provider_config", lambda *_: {})
@@ -63,6 +63,6 @@ def test_output_lists_the_current_control_plane_nodes(masters: int) -> None:
     assert len(nodes) == masters
 
 
-@pytest.mark.parametrize("said", [{}, {"endpoint": "api.example.com"}])
-def test_output_is_absent_without_a_load_balancer_address(said: dict[str, str]) -> None:
-    assert exported(settings_of("small-aws", loadBalancer=said)) is None
+@pytest.mark.parametrize("overrides", [{}, {"endpoint": "api.example.com"}])
+def test_output_is_absent_without_a_load_balancer_address(overrides: dict[str, str]) -> None:
+    assert exported(settings_of("small-aws", loadBalancer=overrides)) is None

@@ -18,7 +18,7 @@ AWS = {"cloud": "aws", "region": "eu-west-1"}
 
 
 @pytest.mark.parametrize(
-    ("days", "said", "verdict"),
+    ("days", "overrides", "verdict"),
     [
         (-91, AWS, "silent"),
         (0, AWS, "warned"),
@@ -28,14 +28,14 @@ AWS = {"cloud": "aws", "region": "eu-west-1"}
     ],
 )
 def test_version_causes_a_warning_before_end_of_life_and_an_error_after(
-    days, said, verdict, monkeypatch: pytest.MonkeyPatch
+    days, overrides, verdict, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(end_of_life, "today", lambda: OLDEST.end_of_life + timedelta(days))
-    settings = load(stack(scenario="production", kubernetesVersion=OLDEST.kubernetes, **said))
+    settings = load(stack(scenario="production", kubernetesVersion=OLDEST.kubernetes, **overrides))
     plane = Resource(type="", name="", urn="", properties=Properties(declaration(settings, settings.topology)))
     assert any(kubernetes_gets_security_fixes.check(plane, {})) is (verdict == "refused")
     if verdict == "refused":
-        with pytest.raises(SettingsError, match=rf"after {OLDEST.end_of_life}: make upgrade.*allowEndOfLife"):
+        with pytest.raises(SettingsError, match=rf"after {OLDEST.end_of_life}: run `kube-ha upgrade`.*allowEndOfLife"):
             end_of_life.check(settings)
     else:
         assert bool(end_of_life.check(settings)) is (verdict == "warned")

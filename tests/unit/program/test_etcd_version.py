@@ -11,13 +11,13 @@ from kube_ha.settings.stack import Settings, load
 from tests.unit.program.test_settings import stack
 
 
-def settings(**said: Any) -> Settings:
-    return load(stack(**{"scenario": "production", **said}))
+def settings(**overrides: Any) -> Settings:
+    return load(stack(**{"scenario": "production", **overrides}))
 
 
-@pytest.mark.parametrize("said", list(ETCD) + [float(one) for one in ETCD])
-def test_minor_version_is_accepted_with_or_without_quotes(said: str | float) -> None:
-    assert settings(etcd={"version": said}).etcd.version == str(said)
+@pytest.mark.parametrize("value", list(ETCD) + [float(version) for version in ETCD])
+def test_minor_version_is_accepted_with_or_without_quotes(value: str | float) -> None:
+    assert settings(etcd={"version": value}).etcd.version == str(value)
 
 
 def test_stack_without_a_version_setting_keeps_its_running_version() -> None:
@@ -40,19 +40,19 @@ def test_unsupported_running_version_falls_back_to_the_newest() -> None:
 
 
 @pytest.mark.parametrize(
-    ("wanted", "before", "says"),
+    ("wanted", "before", "message"),
     [
         ("3.7", {"etcd.version": "3.6"}, None),
         ("3.7", {}, None),
         ("3.6", {"etcd.version": "3.7"}, None),
-        ("3.8", {"etcd.version": "3.6"}, "3.8, and the running stack has 3.6. It changes by one minor version at a"),
-        ("3.8", {"etcd.version": "3.6"}, "at a time: take 3.7 first"),
-        ("3.6", {"etcd.version": "3.8"}, "at a time: take 3.7 first"),
-        ("3.6", {}, "on machines of a version that cannot go back. Bring it up with 3.7 first, and with 3.6 when"),
+        ("3.8", {"etcd.version": "3.6"}, "3.8, but the running stack has 3.6. etcd changes by one minor version"),
+        ("3.8", {"etcd.version": "3.6"}, "at a time: deploy 3.7 first"),
+        ("3.6", {"etcd.version": "3.8"}, "at a time: deploy 3.7 first"),
+        ("3.6", {}, "run an older kube-ha that cannot downgrade etcd. Deploy with 3.7 first, then with 3.6 after"),
     ],
 )
 def test_version_changes_by_one_minor_and_downgrades_need_machine_support(
-    wanted: str, before: dict[str, Any], says: str | None
+    wanted: str, before: dict[str, Any], message: str | None
 ) -> None:
     error = versions.version_change_error(wanted, before)
-    assert error is None if says is None else says in str(error)
+    assert error is None if message is None else message in str(error)

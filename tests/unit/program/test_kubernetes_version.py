@@ -11,19 +11,19 @@ from kube_ha.settings.stack import Settings, load
 from tests.unit.program.test_settings import AWS, stack
 
 NEWEST: Final = RELEASES[0].kubernetes
-OLDER: Final = next(one.kubernetes for one in RELEASES if one.minor != RELEASES[0].minor)
+OLDER: Final = next(release.kubernetes for release in RELEASES if release.minor != RELEASES[0].minor)
 WORKERS: Final = [{"name": "general"}]
 
 
-def settings(version: str, **said: Any) -> Settings:
-    return load(stack(kubernetesVersion=version, **{"scenario": "production", **said}))
+def settings(version: str, **overrides: Any) -> Settings:
+    return load(stack(kubernetesVersion=version, **{"scenario": "production", **overrides}))
 
 
-def ups(version: str, before: dict[str, Any], **said: Any) -> list[Versions]:
+def ups(version: str, before: dict[str, Any], **overrides: Any) -> list[Versions]:
     """Return the versions that successive updates deploy, until an update changes nothing."""
     deployed: list[Versions] = []
-    while not deployed or deployed[-1] != versions.versions_to_deploy(settings(version, **said), before):
-        deployed.append(versions.versions_to_deploy(settings(version, **said), before))
+    while not deployed or deployed[-1] != versions.versions_to_deploy(settings(version, **overrides), before):
+        deployed.append(versions.versions_to_deploy(settings(version, **overrides), before))
         before = versions.versions_to_save(deployed[-1], before)
     return deployed
 
@@ -40,16 +40,16 @@ def test_unsupported_running_version_falls_back_to_the_newest() -> None:
     assert versions.keep_running_version(load(stack()), {"kubernetesVersion": "1.30.1"}).kubernetes_version == NEWEST
 
 
-@pytest.mark.parametrize("said", [{}, {"workers": WORKERS}, AWS, {**AWS, "workers": WORKERS}])
+@pytest.mark.parametrize("overrides", [{}, {"workers": WORKERS}, AWS, {**AWS, "workers": WORKERS}])
 @pytest.mark.parametrize(("start", "wanted"), [(OLDER, NEWEST), (NEWEST, OLDER)])
-def test_no_kubelet_is_ever_newer_than_an_api_server(start: str, wanted: str, said: dict[str, Any]) -> None:
-    deployed = ups(wanted, {"kubernetesVersion": start}, **said)
+def test_no_kubelet_is_ever_newer_than_an_api_server(start: str, wanted: str, overrides: dict[str, Any]) -> None:
+    deployed = ups(wanted, {"kubernetesVersion": start}, **overrides)
     assert deployed[-1] == Versions(wanted, wanted)
     assert all(minor(update.workers) <= minor(update.control_plane) for update in deployed)
     # Control plane nodes and workers that change in one update change concurrently, except in a local upgrade.
     for before, now in zip([Versions(start, start), *deployed], deployed, strict=False):
         both = before.control_plane != now.control_plane and before.workers != now.workers
-        assert not (both and "workers" in said) or ("region" not in said and wanted == NEWEST)
+        assert not (both and "workers" in overrides) or ("region" not in overrides and wanted == NEWEST)
 
 
 def test_first_update_deploys_one_version_everywhere() -> None:
@@ -57,14 +57,18 @@ def test_first_update_deploys_one_version_everywhere() -> None:
 
 
 @pytest.mark.parametrize(
-    ("wanted", "before", "says"),
+    ("wanted", "before", "message"),
     [
-        ("1.38.1", {"kubernetesVersion": "1.36.4"}, "1.38.1, and the running stack has 1.36.4. It goes up by one"),
-        ("1.36.4", {"kubernetesVersion": "1.38.1"}, "1.38 stored objects that 1.37 reads, and no older version"),
+        (
+            "1.38.1",
+            {"kubernetesVersion": "1.36.4"},
+            "1.38.1, but the running stack has 1.36.4. Kubernetes upgrades by one",
+        ),
+        ("1.36.4", {"kubernetesVersion": "1.38.1"}, "before 1.37 cannot read the objects that 1.38 stored"),
         (
             "1.36.4",
             {"kubernetesVersion": "1.37.2", "highestVersion": "1.38.1"},
-            "1.38 stored objects that 1.37 reads, and no older version: for one, create another stack and restore a",
+            "before 1.37 cannot read the objects that 1.38 stored. To use an older version, create another stack and",
         ),
         ("1.9.1", {"kubernetesVersion": "1.10.1"}, None),
         ("1.36.4", {"kubernetesVersion": "1.37.2"}, None),
@@ -73,10 +77,10 @@ def test_first_update_deploys_one_version_everywhere() -> None:
     ],
 )
 def test_control_plane_moves_one_minor_to_a_version_that_reads_its_data(
-    wanted: str, before: dict[str, Any], says: str | None
+    wanted: str, before: dict[str, Any], message: str | None
 ) -> None:
     error = versions.version_change_error(wanted, before, managed=False)
-    assert error is None if says is None else says in str(error)
+    assert error is None if message is None else message in str(error)
 
 
 def test_highest_deployed_version_is_saved() -> None:

@@ -16,7 +16,7 @@ def said(**settings: Any) -> dict[str, Any]:
     return immutable.settings_to_save(loaded, loaded.topology)
 
 
-RESTORE = "create another stack and restore a snapshot of this one into it"
+RESTORE = "create another stack and restore a snapshot of this stack into it"
 MOVE = "create another stack and deploy the workloads there"
 
 
@@ -29,68 +29,76 @@ def test_unchanged_settings_are_accepted(name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("before", "now", "says"),
+    ("before", "now", "message"),
     [
         (
             {},
             {"network": {"serviceCidr": "10.97.0.0/16"}},
-            "kube-ha:network.serviceCidr: got 10.97.0.0/16, and the running stack has 10.96.0.0/16, which cannot"
-            f" change. For another: {MOVE}.",
+            "kube-ha:network.serviceCidr: got 10.97.0.0/16, but the running stack has 10.96.0.0/16, which cannot"
+            f" change. To use another value: {MOVE}.",
         ),
-        ({}, {"network": {"podCidr": "10.245.0.0/16"}}, f"has 10.244.0.0/16, which cannot change. For another: {MOVE}"),
-        ({}, {"network": {"cidr": "10.90.0.0/16"}}, f"has 10.77.0.0/16, which cannot change. For another: {RESTORE}"),
+        (
+            {},
+            {"network": {"podCidr": "10.245.0.0/16"}},
+            f"has 10.244.0.0/16, which cannot change. To use another value: {MOVE}",
+        ),
+        (
+            {},
+            {"network": {"cidr": "10.90.0.0/16"}},
+            f"has 10.77.0.0/16, which cannot change. To use another value: {RESTORE}",
+        ),
         (
             {},
             {"loadBalancer": {"endpoint": "api.example.com"}},
-            "kube-ha:loadBalancer.endpoint: got api.example.com:6443, and the running stack has none, which cannot",
+            "kube-ha:loadBalancer.endpoint: got api.example.com:6443, but the running stack has none, which cannot",
         ),
-        ({}, {"networkPlugin": "none"}, "kube-ha:networkPlugin: got none, and the running stack has reference, which"),
+        ({}, {"networkPlugin": "none"}, "kube-ha:networkPlugin: got none, but the running stack has reference, which"),
         (
             {},
             {"scenario": "development"},
-            "kube-ha:zones: got zone-a, and the running stack is in zone-b, zone-c too. A stack keeps its zones; for"
-            f" fewer: {RESTORE}",
+            "kube-ha:zones: got zone-a, but the running stack also uses zone-b, zone-c. Zones cannot be removed."
+            f" To use fewer zones: {RESTORE}",
         ),
-        ({}, {"zones": ["zone-a", "zone-b", "zone-d"]}, "and the running stack is in zone-c too"),
+        ({}, {"zones": ["zone-a", "zone-b", "zone-d"]}, "but the running stack also uses zone-c."),
         (
             {},
             {"scenario": "critical"},
-            "kube-ha:scenario: got etcd on machines of its own, and the running stack has etcd on the masters, which",
+            "kube-ha:scenario: got etcd on machines of its own, but the running stack has etcd on the masters, which",
         ),
         (
             AWS,
             {**AWS, "region": "eu-central-1"},
-            "kube-ha:region: got eu-central-1, and the running stack has eu-west-1",
+            "kube-ha:region: got eu-central-1, but the running stack has eu-west-1",
         ),
         (
             MANAGED,
             AWS,
-            f"got self-managed, and the running stack has managed, which cannot change. For another: {MOVE}",
+            f"got self-managed, but the running stack has managed, which cannot change. To use another value: {MOVE}",
         ),
         (
             {**GCP, "scenario": "development"},
             GCP,
-            "kube-ha:scenario: got a regional cluster, and the running stack has a zonal cluster, which cannot change",
+            "kube-ha:scenario: got a regional cluster, but the running stack has a zonal cluster, which cannot change",
         ),
         (
             {**MANAGED, "kubernetesVersion": "1.34"},
             {**MANAGED, "kubernetesVersion": "1.36"},
-            "kube-ha:kubernetesVersion: got 1.36, and the running stack has 1.34. It goes up by one minor version at a"
-            " time: take 1.35 first.",
+            "kube-ha:kubernetesVersion: got 1.36, but the running stack has 1.34. Kubernetes upgrades by one minor"
+            " version at a time: upgrade to 1.35 first.",
         ),
         (
             {**MANAGED, "kubernetesVersion": "1.36"},
             {**MANAGED, "kubernetesVersion": "1.35"},
-            "has 1.36. A managed control plane does not go back: stay with 1.36.",
+            "has 1.36. A managed control plane cannot be downgraded: keep 1.36.",
         ),
     ],
 )
 def test_change_of_an_immutable_setting_is_rejected_with_a_remedy(
-    before: dict[str, Any], now: dict[str, Any], says: str
+    before: dict[str, Any], now: dict[str, Any], message: str
 ) -> None:
     with pytest.raises(SettingsError) as error:
         immutable.validate_changes(said(**now), said(**before))
-    assert says in str(error.value)
+    assert message in str(error.value)
 
 
 @pytest.mark.parametrize(
@@ -115,35 +123,35 @@ def test_change_of_a_mutable_setting_is_accepted(before: dict[str, Any], now: di
 
 
 @pytest.mark.parametrize(
-    ("before", "now", "says"),
+    ("before", "now", "message"),
     [
         (
             {"masters": 5},
             said(),
-            "kube-ha:masters: got 3, and the running stack has 5, whose machines are of a version",
+            "kube-ha:masters: got 3, but the running stack has 5, and its machines run an older kube-ha",
         ),
         (
             {"masters": 0, "etcd.members": 7},
             said(scenario="critical"),
-            "kube-ha:etcd.members: got 5, and the running stack has 7, whose machines are of a version that takes no"
-            " member out of etcd. Bring it up with 7 first, and with 5 when they have all been replaced.",
+            "kube-ha:etcd.members: got 5, but the running stack has 7, and its machines run an older kube-ha that"
+            " cannot remove etcd members. Deploy with 7 first, then with 5 after all machines are replaced.",
         ),
     ],
 )
 def test_scale_down_is_rejected_on_machines_that_cannot_remove_members(
-    before: dict[str, Any], now: dict[str, Any], says: str
+    before: dict[str, Any], now: dict[str, Any], message: str
 ) -> None:
     with pytest.raises(SettingsError) as error:
         immutable.validate_changes(now, before)
-    assert says in str(error.value)
+    assert message in str(error.value)
     immutable.validate_changes(now, {**before, "members": []})
 
 
 def test_stack_from_an_older_version_is_checked_only_against_known_settings() -> None:
     immutable.validate_changes(said(network={"serviceCidr": "10.97.0.0/16"}), {"zones": ["zone-a", "zone-b"]})
-    with pytest.raises(SettingsError, match=r"loadBalancer\.endpoint: got api\.example\.com:6443, and"):
+    with pytest.raises(SettingsError, match=r"loadBalancer\.endpoint: got api\.example\.com:6443, but"):
         immutable.validate_changes(said(loadBalancer={"endpoint": "api.example.com"}), {"zones": ["zone-a", "zone-b"]})
-    with pytest.raises(SettingsError, match="the running stack is in zone-d too"):
+    with pytest.raises(SettingsError, match="the running stack also uses zone-d"):
         immutable.validate_changes(said(), {"zones": ["zone-a", "zone-d"]})
 
 
@@ -152,7 +160,7 @@ def test_etcd_downgrade_is_rejected_on_machines_that_do_not_support_it() -> None
     immutable.validate_changes(now, {})
     older = {key: value for key, value in said().items() if key != "etcd.version"}
     immutable.validate_changes(said(), older)
-    with pytest.raises(SettingsError, match=r"^kube-ha:etcd\.version: got 3\.6, and the running stack has 3\.7, on"):
+    with pytest.raises(SettingsError, match=r"^kube-ha:etcd\.version: got 3\.6, but the running stack has 3\.7\. Its"):
         immutable.validate_changes(now, older)
 
 
@@ -163,5 +171,5 @@ def test_pod_identity_requires_api_servers_that_already_support_it() -> None:
     immutable.validate_changes(said(**AWS), now)
     older = {key: value for key, value in said(**AWS).items() if key != immutable.POD_IDENTITY}
     immutable.validate_changes(said(**AWS), older)
-    with pytest.raises(SettingsError, match=r"kube-ha:addOns\.podIdentity: got true, and the running stack's control"):
+    with pytest.raises(SettingsError, match=r"kube-ha:addOns\.podIdentity: got true, but the control plane nodes"):
         immutable.validate_changes(now, older)

@@ -23,12 +23,12 @@ def test_the_page_is_up_to_date() -> None:
 
 @pytest.mark.parametrize("cloud", [Cloud.AWS, Cloud.AZURE, Cloud.GCP])
 def test_every_availability_setting_documents_its_benefit_and_cost(cloud: Cloud) -> None:
-    levers = import_module(f"kube_ha.components.{cloud}.managed.levers")
-    assert set(levers.LEVERS) == set(MANAGED_PLANS[cloud]) == set(Scenario)
-    assert set(levers.WORTH) == {field.name for field in fields(levers.Levers)}
-    for lever in (*levers.WORTH.values(), *levers.ALWAYS.values()):
-        assert lever.benefit
-        assert lever.cost
+    module = import_module(f"kube_ha.components.{cloud}.managed.availability_settings")
+    assert set(module.AVAILABILITY_SETTINGS) == set(MANAGED_PLANS[cloud]) == set(Scenario)
+    assert set(module.TRADEOFFS) == {field.name for field in fields(module.AvailabilitySettings)}
+    for setting in (*module.TRADEOFFS.values(), *module.ALWAYS_ENABLED.values()):
+        assert setting.benefit
+        assert setting.cost
 
 
 @pytest.mark.parametrize("cloud", MANAGED_PLANS)

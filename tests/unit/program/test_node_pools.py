@@ -21,11 +21,11 @@ def test_default_group_has_one_node_of_the_default_type_per_zone() -> None:
 
 
 @pytest.mark.parametrize(
-    "said", [{"types": ["n2-standard-4"]}, {"zones": ["europe-west1-b"], "count": 3}, {"spot": True}]
+    "overrides", [{"types": ["n2-standard-4"]}, {"zones": ["europe-west1-b"], "count": 3}, {"spot": True}]
 )
-def test_changing_type_zones_or_spot_changes_the_pool_name(said: dict[str, Any]) -> None:
+def test_changing_type_zones_or_spot_changes_the_pool_name(overrides: dict[str, Any]) -> None:
     assert re.fullmatch(r"applicat[0-9a-f]{4}", pool().name)
-    assert pool(**said).name != pool().name
+    assert pool(**overrides).name != pool().name
 
 
 def test_changing_size_labels_or_taints_keeps_the_pool_name() -> None:
@@ -45,13 +45,13 @@ def test_spot_instances_are_not_counted_as_expected_nodes() -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "shouted", "written"),
+    ("text", "upper_case", "written"),
     [
         ("dedicated=batch:NoSchedule", "NO_SCHEDULE", "dedicated=batch:NoSchedule"),
         ("slow:PreferNoSchedule", "PREFER_NO_SCHEDULE", "slow:PreferNoSchedule"),
         ("old=:NoExecute", "NO_EXECUTE", "old:NoExecute"),
     ],
 )
-def test_taint_effect_is_available_in_both_cloud_spellings(text: str, shouted: str, written: str) -> None:
+def test_taint_effect_is_available_in_both_cloud_spellings(text: str, upper_case: str, written: str) -> None:
     taint = Taint.read(text)
-    assert (taint.upper_case_effect, str(taint)) == (shouted, written)
+    assert (taint.upper_case_effect, str(taint)) == (upper_case, written)

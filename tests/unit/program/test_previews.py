@@ -1,7 +1,7 @@
-"""Every stack of the repository registers what its file in `previews/` says, a line a resource.
+"""Tests that every stack registers the resources in its file in `previews/`, one line per resource.
 
-A change of these files is a change of users' stacks: read it, best with `git diff --word-diff`. They hold values; the
-rules that values follow, and what waits for what, have tests of their own.
+A change to these files changes users' stacks, so review it with `git diff --word-diff`. The files hold only values.
+Other tests cover invariants and dependencies between resources.
 """
 
 import json
@@ -88,7 +88,7 @@ def test_stack_matches_its_stored_preview(stack: str) -> None:
     stored, now = (FOLDER / f"{stack}.txt").read_text(), preview(stack)
     if now != stored:
         diff = unified_diff(values(stored), values(now), "stored", "registered", n=1, lineterm="")
-        pytest.fail("\n".join((*diff, f"If that is meant: {REWRITE}")), pytrace=False)
+        pytest.fail("\n".join((*diff, f"If the change is intended, run: {REWRITE}")), pytrace=False)
 
 
 def test_every_stack_has_a_file_and_every_file_a_stack() -> None:

@@ -24,19 +24,19 @@ SCRIPT = "#!/bin/sh\nping -c 1 192.0.2.1\n"
 def test_byte_order_mark_and_line_endings_are_normalized(saved: bytes, tmp_path: Path) -> None:
     file = tmp_path / "my probe.sh"
     file.write_bytes(saved)
-    (found,) = probe.artifacts(str(file))
-    assert found.source.read_bytes() == SCRIPT.encode()
-    assert (found.executable, found.roles) == (True, ("master",))
+    (artifact,) = probe.artifacts(str(file))
+    assert artifact.source.read_bytes() == SCRIPT.encode()
+    assert (artifact.executable, artifact.roles) == (True, ("master",))
 
 
 @pytest.mark.parametrize(
     ("saved", "why"),
     [
-        (None, "No such file or directory; paths begin at /"),
-        (b"", "it has to begin with the program that runs it, such as #!/bin/sh"),
-        (b"ping -c 1 192.0.2.1\n", "it has to begin with the program"),
-        (SCRIPT.encode("utf-16"), "it is no text in UTF-8"),
-        (SCRIPT.encode() + b"#" * 70_000, "it is larger than 64 KiB"),
+        (None, "No such file or directory; relative paths start at /"),
+        (b"", "the script must start with an interpreter line, such as #!/bin/sh"),
+        (b"ping -c 1 192.0.2.1\n", "the script must start with an interpreter line"),
+        (SCRIPT.encode("utf-16"), "the file is not UTF-8 text"),
+        (SCRIPT.encode() + b"#" * 70_000, "the file is larger than 64 KiB"),
         (SCRIPT.replace(" ", "\N{NO-BREAK SPACE}").encode(), "line 2 has a no-break space"),
     ],
     ids=["missing", "empty", "no interpreter", "UTF-16", "large", "from a web page"],
@@ -53,12 +53,14 @@ def test_script_that_cannot_run_is_rejected(saved: bytes | None, why: str, tmp_p
 def test_aws_load_balancer_checks_the_agents_when_a_probe_is_set(tmp_path: Path) -> None:
     file = tmp_path / "probe.sh"
     file.write_text(SCRIPT)
-    found = register("prod-aws", settings_of("prod-aws", loadBalancer={"probe": str(file)}))
-    (targets,) = (one for one in found if one.type == "aws:lb/targetGroup:TargetGroup")
+    registered = register("prod-aws", settings_of("prod-aws", loadBalancer={"probe": str(file)}))
+    (targets,) = (item for item in registered if item.type == "aws:lb/targetGroup:TargetGroup")
     check = targets.inputs["healthCheck"]
     assert (check["protocol"], check["port"], check["path"]) == ("HTTP", "9900", "/readyz")
-    rules = {one.name: one.inputs for one in found if "SecurityGroupIngressRule" in one.type}
+    rules = {item.name: item.inputs for item in registered if "SecurityGroupIngressRule" in item.type}
     assert rules["prod-aws-load-balancer-agents"]["fromPort"] == 9900
-    documents = machine_documents(found).values()
-    having = [one["role"] for one in documents if probe.PATH in {file["path"] for file in one["artifacts"]}]
-    assert having == [one["role"] for one in documents if one["role"] == "master"] != []
+    documents = machine_documents(registered).values()
+    roles_with_probe = [
+        item["role"] for item in documents if probe.PATH in {file["path"] for file in item["artifacts"]}
+    ]
+    assert roles_with_probe == [item["role"] for item in documents if item["role"] == "master"] != []

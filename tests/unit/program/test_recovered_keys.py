@@ -28,5 +28,5 @@ def test_recovered_keys_replace_generated_keys(monkeypatch: pytest.MonkeyPatch) 
 
     names = {resource.name for resource in build(program, "test")}
     assert {name: secrets[name] for name in KEYS} == KEYS
-    assert not names & {f"test-{name}" for name in KEYS}, "nothing is made that nobody uses"
+    assert not names & {f"test-{name}" for name in KEYS}, "no unused keys are generated"
     assert {"test-etcd-client-ca", "test-etcd-peer-ca", "test-uid", "test-admin"} <= names

@@ -40,7 +40,7 @@ def test_cloud_and_scenario_are_the_only_required_settings() -> None:
 
 
 @pytest.mark.parametrize(
-    ("said", "endpoint"),
+    ("configured", "endpoint"),
     [
         ("api.example.com", "api.example.com:6443"),
         ("api.example.com:443", "api.example.com:443"),
@@ -48,8 +48,8 @@ def test_cloud_and_scenario_are_the_only_required_settings() -> None:
         ("10.77.255.2", "10.77.255.2:6443"),
     ],
 )
-def test_external_endpoint_replaces_the_stacks_load_balancer(said: str, endpoint: str) -> None:
-    settings = load(stack(loadBalancer={"endpoint": said}))
+def test_external_endpoint_replaces_the_stacks_load_balancer(configured: str, endpoint: str) -> None:
+    settings = load(stack(loadBalancer={"endpoint": configured}))
     assert settings.load_balancer.endpoint == endpoint
     assert not settings.topology.load_balancer
     assert load(stack()).topology.load_balancer
@@ -60,11 +60,11 @@ def test_host_address_in_messages_matches_the_local_provider() -> None:
     assert IPv4Network("10.77.0.0/16")[HOST_ON_LOCAL] == network.host_link
 
 
-@pytest.mark.parametrize(("given", "says"), REFUSED)
-def test_error_names_the_key_the_value_and_the_accepted_values(given: dict[str, Any], says: str) -> None:
+@pytest.mark.parametrize(("given", "message"), REFUSED)
+def test_error_names_the_key_the_value_and_the_accepted_values(given: dict[str, Any], message: str) -> None:
     with pytest.raises(SettingsError) as error:
         load(stack(**given))
-    assert says in str(error.value)
+    assert message in str(error.value)
 
 
 @pytest.mark.parametrize(
@@ -128,7 +128,7 @@ def test_nodes_of_a_managed_control_plane_have_the_zones_of_its_scenario(
 ) -> None:
     settings = load(stack(cloud=cloud, region=region, controlPlane="managed", scenario=scenario))
     if region == "us-west-1" and scenario is not Scenario.DEVELOPMENT:
-        with pytest.raises(TopologyError, match=r"kube-ha:zones: 2 \(us-west-1a, us-west-1c\) for the .* needs 3"):
+        with pytest.raises(TopologyError, match=r"kube-ha:zones: got 2 \(us-west-1a, us-west-1c\), but .* needs 3"):
             _ = settings.topology
         return
     plane = MANAGED_PLANS[settings.cloud][scenario]

@@ -77,7 +77,7 @@ def test_command_prints_the_manifests_for_the_deployed_cluster(capsys: pytest.Ca
 
 
 def test_command_rejects_an_undeployed_or_self_managed_stack() -> None:
-    with pytest.raises(RefusedError, match="stack prod-gke is not up"):
+    with pytest.raises(RefusedError, match="stack prod-gke is not deployed"):
         add_ons.print_manifests(plane())
     with pytest.raises(RefusedError, match="is self-managed"):
         add_ons.print_manifests(plane(controlPlane="self-managed", cloud="gcp", zones=[]))

@@ -17,20 +17,20 @@ def test_repository_stack_names_are_valid(stack: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "cloud", "says"),
+    ("name", "cloud", "message"),
     [
-        ("production-of-the-company", Cloud.AWS, "got 'production-of-the-company', 25 characters; accepted: up to 24,"),
-        ("Prod-aks", Cloud.AZURE, "got 'Prod-aks'; accepted: lower-case letters, digits and single hyphens"),
-        ("prod_gke", Cloud.GCP, "got 'prod_gke'; accepted"),
-        ("prod--aks", Cloud.AZURE, "got 'prod--aks'; accepted"),
-        ("prod-", Cloud.AWS, "got 'prod-'; accepted"),
-        ("1st", Cloud.GCP, "got '1st'; accepted"),
-        ("prod.aws", Cloud.AWS, "got 'prod.aws'; accepted"),
-        ("internal-aws", Cloud.AWS, "got 'internal-aws'; on AWS no load balancer's name begins with internal-."),
+        ("production-of-the-company", Cloud.AWS, "got 'production-of-the-company', 25 characters; use up to 24,"),
+        ("Prod-aks", Cloud.AZURE, "got 'Prod-aks'; use lower-case letters, digits and single hyphens"),
+        ("prod_gke", Cloud.GCP, "got 'prod_gke'; use lower-case"),
+        ("prod--aks", Cloud.AZURE, "got 'prod--aks'; use lower-case"),
+        ("prod-", Cloud.AWS, "got 'prod-'; use lower-case"),
+        ("1st", Cloud.GCP, "got '1st'; use lower-case"),
+        ("prod.aws", Cloud.AWS, "got 'prod.aws'; use lower-case"),
+        ("internal-aws", Cloud.AWS, "got 'internal-aws'; AWS load balancer names cannot start with internal-,"),
     ],
 )
-def test_invalid_name_is_rejected_with_the_accepted_form(name: str, cloud: Any, says: str) -> None:
-    with pytest.raises(SettingsError, match=f"^stack name: {re.escape(says)}"):
+def test_invalid_name_is_rejected_with_the_accepted_form(name: str, cloud: Any, message: str) -> None:
+    with pytest.raises(SettingsError, match=f"^stack name: {re.escape(message)}"):
         check(name, cloud)
 
 

@@ -22,7 +22,7 @@ SALT = "encryptionsalt: v1:x\n"
 
 
 @pytest.mark.parametrize(
-    ("config", "written", "environ", "service", "mended_by"),
+    ("config", "written", "environ", "service", "remedy"),
     [
         (AWS, "", KNOWN, False, "pulumi stack init s --secrets-provider"),
         (AWS, "", {"PULUMI_CONFIG_PASSPHRASE": ""}, False, "pulumi stack init s --secrets-provider"),
@@ -45,10 +45,10 @@ def test_cloud_cluster_cas_are_not_stored_under_a_well_known_passphrase(
     environ: dict[str, str],
     *,
     service: bool,
-    mended_by: str | None,
+    remedy: str | None,
 ) -> None:
     (tmp_path / "stack.yaml").write_text(written)
-    with pytest.raises(SettingsError, match=mended_by) if mended_by else nullcontext():
+    with pytest.raises(SettingsError, match=remedy) if remedy else nullcontext():
         state_secrets.check("s", config, tmp_path / "stack.yaml", environ, service=service)
 
 

@@ -23,7 +23,7 @@ def test_utf8_and_encodings_with_a_byte_order_mark_are_read(file: Path, encoding
 
 def test_other_encoding_is_rejected_with_the_line_number(file: Path) -> None:
     file.write_bytes("a: 1\nteam: Ärzte\n".encode("cp1252"))
-    with pytest.raises(UnreadableError, match=r"settings.yaml: line 2 is not UTF-8: save the file in that encoding"):
+    with pytest.raises(UnreadableError, match=r"settings.yaml: line 2 is not valid UTF-8: save the file as UTF-8"):
         read(file)
 
 
@@ -37,28 +37,31 @@ def test_aliases_are_rejected_only_above_the_expansion_limit(file: Path) -> None
     file.write_text(bomb(4))
     assert len(read_yaml(file)["a3"]) == 10
     file.write_text(bomb(30))
-    with pytest.raises(UnreadableError, match="its aliases stand for more than 100000 values: write them out"):
+    with pytest.raises(UnreadableError, match="aliases expand to more than 100000 values: remove the aliases"):
         read_yaml(file)
 
 
 @pytest.mark.parametrize(
-    ("text", "says"),
+    ("text", "message"),
     [
-        ("a: &a [*a]", "an alias is part of itself"),
-        ("[" * 1000, "nested too deep"),
+        ("a: &a [*a]", "an alias refers to itself"),
+        ("[" * 1000, "nested too deeply"),
         ("a: b: c", "settings.yaml: line 1, column 5: mapping values are not allowed here"),
         ("a: 1\n\tb: 2", r"settings.yaml: line 2, column 1: found character '\\t' that cannot start any token"),
         ("a: \0", "special characters are not allowed"),
-        ("qps: 1\nburst: 2\nqps: 3", "settings.yaml: line 3, column 1: qps is in line 1 already: keep one"),
-        ("a: [{b: 1, 'b': 2}]", "b is in line 1 already"),
-        ("a: 0x_", "settings.yaml: a value is not of its type"),
-        ("a: !!bool perhaps", "settings.yaml: a value is not of its type"),
+        (
+            "qps: 1\nburst: 2\nqps: 3",
+            "settings.yaml: line 3, column 1: duplicate key qps, already set in line 1: remove one",
+        ),
+        ("a: [{b: 1, 'b': 2}]", "duplicate key b, already set in line 1"),
+        ("a: 0x_", "settings.yaml: a value is invalid for its YAML type"),
+        ("a: !!bool perhaps", "settings.yaml: a value is invalid for its YAML type"),
         ("a: 1\nb:\N{NO-BREAK SPACE}2\nc: 3", "line 2 has a no-break space"),
     ],
 )
-def test_invalid_yaml_is_rejected_with_a_one_line_error(file: Path, text: str, says: str) -> None:
+def test_invalid_yaml_is_rejected_with_a_one_line_error(file: Path, text: str, message: str) -> None:
     file.write_text(text)
-    with pytest.raises(UnreadableError, match=says) as raised:
+    with pytest.raises(UnreadableError, match=message) as raised:
         read_yaml(file)
     assert "\n" not in str(raised.value)
 

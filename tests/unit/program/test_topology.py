@@ -100,13 +100,13 @@ def test_scenario_matrix(scenario: Scenario, masters: int, members: int, zones: 
 
 
 @pytest.mark.parametrize(
-    ("scenario", "zones", "counts", "says"),
+    ("scenario", "zones", "counts", "message"),
     [
         (Scenario.PRODUCTION, 3, {"members": 4}, "kube-ha:etcd.members: 4 is even"),
-        (Scenario.PRODUCTION, 2, {}, "kube-ha:zones: 2 (zone-a, zone-b) for the production scenario, which needs 3"),
+        (Scenario.PRODUCTION, 2, {}, "kube-ha:zones: got 2 (zone-a, zone-b), but the production scenario needs 3"),
         (Scenario.CRITICAL, 3, {"members": 3}, "kube-ha:etcd.members: 3 for the critical scenario; set an odd number"),
         (Scenario.CRITICAL, 4, {"masters": 3}, "kube-ha:masters: 3 for the critical scenario over 4 zone(s); set 4"),
-        (Scenario.PRODUCTION, 3, {"masters": 3, "members": 5}, "5 members do not fit 3 control plane nodes"),
+        (Scenario.PRODUCTION, 3, {"masters": 3, "members": 5}, "5 members do not match 3 control plane nodes"),
         (
             Scenario.CRITICAL,
             3,
@@ -116,20 +116,20 @@ def test_scenario_matrix(scenario: Scenario, masters: int, members: int, zones: 
         (Scenario.PRODUCTION, 3, {"members": 0}, "kube-ha:etcd.members: 0 for the production scenario; set an odd"),
         (Scenario.PRODUCTION, 3, {"masters": 0}, "kube-ha:masters: 0 for the production scenario; set an odd number"),
         (Scenario.PRODUCTION, 3, {"masters": 2}, "kube-ha:masters: 2 for the production scenario; set an odd number"),
-        (Scenario.PRODUCTION, 3, {"masters": 6}, "kube-ha:masters: 6 is even. A quorum of 6 survives no more losses"),
-        (Scenario.DEVELOPMENT, 3, {"members": 3}, "kube-ha:etcd.members: 3 for the development scenario, which is one"),
-        (Scenario.DEVELOPMENT, 3, {"masters": 2}, "kube-ha:masters: 2 for the development scenario, which is one"),
+        (Scenario.PRODUCTION, 3, {"masters": 6}, "kube-ha:masters: 6 is even. 6 members tolerate no more failures"),
+        (Scenario.DEVELOPMENT, 3, {"members": 3}, "kube-ha:etcd.members: got 3, but the development scenario has one"),
+        (Scenario.DEVELOPMENT, 3, {"masters": 2}, "kube-ha:masters: got 2, but the development scenario has one"),
         (Scenario.CRITICAL, 3, {"members": 9}, "set an odd number from 5 to 7"),
     ],
 )
 def test_topology_that_violates_its_scenario_is_rejected_by_setting(
-    scenario: Scenario, zones: int, counts: dict[str, int], says: str
+    scenario: Scenario, zones: int, counts: dict[str, int], message: str
 ) -> None:
     with pytest.raises(TopologyError) as error:
         plan(scenario, ZONES[:zones], **counts)
-    assert says in str(error.value)
+    assert message in str(error.value)
 
 
 def test_a_zone_named_twice_is_refused() -> None:
-    with pytest.raises(TopologyError, match="zone-a is named twice"):
+    with pytest.raises(TopologyError, match="zone-a is listed twice"):
         plan(Scenario.PRODUCTION, ["zone-a", "zone-a", "zone-b"])

@@ -14,18 +14,18 @@ FAULT = "zone-silent"
 
 
 @pytest.mark.parametrize(
-    ("measured", "goes_on"),
+    ("measured", "passes"),
     [
-        pytest.param(run(), True, id="well"),
+        pytest.param(run(), True, id="healthy"),
         pytest.param(run(took=2.0), True, id="slow"),
-        pytest.param(replace(run(), probe_late=5.0), True, id="void"),
-        pytest.param(replace(run(), probe_late=5.0, broken_registers=("r-1",)), False, id="void and wrong"),
+        pytest.param(replace(run(), probe_late=5.0), True, id="inconclusive"),
+        pytest.param(replace(run(), probe_late=5.0, broken_registers=("r-1",)), False, id="inconclusive and wrong"),
         pytest.param(replace(run(), missing=("master-2 is away",)), False, id="no redundancy"),
     ],
 )
-def test_drill_passes_if_it_missed_only_time_limits(tmp_path, measured, goes_on):
+def test_drill_passes_if_it_missed_only_time_limits(tmp_path, measured, passes):
     store.save(replace(drilled(store.next_run_directory(tmp_path, FAULT) / "records.jsonl", 1.0), run=measured))
-    assert has_passed(FAULT, tmp_path) is goes_on
+    assert has_passed(FAULT, tmp_path) is passes
 
 
 def test_aborted_drill_does_not_pass(tmp_path):
@@ -33,17 +33,17 @@ def test_aborted_drill_does_not_pass(tmp_path):
     assert not has_passed(FAULT, tmp_path)
 
 
-@pytest.mark.parametrize(("breaks_off", "attempts"), [(0, 1), (1, 2), (9, 3)])
-def test_drill_is_retried_only_while_it_has_no_result(tmp_path, capsys, breaks_off, attempts):
+@pytest.mark.parametrize(("aborts", "attempts"), [(0, 1), (1, 2), (9, 3)])
+def test_drill_is_retried_only_while_it_has_no_result(tmp_path, capsys, aborts, attempts):
     results = []
 
     def attempt():
         results.append(CompletedProcess([], 2, "", "no answer"))
-        if len(results) > breaks_off:
+        if len(results) > aborts:
             failed = replace(run(), missing=("master-2 is away",))
             store.save(replace(drilled(store.next_run_directory(tmp_path, FAULT) / "records.jsonl", 1.0), run=failed))
         return results[-1]
 
     assert run_with_retries(attempt, FAULT, tmp_path) is results[-1]
     assert len(results) == attempts
-    assert capsys.readouterr().err.count("is run again: no answer") == attempts - 1
+    assert capsys.readouterr().err.count("retrying: no answer") == attempts - 1

@@ -34,13 +34,13 @@ class Engine:
         self.ends = {"up": iter([CREATE, (), CHANGE]), "refresh": iter([REFRESH]), "destroy": iter([DESTROY])}
         self.ends.update({command: iter(operations) for command, operations in ends.items()})
         self.project = SimpleNamespace(program=Path("program"), configure=lambda changes: None, settings=SETTINGS)
-        self.unprotected, self.made = False, [{"type": GROUP, "urn": "urn::masters"}]
+        self.unprotected, self.deployed = False, [{"type": GROUP, "urn": "urn::masters"}]
 
     def operate(self, command: str, *arguments: str) -> Outcome:
         if command == "destroy" and not self.unprotected:
             return Outcome(command, False, 1.0, (), "error: masters is protected")
         if command == "destroy":
-            self.made = []
+            self.deployed = []
         return Outcome(command, True, 1.0, tuple(next(self.ends[command])), "")
 
     def read(self, *arguments: str) -> str:
@@ -48,7 +48,7 @@ class Engine:
         return ""
 
     def resources(self) -> list[dict[str, str]]:
-        return self.made
+        return self.deployed
 
 
 class Cloud:
@@ -92,11 +92,13 @@ def test_healthy_stack_completes_every_step() -> None:
 
 def test_change_step_reports_which_machines_are_replaced_and_how() -> None:
     (change,) = (line for line in play() if line.startswith("change"))
-    assert change.endswith("one machine at a time under the cluster's lock: masters")
+    assert change.endswith("one at a time under the cluster lock: masters")
 
 
 def test_changes_in_a_repeated_up_are_reported() -> None:
-    with pytest.raises(EmulationError, match=r"found something to do.*\nupdate .*LaunchTemplate masters: userData"):
+    with pytest.raises(
+        EmulationError, match=r"made changes although nothing had changed.*\nupdate .*LaunchTemplate masters: userData"
+    ):
         play(up=[CREATE, CHANGE])
 
 
@@ -107,10 +109,10 @@ def test_a_change_that_would_replace_a_group_is_refused(kind: str) -> None:
 
 
 def test_change_that_terminates_instances_directly_is_rejected() -> None:
-    with pytest.raises(EmulationError, match="ended machines by itself: i-2, i-3"):
+    with pytest.raises(EmulationError, match="a settings change terminated machines: i-2, i-3"):
         play(Cloud({"i-1", "i-2", "i-3"}, {"i-1", "i-4"}))
 
 
 def test_refresh_that_misses_the_deleted_alarm_is_rejected() -> None:
-    with pytest.raises(EmulationError, match="refresh did not miss agents alone, which was taken away, but nothing"):
+    with pytest.raises(EmulationError, match="refresh should have found only agents deleted, but found nothing"):
         play(refresh=[()])

@@ -13,5 +13,5 @@ def test_workers_are_not_skipped_with_enough_cpus(stack, processors):
 
 def test_skip_reason_states_the_required_cpus():
     assert worker_skip_reason(settings_of("prod-aws").topology, 2).endswith(
-        "8 machines that takes 3 processors, and this host has 2"
+        "8 control plane machines this needs 3 CPUs, and this host has 2"
     )

@@ -80,7 +80,9 @@ def test_generated_name_is_stable_and_an_explicit_name_wins(ask: Callable[..., A
 
 
 def test_a_type_that_cannot_be_checked_is_refused(ask: Callable[..., Any]) -> None:
-    with pytest.raises(RefusedError, match=f"moon:net:Disk: cannot be checked; what can be: {NETWORK}"):
+    with pytest.raises(
+        RefusedError, match=f"moon:net:Disk: cannot be validated by the mock provider. Supported types: {NETWORK}"
+    ):
         ask("Check", type="moon:net:Disk", news={})
 
 
@@ -132,7 +134,9 @@ def test_deletion_protection_blocks_delete(ask: Callable[..., Any]) -> None:
 
 def test_known_invoke_is_answered_and_unknown_invoke_is_rejected(ask: Callable[..., Any]) -> None:
     assert getattr(ask("Invoke", tok="moon:net:phase", args={}), "return")["phase"] == "full"
-    with pytest.raises(RefusedError, match="moon:net:tide: not covered; what is: moon:net:phase"):
+    with pytest.raises(
+        RefusedError, match=r"moon:net:tide: not supported by the mock provider\. Supported functions: moon:net:phase"
+    ):
         ask("Invoke", tok="moon:net:tide", args={})
 
 

@@ -76,14 +76,14 @@ def test_certificate_needs_renewal_in_its_early_renewal_period() -> None:
 
 
 @pytest.mark.parametrize(
-    ("token", "inputs", "says"),
+    ("token", "inputs", "message"),
     [
         ("PrivateKey", {"algorithm": "ED25519"}, "accepted: ECDSA, RSA"),
         ("PrivateKey", {"algorithm": "ECDSA", "ecdsaCurve": "P1"}, "accepted: P256, P384, P521"),
     ],
 )
-def test_unsupported_input_is_rejected(token: str, inputs: dict[str, Any], says: str) -> None:
-    with pytest.raises(ValueError, match=says):
+def test_unsupported_input_is_rejected(token: str, inputs: dict[str, Any], message: str) -> None:
+    with pytest.raises(ValueError, match=message):
         tls(token, **inputs)
 
 

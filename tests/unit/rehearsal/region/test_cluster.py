@@ -15,7 +15,7 @@ def node(ready: str, *taints: str) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize(
-    ("found", "expected"),
+    ("node_object", "expected"),
     [
         (node("True"), True),
         (node("True", "node-role.kubernetes.io/control-plane"), True),
@@ -26,5 +26,7 @@ def node(ready: str, *taints: str) -> dict[str, Any]:
         ({"status": {}, "spec": {}}, False),
     ],
 )
-def test_node_is_ready_when_its_condition_is_true_and_it_is_initialized(found: dict[str, Any], expected: bool) -> None:
-    assert is_ready(found) is expected
+def test_node_is_ready_when_its_condition_is_true_and_it_is_initialized(
+    node_object: dict[str, Any], expected: bool
+) -> None:
+    assert is_ready(node_object) is expected

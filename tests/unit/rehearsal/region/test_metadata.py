@@ -9,7 +9,7 @@ from tests.emulation.runs.region.loop import Region
 
 def test_concurrent_requests_share_one_emulator_lookup():
     tree = {"meta-data/mac": "02:00"}
-    region = Mock(_told={}, _telling={})
+    region = Mock(_metadata_cache={}, _metadata_locks={})
     region._powered.return_value = [Mock(id="i-1", addresses=("10.0.0.5",))]
     region._records.side_effect = lambda _: time.sleep(0.2) or tree
     with ThreadPoolExecutor(5) as pool:
