@@ -9,7 +9,7 @@ pytestmark = pytest.mark.timeout(900)
 
 
 def test_service_resumes_without_the_zone_of_the_leader_and_the_active_balancer(stack):
-    zone = stack.lead_beside_balancer()
+    zone = stack.move_leader_to_balancer_zone()
     members = stack.member_ids(stack.leader())
     with writing(stack, pause=PAUSE_SECONDS) as writer:
         stack.injector.cut(zone, "silent")

@@ -12,9 +12,9 @@ pytestmark = pytest.mark.timeout(900)
 ASIDE = str(Paths().etcd_volume / "set-aside")
 
 
-def lost(output: str) -> int:
-    """Return the number of lost revisions in the output of `make restore`."""
-    match = re.search(r"lost +(\d+) revisions", output)
+def lost(output: str, label: str) -> int:
+    """Return the number of revisions that follows `label` in the output of `make restore`."""
+    match = re.search(rf"{label} +(\d+) revisions", output)
     assert match, output
     return int(match[1])
 
@@ -33,7 +33,7 @@ def test_restore_returns_all_control_plane_nodes_to_the_snapshot(stack: Stack) -
     output = stack.make("restore", f"SNAPSHOT={name}", "YES=1").output
     print(output)
     # Lease renewals add revisions until the control plane stops.
-    assert 0 < lost(dry_run) <= lost(output.partition("serves")[2])
+    assert 0 < lost(dry_run, "lost") <= lost(output.partition("is serving")[2], "discarded")
     for machine in members(stack):
         assert f"{machine}: control plane stopped" in output
     assert "configmap/before" in stack.kubectl("get", "configmaps", "--output=name")
@@ -41,7 +41,7 @@ def test_restore_returns_all_control_plane_nodes_to_the_snapshot(stack: Stack) -
     # The cluster serves as soon as two of the three members are up.
     stack.wait_for_redundancy()
     for machine in members(stack):
-        assert "-1-" in stack.injector.run(machine, "ls", ASIDE), "the data of before is kept"
+        assert "-1-" in stack.injector.run(machine, "ls", ASIDE), "the old data was not kept"
     listed = {machine: stack.member_ids(machine) for machine in members(stack)}
     assert len({frozenset(found.items()) for found in listed.values()}) == 1, listed
     stack.kubectl("delete", "configmap", "before")

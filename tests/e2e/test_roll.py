@@ -14,7 +14,7 @@ def test_a_changed_setting_replaces_one_control_plane_node_at_a_time(stack):
     unavailable = set()
 
     def sample():
-        """Record the unavailable nodes: those that have started to leave and whose replacement has not yet been ready."""
+        """Record the unavailable nodes: each counts from when it starts to leave until its replacement is ready."""
         nodes = [view for view in stack.machines().values() if view.role == "master"]
         replaced.update(view.machine for view in nodes if view.incarnation > boots[view.machine] and view.ready)
         started = {

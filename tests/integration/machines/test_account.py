@@ -51,4 +51,4 @@ def test_report_states_that_there_are_no_machines(monkeypatch: pytest.MonkeyPatc
 def test_collection_is_stopped_after_the_timeout(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("KUBE_HA_LOCAL_ROOT", str(tmp_path / "none"))
     monkeypatch.setattr(account, "SECONDS", 0.01)
-    assert account.collected(tmp_path) == "not more within 0.01 s"
+    assert account.collected(tmp_path) == "timed out after 0.01 s"

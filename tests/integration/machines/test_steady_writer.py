@@ -21,24 +21,24 @@ class Cluster:
 
     def __init__(self) -> None:
         self.objects: set[str] = set()
-        self.asked = 0
-        self.turns_away = self.forgets = False
+        self.request_count = 0
+        self.rejects_writes = self.drops_writes = False
         self._more = threading.Condition()
 
     def call(self, method: str, path: str, body: Any) -> None:
         with self._more:
-            self.asked += 1
+            self.request_count += 1
             self._more.notify_all()
-            if self.turns_away:
+            if self.rejects_writes:
                 raise ApiError(f"{method} {path}: 401 Unauthorized", 401)
-            if not self.forgets:
+            if not self.drops_writes:
                 self.objects.add(body["metadata"]["name"])
 
-    def after(self, count: int) -> None:
+    def wait_for_writes(self, count: int) -> None:
         """Wait for `count` more writes."""
         with self._more:
-            wanted = self.asked + count
-            assert self._more.wait_for(lambda: self.asked >= wanted, 10)
+            wanted = self.request_count + count
+            assert self._more.wait_for(lambda: self.request_count >= wanted, 10)
 
 
 @pytest.fixture
@@ -52,7 +52,7 @@ def cluster(monkeypatch: pytest.MonkeyPatch) -> Cluster:
 def writing(cluster: Cluster) -> Iterator[Writer]:
     """Yield a writer after some successful writes."""
     with Writer(Path("kubeconfig"), PAUSE) as writer:
-        cluster.after(SOME)
+        cluster.wait_for_writes(SOME)
         yield writer
 
 
@@ -67,18 +67,18 @@ def test_writer_passes_when_every_write_is_stored(cluster):
 def test_earlier_writes_do_not_count_as_service(cluster, monkeypatch):
     monkeypatch.setattr(steady_writer, "HANG_SECONDS", 0.05)
     with writing(cluster) as writer:
-        cluster.turns_away = True
-        cluster.after(2)
+        cluster.rejects_writes = True
+        cluster.wait_for_writes(2)
         with pytest.raises(AssertionError, match=r"service did not resume: .*401"):
             writer.await_service()
 
 
 def test_lost_write_is_detected(cluster):
     with writing(cluster) as writer:
-        cluster.forgets = True
-        cluster.after(2)
-        cluster.forgets = False
-        cluster.after(SOME)
+        cluster.drops_writes = True
+        cluster.wait_for_writes(2)
+        cluster.drops_writes = False
+        cluster.wait_for_writes(SOME)
     with pytest.raises(AssertionError, match="acknowledged writes are lost"):
         writer.assert_none_lost(cluster.objects)
 
@@ -87,13 +87,13 @@ def test_writer_switches_to_a_new_kubeconfig(cluster: Cluster, monkeypatch: pyte
     with writing(cluster) as writer:
         another = Cluster()
         monkeypatch.setattr(steady_writer, "api", lambda access: another)
-        writer.take(Path("another"))
-        another.after(SOME)
+        writer.use_kubeconfig(Path("another"))
+        another.wait_for_writes(SOME)
     assert another.objects
 
 
 def test_write_fails_when_its_retry_fails(cluster: Cluster) -> None:
-    cluster.turns_away = True
+    cluster.rejects_writes = True
     with Writer(Path("kubeconfig"), PAUSE, retries=1) as writer:
-        cluster.after(SOME)
-    assert len(writer.failed) == len(writer.retried) == cluster.asked / 2
+        cluster.wait_for_writes(SOME)
+    assert len(writer.failed) == len(writer.retried) == cluster.request_count / 2

@@ -24,5 +24,5 @@ def test_timeout_reports_the_diagnostics_and_the_last_result() -> None:
     def condition() -> bool:
         raise OSError("no leader")
 
-    with pytest.raises(AssertionError, match=r"not within 0 s: an election; the last look: OSError\('no leader'\)"):
+    with pytest.raises(AssertionError, match=r"timed out after 0 s: an election; last result: OSError\('no leader'\)"):
         eventually(condition, lambda: "an election", 0)

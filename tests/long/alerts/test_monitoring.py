@@ -33,7 +33,7 @@ def test_alerts_fire_for_persistent_faults(monitored: Stack) -> None:
             faults.enter_context(fault(monitored))
             started_at |= dict.fromkeys(names, time.monotonic())
             all_fired()
-        eventually(all_fired, lambda: (started_at.keys() - seconds.keys(), monitored.missing()), 2300)
+        eventually(all_fired, lambda: (started_at.keys() - seconds.keys(), monitored.problems()), 2300)
         # The alert for the three-day window is pending for an hour, so it is not checked.
         assert {"1h", "6h", "1d"} <= {
             alert["labels"].get("window") for alert in ask("alerts") if alert["state"] == "firing"

@@ -47,7 +47,7 @@ def test_applications_survive_the_loss_and_replacement_of_their_worker(stack: St
     seconds["kubectl top"] = measured_after(stack)
 
     Client().send_order(stack.name, WORKER, "kill")
-    eventually(lambda: not answers(stack), lambda: "the worker runs on", 30)
+    eventually(lambda: not answers(stack), lambda: "the worker is still running", 30)
     seconds["killed"] = answers_after(stack)
     starts_after(stack, 2)
     assert stack.machines()[WORKER].incarnation == 2
@@ -92,9 +92,7 @@ def test_undelete_restores_a_namespace_with_its_service_address_and_data(stack: 
         before = content()
         stack.kubectl("delete", "namespace", "shop", "--wait=false")
         result = stack.make("undelete", "NAMESPACE=shop", "YES=1")
-        print(
-            f"{result.output}the application answers {result.seconds + answers_after(stack, scope):.0f} s after `undelete`"
-        )
+        print(f"{result.output}responds {result.seconds + answers_after(stack, scope):.0f} s after `undelete`")
         starts_after(stack, run + 2, scope)
         assert content() == before
     stack.kubectl("delete", "namespace", "shop", "--wait=false")

@@ -59,7 +59,7 @@ class References:
             if resource.type == "route53:Zone":
                 self.names["zone_id", ZONE] = f"${{{address}.id}}"
 
-    def put(self, value: Any, owner: str, key: str = "") -> Any:
+    def substitute(self, value: Any, owner: str, key: str = "") -> Any:
         """Replace the IDs in a value of the resource `owner`, which must not refer to itself."""
         match value:
             case str():
@@ -70,9 +70,9 @@ class References:
                     value = value.replace(identity, reference)
                 return value
             case dict():
-                return {name: self.put(item, owner, name) for name, item in value.items()}
+                return {name: self.substitute(item, owner, name) for name, item in value.items()}
             case list():
-                return [self.put(item, owner, key) for item in value]
+                return [self.substitute(item, owner, key) for item in value]
         return value
 
 
@@ -93,7 +93,7 @@ def test_official_provider_applies_dev_aws(tmp_path: Path, monkeypatch: pytest.M
     for resource in requested:
         kind = type_of(resource.token, official.types)
         attributes = block(official.types[kind]["block"], resource.inputs, resource.token)
-        resources.setdefault(kind, {})[label(resource)] = references.put(attributes, f"{kind}.{label(resource)}")
+        resources.setdefault(kind, {})[label(resource)] = references.substitute(attributes, f"{kind}.{label(resource)}")
     with emulator(tmp_path / "emulator.log") as url:
         official.write(resources, provider(settings.region, url))
         assert f"Apply complete! Resources: {len(requested)} added" in official.run(

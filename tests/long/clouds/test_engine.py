@@ -24,4 +24,4 @@ def test_stack_lifecycle_on_the_emulator(stack: str, tmp_path: Path) -> None:
         cwd=REPOSITORY, capture_output=True, text=True, check=False,
     )  # fmt: skip
     assert result.returncode == 0, result.stdout + result.stderr
-    assert "as promised" in result.stdout
+    assert f"{stack}: passed after " in result.stdout

@@ -82,7 +82,7 @@ def test_two_eks_clusters_in_two_accounts(tmp_path, aws):
     role = named(resources, "Role", "shop-nodes")["outputs"]["name"]
     assert named(resources, "RolePolicyAttachment", "shop-tracing")["inputs"]["role"] == role
 
-    assert "has the clusters shop, staging" in program.kube_ha("kubeconfig", "prod", ok=False)
+    assert "has several clusters: shop, staging" in program.kube_ha("kubeconfig", "prod", ok=False)
     user = json.loads(program.kube_ha("kubeconfig", "prod", "CLUSTER=staging"))["users"][0]["user"]
     assert "arn:aws:iam::111111111111:role/deploy" in user["exec"]["args"]
     destroy(program)

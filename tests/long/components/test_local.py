@@ -59,7 +59,7 @@ def test_commands_find_the_cluster_and_restore_its_data(program):
     # Both `upgrade` and a plain preview run the upgrade checks.
     program.kube_ha("upgrade", "prod", "TO=1.36.4")
     program.write(PROGRAM.replace('scenario="development",', 'scenario="development", kubernetes_version="1.36.4",'))
-    assert "nothing stands in the way of 1.36.4" in " ".join(program.pulumi("preview").split())
+    assert "all checks for Kubernetes 1.36.4 passed" in " ".join(program.pulumi("preview").split())
 
     program.write(PROGRAM)
     program.pulumi("config", "set", "deletionProtection", "false")

@@ -26,4 +26,4 @@ def test_leadership_moves_away_from_a_member_with_a_slow_link(
     monkeypatch.setattr("kube_ha.drills.local.CROWDED_PACE", 1.0)
     before = stack.leader()
     drill(stack, declared("slow-link"), tmp_path, pace=1)
-    assert stack.leader() != before, "moves come to nothing there, so it has to be paused"
+    assert stack.leader() != before, "the member with the slow link is still the leader"

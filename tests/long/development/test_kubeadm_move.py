@@ -37,7 +37,7 @@ def test_migrated_kubeadm_cluster_keeps_objects_secrets_tokens_and_kubeconfig(cl
         assert word == "b3Blbg=="
         assert address in stack.kubectl("get", "service", "web", "--namespace=shop")
         reviewed = stack.run("sh", "-c", f"echo '{review(token)}' | {kubectl(stack)} create -f - -o json").output
-        assert '"authenticated": true' in reviewed, "a token of the old cluster is good in the new one"
+        assert '"authenticated": true' in reviewed, "the old cluster's token is rejected"
         server = f"--server=https://{stack.machines()['master-1'].address}:6443"
         assert "shop" in stack.run("kubectl", f"--kubeconfig={administrator}", server, "get", "namespaces").output
         # The old machine is not part of the stack. The dry run lists its Node.

@@ -38,7 +38,7 @@ def test_down_lists_deleted_data_leaves_nothing_and_allows_another_up(stack: Sta
         stack.up()
         stack.wait_for_redundancy()
         output = stack.down().output
-        assert "permanently its data" in output
+        assert "permanently deletes this data" in output
         assert "Volume master-1 (protected)" in output
         assert leftovers.settled(stack, ROOT) == []
 

@@ -48,7 +48,7 @@ def test_cluster_is_restored_after_its_only_disk_is_lost(stack: Stack) -> None:
     eventually(lambda: stack.machines()["master-1"].incarnation > before, stack.machines, 60)
     # Pulumi has nothing to change, so `up` fails while it waits for the API server.
     up = stack.make("up", fails=True)
-    print(f"make up, to no avail: {up.seconds:.0f} s\n{stack.make('restore', 'YES=1').output}")
+    print(f"make up failed after {up.seconds:.0f} s\n{stack.make('restore', 'YES=1').output}")
     assert secret(stack) == value
     stack.wait_for_redundancy()
 
@@ -65,7 +65,7 @@ def test_destroyed_stack_is_restored_into_another_stack(stack: Stack, successor:
     reviewed = successor.run(
         "sh", "-c", f"""echo '{review(token)}' | {kubectl(successor)} create -f - -o json"""
     ).output
-    assert json.loads(reviewed)["status"].get("authenticated"), "a token of the old stack is good in the new one"
+    assert json.loads(reviewed)["status"].get("authenticated"), "the old stack's token is rejected"
     address = successor.machines()["master-1"].address
     eventually(lambda: address in proxied(successor), lambda: proxied(successor), ADDONS_SECONDS)
     successor.wait_for_redundancy()

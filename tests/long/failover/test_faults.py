@@ -44,6 +44,6 @@ def listens(address: str, port: int) -> bool:
 
 
 def test_service_resumes_without_the_zone_of_the_balancer_and_the_leader(stack, tmp_path):
-    stack.lead_beside_balancer()
+    stack.move_leader_to_balancer_zone()
     steps = (Cut(do="cut", target=TargetSelector.ZONE_OF_BALANCER, how="link"), Heal(do="heal"))
     drill(stack, Fault(name="zone-link", title="The zone of the balancer and the leader is cut", steps=steps), tmp_path)

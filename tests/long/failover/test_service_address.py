@@ -45,11 +45,11 @@ def test_clients_in_pods_fail_over_to_the_other_control_plane_nodes(stack: Stack
         collected(stack)
     impact = service_clients.felt(requests, fault_time)
     longest = max(duration for client in ("new", "kept") for _, duration, _ in requests[client])
-    print(f"{fault}, in a pod: {longest:.1f} s for one request; until the last one that was harmed: {impact}")
+    print(f"{fault}, in a pod: {longest:.1f} s for one request; until the last affected request: {impact}")
     print(
         f"{fault}, through the balancer: {writer.longest_gap:.1f} s without an acknowledged write;"
         f" {len(writer.failed)} failed, {len(writer.acknowledged)} acknowledged"
     )
     timeouts = [problem for client in ("kept", "idle") for _, _, problem in requests[client] if problem in SILENCES]
-    assert timeouts == [], "connections to the lost node are ended, so no client waits for its own time limit"
-    assert [problem for _, _, problem in requests["new"] if problem] == [], "what was begun is made with another master"
+    assert timeouts == [], "a connection to the lost node was left to time out"
+    assert [problem for _, _, problem in requests["new"] if problem] == [], "a new connection did not fail over"

@@ -72,17 +72,17 @@ def test_three_steps_rotate_both_keys_and_an_older_snapshot_still_restores(stack
         for number in range(1, 4):
             if number > 1:
                 refused = stack.make("rotate-keys", "YES=1", fails=True).output
-                assert ("good until" if number == 2 else "default/legacy") in refused
+                assert ("valid until" if number == 2 else "default/legacy") in refused
             result = stack.make("rotate-keys", "YES=1", "NOW=1")
             print(f"{result.output}\nstep {number}: {result.seconds:.0f} s, {len(writer.acknowledged)} written")
-            writer.take(as_account(stack, tmp_path, number))
+            writer.use_kubeconfig(as_account(stack, tmp_path, number))
             stack.wait_for_redundancy()
             found.append(keys_in_etcd(stack))
             assert word(stack) == "b3Blbg=="
     print(f"{len(writer.failed)} failed, longest gap {writer.longest_gap:.1f} s: {sorted(set(writer.failed))}")
     assert found == [{"key1"}, {"key1"}, {"key2"}, {"key2"}]
     outages = 1 + sum(later - earlier > OUTAGE_SECONDS for earlier, later in pairwise(writer.failed_at))
-    assert outages <= 3, "writes failed at other times than when the only master was replaced"
+    assert outages <= 3, "writes failed outside the replacements of the only control plane node"
     listed = stack.kubectl("get", "secrets", f"--selector={LABEL}", "--output=name").split()
     assert set(writer.acknowledged) <= {name.removeprefix("secret/") for name in listed}
     assert "Unauthorized" in stack.run("kubectl", f"--kubeconfig={first}", "get", "secrets", fails=True).output

@@ -41,8 +41,8 @@ def test_three_steps_rotate_every_ca_without_data_loss(stack: Stack, tmp_path: P
         print(stack.make("rotate-authorities", "YES=1").output)
         stack.wait_for_redundancy()
         assert stack.kubectl("get", "secret", "kept", "--output=jsonpath={.data.word}") == "b3Blbg=="
-    assert "unknown authority" in answers(stack, kubeconfigs[0], fails=True), "it trusts the first generation alone"
-    assert "Unauthorized" in answers(stack, kubeconfigs[1], fails=True), "it is signed by the first generation"
+    assert "unknown authority" in answers(stack, kubeconfigs[0], fails=True), "it trusts only the old CA"
+    assert "Unauthorized" in answers(stack, kubeconfigs[1], fails=True), "the old CA signed it"
     assert "gitVersion" in answers(stack, kubeconfigs[2])
     bundle = stack.kubectl("get", "configmap", "kube-root-ca.crt", "--output=jsonpath={.data}")
-    assert bundle.count("BEGIN CERTIFICATE") == 1, "pods are still told to trust the first generation"
+    assert bundle.count("BEGIN CERTIFICATE") == 1, "pods still trust the old CA"

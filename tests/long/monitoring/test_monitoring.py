@@ -52,6 +52,6 @@ def test_alert_names_the_cluster_problem(monitored: Stack) -> None:
         eventually(lambda: not alert_subjects(), alert_subjects, 180)
         with fault(monitored):
             start = time.monotonic()
-            eventually(lambda subject=subject: subject in alert_subjects(), monitored.missing, 90)
+            eventually(lambda subject=subject: subject in alert_subjects(), monitored.problems, 90)
             seconds[subject].append(round(time.monotonic() - start, 1))
     print(seconds)

@@ -40,10 +40,10 @@ def test_hung_kubelet_is_restarted_and_reported_on_the_node(stack: Stack) -> Non
     eventually(lambda: has_condition("False", ""), current_condition, MENDED_SECONDS)
     before = restarts(stack, "master-2")
     stack.injector.run("master-2", "pkill", "--signal=STOP", "--exact", "kubelet")
-    eventually(lambda: has_condition("True", "kubelet: no answer"), current_condition, TOLD_SECONDS)
+    eventually(lambda: has_condition("True", "kubelet: not responding"), current_condition, TOLD_SECONDS)
     eventually(lambda: has_condition("False", ""), current_condition, MENDED_SECONDS)
 
     def has_event() -> bool:
-        return any("kubelet: no answer" in event for event in restarts(stack, "master-2") - before)
+        return any("kubelet: not responding" in event for event in restarts(stack, "master-2") - before)
 
     eventually(has_event, lambda: restarts(stack, "master-2"), TOLD_SECONDS)

@@ -66,7 +66,7 @@ def test_aws_worker_joins_and_waits_for_the_cloud_controller_manager(
 
 def test_unknown_zone_is_refused_with_the_list_of_valid_zones(stack: Stack) -> None:
     result = stack.make("worker", "ZONE=nowhere", fails=True)
-    assert "'nowhere' is no zone of the stack; its zones: zone-a, zone-b, zone-c" in result.output
+    assert "'nowhere' is not a zone of this stack. Expected one of zone-a, zone-b, zone-c" in result.output
 
 
 def is_ready(stack: Stack, name: str) -> bool:

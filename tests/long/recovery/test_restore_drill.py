@@ -30,7 +30,7 @@ def test_restore_test_passes_a_good_snapshot_and_fails_a_damaged_one(stack: Stac
         assert f"{name}: restore test FAILED" in output
         assert "sha256 is" in output
         eventually(lambda: "0" in proven(stack), lambda: proven(stack), SAID_SECONDS)
-        eventually(lambda: "is not good" in messages(stack), lambda: messages(stack), SAID_SECONDS)
+        eventually(lambda: "failed its restore test" in messages(stack), lambda: messages(stack), SAID_SECONDS)
         assert "FAILED" in stack.make("snapshots").output
     assert f"{name}: restore test passed" in stack.make("prove", f"SNAPSHOT={name}").output
 

@@ -53,7 +53,7 @@ def test_writes_reach_the_bucket_when_the_uploading_member_fails(stack: Stack, f
         min((at for item, at in uploads if item.first <= revisions[name] <= item.last), default=float("inf"))
         - epoch
         - when
-        for name, when in zip(writer.acknowledged, writer.answered, strict=True)
+        for name, when in zip(writer.acknowledged, writer.acknowledged_at, strict=True)
     )
     print(f"{fault}: each of {len(writer.acknowledged)} acknowledged writes was in the bucket after {lag:.2f} s")
     assert lag < float("inf"), "a write is in no upload"
@@ -68,14 +68,15 @@ def test_losing_all_disks_under_load_loses_only_the_last_writes(stack: Stack, ru
         eventually(lambda: any(at > since for _, at in bucket.uploads(stack)), stack.machines, 300)
         list(pool.map(stack.injector.wipe, members))
         time.sleep(2)
-    assert writer.failed, "the cluster went on"
+    assert writer.failed, "the cluster kept serving"
     restored = stack.make("restore", "YES=1")
     stack.wait_for_redundancy()
     stored = collected(stack)
-    lost = [when for name, when in zip(writer.acknowledged, writer.answered, strict=True) if name not in stored]
-    seconds = writer.answered[-1] - min(lost, default=writer.answered[-1])
+    lost = [when for name, when in zip(writer.acknowledged, writer.acknowledged_at, strict=True) if name not in stored]
+    seconds = writer.acknowledged_at[-1] - min(lost, default=writer.acknowledged_at[-1])
     print(
-        f"lost {len(lost)} of {len(writer.answered)} writes, the last {seconds:.1f} s; back in {restored.seconds:.0f} s"
+        f"lost {len(lost)} of {len(writer.acknowledged_at)} writes, the last {seconds:.1f} s;"
+        f" back in {restored.seconds:.0f} s"
     )
     kept = len(writer.acknowledged) - len(lost)
     assert kept > 0, "writes after the snapshot are replayed"

@@ -84,7 +84,7 @@ def test_restore_takes_little_longer_than_etcdutl(
     size = machines.status("member-1").database_bytes / 1024**2
     with capsys.disabled():
         print(
-            f"\nrestore, {objects} objects, {size:.0f} MiB: first write {first:.1f} s, all whole {recovered:.1f} s,"
+            f"\nrestore, {objects} objects, {size:.0f} MiB: first write {first:.1f} s, all healthy {recovered:.1f} s,"
             f" etcdutl alone {etcdutl_time:.1f} s"
         )
     assert first < etcdutl_time + GOAL_SECONDS

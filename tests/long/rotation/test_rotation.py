@@ -14,4 +14,4 @@ def test_every_ca_is_rotated_while_a_client_writes(stack):
             stack.wait_for_redundancy()
             # The kubeconfig from before this step still works.
             writer.await_service()
-            writer.take(stack.kubeconfig)
+            writer.use_kubeconfig(stack.kubeconfig)

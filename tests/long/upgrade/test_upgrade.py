@@ -46,7 +46,7 @@ def test_plain_pulumi_up_runs_the_upgrade_checks_and_a_restore_test(stack: Stack
     stack.kubectl("create", "poddisruptionbudget", CLIENT, f"--selector=app={CLIENT}", "--min-available=1")
     stack.pulumi("config", "set", "kube-ha:kubernetesVersion", other.kubernetes)
     refused = stack.pulumi("up", "--yes", "--skip-preview", fails=True).output
-    assert f"PodDisruptionBudget default/{CLIENT} lets no pod go" in refused
+    assert f"PodDisruptionBudget default/{CLIENT} allows no evictions" in refused
     assert not any(is_outdated(machine) for machine in stack.machines().values())
     stack.run("env", "KUBE_HA_UPGRADE_CHECKS=no", "pulumi", "preview", "--stack", stack.name, timeout=300)
     stack.kubectl("delete", "poddisruptionbudget", CLIENT)

@@ -54,7 +54,7 @@ def test_crashing_version_stops_the_rolling_update_and_can_be_rolled_back(stack:
         finally:
             os.killpg(upgrade.pid, signal.SIGINT)
             said, _ = upgrade.communicate(timeout=120)
-        assert f"to go back: make upgrade STACK={stack.name} TO={OLDER.kubernetes}" in said
+        assert f"To roll back, run `kube-ha upgrade --stack {stack.name} --to {OLDER.kubernetes}`" in said
         go(stack, OLDER)
 
 

@@ -42,7 +42,7 @@ def collected(clone: Path) -> str:
         )
     except subprocess.TimeoutExpired as error:
         output = error.stdout.decode(errors="replace") if isinstance(error.stdout, bytes) else error.stdout
-        return f"{output or ''}not more within {SECONDS} s"
+        return f"{output or ''}timed out after {SECONDS} s"
     return result.stdout
 
 

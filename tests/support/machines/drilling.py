@@ -50,7 +50,7 @@ class LateSuccessors(HealsAfterService):
 def drill(
     stack: Stack, fault: Fault, folder: Path, kind: type[HealsAfterService] = HealsAfterService, pace: int = PACE
 ) -> Run:
-    """Run a drill once. Assert that no acknowledged write is lost, and that the same cluster has full redundancy again."""
+    """Run a drill once. Assert that no acknowledged write is lost, and that the same members are healthy again."""
     injector = kind(stack.name)
     injector.stack = stack
     rng = random.Random()  # noqa: S311
@@ -85,7 +85,7 @@ def told(fault: Fault, drilled: DrillResult) -> None:
     run, target = drilled.run, TARGETS[MarkKind.FAULT]
     print(
         f"{fault.name}: target {target.last_failure_max} s; the probe was {run.probe_late:.2f} s late at most;"
-        f" {run.taken:.0%} of the processors were taken before"
+        f" {run.taken:.0%} of the CPU was in use before"
     )
     for impact in run.felt:
         if impact.stream in PROMISED:
@@ -94,4 +94,4 @@ def told(fault: Fault, drilled: DrillResult) -> None:
                     f"  {mark.label:32} {impact.stream:20} last failure {window.last_failure:5.2f} s,"
                     f" longest gap {window.longest_gap:5.2f} s, failed {window.share_failed:6.1%}"
                 )
-    print(f"  whole again after {run.redundancy_seconds} s")
+    print(f"  full redundancy after {run.redundancy_seconds} s")

@@ -1,4 +1,4 @@
-"""Fixtures for the stacks of a clone, on a separate local cloud. Only one stack is up at a time, to fit on two cores."""
+"""Fixtures for the stacks of a clone, on a separate local cloud. Two cores fit only one running stack."""
 
 import os
 import shutil

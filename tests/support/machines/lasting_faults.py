@@ -81,7 +81,7 @@ def dead_api(stack: Stack) -> Iterator[None]:
     )
     yield
     eventually(
-        lambda: stack.kubectl("delete", "apiservice", name, "--ignore-not-found") is not None, stack.missing, 300
+        lambda: stack.kubectl("delete", "apiservice", name, "--ignore-not-found") is not None, stack.problems, 300
     )
 
 
@@ -93,7 +93,7 @@ def webhook_without_server(stack: Stack, group: str = "coordination.k8s.io", wha
     kind, named = "ValidatingWebhookConfiguration", {"metadata": {"name": "drill"}}
     stack.apply({"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind, **named, "webhooks": [hook]})
     yield
-    eventually(lambda: stack.kubectl("delete", kind, "drill", "--ignore-not-found") is not None, stack.missing, 300)
+    eventually(lambda: stack.kubectl("delete", kind, "drill", "--ignore-not-found") is not None, stack.problems, 300)
 
 
 @contextmanager

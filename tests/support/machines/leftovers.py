@@ -47,7 +47,9 @@ def processes(stack: Stack, root: Path) -> Iterator[str]:
             variables = (folder / "environ").read_bytes().decode(errors="replace").split("\0")
         except OSError:
             continue
-        serves = f"KUBE_HA_LOCAL_ROOT={root}" in variables and ("providers" in command_line or "pulumi" in command_line)
+        serves = f"KUBE_HA_LOCAL_ROOT={root}" in variables and (
+            "local.provider" in command_line or "pulumi" in command_line
+        )
         if inside or serves or label(stack) in command_line:
             yield f"{folder.name} {command_line}"
 

@@ -24,7 +24,7 @@ KEPT_SECONDS = 60.0
 Said = dict[str, list[tuple[float, float, str]]]
 
 
-def felt(said: Said, since: float) -> dict[str, float]:
+def felt(requests: Said, since: float) -> dict[str, float]:
     """Return for each client the seconds from the fault to the end of its last failed or slow request."""
     return {
         client: max(
@@ -35,7 +35,7 @@ def felt(said: Said, since: float) -> dict[str, float]:
             ),
             default=0,
         )
-        for client, client_requests in said.items()
+        for client, client_requests in requests.items()
     }
 
 
@@ -63,14 +63,14 @@ def ask(connection: http.client.HTTPSConnection) -> str:
     return "" if response.status == http.client.OK else str(response.status)
 
 
-def new(address: str, port: int, until: float, said: list[tuple[float, float, str]]) -> None:
+def new(address: str, port: int, until: float, requests: list[tuple[float, float, str]]) -> None:
     """Send each request on a new connection, without waiting for the previous request."""
 
     def send(start: float) -> None:
         connection = connect(address, port, NEW_SECONDS)
         problem = ask(connection)
         connection.close()
-        said.append((start, time.time() - start, problem))
+        requests.append((start, time.time() - start, problem))
 
     threads = []
     while time.time() < until:
@@ -81,16 +81,16 @@ def new(address: str, port: int, until: float, said: list[tuple[float, float, st
         thread.join()
 
 
-def kept(address: str, port: int, until: float, said: list[tuple[float, float, str]]) -> None:
+def kept(address: str, port: int, until: float, requests: list[tuple[float, float, str]]) -> None:
     """Send all requests on one connection, and reconnect only after an error."""
     connection = connect(address, port, KEPT_SECONDS)
     while (start := time.time()) < until:
         problem = ask(connection)
-        said.append((start, time.time() - start, problem))
+        requests.append((start, time.time() - start, problem))
         time.sleep(PERIOD_SECONDS)
 
 
-def idle(address: str, port: int, until: float, said: list[tuple[float, float, str]]) -> None:
+def idle(address: str, port: int, until: float, requests: list[tuple[float, float, str]]) -> None:
     """Keep an idle connection like a watch does, with a TCP keepalive probe after 30 s."""
     connection = connect(address, port, KEPT_SECONDS)
     problem, start = ask(connection), time.time()
@@ -106,7 +106,7 @@ def idle(address: str, port: int, until: float, said: list[tuple[float, float, s
             problem = "" if time.time() >= until else "silent"
         except OSError as error:
             problem = type(error).__name__
-    said.append((start, time.time() - start, problem))
+    requests.append((start, time.time() - start, problem))
 
 
 def main(address: str, port: int, seconds: float) -> None:

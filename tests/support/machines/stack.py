@@ -130,7 +130,7 @@ class Stack:
         """Return the stack's machines by name."""
         return {view.machine: view for view in Client().machines(stack=self.name)}
 
-    def missing(self) -> list[str]:
+    def problems(self) -> list[str]:
         """Return the machines that are not ready, and the other problems that prevent full redundancy."""
         unready = [
             f"{view.machine}: {view.phase} {view.message}" for view in self.machines().values() if not view.ready
@@ -139,7 +139,7 @@ class Stack:
 
     def wait_for_redundancy(self, seconds: float = WHOLE_SECONDS) -> None:
         """Wait until all machines are ready and the cluster has full redundancy."""
-        eventually(lambda: not self.missing(), self.missing, seconds)
+        eventually(lambda: not self.problems(), self.problems, seconds)
 
     def view(self) -> View:
         """Return the cluster view once it has an etcd leader and an active load balancer.
@@ -153,14 +153,14 @@ class Stack:
             latest = views[-1]
             return bool(latest.leader and (latest.active_balancer or not latest.with_role("balancer")))
 
-        eventually(complete, lambda: (views[-1:], self.missing()), VIEW_SECONDS)
+        eventually(complete, lambda: (views[-1:], self.problems()), VIEW_SECONDS)
         return views[-1]
 
     def leader(self) -> str:
         """Return the name of the machine that runs the etcd leader."""
         return self.view().leader or ""
 
-    def lead_beside_balancer(self) -> str:
+    def move_leader_to_balancer_zone(self) -> str:
         """Move etcd's leadership to the zone of the active load balancer, and return that zone."""
         view = self.view()
         assert view.active_balancer and view.leader
@@ -208,7 +208,7 @@ def eventually(holds: Callable[[], bool], otherwise: Callable[[], Any], seconds:
     """
     until = time.monotonic() + seconds
     while (result := _look(holds)) is not True:
-        assert time.monotonic() < until, f"not within {seconds:g} s: {_look(otherwise)}; the last look: {result!r}"
+        assert time.monotonic() < until, f"timed out after {seconds:g} s: {_look(otherwise)}; last result: {result!r}"
         time.sleep(0.5)
 
 

@@ -39,8 +39,8 @@ class Writer:
         self._started_at = time.monotonic()
         self._ended: float | None = None
         self.acknowledged: list[str] = []
-        self.answered: list[float] = []
-        self.taken: list[float] = []
+        self.acknowledged_at: list[float] = []
+        self.durations: list[float] = []
         """Duration of each acknowledged write in seconds, including retries."""
         self.retried: list[str] = []
         self.failed: list[str] = []
@@ -56,14 +56,14 @@ class Writer:
         self._thread.join()
         self._ended = time.monotonic()
 
-    def take(self, access: Path) -> None:
+    def use_kubeconfig(self, access: Path) -> None:
         """Switch to another kubeconfig."""
         self._api = api(access)
 
     @property
     def longest_gap(self) -> float:
         """Longest time without an acknowledged write, in seconds, including the start and the end of the run."""
-        moments = (self._started_at, *self.answered, self._ended or time.monotonic())
+        moments = (self._started_at, *self.acknowledged_at, self._ended or time.monotonic())
         return max(after - before for before, after in pairwise(moments))
 
     def await_service(self) -> None:
@@ -72,7 +72,7 @@ class Writer:
 
         def serves() -> bool:
             start = max([since, *self.failed_at[-1:]])
-            return sum(at > start for at in self.answered[-IN_A_ROW:]) == IN_A_ROW
+            return sum(at > start for at in self.acknowledged_at[-IN_A_ROW:]) == IN_A_ROW
 
         assert waiting.wait_until(serves, HANG_SECONDS, self._pause), f"service did not resume: {self.failed[-1:]}"
 
@@ -93,8 +93,8 @@ class Writer:
                 self.failed_at.append(time.monotonic())
             else:
                 self.acknowledged.append(name)
-                self.answered.append(time.monotonic())
-                self.taken.append(time.monotonic() - start)
+                self.acknowledged_at.append(time.monotonic())
+                self.durations.append(time.monotonic() - start)
 
     def _create(self, name: str, retries: int) -> None:
         key, value = LABEL.split("=")

@@ -63,20 +63,20 @@ def in_pods(stack: Stack) -> Counter[str]:
 
 @contextmanager
 def under_load(stack: Stack, what: str) -> Iterator[None]:
-    """Write from outside and from a pod until the cluster has full redundancy again, and print both clients' results."""
+    """Write from outside and from a pod until the cluster has full redundancy, and print both clients' results."""
     # `make upgrade` is refused while a PodDisruptionBudget allows no disruption.
     budgets = ("get", "poddisruptionbudgets", "--all-namespaces", "--output=jsonpath={..disruptionsAllowed}")
     eventually(lambda: "0" not in stack.kubectl(*budgets).split(), lambda: stack.kubectl(*budgets[:3]), ADDONS_SECONDS)
     with writing(stack, pause=0.2, retries=1) as writer:
         time.sleep(CALM_SECONDS)
-        baseline_count, before, start = len(writer.taken), in_pods(stack), time.monotonic()
+        baseline_count, before, start = len(writer.durations), in_pods(stack), time.monotonic()
         yield
         seconds = time.monotonic() - start
         stack.wait_for_redundancy()
     pod = in_pods(stack) - before
     p99 = [
         1000 * statistics.quantiles(durations, n=100, method="inclusive")[-1]
-        for durations in (writer.taken[:baseline_count], writer.taken[baseline_count:])
+        for durations in (writer.durations[:baseline_count], writer.durations[baseline_count:])
     ]
     print(
         f"{what}: {seconds:.0f} s; outside {len(writer.acknowledged)} written, {len(writer.retried)} retried"

@@ -27,11 +27,11 @@ class Guest:
         self.connection = socket.socket(socket.AF_UNIX)
         self.connection.settimeout(BOOT_SECONDS)
         self.connection.connect(str(address))
-        self.answers = self.connection.makefile("rb")
+        self.responses = self.connection.makefile("rb")
 
-    def ask(self, command, **arguments):
+    def call(self, command, **arguments):
         self.connection.sendall(json.dumps({"execute": command, "arguments": arguments}).encode() + b"\n")
-        response = json.loads(self.answers.readline())
+        response = json.loads(self.responses.readline())
         assert "return" in response, response
         return response["return"]
 
@@ -39,8 +39,8 @@ class Guest:
         """Run a shell script to its end, and assert that it fails or succeeds as expected."""
         started = time.monotonic()
         arguments = {"path": "/bin/sh", "arg": ["-ec", f"exec 2>&1\n{script}"], "capture-output": True}
-        pid = self.ask("guest-exec", **arguments)["pid"]
-        while not (status := self.ask("guest-exec-status", pid=pid))["exited"]:
+        pid = self.call("guest-exec", **arguments)["pid"]
+        while not (status := self.call("guest-exec-status", pid=pid))["exited"]:
             time.sleep(1)
         output = base64.b64decode(status.get("out-data", "")).decode(errors="replace")
         result = Ran(status.get("exitcode", -1), output, time.monotonic() - started)
@@ -53,7 +53,7 @@ class Guest:
         return self.as_root(login, fails=fails)
 
     def close(self):
-        self.answers.close()
+        self.responses.close()
         self.connection.close()
 
 

@@ -48,7 +48,7 @@ def test_corrupt_member_is_not_removed_while_quorum_needs_it(three: Machines) ->
         three.die(name, other)
         database(three, name).write_bytes(os.urandom(1024**2))
         three.boot(name)
-        three.await_said(name, "no quorum without it")
+        three.await_said(name, "no quorum without this member")
         assert not (three.volume(name) / "set-aside").exists() or three.data(name).exists()
         three.boot(other)
         rebuilt(three, name, before)
@@ -61,8 +61,8 @@ def test_member_with_a_corrupt_alarm_keeps_serving_while_quorum_needs_it(three: 
     with case(three, "CORRUPT of a member, one away", "its repair would end the quorum", "serves, rebuilt when it may"):
         three.die(other)
         with three.client(name) as client:
-            eventually(lambda: client.raise_alarm(before, AlarmKind.CORRUPT), "the two left have a quorum")
-        three.await_said(name, "no quorum without it")
+            eventually(lambda: client.raise_alarm(before, AlarmKind.CORRUPT), "the other two have quorum")
+        three.await_said(name, "no quorum without this member")
         assert three.serving(name)
         assert three.data(name).exists()
         three.boot(other)
@@ -70,10 +70,12 @@ def test_member_with_a_corrupt_alarm_keeps_serving_while_quorum_needs_it(three: 
 
 
 def test_full_database_is_reported_and_accepts_deletions(small: Machines) -> None:
-    with case(small, "three voters, 16 MiB quota", "live objects fill it; some are deleted", "said; then room again"):
+    with case(
+        small, "three voters, 16 MiB quota", "live objects fill it; some are deleted", "reported, then space is free"
+    ):
         fill(small, keys=10_000)
         eventually(
-            lambda: any("delete objects" in small.agents[name].said for name in small.names), "it says what to do"
+            lambda: any("Delete objects" in small.agents[name].said for name in small.names), "an agent reports the fix"
         )
         small.etcdctl("member-1", "del", "--prefix", "fill")
         small.heal()

@@ -55,7 +55,7 @@ def replace(machines: Machines, name: str, etcd: str, *, empty: bool = False) ->
             return False
         return True
 
-    eventually(ready, f"etcd {etcd} opens what {name} has")
+    eventually(ready, f"etcd {etcd} can open the data of {name}")
     machines.agents[name].closed = True
     machines.agents[name].thread.join(30)
     machines.steps[name].leave(context)
@@ -97,7 +97,7 @@ def test_minor_version_is_changed_one_member_at_a_time(before: str, after: str, 
 def test_downgrade_survives_a_lost_disk(lost: str, machines: Machines) -> None:
     """etcd lets no member join while a downgrade is enabled."""
     begin(machines, NEW)
-    with case(machines, f"etcd {NEW}", f"on the way to {OLD} the disk of {lost} is lost", f"all have {OLD}"):
+    with case(machines, f"etcd {NEW}", f"{lost} loses its disk in a downgrade to {OLD}", f"all have {OLD}"):
         tell(machines, OLD)
         for name in machines.names:
             replace(machines, name, OLD, empty=name == lost)
@@ -122,7 +122,7 @@ def test_downgrade_survives_a_machine_that_dies_before_it_is_enabled(disk: str, 
 
 def test_downgrade_can_be_reversed(machines: Machines) -> None:
     begin(machines, NEW)
-    with case(machines, f"etcd {NEW}", f"one goes back to {OLD}, then all are to have {NEW}", f"all have {NEW}"):
+    with case(machines, f"etcd {NEW}", f"a downgrade to {OLD} is reversed after one member", f"all have {NEW}"):
         tell(machines, OLD)
         replace(machines, "member-1", OLD)
         tell(machines, NEW)
@@ -137,7 +137,7 @@ def test_etcd_version_that_cannot_open_the_data_leaves_it_intact(machines: Machi
         before = machines.listed("member-2")
         machines.die("member-1")
         boot(machines, OLD, "member-1")
-        machines.await_said("member-1", "does not answer")
+        machines.await_said("member-1", "etcd is not responding")
         assert machines.serving("member-2")
         machines.die("member-1")
         boot(machines, NEW, "member-1")

@@ -25,7 +25,7 @@ def test_500_writes_per_second_are_logged_in_bounded_memory_and_replayed(
 ) -> None:
     """The test writes 90,000 incompressible values of 1 KiB, which equals 100 writes per second for 15 minutes."""
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", SEGMENT_SECONDS)
-    snapshot, context, clients = kept.public_source.snapshot(), kept.public_source.context("member-1"), 40
+    snapshot, context, clients = kept.world.snapshot(), kept.world.context("member-1"), 40
 
     def write(client: int) -> None:
         with connected(context.machine.address, Files(context.paths.etcd_configuration)) as etcd:

@@ -34,7 +34,7 @@ def test_object_in_no_snapshot_is_restored_from_the_change_log(live: Live) -> No
         id="r", namespace="default", object="secret/late", snapshot=state.snapshot, revision=state.revision
     )
     done = undelete.handle_request(context, request.model_copy(update={"carry_out": True}))
-    assert (done.error, done.report) == (None, ("brought back 1 Secret",))
+    assert (done.error, done.report) == (None, ("recovered 1 Secret",))
     restored = live.kubectl.get("secret", "late")
     assert restored is not None
     assert (restored["data"], restored["metadata"]["labels"]) == ({"password": "aHVudGVyMg=="}, {"kept": "yes"})
@@ -57,18 +57,18 @@ def test_crd_is_restored_with_its_objects_and_overwrites_only_on_request(live: L
     live.kubectl.apply([shop.CARTS])
     live.kubectl("wait", "--for=condition=Established", "crd/carts.example.com")
     live.kubectl.apply([shop.cart("default"), shop.cart("kube-public")])
-    snapshot = live.public_source.snapshot().name
+    snapshot = live.world.snapshot().name
     live.kubectl("delete", "crd/carts.example.com")
 
     def done(**fields: Any) -> tuple[str, ...] | str:
         answer = undelete.handle_request(live.context, Request(id="r", snapshot=snapshot, carry_out=True, **fields))
         return answer.error or answer.report
 
-    assert done(namespace="default") == ("brought back 1 Cart.example.com, 1 CustomResourceDefinition",)
+    assert done(namespace="default") == ("recovered 1 Cart.example.com, 1 CustomResourceDefinition",)
     live.kubectl("patch", "cart", "first", "--type=merge", '--patch={"spec": {"apples": 0}}')
-    assert done(object="crd/carts.example.com", overwrite=True) == ("brought back 2 Cart.example.com",)
+    assert done(object="crd/carts.example.com", overwrite=True) == ("recovered 2 Cart.example.com",)
     assert live.kubectl("get", "carts", "--all-namespaces", "--output=jsonpath={.items[*].spec.apples}") == "3 3"
-    live.public_source.clear()
+    live.world.clear()
 
 
 def test_error_names_the_finalizer_of_an_object_that_is_still_terminating(
