@@ -99,7 +99,7 @@ def test_error_for_an_unreachable_service_does_not_change_between_calls(monkeypa
             cloud.get("record.json")
         errors.append(str(raised.value))
         time.sleep(0.11)
-    assert "record.json: S3 does not answer" in errors[1]
+    assert "record.json: S3 is not responding" in errors[1]
     assert len(set(errors[1:])) == 1
 
 

@@ -106,14 +106,14 @@ def test_broken_components_are_reported_and_deleted_objects_are_recreated(
     container = {"name": "p", "image": "i", "imageID": "", "ready": False, "restartCount": 0}
     stuck = [{"type": "Ready", "status": "False"}]
     state(api, {"conditions": stuck, "containerStatuses": [{**container, "state": {"waiting": waiting}}]})
-    assert "no Service is reached from master-1" in said()["kube-proxy"]
+    assert "Services are unreachable from master-1" in said()["kube-proxy"]
     assert "proxy-1: ImagePullBackOff: Back-off pulling image" in said()["kube-proxy"]
     state(api, {"conditions": [{"type": "Ready", "status": "True"}]})
 
     # The Service of an aggregated API is missing, which the API server reports.
     api.kubectl.apply([dead_api()])
     dead = "v1beta1.gone.example.test (default/gone: False ("
-    eventually(lambda: dead in said().get("aggregated-apis", ""), "the API is a concern")
+    eventually(lambda: dead in said().get("aggregated-apis", ""), "the API causes a warning")
     api.kubectl("delete", "apiservice", "v1beta1.gone.example.test")
     assert said() == {}
 
@@ -132,7 +132,7 @@ def test_broken_components_are_reported_and_deleted_objects_are_recreated(
     # kube-proxy is Ready, but its rules are gone.
     assert "kube-proxy" not in said()
     service.close()
-    assert "no Service is reached from master-1, though its kube-proxy runs" in said()["kube-proxy"]
+    assert "Services are unreachable from master-1 although its kube-proxy is running" in said()["kube-proxy"]
 
 
 def test_coredns_is_downgraded_to_the_version_of_an_older_kubeadm(

@@ -43,7 +43,7 @@ def test_unresponsive_node_gets_no_new_connections_and_loses_existing_ones(
             answers.append(pool.submit(ask_anew, number))
             time.sleep(0.005)
         assert {answer.result() for answer in answers} == {peer.address for peer in MASTERS[1:]}
-    assert kept[addresses.index(MASTERS[0].address)].recv(100) == b"", "its client is told"
+    assert kept[addresses.index(MASTERS[0].address)].recv(100) == b"", "the connection is closed"
     others = [connection for connection, address in zip(kept, addresses, strict=True) if address != MASTERS[0].address]
     assert all(lives(connection) for connection in others)
 

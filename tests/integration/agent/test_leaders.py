@@ -41,7 +41,7 @@ class Api:
     """Fake kubectl and reader, with leases that the test controls."""
 
     def __init__(self) -> None:
-        self.enable_versioning: dict[str, int] = {}
+        self.versions: dict[str, int] = {}
         self.write_rejection: str | None = None
         self.down = False
         self.writes = 0
@@ -57,39 +57,39 @@ class Api:
             return []
         if self.down:
             raise ReadError("connection refused")
-        return [{"metadata": {"name": name, "resourceVersion": str(at)}} for name, at in self.enable_versioning.items()]
+        return [{"metadata": {"name": name, "resourceVersion": str(at)}} for name, at in self.versions.items()]
 
 
 GOOD, STALE, DOWN = "renewed", "not renewed", "no API server answers"
 
 
 @pytest.mark.parametrize(
-    ("looks", "refusal", "said"),
+    ("looks", "refusal", "warning"),
     [
         ([GOOD] * 9, None, None),
         ([GOOD] * 9, REFUSAL, None),  # no dry run is made, so the rejection is not seen
-        ([GOOD] + [STALE] * TRY_AFTER, REFUSAL, f"{MANAGER}, as it cannot be written: {REFUSAL}"),
+        ([GOOD] + [STALE] * TRY_AFTER, REFUSAL, f"{MANAGER} is not being renewed because writes fail: {REFUSAL}"),
         ([GOOD] + [STALE] * 20 + [GOOD], REFUSAL, None),
         ([GOOD] + [STALE] * (IDLE_AFTER - 1), None, None),  # the leader died and another replica takes over
-        ([GOOD] + [STALE] * IDLE_AFTER, None, f"{MANAGER}, though it can be written"),
+        ([GOOD] + [STALE] * IDLE_AFTER, None, f"{MANAGER} is not being renewed, although writes work"),
         ([GOOD] + [STALE] * 20 + [DOWN], REFUSAL, None),
         ([GOOD] + [DOWN] * 20 + [STALE] * TRY_AFTER, REFUSAL, None),  # the only control plane node restarts
     ],
 )
 def test_only_a_lease_that_is_not_renewed_causes_a_warning(
-    context: Context, monkeypatch: pytest.MonkeyPatch, looks: list[str], refusal: str | None, said: str | None
+    context: Context, monkeypatch: pytest.MonkeyPatch, looks: list[str], refusal: str | None, warning: str | None
 ) -> None:
     api, step = Api(), Leaders()
     monkeypatch.setattr(leaders, "local_kubectl", lambda *_: api)
     monkeypatch.setattr(leaders, "Reader", lambda *_, **__: api)
     work = Background(context, step.name, lambda: step.look(context), LOOK_SECONDS)
-    api.enable_versioning, api.write_rejection = {MANAGER: 0, SCHEDULER: 0}, refusal
+    api.versions, api.write_rejection = {MANAGER: 0, SCHEDULER: 0}, refusal
     for look in looks:
         api.down = look == DOWN
-        api.enable_versioning[MANAGER] += look == GOOD
-        api.enable_versioning[SCHEDULER] += 1
+        api.versions[MANAGER] += look == GOOD
+        api.versions[SCHEDULER] += 1
         work.once()
-    assert context.warnings == ({} if said is None else {"leaders": f"leaders: nobody renews the lease of {said}"})
+    assert context.warnings == ({} if warning is None else {"leaders": f"leaders: the lease of {warning}"})
     assert api.writes == 0 or STALE in looks
 
 
@@ -160,8 +160,8 @@ def test_blocking_webhook_is_named_with_a_real_api_server(
         with pytest.raises(StepError) as said:
             step.look(context)
         assert context.write_rejection is not None
-        assert f"{MANAGER}, {SCHEDULER}, as it cannot be written" in str(said.value)
-        assert f"asked about leases: validatingwebhookconfiguration/{kind}" in str(said.value)
+        assert f"{MANAGER}, {SCHEDULER} is not being renewed because writes fail" in str(said.value)
+        assert f"webhooks that match leases: validatingwebhookconfiguration/{kind}" in str(said.value)
         assert kind == "silent" or REFUSAL in str(said.value)
         # The fix that docs/on-call.md recommends.
         api.kubectl("delete", f"validatingwebhookconfiguration/{kind}")

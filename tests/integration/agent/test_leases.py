@@ -14,7 +14,7 @@ from tests.support.api_server import ApiServer
 
 @pytest.mark.parametrize("name", UNRELEASED_LEASES.values())
 @pytest.mark.parametrize(
-    ("holder", "words"), [(f"{socket.gethostname()}_1", "free"), ("another-machine_1", "another machine's")]
+    ("holder", "words"), [(f"{socket.gethostname()}_1", "released"), ("another-machine_1", "held by another machine")]
 )
 def test_only_a_lease_held_by_this_machine_is_released(
     api: ApiServer, monkeypatch: pytest.MonkeyPatch, name: str, holder: str, words: str
@@ -30,8 +30,10 @@ def test_only_a_lease_held_by_this_machine_is_released(
     assert release_lease(name, cache.binary("kubectl"), controller) == f"lease of {name}: {words}"
     found = api.kubectl.get("lease", name, "--namespace=kube-system")
     assert found is not None
-    assert found["spec"].get("holderIdentity", "") == ("" if words == "free" else holder)
+    assert found["spec"].get("holderIdentity", "") == ("" if words == "released" else holder)
 
 
 def test_lease_release_does_not_fail_without_an_api_server(tmp_path: Any) -> None:
-    assert "runs out by itself" in release_lease(CONTROLLER_MANAGER, tmp_path / "kubectl", tmp_path / "none")
+    assert "could not be released and will expire" in release_lease(
+        CONTROLLER_MANAGER, tmp_path / "kubectl", tmp_path / "none"
+    )

@@ -24,7 +24,7 @@ def fetch(port: int, path: str) -> bytes:
 
 def test_the_endpoint_serves_status_and_metrics(context: Context) -> None:
     reporter = Reporter(context)
-    reporter.publish(ready=True, phase="ready", message="all is well")
+    reporter.publish(ready=True, phase="ready", message="healthy")
     server = serve(context, reporter, port=0)
     assert json.loads(fetch(server.server_port, "/status"))["machine"] == "master-1"
     assert b"kube_ha_ready 1" in fetch(server.server_port, "/metrics")

@@ -35,7 +35,7 @@ def test_instance_describes_the_machine(cloud: Local) -> None:
 
 def test_address_of_another_machine_is_refused(cloud: Local) -> None:
     cloud.take_address("127.0.0.1")
-    with pytest.raises(CloudError, match=r"address is 127\.0\.0\.1, its document says 10\.0\.1\.99"):
+    with pytest.raises(CloudError, match=r"address is 127\.0\.0\.1, but the machine document specifies 10\.0\.1\.99"):
         cloud.take_address("10.0.1.99")
 
 
@@ -44,9 +44,9 @@ class TestConformance(Conformance):
 
 
 def test_not_found_denied_and_unreachable_raise_different_errors(cloud: Local) -> None:
-    with pytest.raises(NotFoundError, match="404 no object"):
+    with pytest.raises(NotFoundError, match="404 object 'absent' not found"):
         cloud.get("absent")
-    with pytest.raises(AccessDeniedError, match="403 secret 'theirs' is not for the role"):
+    with pytest.raises(AccessDeniedError, match="403 the role 'master' is not allowed to read secret 'theirs'"):
         cloud.secret("theirs")
     with pytest.raises(CloudError) as raised:
         Local("b", "127.0.0.1", 1).get("absent")
@@ -68,11 +68,11 @@ def test_machine_requests_reach_the_provider(
     monkeypatch.setattr(volumes, "attach", lambda *_: "/dev/loop7")
     assert cloud.secret("mine") == b"secret"
     assert cloud.attach_volume() == "/dev/loop7"
-    cloud.report(ready=True, phase="ready", message="all is well", certificate_days=100.0, concerns=())
-    keepers.own.report.assert_called_once_with(Status(ready=True, phase="ready", message="all is well"))
+    cloud.report(ready=True, phase="ready", message="healthy", certificate_days=100.0, concerns=())
+    keepers.own.report.assert_called_once_with(Status(ready=True, phase="ready", message="healthy"))
     cloud.replace_me("template")
     keepers.own.order.assert_called_once_with(Order.REPLACE)
-    assert "master-1 asks for its replacement: template" in capsys.readouterr().out
+    assert "master-1 requested its own replacement: template" in capsys.readouterr().out
     cloud.replace_worker("i-2")
     keepers.worker.order.assert_called_once_with(Order.REPLACE)
 
@@ -90,5 +90,5 @@ def test_routes_are_created_listed_and_deleted(cloud: Local, monkeypatch: pytest
 
 
 def test_unknown_cloud_error_lists_the_known_clouds() -> None:
-    with pytest.raises(UnknownCloudError, match=r"'moon' is not known to this agent; it knows .*local"):
+    with pytest.raises(UnknownCloudError, match=r"'moon' is not supported by this agent\. Supported clouds: .*local"):
         connect("moon", "b")

@@ -71,7 +71,7 @@ def test_slow_member_is_drained_until_its_link_has_recovered(world: World) -> No
     world.away[world.asked.name] = FAR
     world.seconds(CONFIRM_SECONDS + member_link.ROUND_SECONDS)
     assert world.spared[-1] is True
-    assert f"{world.asked.name}'s link is slow" in world.context.warnings[member_link.CAUSE.warning_subject]
+    assert f"{world.asked.name}'s network link is slow" in world.context.warnings[member_link.CAUSE.warning_subject]
     world.seconds(RECOVERY_SECONDS + 1)
     assert world.spared[-1] is False
     assert not world.context.warnings

@@ -47,12 +47,12 @@ def script() -> Iterator[Script]:
         ("#!/bin/sh\necho fine\n", None),
         ("#!/bin/sh\necho first\necho no route >&2\necho\nexit 3\n", "exit status 3: no route"),
         ("#!/bin/sh\nexit 1\n", "exit status 1"),
-        ("#!/bin/sh\nkill -TERM $$\n", "ended by signal 15"),
+        ("#!/bin/sh\nkill -TERM $$\n", "killed by signal 15"),
         ("#!/usr/bin/none\n", "No such file or directory"),
-        ("#!/bin/sh\nexec yes\n", "ended by signal 25: y"),
+        ("#!/bin/sh\nexec yes\n", "killed by signal 25: y"),
         ("#!/bin/sh\ntest ! -r /etc/shadow\n", None),
     ],
-    ids=["yes", "no", "silent", "killed", "no such program", "says too much", "nobody"],
+    ids=["success", "failure", "no output", "killed", "no such program", "too much output", "unprivileged"],
 )
 def test_script_result_is_reported(script: Script, text: str, why: str | None) -> None:
     answer = run_script(script(text), 5)
@@ -61,7 +61,7 @@ def test_script_result_is_reported(script: Script, text: str, why: str | None) -
 
 def test_hanging_script_is_killed_with_its_children(script: Script) -> None:
     file = script("#!/bin/sh\nsleep 987 &\nwait\n")
-    assert run_script(file, 0.3) == "it did not end within 0.3 s"
+    assert run_script(file, 0.3) == "timed out after 0.3 s"
     running = [path.read_bytes() for path in Path("/proc").glob("[0-9]*/cmdline") if path.exists()]
     assert b"sleep\x00987\x00" not in running
 
@@ -84,7 +84,7 @@ def test_state_changes_only_after_consecutive_results(script: Script, context: C
     file.write_text(no)
     for _ in range(PROBE.threshold):
         background.once()
-    assert "stack's probe says no: exit status 1: the uplink is down" in context.warnings[Probe.name]
+    assert "stack's probe failed: exit status 1: the uplink is down" in context.warnings[Probe.name]
 
 
 def test_readyz_endpoint_reflects_the_probe(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -117,6 +117,6 @@ def test_rolling_update_waits_for_a_node_whose_probe_fails(context: Context, mon
     monkeypatch.setattr(rolling, "AGENT_PORT", status.serve(context, reporter, 0).server_port)
     heard = []
     for context.probe_failure in (None, "exit status 1"):
-        reporter.publish(ready=True, phase="ready", message="all is well")
+        reporter.publish(ready=True, phase="ready", message="healthy")
         heard.append(rolling._ready({"address": "127.0.0.1"}))
     assert heard == [True, False]

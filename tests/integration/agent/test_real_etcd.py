@@ -146,7 +146,7 @@ def test_old_disk_of_a_replaced_member_is_set_aside(formed: World) -> None:
     old.rename(volume)
     context = formed.machine("member-2")
     decision = decide(joining(context).observe())
-    assert (decision.row, "not among its members" in decision.reason) == (3, True)
+    assert (decision.row, "does not list member" in decision.reason) == (3, True)
     formed.steps["member-2"].run(context)
     formed.await_healthy("member-2")
 
@@ -157,7 +157,7 @@ def test_leadership_is_transferred_to_a_running_member(formed: World) -> None:
     leader = leader_of(formed).name
     first, second = (name for name in endpoints if name != leader)
     formed.kill(first)
-    assert hand_over(etcdctl, endpoints[leader]) == f"{second} leads now"
+    assert hand_over(etcdctl, endpoints[leader]) == f"{second} is the new leader"
     assert hand_over(etcdctl, endpoints[leader]) == "not the leader"
 
 

@@ -41,7 +41,7 @@ def start_passthrough(machine: Machine, folder: Path, stack: ExitStack, clock: S
 
 
 class Front:
-    """A load balancer that runs until `stack` closes. It checks /readyz over HTTP if `asks` is set, or else only TCP."""
+    """A load balancer that runs until `stack` closes. With `asks` it checks /readyz over HTTP, otherwise only TCP."""
 
     def __init__(
         self,

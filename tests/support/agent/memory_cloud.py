@@ -16,7 +16,7 @@ class MemoryCloud:
         self, instance: Instance = SOMEWHERE, objects: dict[str, tuple[bytes, str]] | None = None,
         secrets: dict[str, bytes] | None = None,
     ) -> None:  # fmt: skip
-        self.from_environment = instance
+        self.own_instance = instance
         self.objects = {} if objects is None else objects
         self.secrets = {} if secrets is None else secrets
         self.down = False
@@ -37,7 +37,7 @@ class MemoryCloud:
 
     def instance(self) -> Instance:
         self._answer()
-        return self.from_environment
+        return self.own_instance
 
     def take_address(self, address: str) -> None:
         self._answer()
@@ -108,7 +108,7 @@ class MemoryCloud:
 
     def route(self, cidr: str, via: str | None = None) -> None:
         self._answer()
-        self.network[cidr] = via or self.from_environment.address
+        self.network[cidr] = via or self.own_instance.address
 
     def routes(self) -> dict[str, str]:
         self._answer()
@@ -140,4 +140,4 @@ class MemoryCloud:
 
     def _answer(self) -> None:
         if self.down:
-            raise CloudError("the cloud does not answer")
+            raise CloudError("the cloud does not respond")

@@ -14,12 +14,12 @@ livez check failed
 
 
 @pytest.mark.parametrize(
-    ("status", "body", "said"),
+    ("status", "body", "message"),
     [
-        (500, LISTED, "not well by its own checks: poststarthook/rbac/bootstrap-roles, etcd"),
-        (403, '{"kind":"Status","reason":"Forbidden"}', "its own roles are not there yet"),
+        (500, LISTED, "failed health checks: poststarthook/rbac/bootstrap-roles, etcd"),
+        (403, '{"kind":"Status","reason":"Forbidden"}', "its RBAC roles do not exist yet"),
         (503, "<html>", "HTTP 503"),
     ],
 )
-def test_only_failed_checks_are_described(status: int, body: str, said: str) -> None:
-    assert describe_failed_checks(status, body) == said
+def test_only_failed_checks_are_described(status: int, body: str, message: str) -> None:
+    assert describe_failed_checks(status, body) == message

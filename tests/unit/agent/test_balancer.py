@@ -65,9 +65,9 @@ def test_balancer_is_ready_after_keepalived_has_listened_for_the_takeover_time(
     assert not ready(200, ping, first)
     assert not ready(200 + 0.9 * takeover, ping, first)
     assert ready(200 + 1.1 * takeover, ping, first)
-    assert not ready(300, ping, second), "it was started anew"
+    assert not ready(300, ping, second), "Keepalived was restarted"
     assert ready(300 + 1.1 * takeover, second)
-    assert not ready(400, ping), "it has ended"
+    assert not ready(400, ping), "Keepalived has stopped"
 
 
 def test_standby_metric_is_set_even_if_haproxy_does_not_respond(
@@ -80,5 +80,5 @@ def test_standby_metric_is_set_even_if_haproxy_does_not_respond(
     step.tick(context)
     after = time.monotonic() + keepalived.TAKEOVER_SECONDS
     monkeypatch.setattr(time, "monotonic", lambda: after)
-    assert "does not answer" in str(step.tick(context))
+    assert "does not respond" in str(step.tick(context))
     assert can_take_over(context.metrics.render())

@@ -37,7 +37,7 @@ class World:
 
     def _hand_over(self, etcdctl: object, endpoint: str) -> str:
         self.done.append("handed over")
-        return "member-2 leads now"
+        return "member-2 is the new leader"
 
 
 @pytest.fixture
@@ -52,10 +52,10 @@ def size(*, fragmented: bool, leader: bool = False) -> Size:
 @pytest.mark.parametrize(
     ("fragmented", "leader", "done"),
     [
-        pytest.param([], OTHER, [], id="one that is not fragmented is left alone"),
+        pytest.param([], OTHER, [], id="an unfragmented member is skipped"),
         pytest.param([ME], OTHER, ["defragmented"], id="a follower is defragmented"),
         pytest.param([ME, THIRD], ME, [], id="the leader waits for every follower"),
-        pytest.param([ME], ME, ["handed over", "defragmented"], id="the leader gives its leadership away before"),
+        pytest.param([ME], ME, ["handed over", "defragmented"], id="the leader transfers leadership first"),
     ],
 )
 def test_members_defragment_in_order_and_release_the_lock(

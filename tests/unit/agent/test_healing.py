@@ -127,7 +127,7 @@ def test_replacement_is_requested_once_when_restarts_do_not_help(machine: Machin
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.live(3600)
     assert machine.restarted == [Part.KUBELET] * 3
-    assert machine.context.replacement_reason == "kubelet is unwell after 3 restarts within an hour"
+    assert machine.context.replacement_reason == "kubelet is still unhealthy after 3 restarts within an hour"
     assert [item["reason"] for item in machine.api.events] == ["Restarted"] * 3 + ["Replaced"]
     assert machine.context.cloud.list(Keys("u1").healed("").removesuffix(".json"))
 
@@ -141,7 +141,9 @@ def test_replacement_is_cancelled_if_the_machine_recovers_first(machine: Machine
     assert machine.context.cloud.list(Keys("u1").healed("").removesuffix(".json")) == []
 
 
-@pytest.mark.parametrize(("name", "words"), [("master-1", "needs a person"), ("master-2", "two in an hour")])
+@pytest.mark.parametrize(
+    ("name", "words"), [("master-1", "Check its log with `kube-ha logs`"), ("master-2", "two failures within an hour")]
+)
 def test_replacement_is_withheld_after_a_recent_replacement(machine: Machine, name: str, words: str) -> None:
     machine.context.cloud.put(Keys("u1").healed(name), healing.replacement_record("the same"))
     machine.found[Part.KUBELET] = "/healthz: refused"
@@ -170,7 +172,7 @@ def test_time_since_the_last_replacement_does_not_depend_on_the_local_clock(
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.context.cloud.clock = 60.0  # type: ignore[attr-defined]
     machine.live(3000)
-    assert "another machine in its place 1 minutes ago" in machine.context.warnings["replacement"]
+    assert "still unhealthy after a replacement 1 minutes ago" in machine.context.warnings["replacement"]
     machine.context.cloud.clock = OWN_REPLACEMENT_SECONDS + 60.0  # type: ignore[attr-defined]
     machine.live(60)
     assert machine.context.replacement_reason is not None
@@ -235,13 +237,13 @@ def test_condition_keeps_its_transition_time_across_heartbeats() -> None:
         ("clock", "ClockProblem"),
         (Part.SCHEDULER, "ControlPlaneProblem"),
         ("replacement", "ControlPlaneProblem"),
-        ("what nobody thought of yet", "ControlPlaneProblem"),
+        ("unknown subject", "ControlPlaneProblem"),
     ],
 )
 def test_each_warning_maps_to_one_condition(subject: str, condition: str) -> None:
-    conditions = conditions_to_update([], {subject: "so it is"}, NOW)
+    conditions = conditions_to_update([], {subject: "details"}, NOW)
     assert [(item["type"], item["message"]) for item in conditions if item["status"] == "True"] == [
-        (condition, "so it is")
+        (condition, "details")
     ]
 
 

@@ -32,7 +32,7 @@ def test_failed_step_is_retried_and_blocks_later_steps(context: Context) -> None
     second.error = None
     assert loop.once()
     assert context.booted
-    assert cloud_of(context).reports[-1] == (True, "ready", "all is well")
+    assert cloud_of(context).reports[-1] == (True, "ready", "healthy")
 
 
 def test_unexpected_error_does_not_stop_the_agent(context: Context) -> None:
@@ -75,7 +75,7 @@ def test_full_disk_does_not_stop_the_agent(context: Context, monkeypatch: pytest
 
     monkeypatch.setattr(status_module, "write", Mock(side_effect=OSError(28, "No space left on device")))
     assert Loop(context, (), Reporter(context)).once()
-    assert cloud_of(context).reports[-1] == (True, "ready", "all is well")
+    assert cloud_of(context).reports[-1] == (True, "ready", "healthy")
 
 
 def test_metrics_keep_their_digits_and_escape_their_labels(context: Context) -> None:

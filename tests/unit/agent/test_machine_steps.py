@@ -47,7 +47,9 @@ def context(world: World) -> Context:
 
 def test_artifact_with_a_wrong_checksum_is_not_installed(context: Context) -> None:
     context.cloud.put("artifacts/tool", b"something else")
-    with pytest.raises(StepError, match=r"artifacts/tool: sha256 is [0-9a-f]{64}, the machine document says ed7002"):
+    with pytest.raises(
+        StepError, match=r"artifacts/tool: sha256 is [0-9a-f]{64}, but the machine document expects ed7002"
+    ):
         Artifacts().run(context)
     assert list((context.paths.root / "opt").glob("*tool*")) == []
 
@@ -114,7 +116,7 @@ def test_data_folder_counts_only_with_a_wal_and_is_never_cleared(tmp_path: Path)
     (folders.path(data) / "member" / "wal").mkdir()
     (folders.path(data) / "member" / "wal" / "0.wal").touch()
     assert folders.data("u-1") == data
-    with pytest.raises(StepError, match="refusing to clear"):
+    with pytest.raises(StepError, match="refusing to delete"):
         folders.clear(data)
     kept = folders.set_aside(data)
     assert folders.data("u-1") is None

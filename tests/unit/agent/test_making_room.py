@@ -56,7 +56,7 @@ class World:
         self.live_bytes = 10.0
         self.done: list[str] = []
         for module in (repair, defragmentation):
-            patch.setattr(module, "size_at", lambda address: self.sizes[address])
+            patch.setattr(module, "database_size", lambda address: self.sizes[address])
         patch.setattr(defragmentation, "is_live", lambda address: True)
         patch.setattr(repair, "hand_over", lambda etcdctl, endpoint: etcdctl.done.append("handed over"))
 
@@ -74,31 +74,31 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> World:
 
 
 @pytest.mark.parametrize(
-    ("full", "leader", "says", "done"),
+    ("full", "leader", "message", "done"),
     [
-        ([ME], OTHER, "has room again", ["compacted to 70", "defragmented", "alarm cleared"]),
-        ([ME, OTHER], ME, "followers make room first", []),
-        ([ME], ME, "has room again", ["compacted to 70", "handed over", "defragmented", "alarm cleared"]),
-        ([ME, OTHER], OTHER, "other members make room", ["compacted to 70", "defragmented"]),
-        ([], OTHER, "has room again", ["alarm cleared"]),
+        ([ME], OTHER, "has free space again", ["compacted to 70", "defragmented", "alarm cleared"]),
+        ([ME, OTHER], ME, "waiting for the followers to free space first", []),
+        ([ME], ME, "has free space again", ["compacted to 70", "handed over", "defragmented", "alarm cleared"]),
+        ([ME, OTHER], OTHER, "waiting for other members to free space", ["compacted to 70", "defragmented"]),
+        ([], OTHER, "has free space again", ["alarm cleared"]),
     ],
     ids=[
-        "history is forgotten before its space is given back", "the leader waits until the followers have room",
-        "the leader gives its leadership away before it stops serving", "the alarm stays while another member is full",
-        "who has room clears the alarm without a pause",
+        "compaction precedes defragmentation", "the leader waits until the followers have room",
+        "the leader transfers leadership first", "the alarm stays while another member is full",
+        "a member with free space only clears the alarm",
     ],
 )  # fmt: skip
-def test_space_is_freed_in_order(world: World, full: list[Peer], leader: Peer, says: str, done: list[str]) -> None:
+def test_space_is_freed_in_order(world: World, full: list[Peer], leader: Peer, message: str, done: list[str]) -> None:
     world.sizes = {
         peer.address: Size(FULL if peer in full else ROOM, 10, peer == leader) for peer in (ME, OTHER, THIRD)
     }
-    assert says in world.answer()
+    assert message in world.answer()
     assert world.done == done
 
 
 def test_alarm_stays_while_live_data_fills_the_database(world: World) -> None:
     world.live_bytes = FULL
-    assert "in use after compaction and defragmentation: delete objects" in world.answer()
+    assert "in use after compaction and defragmentation. Delete objects" in world.answer()
     assert world.done == ["compacted to 70", "defragmented"]
 
 

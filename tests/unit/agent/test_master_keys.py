@@ -58,7 +58,7 @@ def test_machine_uses_the_keys_of_the_step_it_was_created_in(tmp_path: Path, num
 
 
 def test_missing_key_error_names_the_key_and_leaks_no_other(tmp_path: Path) -> None:
-    with pytest.raises(SecretError, match="key2 missing") as refused:
+    with pytest.raises(SecretError, match="does not contain key2") as refused:
         encryption_configuration(master(tmp_path, step(1), key=ONE))
     assert ONE not in str(refused.value)
 
@@ -89,7 +89,7 @@ def test_retired_keys_are_used_after_a_restore_until_reencryption(
     assert names(context) == ["key2"]
 
     monkeypatch.setattr(context.cloud, "get", Mock(side_effect=CloudError("no answer")))
-    assert names(context) == ["key2", "key1"], "nobody knows whether one was restored"
+    assert names(context) == ["key2", "key1"], "a restore cannot be ruled out"
 
 
 def test_an_api_server_has_the_keys_of_a_restored_snapshot_before_it_starts(tmp_path: Path) -> None:

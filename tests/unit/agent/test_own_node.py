@@ -34,13 +34,13 @@ def context(tmp_path: Path, recorded: Mock) -> Context:
     return replace(context_of(machine, tmp_path), services=recorded)
 
 
-@pytest.mark.parametrize("told", [BEFORE, ""])
+@pytest.mark.parametrize("provider_id", [BEFORE, ""])
 def test_node_of_the_previous_machine_is_deleted_and_registered_again(
-    told: str, context: Context, recorded: Mock
+    provider_id: str, context: Context, recorded: Mock
 ) -> None:
-    message = Addons()._reconcile(context, recorded, [node("master-1", providerID=told)])
+    message = Addons()._reconcile(context, recorded, [node("master-1", providerID=provider_id)])
     assert message is not None
-    assert "the machine before" in message
+    assert "the previous machine" in message
     assert recorded.mock_calls == [call("delete", "node", "master-1", "--wait=false"), RESTART]
 
 
@@ -52,7 +52,7 @@ def test_kubelet_is_restarted_if_its_node_was_deleted(
     step = Addons()
     for _ in range(addons.ABSENT_ROUNDS):
         assert recorded.mock_calls == []
-        with pytest.raises(NotYetError, match="Node is not there"):
+        with pytest.raises(NotYetError, match="Node is not registered"):
             step.run(context)
     assert recorded.mock_calls == [RESTART]
 

@@ -74,17 +74,17 @@ def test_only_kubelet_and_containerd_are_restarted_without_quorum(part: Part) ->
 
 
 @pytest.mark.parametrize(
-    ("own", "others", "hindrance"),
+    ("own", "others", "expected"),
     [
         (None, {}, None),
         (None, {"master-2": OTHERS_REPLACEMENT_SECONDS}, None),
         (None, {"master-3": 9e9, "master-2": OTHERS_REPLACEMENT_SECONDS - 60}, "master-2 was replaced 59 minutes ago"),
         (OWN_REPLACEMENT_SECONDS, {}, None),
-        (600, {}, "10 minutes ago did not help: it needs a person"),
+        (600, {}, "still unhealthy after a replacement 10 minutes ago. Check its log"),
     ],
 )
 def test_replacements_are_limited_to_one_an_hour_and_one_per_machine_in_six(
-    own: float | None, others: dict[str, float], hindrance: str | None
+    own: float | None, others: dict[str, float], expected: str | None
 ) -> None:
     blocker = replacement_blocker(own, others)
-    assert blocker is None if hindrance is None else hindrance in str(blocker)
+    assert blocker is None if expected is None else expected in str(blocker)

@@ -42,7 +42,7 @@ def others(context: Context, monkeypatch: pytest.MonkeyPatch) -> set[str]:
 
 
 def change_template(context: Context) -> None:
-    cloud_of(context).from_environment = dataclasses.replace(cloud_of(context).from_environment, desired_template="new")
+    cloud_of(context).own_instance = dataclasses.replace(cloud_of(context).own_instance, desired_template="new")
 
 
 def replaced(context: Context, *, whole: bool = True) -> list[str]:
@@ -61,7 +61,7 @@ def test_changed_template_replaces_the_machine_after_its_steps_shut_down(context
     loop = Loop(context, (Recorded("a", calls), Recorded("b", calls)), Reporter(context))
     loop.once()
     change_template(context)
-    with pytest.raises(SystemExit, match="did not end this machine"):
+    with pytest.raises(SystemExit, match="did not terminate this machine"):
         Rolling(context, loop.leave).tick(healthy=True)
     assert calls[-2:] == ["leave b", "leave a"]
     assert cloud_of(context).reports[-1][:2] == (False, "leaving")
@@ -73,11 +73,11 @@ def test_an_unchanged_template_replaces_nothing(context: Context, others: set[st
 
 
 def test_unhealthy_machine_also_waits_for_the_others_before_replacement(context: Context, others: set[str]) -> None:
-    context.replacement_reason = "kubelet is unwell after 3 restarts within an hour"
+    context.replacement_reason = "kubelet is still unhealthy after 3 restarts within an hour"
     others.add("master-3")
     assert not replaced(context, whole=False)
     others.clear()
-    assert replaced(context, whole=False) == ["kubelet is unwell after 3 restarts within an hour"]
+    assert replaced(context, whole=False) == ["kubelet is still unhealthy after 3 restarts within an hour"]
 
 
 def test_no_machine_is_replaced_while_another_is_not_ready(context: Context, others: set[str]) -> None:
@@ -156,10 +156,10 @@ def test_removed_control_plane_nodes_do_not_block_a_replacement(context: Context
         context.cloud.put(keys.presence(name), json.dumps(presence).encode())
         others.add(name)
     context.cloud.put(size.KEY, size.Size(masters=5).encode())
-    assert not replaced(context), "they may only be away"
+    assert not replaced(context), "the nodes may only be unreachable"
     context.cloud.put(size.KEY, size.Size(masters=3).encode())
     others.add("master-2")
-    assert not replaced(context), "one that is to be there is away"
+    assert not replaced(context), "an expected node is unreachable"
     others.remove("master-2")
     assert replaced(context)
     assert {entry.key for entry in context.cloud.list("clusters/u1/machines/")} == {
@@ -214,7 +214,7 @@ def test_removed_machine_postpones_termination_until_it_has_left_etcd(context: C
     assert (left, cloud_of(context).stayed) == ([], 1)
     context.cloud.delete(Keys("u1").record)
     Rolling(context, lambda: left.append("master-1")).tick(healthy=True)
-    assert (left, cloud_of(context).stayed) == ([], 1), "its members write it again"
+    assert (left, cloud_of(context).stayed) == ([], 1), "the members will rewrite the record"
     lists(context, "master-2", "master-3")
     with pytest.raises(SystemExit):
         Rolling(context, lambda: left.append("master-1")).tick(healthy=True)
@@ -255,7 +255,7 @@ def impatient(context: Context, others: set[str], monkeypatch: pytest.MonkeyPatc
 def test_replacement_request_is_retried_when_the_cloud_throttles(context, impatient, monkeypatch):
     replace_me, leave = Mock(side_effect=[CloudError("Throttling"), None]), Mock()
     monkeypatch.setattr(context.cloud, "replace_me", replace_me)
-    with pytest.raises(SystemExit, match="did not end this machine"):
+    with pytest.raises(SystemExit, match="did not terminate this machine"):
         Rolling(context, leave).tick(healthy=True)
     assert (leave.call_count, replace_me.call_count) == (1, 2)
 
@@ -265,7 +265,7 @@ def test_replacement_request_is_not_repeated_if_only_the_response_was_lost(conte
     monkeypatch.setattr(context.cloud, "replace_me", replace_me)
     monkeypatch.setattr(context.cloud, "ending", lambda: replace_me.called)
     monkeypatch.setattr(context.cloud, "let_go", let_go)
-    with pytest.raises(SystemExit, match="did not end this machine"):
+    with pytest.raises(SystemExit, match="did not terminate this machine"):
         Rolling(context, Mock()).tick(healthy=True)
     assert (replace_me.call_count, let_go.call_count) == (1, 1)
 

@@ -84,14 +84,14 @@ def test_nothing_is_stopped_before_the_kubelet_has_exited(programs: Programs) ->
 def test_hanging_api_server_does_not_block_shutdown(programs: Programs) -> None:
     programs.hanging = {"kube-apiserver"}
     programs.running = {process: name for process, name in programs.running.items() if name != "kubelet"}
-    assert shutdown.leave(0.1).endswith("kube-apiserver did not end within 0 s")
+    assert shutdown.leave(0.1).endswith("kube-apiserver did not exit within 0 s")
 
 
 def test_hanging_kubelet_does_not_block_stopping_the_api_server(
     programs: Programs, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(shutdown, "KUBELET_SECONDS", 0.1)
-    assert "ended" in shutdown.leave(5)
+    assert "drained and exited" in shutdown.leave(5)
 
 
 def test_a_unit_runs_a_module_without_the_agents_libraries() -> None:

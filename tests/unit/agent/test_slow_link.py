@@ -198,7 +198,7 @@ def test_slow_link_causes_a_warning_until_it_recovers(world: World) -> None:
     assert "kube_ha_etcd_link_slow 0" in world.context.metrics.render()
     world.away, world.quick = dict.fromkeys(world.away, FAR), set()
     world.seconds(5)
-    assert "member-1's link is slow" in world.context.warnings[slow_link.CAUSE.warning_subject]
+    assert "member-1's network link is slow" in world.context.warnings[slow_link.CAUSE.warning_subject]
     assert "kube_ha_etcd_link_slow 1" in world.context.metrics.render()
     world.seconds(RECOVERY_SECONDS - 1, away=NEAR)
     assert world.context.warnings

@@ -51,7 +51,7 @@ def test_start_returns_once_the_wal_exists(tmp_path: Path, folders: Folders) -> 
 def test_start_fails_immediately_if_the_disk_is_wiped(tmp_path, folders, monkeypatch):
     folders.prepare(DATA)
     monkeypatch.setattr(module, "WAL_TIMEOUT_SECONDS", float("inf"))
-    with pytest.raises(NotYetError, match="emptied"):
+    with pytest.raises(NotYetError, match="was wiped while etcd was starting"):
         member(tmp_path, lambda: folders.spend(DATA)).start(DATA, STATIC, "", existing=False)
 
 
