@@ -102,7 +102,7 @@ def test_application_that_does_not_start_is_reported_and_removed(
     monkeypatch.setattr(application, "START_SECONDS", 0.2)
     monkeypatch.setattr(application, "POLL_SECONDS", 0.05)
     del api.objects[f"{application.PODS}/pod-2:{application.PORT}/proxy{HEALTH}"]
-    with pytest.raises(UnhealthyError, match="1 of 2 pods of the application answer"):
+    with pytest.raises(UnhealthyError, match="1 of 2 application pods respond"):
         drill.run(FAULT, tmp_path)
     assert left(api) == []
 

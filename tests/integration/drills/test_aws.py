@@ -128,7 +128,7 @@ def test_instance_without_a_name_tag_takes_the_name_of_its_node(account: Account
         injector = AwsInjector(account.ec2, THEIRS, lambda: names)
         assert [one.name for one in injector.machines()] == ["master-1", "master-2"]
         names.clear()
-        with pytest.raises(InjectionError, match=f"{instance} has no name"):
+        with pytest.raises(InjectionError, match=f"{instance} has no machine tag"):
             injector.machines()
     finally:
         account.ec2.create_tags(Resources=[instance], Tags=[{"Key": "kube-ha:machine", "Value": "master-1"}])
@@ -183,7 +183,7 @@ def test_zone_cut_affects_only_the_subnets_of_the_cluster(account: Account, inje
     made = during[account.subnets[OURS, ZONES[0]]]
     (acl,) = account.ec2.describe_network_acls(NetworkAclIds=[made])["NetworkAcls"]
     assert [entry for entry in acl["Entries"] if entry["RuleAction"] == "allow"] == []
-    with pytest.raises(InjectionError, match="cut already"):
+    with pytest.raises(InjectionError, match="already cut off"):
         injector.cut(ZONES[1], "silent")
     injector.heal()
     assert account.acls() == before
@@ -192,14 +192,14 @@ def test_zone_cut_affects_only_the_subnets_of_the_cluster(account: Account, inje
 
 def test_zone_without_a_cluster_subnet_is_not_cut(account: Account, injector: AwsInjector) -> None:
     before = account.acls()
-    with pytest.raises(InjectionError, match="others' are not cut"):
+    with pytest.raises(InjectionError, match="Other subnets are never cut"):
         injector.cut("eu-west-1c", "silent")
     assert account.acls() == before
 
 
 @pytest.mark.parametrize("how", ["link", "one-way"])
 def test_cut_type_that_network_acls_do_not_support_is_refused(injector: AwsInjector, how: str) -> None:
-    with pytest.raises(InjectionError, match="silently only"):
+    with pytest.raises(InjectionError, match="only silent cuts"):
         injector.cut(ZONES[0], how)
 
 
@@ -215,7 +215,7 @@ def test_only_faults_that_ec2_can_inject_are_supported(injector: AwsInjector) ->
 
 
 def test_unknown_cluster_error_lists_the_existing_clusters(account: Account) -> None:
-    with pytest.raises(InjectionError, match=rf"kube-ha:cluster=prod-was; there are: {THEIRS}, {OURS}"):
+    with pytest.raises(InjectionError, match=rf"kube-ha:cluster=prod-was\. Clusters found: {THEIRS}, {OURS}"):
         AwsInjector(account.ec2, "prod-was", dict).machines()
 
 
@@ -257,9 +257,9 @@ DRILL = """
 import sys, time
 from pathlib import Path
 from kube_ha.drills.guard import guarded
-from kube_ha.drills.location import Place
+from kube_ha.drills.location import ClusterLocation
 kubeconfig, listed = map(Path, sys.argv[1:])
-place = Place("prod-aws", listed)
+place = ClusterLocation("prod-aws", listed)
 with guarded(place, kubeconfig):
     injector = place.injector(kubeconfig)
     injector.machines()

@@ -88,7 +88,7 @@ def test_second_loss_of_redundancy_extends_the_recovery_time(
     object.__setattr__(drill, "log", messages.append)
     problems = iter([["pod x is not ready"], ["pod x is not ready"], []])
     real_problems = drill.cluster.redundancy_problems
-    readback_message = "reading back what was acknowledged"
+    readback_message = "verifying acknowledged writes"
     monkeypatch.setattr(
         drill.cluster,
         "redundancy_problems",
@@ -118,7 +118,7 @@ def test_missing_write_permission_is_distinguished_from_an_api_failure(
     status: int, kind: type[Exception], drill: Drill, api: FakeApi, tmp_path: Path
 ) -> None:
     api.answers["/api/v1/namespaces"] = [status]
-    with pytest.raises(UnhealthyError, match=f"needs to write ConfigMaps.*{status}") as raised:
+    with pytest.raises(UnhealthyError, match=f"cannot write the drill's ConfigMaps.*{status}") as raised:
         drill.run(FAULT, tmp_path)
     assert type(raised.value) is kind
     assert api.mode == "serve"
@@ -187,16 +187,18 @@ def test_machine_that_is_not_replaced_is_reported(drill: Drill, monkeypatch: pyt
     monkeypatch.setattr(drill.injector, "recovery_seconds", 0.05)
     monkeypatch.setattr(drill.injector, "incarnation", lambda _: "first", raising=False)
     monkeypatch.setattr(drill.injector, "power_off", lambda _: None, raising=False)
-    with pytest.raises(UnhealthyError, match="master-1 was shut down and is not replaced"):
+    with pytest.raises(UnhealthyError, match="master-1 was shut down but was not replaced"):
         drill.replace("master-1")
 
 
 def test_failed_cleanup_is_logged_and_the_result_is_kept(drill, tmp_path, monkeypatch):
     monkeypatch.setattr("kube_ha.drills.registers.clear", Mock(side_effect=[None, ApiError("timed out", 500)]))
-    told = []
-    drilled = replace(drill, tell=told.append).run(FAULT, tmp_path)
+    messages = []
+    drilled = replace(drill, log=messages.append).run(FAULT, tmp_path)
     assert drilled.run.durability.acknowledged > 0
-    assert f"ConfigMaps stay in namespace {NAMESPACE} until the next drill: timed out" in told
+    assert (
+        f"cannot delete the ConfigMaps in namespace {NAMESPACE}. The next drill will delete them: timed out" in messages
+    )
 
 
 def test_slower_pace_lengthens_intervals_and_changes_the_conditions(drill: Drill) -> None:

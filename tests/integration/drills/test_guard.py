@@ -16,8 +16,8 @@ import sys, time
 from pathlib import Path
 from kube_ha.drills.guard import guarded
 from kube_ha.drills.injector import InjectionError
-from kube_ha.drills.location import Place
-with guarded(Place("nowhere"), Path(sys.argv[1])):
+from kube_ha.drills.location import ClusterLocation
+with guarded(ClusterLocation("nowhere"), Path(sys.argv[1])):
     print("guarded", flush=True)
     time.sleep(float(sys.argv[2]))
     if sys.argv[3:]:

@@ -17,24 +17,24 @@ def test_endpoint_and_credentials_come_from_the_current_context(api: FakeApi) ->
 
 
 @pytest.mark.parametrize(
-    ("section", "key", "value", "said"),
+    ("section", "key", "value", "message"),
     [
         ("clusters", "server", "http://x:1", "https"),
         ("clusters", "certificate-authority", None, "certificate-authority"),
-        ("clusters", "certificate-authority", "no-such.pem", "cannot be read.*no-such.pem"),
-        ("clusters", "certificate-authority-data", "%%%", "cannot be read"),
-        ("clusters", "certificate-authority-data", "bm9uc2Vuc2U=", "cannot be used"),
-        ("users", "client-key", None, "neither"),
+        ("clusters", "certificate-authority", "no-such.pem", "cannot read a certificate or key.*no-such.pem"),
+        ("clusters", "certificate-authority-data", "%%%", "cannot read a certificate or key"),
+        ("clusters", "certificate-authority-data", "bm9uc2Vuc2U=", "invalid certificate or key"),
+        ("users", "client-key", None, "needs a token, or a client certificate and key"),
     ],
 )
 def test_error_names_the_missing_or_invalid_field(
-    api: FakeApi, section: str, key: str, value: str | None, said: str
+    api: FakeApi, section: str, key: str, value: str | None, message: str
 ) -> None:
     document = yaml.safe_load(api.kubeconfig.read_text())
     (entry,) = document[section]
     entry[section.rstrip("s")][key] = value
     api.kubeconfig.write_text(yaml.safe_dump(document))
-    with pytest.raises(DrillError, match=f"kubeconfig: .*{said}"):
+    with pytest.raises(DrillError, match=f"kubeconfig: .*{message}"):
         kubeconfig.load(api.kubeconfig)
 
 
@@ -42,5 +42,5 @@ def test_error_names_the_missing_or_invalid_field(
 def test_file_that_is_not_a_kubeconfig_is_refused(tmp_path: Path, content: str) -> None:
     path = tmp_path / "config"
     path.write_text(content)
-    with pytest.raises(DrillError, match="not a kubeconfig"):
+    with pytest.raises(DrillError, match=r"invalid kubeconfig|expected a kubeconfig"):
         kubeconfig.load(path)

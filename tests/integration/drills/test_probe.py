@@ -60,7 +60,7 @@ def test_every_stream_is_recorded_and_acknowledged(plan: probe.Plan, api: FakeAp
     assert {entry.stream for entry in records} == {
         f"{stream.via}/{stream.connection}/{stream.operation}" for stream in plan.streams
     }
-    assert all(entry.acknowledged for entry in records if entry.detail != "open when the drill ended")
+    assert all(entry.acknowledged for entry in records if entry.detail != "pending when the drill ended")
 
 
 def test_reads_return_values_and_acknowledged_creates_exist(plan: probe.Plan, api: FakeApi) -> None:
@@ -84,7 +84,9 @@ def test_requests_stay_on_schedule_while_the_api_hangs(plan: probe.Plan, api: Fa
 def test_refused_request_is_recorded_as_not_sent(plan: probe.Plan, api: FakeApi) -> None:
     records = probed(plan, api, "refuse")
     new = [
-        entry for entry in records if entry.connection is Connection.NEW and entry.detail != "open when the drill ended"
+        entry
+        for entry in records
+        if entry.connection is Connection.NEW and entry.detail != "pending when the drill ended"
     ]
     assert new
     assert {entry.outcome for entry in new} == {Outcome.REFUSED}
@@ -97,7 +99,7 @@ def test_write_without_a_definite_response_has_an_unknown_outcome(plan: probe.Pl
     writes = [entry for entry in records if entry.operation is Operation.WRITE]
     assert writes
     assert {entry.outcome for entry in writes} == {Outcome.UNKNOWN}
-    assert all(entry.sent for entry in writes if entry.detail != "open when the drill ended")
+    assert all(entry.sent for entry in writes if entry.detail != "pending when the drill ended")
 
 
 def test_persistent_connections_recover_after_an_outage(plan: probe.Plan, api: FakeApi) -> None:

@@ -15,7 +15,7 @@ def built_root() -> Path | None:
         return None
 
 
-@pytest.mark.skipif(built_root() is None, reason="the machine image is not built: run `make tools`")
+@pytest.mark.skipif(built_root() is None, reason="the machine image is not built: run `kube-ha tools`")
 @pytest.mark.parametrize(
     ("folder", "name"),
     [

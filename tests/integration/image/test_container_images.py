@@ -17,7 +17,7 @@ def test_image_reference_comes_from_kubeadm() -> None:
 
 
 def test_image_unknown_to_kubeadm_fails_the_build() -> None:
-    with pytest.raises(ImageError, match="pause: kubeadm config images list names no such image"):
+    with pytest.raises(ImageError, match="image pause not found in the output of `kubeadm config images list`"):
         container_images.find_reference("pause", REFERENCES)
 
 
@@ -42,7 +42,7 @@ def toolchain_lacks(*names: str) -> bool:
 
 @pytest.mark.skipif(
     toolchain_lacks("kubeadm", "coredns", "kube-network-policies", "metrics-server"),
-    reason="the toolchain is not installed: run `make tools`",
+    reason="the toolchain is not installed: run `kube-ha tools`",
 )
 def test_every_image_that_kubeadm_needs_is_built(tmp_path: Path) -> None:
     required = container_images.kubeadm_images()

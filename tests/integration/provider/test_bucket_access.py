@@ -51,7 +51,7 @@ def test_balancer_has_the_access_that_a_rolling_update_needs(
     monkeypatch.setattr(rolling, "TERMINATION_TIMEOUT_SECONDS", 0)
     context = context_of(MASTER.model_copy(update={"name": NAME, "role": Role.BALANCER}), tmp_path, lambda _: cloud)
     context.instance = instance
-    with pytest.raises(SystemExit, match="of being asked to"):
+    with pytest.raises(SystemExit, match="did not terminate this machine"):
         rolling.Rolling(context, lambda: None).tick(healthy=True)
     assert {entry.key for entry in bucket.list()} == {size.KEY, KEYS.lock, KEYS.presence(NAME)}
 

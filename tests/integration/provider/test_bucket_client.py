@@ -55,7 +55,7 @@ def test_preconditions_and_retention_locks_apply_to_the_owner(bucket: BucketClie
 
 
 def test_a_stack_has_only_its_own_buckets(bucket: BucketClient, client: Client) -> None:
-    with pytest.raises(CloudRefusalError, match="has no bucket 'another'; it has: store"):
+    with pytest.raises(CloudRefusalError, match=r"has no bucket 'another'\. Its buckets: store"):
         BucketClient(client, STACK, "another").list("")
 
 

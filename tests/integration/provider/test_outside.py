@@ -15,7 +15,7 @@ from tests.support.provider import outside_scene as scene
 
 def test_machine_has_dns_and_egress_and_the_host_is_unchanged(tmp_path: Path) -> None:
     if os.geteuid() or not shutil.which(COMMAND):
-        pytest.skip(f"makes networks: needs root and {COMMAND} (run `make tools`)")
+        pytest.skip(f"makes networks: needs root and {COMMAND} (run `kube-ha tools`)")
     inside = ("unshare", "--net", "--mount", "--propagation", "private")
     result = subprocess.run(
         [*inside, sys.executable, "-m", scene.__name__, str(tmp_path)],

@@ -61,7 +61,7 @@ def test_modified_layer_stops_the_installation(registry):
     for blob in registry.storage.glob("**/blobs/sha256/*/*/data"):
         if blob.read_bytes().startswith(b"\x1f\x8b"):
             blob.write_bytes(blob.read_bytes()[:-1] + b"!")
-    with pytest.raises(InstallMethodError, match="refused: its sha256 is"):
+    with pytest.raises(InstallMethodError, match="rejected: its sha256 is"):
         Installer().install(tool(registry))
 
 

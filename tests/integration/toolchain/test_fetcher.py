@@ -32,7 +32,7 @@ def test_persistent_failure_is_reported_but_not_as_unreachable(site, tmp_path, f
 
 
 def test_a_missing_file_is_not_retried(site, tmp_path):
-    with pytest.raises(RefusedError, match="answered 404"):
+    with pytest.raises(RefusedError, match="returned 404"):
         Fetcher().save(f"{site.start().url}/file", tmp_path / "file")
     assert site.requests == ["/file", "/storage/file"]
 

@@ -126,7 +126,7 @@ def test_rate_limited_request_is_retried_a_limited_number_of_times(hub: Hub, tmp
     hub.throttled = 3
     hub.pull(tmp_path / "thing.tar")
     hub.throttled = 4
-    with pytest.raises(InstallMethodError, match="answered 429"):
+    with pytest.raises(InstallMethodError, match="returned 429"):
         hub.pull(tmp_path / "thing.tar")
 
 
@@ -143,7 +143,7 @@ def test_modified_blob_is_refused(hub: Hub, tmp_path: Path, size: int) -> None:
     with tarfile.open(tmp_path / "right.tar") as tar:
         names = [f"sha256:{name.rpartition('/')[2]}" for name in tar.getnames() if name.startswith("blobs/")]
     hub.blobs[names[size - 1]] += b" "
-    with pytest.raises(InstallMethodError, match=r"refused: its sha256 is [0-9a-f]{64}"):
+    with pytest.raises(InstallMethodError, match=r"rejected: its sha256 is [0-9a-f]{64}"):
         hub.pull(tmp_path / "wrong.tar")
 
 

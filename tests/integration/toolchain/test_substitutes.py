@@ -51,7 +51,7 @@ def test_nothing_is_built_when_a_download_succeeds_after_retries(site, tools, bu
 
 @pytest.mark.parametrize(
     ("content", "failures", "message"),
-    [(b"changed", [], "its sha256 is"), (b"official", [503] * 4, "failed 4 times"), (None, [], "answered 404")],
+    [(b"changed", [], "its sha256 is"), (b"official", [503] * 4, "failed 4 times"), (None, [], "returned 404")],
 )
 def test_a_failed_download_stops_the_run(site, tools, builds, *, content, failures, message):
     site.start().files["/first"], site.failures = content, failures

@@ -32,7 +32,7 @@ class FakeCluster:
         self.problems: list[str] = []
         self._api = api
 
-    def of(self, role: str) -> list[Machine]:
+    def with_role(self, role: str) -> list[Machine]:
         return [machine for machine in self.machines if machine.role == role]
 
     def leader(self) -> str | None:
@@ -44,7 +44,7 @@ class FakeCluster:
     def request_counters(self) -> dict[str, Counts]:
         return {}
 
-    def missing(self) -> list[str]:
+    def redundancy_problems(self) -> list[str]:
         return self.problems if self._api.mode == "serve" else ["the endpoint does not answer"]
 
 

@@ -24,7 +24,7 @@ def drill(api: FakeApi, monkeypatch: pytest.MonkeyPatch) -> Iterator[Drill]:
     monkeypatch.setattr(drill_module, "BASELINE_SECONDS", 1.0)
     monkeypatch.setattr("kube_ha.drills.judge.MIN_BASELINE_SECONDS", 0.5)
     # These limits check the host, which other tests keep busy. test_judge.py covers them with synthetic runs.
-    for name, value in (("MAX_TAKEN", 1.0), ("MAX_LATE_SECONDS", math.inf), ("MIN_ACHIEVED", 0.0)):
+    for name, value in (("MAX_CPU_UTILIZATION", 1.0), ("MAX_LATE_SECONDS", math.inf), ("MIN_ACHIEVED", 0.0)):
         monkeypatch.setattr(f"kube_ha.drills.judge.{name}", value)
     monkeypatch.setattr(drill_module, "NOTICE_SECONDS", 0.1)
     monkeypatch.setattr(drill_module, "TAIL_SECONDS", 0.5)

@@ -30,7 +30,7 @@ def image() -> Iterator[Path]:
     if os.geteuid():
         pytest.skip("boots machines: needs root")
     if not shutil.which("systemd-nspawn"):
-        pytest.skip("boots machines: systemd-nspawn is not installed (run `make tools`)")
+        pytest.skip("boots machines: systemd-nspawn is not installed (run `kube-ha tools`)")
     with tempfile.TemporaryDirectory(prefix="kha-image-") as folder:
         yield tiny_image.build(Path(folder))
 
@@ -139,5 +139,5 @@ def engine(tmp_path: Path, root: Path) -> Engine:
     """Return an engine with an empty stack."""
     pulumi = shutil.which("pulumi", path=f"{os.environ['PATH']}{os.pathsep}{CACHED_TOOLS}")
     if not pulumi:
-        pytest.skip("pulumi is not on PATH (run `make tools`)")
+        pytest.skip("pulumi is not on PATH (run `kube-ha tools`)")
     return Engine(tmp_path, root, str(Path(pulumi)))

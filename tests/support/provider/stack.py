@@ -23,7 +23,7 @@ MACHINES: list[dict[str, Any]] = [
 
 
 class Stack:
-    """Network with a machine and a volume in one zone, a machine in a second zone, and a machine on the edge segment."""
+    """Network with a machine and a volume in one zone, a machine in a second zone, and an edge machine."""
 
     def __init__(self, client: Client, put: Callable[..., dict[str, Any]], image: Path) -> None:
         self.client, self.put, self.image, self.faults = client, put, image, Faults(STACK, client)

@@ -55,7 +55,7 @@ def test_drop_in_changes_only_the_config_file_path(unit: str) -> None:
 
 
 def test_a_unit_that_does_not_name_the_file_is_refused() -> None:
-    with pytest.raises(ValueError, match="does not name /x"):
+    with pytest.raises(ValueError, match="does not refer to /x"):
         alteration.drop_in("ExecStart=/bin/true\n", Override("u", "/x", ""))
 
 

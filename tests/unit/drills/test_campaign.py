@@ -37,7 +37,7 @@ class Stub:
         self.program = "p"
         self.drilled: list[str] = []
         self.worn_now: list[str] = []
-        self.stack_owned: list[str] = []
+        self.replaced: list[str] = []
         self.missing: list[str] = []
         self.clock = 0.0
         self.injector = self
@@ -58,7 +58,7 @@ class Stub:
         return View([MASTER], "master-1", None)
 
     def unsupported_reason(self, step: Inject) -> str | None:
-        return "needs a hand" if step.do == "wipe" else None  # type: ignore[attr-defined]
+        return "needs manual action" if step.do == "wipe" else None  # type: ignore[attr-defined]
 
     def heal(self) -> None:
         pass
@@ -76,7 +76,7 @@ class Stub:
     def replace(self, machine: str) -> None:
         if self.missing:
             raise UnhealthyError("; ".join(self.missing))
-        self.stack_owned.append(machine)
+        self.replaced.append(machine)
 
 
 def campaign(stub: Stub) -> DrillSession:
@@ -136,7 +136,7 @@ def test_machine_in_restart_backoff_is_replaced_before_the_next_run(tmp_path: Pa
     stub = Stub()
     stub.worn_now = ["master-1"]
     campaign(stub).repeat([A], 2, tmp_path)
-    assert stub.stack_owned == ["master-1"]
+    assert stub.replaced == ["master-1"]
 
 
 def test_cluster_that_does_not_recover_ends_the_session(tmp_path: Path) -> None:
@@ -168,7 +168,7 @@ def refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Capt
 
 
 def test_ctrl_c_keeps_and_judges_finished_runs(refused: Refused, tmp_path: Path) -> None:
-    assert "what was finished is kept" in refused(main.run, Stub(run(), KeyboardInterrupt()), "master-kill", repeat=2)
+    assert "finished runs are kept" in refused(main.run, Stub(run(), KeyboardInterrupt()), "master-kill", repeat=2)
     assert (tmp_path / "out/report.html").exists()
     assert len(store.load(tmp_path / "out")["master-kill"]) == 1
 
@@ -188,31 +188,31 @@ def test_further_signals_are_ignored_during_cleanup(monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.parametrize(
-    ("fault", "says"),
+    ("fault", "message"),
     [
         (
             "two-members-kill",
-            "two-members-kill: cannot be drilled here, it needs 3 control plane nodes, the cluster has 1",
+            "cannot run two-members-kill on this cluster: the fault needs 3 control plane nodes, but the cluster has 1",
         ),
-        ("no-such", "fault: 'no-such' is unknown; one of master-kill, "),
+        ("no-such", "unknown fault 'no-such'. Expected one of: master-kill, "),
     ],
 )
 def test_unsupported_or_unknown_named_fault_is_refused_before_any_run(
-    fault: str, says: str, refused: Refused, tmp_path: Path
+    fault: str, message: str, refused: Refused, tmp_path: Path
 ) -> None:
     stub = Stub()
-    assert says in refused(main.run, stub, "master-kill", fault)
+    assert message in refused(main.run, stub, "master-kill", fault)
     assert stub.drilled == []
     assert list(tmp_path.iterdir()) == []
 
 
 def test_abandoned_fault_is_named_and_makes_the_result_inconclusive(refused: Refused) -> None:
     output = refused(main.run, Stub(run(), InjectionError("no")), "master-kill", "apiserver-killed")
-    assert "fewer than 1 valid runs: apiserver-killed" in output
+    assert "fewer than 1 valid runs of: apiserver-killed" in output
 
 
 def test_no_report_is_written_without_runs(refused: Refused, tmp_path: Path) -> None:
-    assert "nothing was drilled" in refused(main.run, Stub(InjectionError("no")), "master-kill")
+    assert "no drill was run" in refused(main.run, Stub(InjectionError("no")), "master-kill")
     assert not list(tmp_path.rglob("report*"))
 
 
@@ -225,17 +225,17 @@ def test_count_below_one_is_refused(option: str, capsys: pytest.CaptureFixture[s
 
 
 @pytest.mark.parametrize(
-    ("ask", "says"),
+    ("ask", "message"),
     [
-        (main.report_again, "no finished drill is there"),
+        (main.report_again, "no finished drill found in"),
         (lambda here: main.kube_burner(here / "load.yaml", here / "made"), "load.yaml: "),
     ],
 )
 def test_missing_results_or_load_file_gives_a_short_error(
-    ask: Callable[[Path], None], says: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    ask: Callable[[Path], None], message: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with pytest.raises(SystemExit) as exit_info:
         ask(tmp_path)
     assert exit_info.value.code == main.EXIT_INCONCLUSIVE
-    assert says in capsys.readouterr().out
+    assert message in capsys.readouterr().out
     assert list(tmp_path.iterdir()) == []

@@ -26,7 +26,7 @@ WAITING = {"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "restartCount":
 
 
 @pytest.mark.parametrize(
-    ("said", "members", "masters", "nodes", "pods"),
+    ("expected", "members", "masters", "nodes", "pods"),
     [
         ("etcd member m: does not answer", {"m": "does not answer"}, {"master-1": None}, [NODE], [POD]),
         ("503", WHOLE, {"master-1": "503"}, [NODE], [POD]),
@@ -37,9 +37,9 @@ WAITING = {"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "restartCount":
     ],
 )
 def test_each_redundancy_problem_is_reported(
-    said: str, members: dict[str, Any], masters: dict[str, Any], nodes: list[Any], pods: list[Any]
+    expected: str, members: dict[str, Any], masters: dict[str, Any], nodes: list[Any], pods: list[Any]
 ) -> None:
-    assert any(said in problem for problem in redundancy_problems(members, masters, nodes, pods, {}))
+    assert any(expected in problem for problem in redundancy_problems(members, masters, nodes, pods, {}))
 
 
 def test_daemon_set_pods_on_workers_are_ignored() -> None:
@@ -59,7 +59,7 @@ def test_metrics_server_is_ignored() -> None:
 
 def test_unhealthy_balancer_is_a_redundancy_problem() -> None:
     problems = redundancy_problems(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True, "balancer-2": False})
-    assert problems == ["load balancer balancer-2 does not serve, or could not take the address"]
+    assert problems == ["load balancer balancer-2 is not serving or cannot take over the virtual IP"]
 
 
 def test_failed_checks_quotes_the_etcd_response() -> None:

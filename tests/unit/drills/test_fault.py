@@ -77,11 +77,11 @@ def test_selector_without_a_current_target_is_refused() -> None:
 
 def test_unmet_requirement_names_what_the_cluster_lacks() -> None:
     one = fault.load()["two-members-kill"]
-    assert fault.unmet_requirement(one, VIEW) == "needs 5 etcd members, the cluster has 3"
+    assert fault.unmet_requirement(one, VIEW) == "needs 5 etcd members, but the cluster has 3"
     assert fault.unmet_requirement(fault.load()["balancer-kill"], VIEW) is None
     assert (
         fault.unmet_requirement(fault.load()["worker-kill"], View(MASTERS, None, None))
-        == "needs 2 workers, the cluster has 0"
+        == "needs 2 workers, but the cluster has 0"
     )
 
 
@@ -102,7 +102,7 @@ def test_invalid_declaration_error_names_the_file_and_key(tmp_path: Path) -> Non
         fault.load(tmp_path)
     assert "\n" not in str(raised.value)
     (tmp_path / "1-x.yaml").write_text("name: x\ntitel: X\nsteps: []")
-    with pytest.raises(DrillError, match=r"^1-x.yaml: title: missing; titel: no such key$"):
+    with pytest.raises(DrillError, match=r"^1-x.yaml: title: missing; titel: unknown key$"):
         fault.load(tmp_path)
     (tmp_path / "1-x.yaml").write_text("name: [")
     with pytest.raises(DrillError, match=r"1-x.yaml: line 1, column 8: expected .*$"):
@@ -121,12 +121,12 @@ def test_utf_16_declaration_is_read_and_cp1252_is_refused(tmp_path: Path) -> Non
     (tmp_path / "1-x.yaml").write_text(text, encoding="utf-16")
     assert fault.load(tmp_path)["x"].title == "Größe"
     (tmp_path / "1-x.yaml").write_text(text, encoding="cp1252")
-    with pytest.raises(DrillError, match="line 2 is not UTF-8"):
+    with pytest.raises(DrillError, match="line 2 is not valid UTF-8"):
         fault.load(tmp_path)
 
 
 def test_duplicate_fault_name_is_refused(tmp_path: Path) -> None:
     for name in ("1-x.yaml", "2-y.yaml"):
         (tmp_path / name).write_text("name: x\ntitle: X\nsteps: []")
-    with pytest.raises(DrillError, match=r"2-y.yaml: name: another file has x"):
+    with pytest.raises(DrillError, match=r"2-y.yaml: name: x is already used by another file"):
         fault.load(tmp_path)

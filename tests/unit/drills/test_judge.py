@@ -131,7 +131,7 @@ def test_p99_slo_covers_five_minutes_and_the_target_covers_the_drill(one: Latenc
         {"broken_registers": ("register-0",)},
         {"missing": ("pod x is in crash back-off",)},
     ],
-    ids=["lost write", "members differ", "not linearizable", "not whole again"],
+    ids=["lost write", "members differ", "not linearizable", "redundancy not restored"],
 )
 def test_safety_violations_fail_even_without_an_slo(harm: dict[str, Any]) -> None:
     assert verdict(replace(run(), **harm), limit=None) is Verdict.FAILED

@@ -20,10 +20,10 @@ def test_fault_and_its_heal_share_one_row() -> None:
     head, row = cells(page([summarize(FAULT, runs, FLOOR)]))
     by_column = dict(zip(head, row, strict=True))
     assert head == list(COLUMNS)
-    assert (by_column["fault"], by_column["runs"]) == ("A cut", "3 and 1 void")
+    assert (by_column["fault"], by_column["runs"]) == ("A cut", "3 and 1 inconclusive")
     assert by_column["last failed new request"] == "0 / 0.45 / 0.45"
-    assert by_column["after the heal"] == "1 of 3: 0.95"
-    assert by_column["of five minutes' slow requests"] == "17 / 50 %"
+    assert by_column["after healing"] == "1 of 3: 0.95"
+    assert by_column["latency budget used"] == "17 / 50 %"
     assert by_column["lost"] == "0 of 40"
 
 
@@ -39,8 +39,8 @@ def test_roll_has_one_row_per_machine_and_an_empty_heal_column() -> None:
 def test_slo_violations_and_missed_targets_are_listed_separately() -> None:
     cut = summarize(FAULT, [run(((20.0, 51.0),))], FLOOR)
     text = page([cut, summarize(FAULT, [run()], FLOOR)])
-    slos, targets = text.split("Floors that did not hold:")[1].split("Targets that were missed:")
-    assert "floor 30.0 s" in slos
+    slos, targets = text.split("Violated SLOs:")[1].split("Missed targets:")
+    assert "SLO 30.0 s" in slos
     assert "failed requests; target 0" not in slos
     assert "failed requests; target 0" in targets
-    assert "2 runs, 0 void; 0 of 20 acknowledged writes are lost." in text
+    assert "2 valid runs, 0 inconclusive. 0 of 20 acknowledged writes were lost." in text

@@ -71,14 +71,14 @@ def test_only_acknowledged_entries_missing_on_a_member_are_lost() -> None:
 def test_members_are_compared_at_the_newest_revision_of_all() -> None:
     durability, members = found({name: [1] for name in "abc"}, SAME | {"c": [(8, 1)]}, written(1))
     assert durability.hashes == {"a": 7, "b": 7, "c": 8}
-    assert not durability.whole
+    assert not durability.intact
     assert set(members.asked) == {"--rev=9"}
 
 
 def test_member_behind_in_revision_or_compaction_is_awaited() -> None:
     late = SAME | {"a": [(0, 1), (7, 1)], "b": [(3, 0), (3, 0), (7, 1)]}
     durability, _ = found({name: [] for name in "abc"}, late)
-    assert durability.whole
+    assert durability.intact
 
 
 def test_a_member_that_never_catches_up_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -18,7 +18,7 @@ def test_budget_bar_shows_whether_the_budget_is_exceeded(until: float, bar: str)
     page = render("local", [], [FaultSection(summary, [])])
     assert page.count('class="used ') == 1
     assert f'class="used {bar}<' in page
-    assert "at worst: create 10 ms" in page
+    assert "latency budget used: create 10 ms" in page
 
 
 def page(*runs: Run) -> str:
@@ -33,7 +33,7 @@ def test_failures_are_listed_before_the_table() -> None:
 
 
 def test_client_table_has_rows_for_reads_and_writes() -> None:
-    rows = page(run(((10.0, 10.5),))).split("Each kind of client")[1].split("<tr>")[2:]
+    rows = page(run(((10.0, 10.5),))).split("Results by client type")[1].split("<tr>")[2:]
     assert [row.split("<td class=l>")[1].split("<")[0] for row in rows] == ["new create", "new read"] * 2
     assert ["<td>5.0%</td>" in rows[0], "<td>0.0%</td><td>0</td><td>none</td>" in rows[3]] == [True, True]
 
@@ -41,5 +41,5 @@ def test_client_table_has_rows_for_reads_and_writes() -> None:
 def test_expected_outage_is_marked_as_not_judged() -> None:
     outage = FAULT.model_copy(update={"outage": True})
     shown = render("local", [], [FaultSection(summarize(outage, [run(((10.0, 60.0),))], FLOOR), [])])
-    assert "the client-visible outage is not judged" in shown
-    assert "not judged" not in page(run())
+    assert "the outage is not evaluated" in shown
+    assert "not evaluated" not in page(run())

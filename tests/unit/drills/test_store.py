@@ -53,13 +53,13 @@ def test_an_output_folder_that_was_moved_still_has_its_records(tmp_path: Path) -
 
 def test_error_names_the_output_directory_that_cannot_be_created(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
-    with pytest.raises(store.StoreError, match=r"file/cut/1: cannot be made \(Not a directory\)"):
+    with pytest.raises(store.StoreError, match=r"cannot create .*file/cut/1: Not a directory"):
         store.next_run_directory(tmp_path / "file", "cut")
 
 
 def test_error_names_a_run_saved_in_another_format(tmp_path: Path) -> None:
     (store.next_run_directory(tmp_path, "cut") / "run.json").write_text('{"p99": 3}')
-    with pytest.raises(store.StoreError, match=r"cut/1/run\.json.*OUTPUT"):
+    with pytest.raises(store.StoreError, match=r"cut/1/run\.json.*--output"):
         store.load(tmp_path)
 
 

@@ -14,7 +14,7 @@ LATE = replace(run(((10.0, 19.0),)), probe_late=1.0)
 
 def test_inconclusive_run_is_counted_but_excluded_from_statistics() -> None:
     summary = summarize(FAULT, [run(((10.0, 10.3),)), LATE], FLOOR)
-    assert format_run_count(summary) == "1 and 1 void"
+    assert format_run_count(summary) == "1 and 1 inconclusive"
     assert summary.rows[0].last_failure.high == pytest.approx(0.25)
     assert summary.verdict is Verdict.PASSED
     assert [finding.verdict for finding in summary.findings] == [Verdict.VOID]

@@ -36,7 +36,7 @@ def test_saved_manifest_loads_unchanged(built: Artifacts) -> None:
 
 
 def test_missing_manifest_error_names_the_build_command(built: Artifacts) -> None:
-    with pytest.raises(MissingArtifactsError, match="run `make tools`"):
+    with pytest.raises(MissingArtifactsError, match="Run `kube-ha tools`"):
         artifacts.load()
 
 
@@ -50,12 +50,12 @@ def test_a_file_of_another_format_is_not_read(built: Artifacts) -> None:
 def test_error_names_a_missing_file(built: Artifacts) -> None:
     artifacts.save(built)
     built.named("etcd").source.unlink()
-    with pytest.raises(MissingArtifactsError, match="/etcd: gone"):
+    with pytest.raises(MissingArtifactsError, match="/etcd: missing"):
         artifacts.load()
 
 
 def test_unknown_artifact_error_lists_the_known_artifacts(built: Artifacts) -> None:
-    with pytest.raises(KeyError, match="there are etcd"):
+    with pytest.raises(KeyError, match="Available artifacts: etcd"):
         built.named("etcdctl")
 
 

@@ -50,7 +50,7 @@ def test_a_host_without_debians_keyring_installs_it_and_mmdebstrap_uses_it(tmp_p
     monkeypatch.setattr(debian, "KEYRING", tmp_path / "keyring.gpg")
     monkeypatch.setattr(debian.shutil, "which", lambda name: name == "mmdebstrap")
     monkeypatch.setattr(debian.Apt, "obtain", lambda _, way: calls.append(way.package))
-    monkeypatch.setattr(debian, "run", lambda *command, feed: calls.append(command))
+    monkeypatch.setattr(debian, "run", lambda *command, stdin: calls.append(command))
     debian.bootstrap(tmp_path / "root")
     package, command = calls
     assert package == "debian-archive-keyring"

@@ -39,12 +39,16 @@ VOLUME = resource(Kind.VOLUME, "vol", name="vol", network="net", zone="zone-a", 
         ([slot(address="10.1.2.21")], "slots[0].address", "10.1.1.0/24"),
         ([slot(address="10.1.1.1")], "slots[0].address", "10.1.1.0/24"),
         ([slot(address="10.1.1.21", edge=True)], "slots[0].address", "10.1.0.0/24"),
-        ([slot(), slot(address="10.1.1.22")], "slots[1].machine", "taken"),
-        ([slot(), slot("m2")], "slots[1].address", "another machine's"),
+        ([slot(), slot(address="10.1.1.22")], "slots[1].machine", "already used"),
+        ([slot(), slot("m2")], "slots[1].address", "used by another machine"),
         ([slot("zone-a")], "slots[0].machine", "a zone"),
-        ([slot(volume="no")], "slots[0].volume", "no volume"),
+        ([slot(volume="no")], "slots[0].volume", "volume 'no' not found"),
         ([slot(zone="zone-b", address="10.1.2.21", volume="vol")], "slots[0].volume", "zone-a"),
-        ([slot(volume="vol"), slot("m2", address="10.1.1.22", volume="vol")], "slots[1].volume", "another machine's"),
+        (
+            [slot(volume="vol"), slot("m2", address="10.1.1.22", volume="vol")],
+            "slots[1].volume",
+            "used by another machine",
+        ),
     ],
 )
 def test_invalid_slot_error_names_the_property(slots: list[dict[str, Any]], named: str, reason: str) -> None:
@@ -90,7 +94,7 @@ def test_missing_root_and_tools_are_reported_for_the_network() -> None:
     host = Host(is_root=False, memory_mb=1, disk_mb=1, routes=(), missing=("nft",))
     reasons = [reason for _, reason in unmet_requirements(NETWORK, [], [], host)]
     assert any("root" in reason for reason in reasons)
-    assert any("nft" in reason and "make tools" in reason for reason in reasons)
+    assert any("nft" in reason and "kube-ha tools" in reason for reason in reasons)
 
 
 def test_memory_error_gives_the_total_for_all_planned_machines(tmp_path: Path) -> None:
@@ -114,4 +118,4 @@ def test_sparse_volume_does_not_need_its_full_size() -> None:
 
 
 def test_missing_image_error_names_the_build_command() -> None:
-    assert "make tools" in dict(unmet_requirements(group("g", slot()), [], [], HOST))["image"]
+    assert "kube-ha tools" in dict(unmet_requirements(group("g", slot()), [], [], HOST))["image"]

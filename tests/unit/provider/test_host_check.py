@@ -34,12 +34,12 @@ def test_all_problems_are_listed_at_once():
         disk_mb=100,
     )
     expected = [
-        "sudo make up",
+        "sudo kube-ha up",
         "sudo apt-get install linux-modules-6.8.0-1-azure linux-modules-extra-6.8.0-1-azure",
         "cgroup_enable=memory",
         "in a virtual machine",
         "sudo apt-get install mmdebstrap nftables",
-        "STACK=local-development",
+        "--stack local-development",
         "XDG_CACHE_HOME",
     ]
     for part, fix in zip(expected, fixes(host), strict=True):
@@ -56,7 +56,7 @@ def test_fedora_gets_its_package_names_and_a_hint_for_unavailable_ones():
 
 def test_macos_is_reported_as_a_single_problem():
     (problem,) = problems.find(Facts(system="Darwin", is_root=False), "local", LOCAL)
-    assert problem.description == "local stacks need Linux, and this is macOS"
+    assert problem.description == "local stacks need Linux, but this host runs macOS"
 
 
 def test_the_memory_of_a_running_stack_is_not_demanded_again():

@@ -31,7 +31,7 @@ def test_stack_of_another_clone_is_refused_with_its_path(tmp_path: Path) -> None
     has(tmp_path, volume(first))
     ownership.check_ownership(tmp_path, "local", first)
     ownership.check_ownership(tmp_path, "other", second)
-    with pytest.raises(ownership.OwnershipError, match=f"is that of {tmp_path}/first clone, and not touched from here"):
+    with pytest.raises(ownership.OwnershipError, match=f"belongs to {tmp_path}/first clone and was not changed"):
         ownership.check_ownership(tmp_path, "local", second)
 
 
@@ -44,7 +44,7 @@ def test_resource_without_a_backend_belongs_to_the_clone_that_tracks_it(tmp_path
     has(tmp_path, volume(None))
     mine = clone(tmp_path / "mine")
     ownership.check_ownership(tmp_path, "local", mine, known=True)
-    with pytest.raises(ownership.OwnershipError, match="in no state of this clone, so another made it"):
+    with pytest.raises(ownership.OwnershipError, match="not in this clone's state, so another clone created it"):
         ownership.check_ownership(tmp_path, "local", mine, known=False)
 
 
@@ -59,6 +59,6 @@ def test_conflict_with_another_clone_does_not_suggest_purge() -> None:
     mine, theirs = volume("file:///mine/.state"), volume("file:///theirs/.state").model_copy(update={"id": "other"})
     message = first_conflict(mine, [theirs])
     assert message is not None
-    assert "of file:///theirs/.state. Two clones cannot have the same stack on one machine" in message
+    assert "in file:///theirs/.state. Two clones cannot run the same stack on one host" in message
     assert "purge" not in message
     assert "purge --stack local" in str(first_conflict(mine, [theirs.model_copy(update={"backend": mine.backend})]))

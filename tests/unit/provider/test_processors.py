@@ -16,5 +16,5 @@ def test_timeout_message_mentions_cpu_only_when_saturated() -> None:
     def why(taken: float) -> str:
         return progress.timeout_message("ready", 600, {"member-1": "etcd: no leader"}, {}, taken)
 
-    assert "97% of this host's processors were taken" in why(0.97)
-    assert "processors" not in why(0.6)
+    assert "this host's CPU usage was 97%" in why(0.97)
+    assert "CPU" not in why(0.6)

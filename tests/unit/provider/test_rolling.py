@@ -34,8 +34,8 @@ OLD = machine("worker-2", "old")
         ([OLD, machine("master-1", ready=False)], None),
     ],
     ids=[
-        "the first that is old", "none is old", "who is not ready has nothing to lose", "the last is not ready yet",
-        "one leaves", "one boots", "the control plane is old", "the control plane is not well",
+        "the first that is old", "none is old", "unready worker first", "replacement not ready",
+        "worker shutting down", "worker booting", "the control plane is old", "the control plane is unhealthy",
     ],
 )  # fmt: skip
 def test_next_outdated_selects_a_worker_only_when_safe(machines: list[MachineView], expected: str | None) -> None:

@@ -124,7 +124,7 @@ def test_binaries_for_another_architecture_are_not_linked_on_path(cache_root: Pa
     machines = replace(etcd, machines=Platform("linux", OTHER))
     Fake(fetcher=mock.Mock(spec=Fetcher)).install(machines)
     assert tried == [f"linux-{OTHER}"]
-    assert not (cache_root / etcd.links).exists(), "what this desk cannot run must not be on its PATH"
+    assert not (cache_root / etcd.links).exists(), "binaries for another architecture must not be on PATH"
 
 
 def test_failed_download_is_printed_and_exits_with_status_1(capsys: pytest.CaptureFixture[str]) -> None:

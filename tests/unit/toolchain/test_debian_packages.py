@@ -59,7 +59,7 @@ def test_package_is_unpacked_into_a_merged_usr_without_dpkg(tmp_path: Path) -> N
 
 def test_file_that_is_not_a_package_is_refused(tmp_path: Path) -> None:
     (tmp_path / "t.deb").write_bytes(b"<html>sign in to this network</html>")
-    with pytest.raises(InstallMethodError, match=r"t\.deb is no Debian package"):
+    with pytest.raises(InstallMethodError, match=r"t\.deb is not a Debian package"):
         deb.control_fields(tmp_path / "t.deb")
 
 

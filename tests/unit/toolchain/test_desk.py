@@ -36,7 +36,7 @@ def test_stack_file_with_a_bom_is_read_and_a_bad_one_is_not_local(
 
 
 @pytest.fixture
-def all_there(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+def cached_tools(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """Fake a cache that has every tool, and return the list of tools that are looked up."""
     calls: list[str] = []
 
@@ -48,25 +48,25 @@ def all_there(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     monkeypatch.setattr(python_host, "is_ready", lambda: True)
     monkeypatch.setattr(plugins, "should_use_mocks", lambda *_: False)
     monkeypatch.setattr(plugins, "ensure", lambda *_, mocks: [])
-    monkeypatch.setattr(store, "lock", lambda _: pytest.fail("waits for whoever installs"))
+    monkeypatch.setattr(store, "lock", lambda _: pytest.fail("must not take the install lock"))
     return calls
 
 
 def test_cloud_stack_with_cached_tools_takes_no_lock_and_builds_no_image(
-    all_there: list[str], monkeypatch: pytest.MonkeyPatch
+    cached_tools: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(build, "build", lambda: pytest.fail("builds the local cloud's machines"))
     assert command_line.main(["ready", "prod-aws"]) == 0
-    assert set(all_there) == {"pulumi", "kubectl"}
+    assert set(cached_tools) == {"pulumi", "kubectl"}
 
 
-def test_local_stack_with_a_built_image_takes_no_lock(all_there: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_local_stack_with_a_built_image_takes_no_lock(cached_tools: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     built = SimpleNamespace(image="there")
     monkeypatch.setattr(build, "run_stages", lambda: built)
     monkeypatch.setattr(facts, "collect", lambda _: facts.Facts())
     assert command_line.main(["ready", "local"]) == 0
-    assert "etcd" in all_there
-    assert not {"haproxy", "keepalived"} & set(all_there)
+    assert "etcd" in cached_tools
+    assert not {"haproxy", "keepalived"} & set(cached_tools)
 
 
 @pytest.mark.parametrize(
@@ -94,7 +94,7 @@ def test_missing_root_is_reported_before_any_tool_is_built(
     monkeypatch.setattr(command_line, "install_tools", lambda *_, **__: errors.append(capsys.readouterr().err))
     monkeypatch.setattr(facts, "collect", lambda _: facts.Facts(is_root=False))
     assert command_line.main(["ready", "local"]) == 1
-    assert "fix: sudo make up" in capsys.readouterr().err
+    assert "fix: sudo kube-ha up" in capsys.readouterr().err
     assert not errors
     command_line.main(["all"])
     assert "needs root" in errors[0]

@@ -23,5 +23,5 @@ def test_release_is_downloaded_once_and_a_modified_binary_is_refused(monkeypatch
         assert envoy.build() == (program,)
         assert program.source.read_bytes() == b"release"
         program.source.write_bytes(b"another")
-        with pytest.raises(InstallMethodError, match="refused: its sha256"):
+        with pytest.raises(InstallMethodError, match="rejected: its sha256"):
             envoy.build()

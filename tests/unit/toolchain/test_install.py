@@ -83,7 +83,7 @@ def test_interrupted_install_leaves_no_receipt_and_is_repeated() -> None:
     with pytest.raises(KeyboardInterrupt):
         Fake({DOWNLOAD.label: KeyboardInterrupt()}).install(TOOL)
     assert store.read_receipt(TOOL) is None
-    with pytest.raises(cache.MissingToolError, match="make tools"):
+    with pytest.raises(cache.MissingToolError, match="kube-ha tools"):
         cache.binary("t")
     Fake({DOWNLOAD.label: "official"}).install(TOOL)
     assert cache.binary("t").read_text() == "official"

@@ -68,14 +68,14 @@ def test_suitable_tool_is_found(path: Path) -> None:
 
 def test_old_tool_error_names_both_versions(path: Path) -> None:
     program(path)
-    with pytest.raises(on_path.UnsuitableToolError, match=r"1\.32\.3, want at least.* 1\.37\.2"):
+    with pytest.raises(on_path.UnsuitableToolError, match=r"1\.32\.3, expected at least.* 1\.37\.2"):
         on_path.find(AT_LEAST, get_version=lambda _: "1.32.3")
 
 
 def test_links_in_the_tool_cache_are_ignored(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     program(cache.bin_dir())
     monkeypatch.setenv("PATH", f"{cache.bin_dir()}:{path}")
-    with pytest.raises(on_path.UnsuitableToolError, match="no t"):
+    with pytest.raises(on_path.UnsuitableToolError, match="t not found on PATH"):
         on_path.find(AT_LEAST, get_version=lambda _: "1.37.2")
 
 
@@ -104,7 +104,7 @@ def test_tool_without_its_required_sibling_is_refused(path: Path) -> None:
         name="p", version="3.0.0", binaries={"p": "p"}, match=Match.AT_LEAST, required_siblings=("p-language-python",)
     )
     program(path, "p")
-    with pytest.raises(on_path.UnsuitableToolError, match="no p-language-python beside it"):
+    with pytest.raises(on_path.UnsuitableToolError, match="p-language-python not found next to"):
         on_path.find(tool, get_version=lambda _: "3.0.1")
     program(path, "p-language-python")
     assert on_path.find(tool, get_version=lambda _: "3.0.1").binaries == {"p": path / "p"}

@@ -105,7 +105,7 @@ def test_pulumi_and_its_python_sdk_have_one_version() -> None:
 
 
 def test_unknown_tool_error_lists_the_known_tools() -> None:
-    with pytest.raises(KeyError, match=r"kubelt: no such tool; the table has .*kubelet"):
+    with pytest.raises(KeyError, match=r"unknown tool kubelt\. Expected one of: .*kubelet"):
         tool("kubelt")
 
 
@@ -115,7 +115,7 @@ def test_other_kubernetes_version_changes_only_machine_tools() -> None:
         with versions.use_release(other.kubernetes):
             changed = {each.name for each in versions.tools() if each.version != newest[each.name]}
             assert {"kubelet", "kubeadm", "kube-apiserver", "kube-proxy", "coredns"} <= changed
-            assert all(tool(name).machines is not None for name in changed), "PATH is the desk's"
+            assert all(tool(name).machines is not None for name in changed), "PATH is for workstation tools"
         assert tool("kubelet").version == newest["kubelet"]
 
 
@@ -125,4 +125,4 @@ def test_other_etcd_version_changes_only_etcd_for_machines() -> None:
         with versions.use_release(NEWEST.kubernetes, etcd):
             (own,) = (each for each in versions.tools() if each != defaults[each.name])
             assert (own.name, own.version) == ("etcd", ETCD[etcd])
-            assert own.machines is not None, "PATH is the desk's"
+            assert own.machines is not None, "PATH is for workstation tools"

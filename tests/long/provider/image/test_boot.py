@@ -52,7 +52,7 @@ def image() -> Path:
     if os.geteuid() != 0:
         pytest.skip("booting a machine needs root")
     if not shutil.which("systemd-nspawn"):
-        pytest.skip("systemd-nspawn is not installed: run `make tools`")
+        pytest.skip("systemd-nspawn is not installed: run `kube-ha tools`")
     try:
         return artifacts.load().image
     except artifacts.MissingArtifactsError as error:

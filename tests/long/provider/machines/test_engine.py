@@ -161,7 +161,7 @@ def test_resources_of_another_backend_are_not_adopted(engine: Engine, image: Pat
     elsewhere = tmp_path / "elsewhere"
     elsewhere.mkdir()
     other_engine = Engine(elsewhere, engine.root, engine.pulumi)
-    assert "Two clones cannot have the same stack" in other_engine.up(program(image), fails=True)
+    assert "Two clones cannot run the same stack" in other_engine.up(program(image), fails=True)
 
 
 def test_after_an_interrupted_up_the_next_one_works(engine: Engine, image: Path, client: Client) -> None:
@@ -198,4 +198,4 @@ def test_destroy_succeeds_after_purge(engine: Engine, image: Path, client: Clien
 def test_a_volume_grows_and_never_shrinks(engine: Engine, image: Path) -> None:
     engine.up(program(image, size=64))
     assert "1 updated" in engine.up(program(image, size=128))
-    assert "a volume can only grow" in engine.up(program(image, size=64), fails=True)
+    assert "A volume cannot shrink" in engine.up(program(image, size=64), fails=True)
