@@ -87,7 +87,7 @@ def test_generated_configuration_passes_the_check(kind: str, nodes: Nodes, stack
     findings = found(balanced(kind, nodes, stack), nodes)
     assert Kind.PROBLEM not in findings.values(), findings
     # Each Envoy thread has its own round robin.
-    assert not any("got none" in text for text in findings)
+    assert not any("received no connections" in text for text in findings)
 
 
 @pytest.mark.parametrize("kind", STARTS)
@@ -97,7 +97,7 @@ def test_unready_node_gets_connections_only_without_readiness_checks(
     monkeypatch.setattr(balancer_check, "DETECTION_SECONDS", 2.5)
     port = balanced(kind, nodes, stack)
     nodes.running["master-2"].ready = False
-    expected = ["master-2 is not ready and gets connections: have the load balancer check HTTPS /readyz"]
+    expected = ["master-2 is not ready but receives connections. Configure an HTTPS health check on /readyz"]
     assert problems(port, nodes) == ([] if kind in ASKING else expected)
 
 
@@ -131,15 +131,15 @@ def test_load_balancer_that_terminates_tls_is_a_problem(nodes: Nodes, stack: Exi
     other = parse_ca(authority_secret("another"), "another")
     request = Request("balancer", addresses=("127.0.0.1",), server=True)
     (problem,) = problems(serving(nodes.tls("other", request, other), stack), nodes)
-    assert "answers with another certificate than the API's" in problem
-    assert problem.endswith("have it pass TCP on as it is (layer 4)")
+    assert "does not present the API server's certificate" in problem
+    assert problem.endswith("Configure it to forward TCP unchanged (layer 4)")
 
 
 def test_load_balancer_that_drops_the_client_certificate_is_a_problem(nodes: Nodes, stack: ExitStack) -> None:
     tls = nodes.tls("same", Request("balancer", addresses=("127.0.0.1",), server=True))
     tls.verify_mode = ssl.CERT_NONE
     (problem,) = problems(serving(tls, stack), nodes)
-    assert "does not pass the administrator's certificate on (HTTP 403)" in problem
+    assert "does not pass the administrator's client certificate through (HTTP 403)" in problem
 
 
 def serving(tls: ssl.SSLContext, stack: ExitStack) -> int:
@@ -150,7 +150,7 @@ def serving(tls: ssl.SSLContext, stack: ExitStack) -> int:
 def test_unreachable_load_balancer_and_short_idle_timeout_are_problems(nodes: Nodes, stack: ExitStack) -> None:
     (closed_port,) = free_ports(1)
     (problem,) = problems(closed_port, nodes)
-    assert "leads to no API server that answers" in problem
+    assert "no API server responds through" in problem
     port = balanced("haproxy", nodes, stack, "timeout client 1h", "timeout client 500ms")
     (problem,) = problems(port, nodes, idle=1.0)
-    assert problem.startswith("a connection that was silent for 1 s is gone: raise the load balancer's idle timeout")
+    assert problem.startswith("a connection was closed after 1 s of idle time. Raise the load balancer's idle timeout")

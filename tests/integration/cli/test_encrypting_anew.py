@@ -184,5 +184,7 @@ def test_rejected_secret_write_is_reported_and_the_old_key_is_kept(monkeypatch: 
 
     monkeypatch.setattr(Kubectl, "run", run)
     monkeypatch.setattr(reencryption, "RETRY_SECONDS", -1)
-    with pytest.raises(EngineError, match=r"Secret .* new key.*: Error from server: admission .* old key stays"):
+    with pytest.raises(
+        EngineError, match=r"re-encrypt all Secrets .*: Error from server: admission .* old key is still active"
+    ):
         reencryption.reencrypt_secrets(Kubectl("none"))

@@ -11,7 +11,10 @@ from kube_ha.cli.engine import Engine, EngineError
 def test_unknown_stack_error_lists_the_available_stacks(tmp_path: Path) -> None:
     (tmp_path / "stacks").mkdir()
     (tmp_path / "stacks/Pulumi.local.yaml").touch()
-    with pytest.raises(EngineError, match=r"stack lokal: no file stacks/Pulumi\.lokal\.yaml; there are local"):
+    with pytest.raises(
+        EngineError,
+        match=r"stack lokal not found: there is no file stacks/Pulumi\.lokal\.yaml\. Available stacks: local",
+    ):
         Engine("lokal", tmp_path)
 
 
@@ -19,7 +22,7 @@ def engine_that_says(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
     (tmp_path / "stacks").mkdir()
     (tmp_path / "stacks/Pulumi.prod-gke.yaml").touch()
     pulumi = tmp_path / "pulumi"
-    pulumi.write_text(f'#!/bin/sh\necho "$@" >>"{tmp_path}/told"\necho "error: {text}" >&2\nexit 255\n')
+    pulumi.write_text(f'#!/bin/sh\necho "$@" >>"{tmp_path}/calls"\necho "error: {text}" >&2\nexit 255\n')
     pulumi.chmod(0o755)
     monkeypatch.setattr("kube_ha.cli.engine.binary", lambda name: pulumi)
     return Engine("prod-gke", tmp_path)
@@ -27,9 +30,9 @@ def engine_that_says(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
 
 def test_reading_an_undeployed_stack_does_not_create_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     engine = engine_that_says("no stack named 'prod-gke' found", tmp_path, monkeypatch)
-    with pytest.raises(EngineError, match="stack prod-gke is not up"):
+    with pytest.raises(EngineError, match="stack prod-gke is not deployed"):
         object_store.open_storage(engine)
-    assert (tmp_path / "told").read_text().splitlines() == ["stack export --stack prod-gke --non-interactive"]
+    assert (tmp_path / "calls").read_text().splitlines() == ["stack export --stack prod-gke --non-interactive"]
 
 
 def test_backend_error_is_not_treated_as_an_undeployed_stack(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -55,7 +58,7 @@ def test_state_is_exported_again_only_after_a_modifying_command(
 ) -> None:
     engine = engine_that_says("", tmp_path, monkeypatch)
     answer = '{"deployment": {"resources": [{"type": "a"}]}}'
-    (tmp_path / "pulumi").write_text(f"#!/bin/sh\necho \"$1 $2\" >>'{tmp_path}/told'\necho '{answer}'\n")
+    (tmp_path / "pulumi").write_text(f"#!/bin/sh\necho \"$1 $2\" >>'{tmp_path}/calls'\necho '{answer}'\n")
     for change in (
         lambda: engine.capture("preview"),
         lambda: engine.read("refresh", "--yes"),
@@ -65,5 +68,5 @@ def test_state_is_exported_again_only_after_a_modifying_command(
         assert engine.pending() == []
         change()
     engine.resources()
-    calls = [line.strip() for line in (tmp_path / "told").read_text().splitlines()]
+    calls = [line.strip() for line in (tmp_path / "calls").read_text().splitlines()]
     assert calls == ["stack export", "preview --non-interactive", "refresh --yes", "stack export", "up", "stack export"]

@@ -48,7 +48,7 @@ def test_lock_of_a_running_process_is_not_released(tmp_path: Path) -> None:
     lock(tmp_path, "local", pid=os.getpid(), hostname="another")
     interrupted.release_lock(engine)
     lock(tmp_path, "local", pid=os.getpid(), hostname=socket.gethostname())
-    with pytest.raises(RefusedError, match=f"stack local is being changed by process {os.getpid()}: wait until"):
+    with pytest.raises(RefusedError, match=rf"stack local is locked by process {os.getpid()}\. Wait for"):
         interrupted.release_lock(engine)
 
 
@@ -58,18 +58,18 @@ class Interrupted:
     def __init__(self, *operations: tuple[str, dict[str, Any]]) -> None:
         self.stack = "local"
         self.operations = operations
-        self.told: list[str] = []
+        self.commands: list[str] = []
 
     def pending(self) -> list[dict[str, Any]]:
         return [{"type": kind, "resource": pending_resource} for kind, pending_resource in self.operations]
 
     def read(self, *arguments: str) -> str:
-        self.told += arguments[:2]
+        self.commands += arguments[:2]
         return ""
 
 
 @pytest.mark.parametrize(
-    ("operations", "told"),
+    ("operations", "expected"),
     [
         ([], []),
         ([("creating", LOCAL[5])], ["refresh", "--clear-pending-creates"]),
@@ -78,11 +78,11 @@ class Interrupted:
     ],
 )
 def test_pending_creates_are_cleared_only_if_the_cloud_rolls_them_back(
-    operations: list[tuple[str, dict[str, Any]]], told: list[str]
+    operations: list[tuple[str, dict[str, Any]]], expected: list[str]
 ) -> None:
     engine = Interrupted(*operations)
     interrupted.clear_pending_creates(engine)
-    assert engine.told == told
+    assert engine.commands == expected
 
 
 @pytest.mark.skipif(PULUMI is None, reason="pulumi is not on PATH")
@@ -95,7 +95,7 @@ def test_real_pulumi_lock_is_released_only_after_its_process_is_killed(tmp_path:
     with project.start("up", "--yes", "--skip-preview") as first:
         try:
             assert waiting.wait_until(lambda: any(path.stat().st_size for path in state.glob(locks)), 60, 0.1)
-            with pytest.raises(RefusedError, match=f"stack test is being changed by process {first.pid}"):
+            with pytest.raises(RefusedError, match=f"stack test is locked by process {first.pid}"):
                 interrupted.release_lock(engine)
         finally:
             first.kill()

@@ -61,8 +61,8 @@ def test_webhooks_nodes_and_budgets_that_block_an_upgrade_are_reported(kubectl: 
     assert problems(kubectl) == []
 
     kubectl.create(HOOK)
-    assert [problem.partition(" refuses")[0] for problem in problems(kubectl)] == ["webhook fail.example.test"]
-    assert "start its pods, or delete ValidatingWebhookConfiguration guard" in problems(kubectl)[0]
+    assert [problem.partition(" rejects")[0] for problem in problems(kubectl)] == ["webhook fail.example.test"]
+    assert "Start its pods, or delete ValidatingWebhookConfiguration guard" in problems(kubectl)[0]
     kubectl.create(SERVING)
     assert problems(kubectl) == []
 
@@ -77,10 +77,12 @@ def test_webhooks_nodes_and_budgets_that_block_an_upgrade_are_reported(kubectl: 
         {"currentHealthy": 2, "desiredHealthy": 2, "expectedPods": 2, "disruptionsAllowed": 0},
     )
     assert problems(kubectl) == [
-        "Node worker-1 is not Ready (Kubelet stopped posting): repair it, or delete it if it is gone",
-        f"Node worker-1 has v1.33.1, more than 3 minor versions before {NEWEST.kubernetes}: replace it first",
-        "PodDisruptionBudget default/web lets no pod go, with 2 of 2 healthy and 2 wanted: set maxUnavailable: 1, or"
-        " run one more",
+        "Node worker-1 is not Ready (Kubelet stopped posting). Repair it,"
+        " or delete the Node if its machine no longer exists",
+        f"Node worker-1 runs v1.33.1, which is more than 3 minor versions older than {NEWEST.kubernetes}."
+        " Replace it first",
+        "PodDisruptionBudget default/web allows no evictions: 2 of 2 pods are healthy and 2 are required."
+        " Set maxUnavailable: 1, or add a replica",
     ]
 
 

@@ -17,7 +17,7 @@ KUBECONFIG = {
         }
     ]
 }
-TOKEN = "abcdef.0123456789abcdef"  # noqa: S105 nobody's
+TOKEN = "abcdef.0123456789abcdef"  # noqa: S105 - not a real token
 CLUSTER = {
     "networking": {"podSubnet": "10.244.0.0/16", "serviceSubnet": "10.96.0.0/16"},
     "controlPlaneEndpoint": "internal.elb.amazonaws.com:6443",

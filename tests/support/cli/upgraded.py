@@ -86,7 +86,7 @@ class Stack:
 def no_machines(monkeypatch: pytest.MonkeyPatch) -> None:
     """Use the fake stack as both the API client and `up`, with a clock that only `sleep` advances."""
     for module in (upgrade, upgrade_rollout, upgrade_state):
-        monkeypatch.setattr(module, "administrator", nullcontext)
+        monkeypatch.setattr(module, "admin_kubectl", nullcontext)
     monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: None)
     monkeypatch.setattr(upgrade, "take_verified_snapshot", lambda engine: engine.seen.clear())
     monkeypatch.setattr(upgrade_rollout, "up", lambda engine: engine.up())

@@ -48,11 +48,11 @@ def test_default_storage_class_encrypts_with_the_stack_key() -> None:
     assert storage_class["parameters"] == {"type": "gp3", "encrypted": "true", "kmsKeyId": KEY["outputs"]["arn"]}
 
 
-@pytest.mark.parametrize(("there", "resources"), [([THEIRS], [CLUSTER, KEY]), ([], [KEY])], ids=["theirs", "no EKS"])
-def test_nothing_is_created_with_an_existing_default_or_without_eks(there: list[Any], resources: list[Any]) -> None:
-    api = Api(*there)
+@pytest.mark.parametrize(("existing", "resources"), [([THEIRS], [CLUSTER, KEY]), ([], [KEY])], ids=["theirs", "no EKS"])
+def test_nothing_is_created_with_an_existing_default_or_without_eks(existing: list[Any], resources: list[Any]) -> None:
+    api = Api(*existing)
     assert complete(api, *resources) == 0
-    assert api.classes == there
+    assert api.classes == existing
 
 
 def test_gke_storage_class_uses_the_key_of_the_boot_disks() -> None:
@@ -61,7 +61,7 @@ def test_gke_storage_class_uses_the_key_of_the_boot_disks() -> None:
     pool = {**resource("gcp:container/nodePool:NodePool", "small-gke-nodes"), "outputs": {"nodeConfig": node}}
     api = Api(gke_default)
     assert complete(api, pool) == 0
-    assert api.classes == [gke_default], "Google's own key is good enough for both"
+    assert api.classes == [gke_default], "without a custom boot disk key, GKE's default class is kept"
     node["bootDiskKmsKey"] = "projects/p/locations/l/keyRings/r/cryptoKeys/k"
     assert complete(api, pool, pool) == complete(api, pool, pool) == 0
     _, storage_class = api.classes
@@ -71,7 +71,7 @@ def test_gke_storage_class_uses_the_key_of_the_boot_disks() -> None:
 
 def test_api_error_is_reported_with_the_fix(capsys: pytest.CaptureFixture[str]) -> None:
     assert complete(Api(refuses=True), CLUSTER, KEY) == 1
-    assert "run `make up` again: kubectl: Unauthorized" in " ".join(capsys.readouterr().err.split())
+    assert "kubectl: Unauthorized. Run `kube-ha up --stack prod-aws` again" in " ".join(capsys.readouterr().err.split())
 
 
 def test_storage_class_is_printed_for_plain_pulumi_up(capsys: pytest.CaptureFixture[str]) -> None:

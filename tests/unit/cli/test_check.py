@@ -25,7 +25,7 @@ def test_problem_fails_the_check_and_stops_up(
     find(monkeypatch, fact("account 1"), problem("5 of 11"))
     assert check.check(engine("prod-aws")) == 1
     assert "stack prod-aws:\n  account 1\n  problem: 5 of 11\n" in capsys.readouterr().err
-    with pytest.raises(RefusedError, match="nothing was created"):
+    with pytest.raises(RefusedError, match="stack prod-aws was not changed"):
         check.require_usable_account(engine("prod-aws"))
     find(monkeypatch, fact("account 1"))
     assert check.check(engine("prod-aws")) == 0

@@ -57,7 +57,7 @@ def test_check_numbers_cover_the_benchmark_without_gaps() -> None:
 def test_default_control_plane_node_fails_no_check(memory: ClusterStorage, capsys: pytest.CaptureFixture[str]) -> None:
     write(memory, one=MASTER, two=MASTER)
     assert cis.print_results(memory) == 0
-    assert "one, two: 89 pass, 8 are exceptions, 0 fail" in capsys.readouterr().out
+    assert "one, two: 89 passed, 8 exceptions, 0 failed" in capsys.readouterr().out
 
 
 def test_failure_names_the_machine(memory: ClusterStorage, capsys: pytest.CaptureFixture[str]) -> None:
@@ -91,7 +91,7 @@ def test_command_waits_until_every_machine_has_reported(memory, clock, capsys):
     ]
     assert cis.print_results(memory, {"one", "two"}) == 0
     assert clock.events == []
-    assert "one, two: 89 pass" in capsys.readouterr().out
+    assert "one, two: 89 passed" in capsys.readouterr().out
 
 
 def test_expected_machines_come_from_the_state():
@@ -102,17 +102,17 @@ def test_expected_machines_come_from_the_state():
 
 def test_timeout_names_the_machines_that_did_not_report(memory: ClusterStorage) -> None:
     write(memory, one=MASTER, two={**MASTER, "kubelet": {}}, member={**MASTER, "role": "etcd", "kubelet": {}})
-    with pytest.raises(RefusedError, match=r"^no settings from three, two after 180 s"):
+    with pytest.raises(RefusedError, match=r"^received no settings from three, two after 180 s"):
         cis.print_results(memory, {"one", "two", "three"})
 
 
-@pytest.mark.parametrize(("flags", "words"), [(None, "pass: no machine runs it"), ({}, "FAIL: one: metricsBind")])
+@pytest.mark.parametrize(("flags", "expected"), [(None, "pass: not applicable"), ({}, "FAIL: one: metricsBind")])
 def test_kube_proxy_is_checked_only_where_it_runs(
-    memory: ClusterStorage, capsys: pytest.CaptureFixture[str], flags: dict[str, str] | None, words: str
+    memory: ClusterStorage, capsys: pytest.CaptureFixture[str], flags: dict[str, str] | None, expected: str
 ) -> None:
     write(memory, one={**MASTER, "kube-proxy": {}, "flags": {**MASTER["flags"], "kube-proxy": flags}})
     assert cis.print_results(memory) == int(flags is not None)
-    assert words in capsys.readouterr().out
+    assert expected in capsys.readouterr().out
 
 
 def test_stale_reports_are_ignored(memory: ClusterStorage) -> None:

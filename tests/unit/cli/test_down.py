@@ -28,7 +28,10 @@ def test_retained_resources_are_listed_apart_from_deleted_data(capsys: pytest.Ca
     kept = {**resource("aws:s3/bucket:Bucket", "prod-aws", protect=True), "retainOnDelete": True}
     down.print_deletion_plan("prod-aws", [kept, resource("aws:ebs/volume:Volume", "member-1", protect=True)])
     output = capsys.readouterr().err
-    assert "its data:\n  Volume member-1 (protected)\nit keeps:\n  Bucket prod-aws (protected)\n" in output
+    assert (
+        "this data:\n  Volume member-1 (protected)\nthese resources are kept:\n  Bucket prod-aws (protected)\n"
+        in output
+    )
 
 
 def test_retained_resources_are_listed_even_if_destroy_fails(
@@ -45,7 +48,7 @@ def test_retained_resources_are_listed_even_if_destroy_fails(
 
     with pytest.raises(EngineError):
         down.down(Failing(resource("aws:ec2/vpc:Vpc", "network")))
-    assert "still there, with the command that removes it:\n  key k-1" in capsys.readouterr().err
+    assert "still exist. To delete them, use the commands shown:\n  key k-1" in capsys.readouterr().err
     assert (tmp_path / "prod-aws").exists(), "the cluster may still be there"
 
 
@@ -59,7 +62,7 @@ def test_stack_created_by_another_checkout_is_not_destroyed(tmp_path: Path, monk
     (tmp_path / "state.json").write_text(json.dumps({"resources": {"v": {**volume, "backend": backend}}}))
     engine = Up()
     engine.stack = "local"
-    with pytest.raises(RefusedError, match=f"stack local on this machine is that of {tmp_path}/theirs"):
+    with pytest.raises(RefusedError, match=f"stack local on this host belongs to {tmp_path}/theirs"):
         down.down(engine)
     assert engine.told == []
 
@@ -73,8 +76,8 @@ def test_stack_with_a_cloud_resource_is_not_local() -> None:
     ("terminal", "answer", "refused"),
     [
         (True, "prod-aws", ""),
-        (True, "prod-azure", "that was not prod-aws; nothing was changed"),
-        (False, "", "nothing was changed: confirming it takes a terminal; run `make down` on a terminal"),
+        (True, "prod-azure", "nothing was changed: the answer did not match prod-aws"),
+        (False, "", "nothing was changed: confirmation requires a terminal. Run `kube-ha down --stack prod-aws` in a"),
     ],
 )
 def test_cloud_stack_is_destroyed_only_after_its_name_is_typed(

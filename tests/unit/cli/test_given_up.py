@@ -60,7 +60,7 @@ def there(**internal: bool) -> list[dict[str, Any]]:
 
 
 @pytest.mark.parametrize(
-    ("said", "internal", "gone"),
+    ("config", "internal", "expected"),
     [
         ({}, {"own": True}, []),
         (PUBLIC, {"own": True, "public": False}, []),
@@ -72,12 +72,12 @@ def there(**internal: bool) -> list[dict[str, Any]]:
     ids=["kept", "public", "no longer public", "for tokens", "no longer for tokens", "moves into the internet"],
 )
 def test_only_load_balancers_missing_from_the_settings_are_removed(
-    said: dict[str, Any], internal: dict[str, bool], gone: list[str]
+    config: dict[str, Any], internal: dict[str, bool], expected: list[str]
 ) -> None:
     removed = removed_resources.removed_balancers(
-        settings_of("prod-aws", loadBalancer=said), "prod-aws", there(**internal)
+        settings_of("prod-aws", loadBalancer=config), "prod-aws", there(**internal)
     )
-    assert [resource_name(balancer) for balancer in removed] == gone
+    assert [resource_name(balancer) for balancer in removed] == expected
 
 
 def test_main_load_balancer_is_removed_when_the_stack_needs_none() -> None:

@@ -79,10 +79,10 @@ def test_next_step_waits_for_tokens_and_cached_keys_to_expire(
 ) -> None:
     ServiceKeyRotation().check_next_step(ENGINE, step(number))
     cluster.servers.append(pod("kube-apiserver-3", 9999, 59))
-    with pytest.raises(RefusedError, match=r"good until \d\d:\d\d:\d\d: run the same command again then\. NOW=1"):
+    with pytest.raises(RefusedError, match=r"valid until \d\d:\d\d:\d\d\. Run this command again after .* add --now"):
         ServiceKeyRotation().check_next_step(ENGINE, step(number))
     ServiceKeyRotation(at_once=True).check_next_step(ENGINE, step(number))
-    assert "not waited for: tokens" in capsys.readouterr().err
+    assert "continuing because of --now: tokens" in capsys.readouterr().err
 
 
 def test_first_step_does_not_wait(cluster: Cluster) -> None:
@@ -97,10 +97,10 @@ def test_secret_with_an_old_token_blocks_removal_of_the_old_key(
     cluster.keep("renewed", "new")
     cluster.secrets.append({"metadata": {"namespace": "ci", "name": "not-filled-yet"}})
     ServiceKeyRotation().check_next_step(ENGINE, step(1))
-    with pytest.raises(RefusedError, match=r"^ci/deployer: a Secret with a token of generation 1; delete it"):
+    with pytest.raises(RefusedError, match=r"^these Secrets hold a token of key generation 1: ci/deployer\. Delete"):
         ServiceKeyRotation().check_next_step(ENGINE, step(2))
     ServiceKeyRotation(at_once=True).check_next_step(ENGINE, step(2))
-    assert "not waited for: ci/deployer" in capsys.readouterr().err
+    assert "--now: these Secrets hold a token of key generation 1: ci/deployer" in capsys.readouterr().err
 
 
 def test_pods_that_may_hold_an_old_token_are_listed(cluster: Cluster, capsys: pytest.CaptureFixture[str]) -> None:
@@ -113,7 +113,7 @@ def test_pods_that_may_hold_an_old_token_are_listed(cluster: Cluster, capsys: py
     ]
     ServiceKeyRotation().check_next_step(ENGINE, step(2))
     stderr = capsys.readouterr().err
-    assert "since before (2): shop/of-before, shop/whose-container-had-an-old-file\n" in stderr
+    assert "signing key changed (2): shop/of-before, shop/whose-container-had-an-old-file\n" in stderr
 
 
 @pytest.mark.parametrize(("number", "rewritten"), [(0, 0), (1, 0), (2, 1), (3, 1)])
@@ -145,11 +145,14 @@ def test_interrupted_reencryption_is_not_recorded_as_complete(
 def test_up_refuses_to_skip_a_key_rotation_step(monkeypatch: pytest.MonkeyPatch) -> None:
     plane = {"controlPlane": "self-managed", "authorities": {"signing": 2, "trusted": [2]}}
     resources = [{"type": "kube-ha:local:ControlPlane", "inputs": plane}]
-    engine: Any = SimpleNamespace(resources=lambda: resources)
+    engine: Any = SimpleNamespace(stack="s", resources=lambda: resources)
     stderr = {"cloud": "local", "scenario": "production", "authorities": '{"signing": 2, "trusted": [2]}'}
     monkeypatch.setattr("kube_ha.cli.configuration.read_namespace", lambda *_: stderr)
     key_generations.validate_rotation_step(engine)
     stderr["keys"] = json.dumps({"signing": 2, "trusted": [1, 2]})
-    with pytest.raises(RefusedError, match=r"^kube-ha:keys: got signing 2, .* \(make rotate-keys does a step\)"):
+    with pytest.raises(
+        RefusedError,
+        match=r"^cannot change kube-ha:keys .* to \(signing 2, .* `kube-ha rotate-keys --stack s` performs",
+    ):
         key_generations.validate_rotation_step(engine)
     assert key_generations.SERVICE_KEYS.from_record(plane) == AuthoritySettings()

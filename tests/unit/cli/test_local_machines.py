@@ -38,7 +38,9 @@ def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_up_is_refused_when_machines_in_the_state_are_missing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KUBE_HA_LOCAL_ROOT", str(tmp_path))
     local_machines.require_machines_exist(Up())
-    with pytest.raises(RefusedError, match=r"this host has no local-master-1 any more.*make down STACK=prod-aws; then"):
+    with pytest.raises(
+        RefusedError, match=r"no longer exist on this host: local-master-1\. Run `kube-ha down --stack prod-aws`, then"
+    ):
         local_machines.require_machines_exist(Up(GROUP))
     spec = parse(Kind.SECRET, {"name": "s", "network": "local", "value": "v", "readers": []})
     existing = Resource(id="group-1", kind=Kind.SECRET, owner=Owner.of(GROUP["urn"]), spec=spec)
@@ -70,14 +72,16 @@ def test_up_waits_for_machines_with_the_current_template() -> None:
 def test_timeout_names_the_unready_machines(monkeypatch: pytest.MonkeyPatch) -> None:
     rolling: Any = Rolling(*[(NEW, False)] * 1000)
     monkeypatch.setattr("time.monotonic", iter(range(0, 100_000, 10)).__next__)
-    with pytest.raises(EngineError, match="0 of 1 ready; master-1: addons; more: make machines STACK=prod-aws"):
+    with pytest.raises(
+        EngineError, match=r"0 of 1 ready; master-1: addons\. For details, run `kube-ha status --stack prod-aws`"
+    ):
         local_machines.await_ready(Up(readiness()), rolling)
 
 
 def test_lost_quorum_ends_the_wait_early_and_suggests_a_restore(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(local_machines, "unready_machines", lambda client, wanted: {"master-1": f"etcd: {NO_QUORUM}"})
     monkeypatch.setattr("time.monotonic", iter(range(0, 100_000, 10)).__next__)
-    with pytest.raises(EngineError, match="`make restore STACK=prod-aws` brings back a snapshot"):
+    with pytest.raises(EngineError, match="restore a snapshot with `kube-ha restore --stack prod-aws`"):
         local_machines.await_ready(Up(readiness(seconds=600)), Rolling())  # type: ignore[arg-type]
 
 

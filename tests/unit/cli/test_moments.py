@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from kube_ha.cli.time_parsing import InvalidTimeError, parse_time
 
-NOW = datetime(2026, 12, 20, 2, 30)  # noqa: DTZ001 - of this machine's zone, as datetime.now() is
+NOW = datetime(2026, 12, 20, 2, 30)  # noqa: DTZ001 - local time, like datetime.now()
 
 
 @pytest.fixture(autouse=True)
@@ -23,7 +23,7 @@ def berlin(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 
 @pytest.mark.parametrize(
-    ("typed", "meant"),
+    ("typed", "expected"),
     [
         ("2026-11-22T19:15:00Z", "2026-11-22T19:15:00+00:00"),
         ("2026-11-22T19:15:00.25+01:00", "2026-11-22T19:15:00.250000+01:00"),
@@ -43,26 +43,26 @@ def berlin(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         ("15 min ago", "2026-12-20T02:15:00+01:00"),
     ],
 )
-def test_common_time_formats_are_parsed(typed: str, meant: str) -> None:
-    assert parse_time(typed, NOW).isoformat() == meant
+def test_common_time_formats_are_parsed(typed: str, expected: str) -> None:
+    assert parse_time(typed, NOW).isoformat() == expected
 
 
 @pytest.mark.parametrize(
-    ("typed", "says"),
+    ("typed", "expected"),
     [
         ("01/02/2026 10:00", "2026-01-02 or 2026-02-01"),
-        ("2026-12-18", "accepted: 2026-12-18 10:00"),
-        ("yesterday", "accepted: "),
-        ("tomorrow 10:00", "accepted: "),
-        ("2026-02-30 10:00", "accepted: "),
-        ("24:01", "no day has such a time"),
-        ("2026-10-25 02:30", "clocks were changed in that hour: add a time zone"),
-        ("2026-03-29 02:30", "clocks were changed in that hour: add a time zone"),
-        ("10:00 +25:00", "there is no time zone"),
+        ("2026-12-18", "expected a time such as 2026-12-18 10:00"),
+        ("yesterday", "expected a time such as "),
+        ("tomorrow 10:00", "expected a time such as "),
+        ("2026-02-30 10:00", "invalid date. Expected a time such as "),
+        ("24:01", "invalid time of day"),
+        ("2026-10-25 02:30", "clocks changed in that hour. Add a time zone"),
+        ("2026-03-29 02:30", "clocks changed in that hour. Add a time zone"),
+        ("10:00 +25:00", "invalid time zone"),
     ],
 )
-def test_ambiguous_or_invalid_time_is_rejected(typed: str, says: str) -> None:
-    with pytest.raises(InvalidTimeError, match=says):
+def test_ambiguous_or_invalid_time_is_rejected(typed: str, expected: str) -> None:
+    with pytest.raises(InvalidTimeError, match=expected):
         parse_time(typed, NOW)
 
 
@@ -76,7 +76,7 @@ def test_any_text_gives_an_aware_time_or_invalid_time_error(typed: str) -> None:
 
 
 @settings(deadline=None, max_examples=50)
-@given(st.datetimes(datetime(2001, 1, 1), datetime(2098, 1, 1)), st.timezones())  # noqa: DTZ001 - as hypothesis wants them
+@given(st.datetimes(datetime(2001, 1, 1), datetime(2098, 1, 1)), st.timezones())  # noqa: DTZ001 - Hypothesis needs naive bounds
 def test_isoformat_output_round_trips(moment: datetime, zone: object) -> None:
     aware = moment.replace(tzinfo=zone)  # type: ignore[arg-type]
     offset = aware.utcoffset()

@@ -40,7 +40,7 @@ class Cluster:
 
     def answer(self, kind: str, *flags: str) -> list[dict[str, Any]]:
         if kind == "configmaps":
-            assert "--show-managed-fields" in flags, "kubectl keeps them to itself unless asked"
+            assert "--show-managed-fields" in flags, "kubectl hides managed fields by default"
         return {"configmaps": self.config_maps, "nodes": self.nodes}[kind]
 
     def sleep(self, seconds: float) -> None:
@@ -81,7 +81,9 @@ def test_api_error_is_retried(cluster: Cluster, monkeypatch: pytest.MonkeyPatch)
 
 def test_timeout_names_the_namespace_and_the_controller_manager(cluster: Cluster) -> None:
     cluster.config_maps[1] = config_map("shop", FIRST)
-    with pytest.raises(EngineError, match=r"not what the stack trusts after 300 s: shop; .* kube-controller-manager$"):
+    with pytest.raises(
+        EngineError, match=r"differs from the stack's CA bundle after 300 s: shop\. .* kube-controller-manager`$"
+    ):
         pod_trust.wait_for_ca_bundle(cluster.engine)
 
 

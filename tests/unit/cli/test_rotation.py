@@ -18,7 +18,7 @@ NAMES = ("master-1", "master-2", "master-3")
 
 @dataclass
 class Engine:
-    """Fake engine and object store: the stack configuration, the deployed settings, and the settings of each machine."""
+    """Fake engine and object store: the configuration, the deployed settings, and each machine's settings."""
 
     stack: str = "s"
     config: dict[str, Any] = field(default_factory=dict)
@@ -62,7 +62,7 @@ class Engine:
                 raise AssertionError(arguments)
         return ""
 
-    def said(self) -> dict[str, str]:
+    def namespace(self) -> dict[str, str]:
         return {**STACK, **({"authorities": json.dumps(self.config)} if self.config else {})}
 
     def list(self, prefix: str) -> list[Any]:
@@ -78,7 +78,7 @@ def engine(monkeypatch: pytest.MonkeyPatch) -> Engine:
     fake = Engine()
     store: Any = fake
     monkeypatch.setattr(rotation, "open_storage", lambda _: ClusterStorage("u", store))
-    monkeypatch.setattr(configuration, "read_namespace", lambda engine, _: engine.said())
+    monkeypatch.setattr(configuration, "read_namespace", lambda engine, _: engine.namespace())
     monkeypatch.setattr(rotation, "up", lambda engine: engine.up())
     monkeypatch.setattr(pod_trust, "wait_for_ca_bundle", lambda engine: engine.events.append("settled"))
     monkeypatch.setattr(pod_trust, "workers_with_old_bundle", lambda _: ["worker-1", "worker-2"])
@@ -127,22 +127,24 @@ def test_workers_with_the_old_bundle_are_listed_before_the_new_ca_signs(
 def test_next_step_is_refused_until_every_machine_has_the_current_one(engine: Engine) -> None:
     rotate(engine)
     engine.machines["master-2"] = {}
-    with pytest.raises(RefusedError, match=r"^master-2: without signing 1, trusted \[1, 2\] yet"):
+    with pytest.raises(RefusedError, match=r"step \(signing 1, trusted \[1, 2\]\) has not reached master-2 yet"):
         rotate(engine)
     del engine.machines["master-2"]
-    with pytest.raises(RefusedError, match=r"^master-2: without"):
+    with pytest.raises(RefusedError, match="has not reached master-2 yet"):
         rotate(engine)
     assert engine.config == {"signing": 1, "trusted": [1, 2]}
 
 
 def test_next_step_is_refused_until_the_current_one_is_deployed(engine: Engine) -> None:
     engine.config = {"signing": 1, "trusted": [1, 2]}
-    with pytest.raises(RefusedError, match=r"is set to signing 1, trusted \[1, 2\], and runs with signing 1, trusted"):
+    with pytest.raises(
+        RefusedError, match=r"configured with \(signing 1, trusted \[1, 2\]\) but deployed with \(signing 1, trusted"
+    ):
         rotate(engine)
 
 
 def test_rotation_without_a_terminal_or_yes_changes_nothing(engine: Any) -> None:
-    with pytest.raises(RefusedError, match="confirming it takes a terminal; YES=1 answers"):
+    with pytest.raises(RefusedError, match=r"confirmation requires a terminal\. .* add --yes"):
         rotation.rotate(engine, rotation.CaRotation(), yes=False)
     assert engine.config == {}
 
@@ -168,7 +170,7 @@ def test_step_waits_for_the_last_machine(engine: Engine, monkeypatch: pytest.Mon
 def test_up_refuses_to_skip_a_step(engine: Any, jump: dict[str, Any]) -> None:
     engine.config = jump
     with pytest.raises(
-        RefusedError, match=r"would not trust each other; accepted: .* next signing 1, trusted \[1, 2\]"
+        RefusedError, match=r"would not trust each other\. Keep .* next step \(signing 1, trusted \[1, 2\]\)"
     ):
         key_generations.validate_rotation_step(engine)
 

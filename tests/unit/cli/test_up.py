@@ -24,9 +24,9 @@ def test_kubeconfig_is_replaced_by_a_file_with_mode_0600(tmp_path: Path) -> None
 
 def test_next_steps_name_the_stack_unless_it_is_the_default() -> None:
     path = Path("/k")
-    assert "make kill MACHINE=master-1 STACK=local-critical" in up.next_steps("local-critical", path, local=True)
-    assert "STACK=" not in up.next_steps("local", path, local=True)
-    assert "make kill" not in up.next_steps("prod-aws", path, local=False)
+    assert "kube-ha kill master-1 --stack local-critical" in up.next_steps("local-critical", path, local=True)
+    assert "--stack" not in up.next_steps("local", path, local=True)
+    assert "kube-ha kill" not in up.next_steps("prod-aws", path, local=False)
 
 
 def test_next_steps_explain_not_ready_nodes_without_a_network_plugin() -> None:
@@ -35,21 +35,21 @@ def test_next_steps_explain_not_ready_nodes_without_a_network_plugin() -> None:
 
 
 BEFORE = (
-    "refuse_known_passphrase",
-    "check.refuse",
+    "require_private_passphrase",
+    "check.require_usable_account",
     "interrupted.release_lock",
-    "local_machines.refuse_lost",
-    "interrupted.forget_creates",
-    "authorities.check",
-    "balancer.remind",
-    "judge",
-    "given_up.unlock_balancers",
+    "local_machines.require_machines_exist",
+    "interrupted.clear_pending_creates",
+    "key_generations.validate_rotation_step",
+    "balancer.print_setup_reminder",
+    "check_policies",
+    "removed_resources.unlock_balancers",
     "leftovers.sweep",
 )
 
 
 @pytest.fixture
-def said(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+def steps(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """Replace the preparation steps of `up` with stubs, and return the list that records their order."""
     calls: list[str] = []
     for name in BEFORE:
@@ -67,20 +67,26 @@ class Refusing(Up):
         raise EngineError(arguments[0])
 
 
-def test_up_runs_all_checks_before_it_creates_anything(said: list[str]) -> None:
+def test_up_runs_all_checks_before_it_creates_anything(steps: list[str]) -> None:
     engine = Refusing()
-    engine.told = said
+    engine.told = steps
     with pytest.raises(EngineError, match="up"):
         up.up(engine)
     # Selecting a stack creates it with the current passphrase, so the passphrase check comes first.
-    assert said == [*BEFORE[:3], "select", *BEFORE[3:]]
+    assert steps == [*BEFORE[:3], "select", *BEFORE[3:]]
 
 
 @pytest.mark.parametrize(
     "refusing",
-    ["refuse_known_passphrase", "check.refuse", "local_machines.refuse_lost", "authorities.check", "judge"],
+    [
+        "require_private_passphrase",
+        "check.require_usable_account",
+        "local_machines.require_machines_exist",
+        "key_generations.validate_rotation_step",
+        "check_policies",
+    ],
 )
-def test_failed_check_stops_up(refusing: str, said: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_check_stops_up(refusing: str, steps: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(f"kube_ha.cli.up.{refusing}", Mock(side_effect=RefusedError(refusing)))
     with pytest.raises(RefusedError, match=refusing):
         up.up(Refusing())
@@ -94,7 +100,7 @@ class Judged:
     def __init__(self, status: int) -> None:
         self.status = status
 
-    def told(self, *arguments: str) -> subprocess.CompletedProcess[str]:
+    def capture(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         assert arguments[:3] == ("preview", "--policy-pack", "policy")
         return subprocess.CompletedProcess(arguments, self.status, "members-are-odd: 4 members", "")
 

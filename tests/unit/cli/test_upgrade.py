@@ -35,9 +35,9 @@ def test_upgrade_and_rollback_keep_kubelets_no_newer_than_api_servers(cloud: str
 def test_without_a_target_current_and_available_versions_are_printed(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(Stack(OLDER)) == 0
     stderr = capsys.readouterr().err
-    assert f"stack s runs Kubernetes {OLDER} (control plane nodes: 3, workers: 1). It can go to" in stderr
-    assert f"make upgrade STACK=s TO={NEWEST}" in stderr
-    assert f"TO={OLDER}" not in stderr
+    assert f"stack s runs Kubernetes {OLDER} (control plane nodes: 3, workers: 1). Available versions:" in stderr
+    assert f"kube-ha upgrade --stack s --to {NEWEST}" in stderr
+    assert f"--to {OLDER}" not in stderr
 
 
 def test_stuck_machine_stops_the_upgrade_with_resume_and_rollback_hints(capsys: pytest.CaptureFixture[str]) -> None:
@@ -45,12 +45,12 @@ def test_stuck_machine_stops_the_upgrade_with_resume_and_rollback_hints(capsys: 
     stack.stuck = "master-2"
     with pytest.raises(EngineError) as raised:
         run(stack, NEWEST)
-    assert f"left: master-2 ({OLDER})" in str(raised.value)
-    assert f"TO={NEWEST}; to go back: make upgrade STACK=s TO={OLDER}" in str(raised.value)
+    assert f"remaining: master-2 ({OLDER})" in str(raised.value)
+    assert f"--to {NEWEST}`. To roll back, run `kube-ha upgrade --stack s --to {OLDER}`" in str(raised.value)
     # A later run without a target reports the same progress.
     capsys.readouterr()
     run(stack)
-    assert f"an upgrade to {NEWEST} is under way. through: master-1 ({NEWEST})" in capsys.readouterr().err
+    assert f"an upgrade to {NEWEST} is in progress (done: master-1 ({NEWEST})" in capsys.readouterr().err
     stack.stuck = ""
     assert run(stack, OLDER) == 0
     assert stack.seen[-1] == ({f"v{OLDER}"}, {f"v{OLDER}"})
@@ -72,7 +72,7 @@ def test_resumed_upgrade_completes_the_first_step_before_the_second(start: str, 
     stack.read("config", "set", "kube-ha:kubernetesVersion", target)
     stack.up()
     stack.stuck = "master-2" if target == NEWEST else WORKER
-    with pytest.raises(EngineError, match=f"left: {stack.stuck}"):
+    with pytest.raises(EngineError, match=f"remaining: {stack.stuck}"):
         run(stack, target)
     assert (stack.declaration, stack.before["workersVersion"]) == (NEWEST, OLDER)
     stack.stuck = ""
@@ -86,7 +86,7 @@ def test_second_up_is_refused_until_the_first_step_is_done(start: str, target: s
     stack.read("config", "set", "kube-ha:kubernetesVersion", target)
     upgrade_state.require_first_step_done(stack)
     stack.up()
-    with pytest.raises(RefusedError, match=f"{late}.* make upgrade STACK=s TO={target}"):
+    with pytest.raises(RefusedError, match=f"{late}.* `kube-ha upgrade --stack s --to {target}`"):
         upgrade_state.require_first_step_done(stack)
     stack.config["kubernetesVersion"] = start
     stack.nodes = {name: node(name, start) for name in stack.nodes}
@@ -107,21 +107,21 @@ def test_missing_control_plane_node_does_not_count_as_upgraded(monkeypatch: pyte
         return {"items": [item for item in items if item != node("master-3", NEWEST)]}
 
     monkeypatch.setattr(stack, "get", without_the_last)
-    with pytest.raises(EngineError, match=r"left: control plane nodes \(1 missing\)"):
+    with pytest.raises(EngineError, match=r"remaining: control plane nodes \(1 missing\)"):
         run(stack, NEWEST)
     assert stack.before["workersVersion"] == OLDER
 
 
 def test_wait_retries_when_api_access_fails_at_first(monkeypatch: pytest.MonkeyPatch) -> None:
-    refusals = ["stack s has no running machine", "Session Manager has a connection to none of i-1"]
+    refusals = ["stack s has no running machine", "none of these instances is online in Session Manager: i-1"]
 
     @contextmanager
-    def administrator(engine: Stack) -> Any:
+    def admin_kubectl(engine: Stack) -> Any:
         if refusals and engine.declaration == NEWEST:
             raise RefusedError(refusals.pop())
         yield engine
 
-    monkeypatch.setattr(upgrade_rollout, "admin_kubectl", administrator)
+    monkeypatch.setattr(upgrade_rollout, "admin_kubectl", admin_kubectl)
     # `up` returns 1 when it lists the Nodes during a replacement.
     monkeypatch.setattr(upgrade_rollout, "up", lambda engine: engine.up() + 1)
     assert run(Stack(OLDER), NEWEST) == 0
@@ -134,7 +134,7 @@ def test_new_workers_that_never_become_ready_are_not_progress(monkeypatch: pytes
     real_get = stack.get
 
     def with_another(kind: str) -> dict[str, Any]:
-        assert time.monotonic() < 3 * upgrade_rollout.STALL_SECONDS, "it waits for ever"
+        assert time.monotonic() < 3 * upgrade_rollout.STALL_SECONDS, "the wait never times out"
         another = node(WORKER, NEWEST, ready=False)
         another["metadata"]["name"] = f"i-{time.monotonic() // 600:.0f}"
         return {
@@ -142,7 +142,7 @@ def test_new_workers_that_never_become_ready_are_not_progress(monkeypatch: pytes
         }
 
     monkeypatch.setattr(stack, "get", with_another)
-    with pytest.raises(EngineError, match="to go back"):
+    with pytest.raises(EngineError, match="To roll back"):
         run(stack, NEWEST)
 
 
@@ -152,10 +152,10 @@ def test_rollback_of_an_unstarted_upgrade_restores_the_stack_file(
 ) -> None:
     stack = Stack(OLDER)
     monkeypatch.setattr(upgrade_rollout, "up", Mock(side_effect=failure("stack s was not changed")))
-    with pytest.raises(EngineError, match=f"to go back: make upgrade STACK=s TO={OLDER}"):
+    with pytest.raises(EngineError, match=f"To roll back, run `kube-ha upgrade --stack s --to {OLDER}`"):
         run(stack, NEWEST)
     assert run(stack, OLDER) == 0
-    assert stack.config["kubernetesVersion"] == OLDER, "else the next `make up` upgrades, without checks"
+    assert stack.config["kubernetesVersion"] == OLDER, "otherwise the next `up` would start the upgrade"
 
 
 def test_ungrouped_workers_are_listed_at_the_end(
@@ -166,7 +166,7 @@ def test_ungrouped_workers_are_listed_at_the_end(
     real_get = stack.get
     monkeypatch.setattr(stack, "get", lambda kind: {"items": [*real_get(kind)["items"], ungrouped]})
     assert run(stack, NEWEST) == 0
-    assert f"yours to replace (make worker): own ({OLDER})" in capsys.readouterr().err
+    assert f"`kube-ha worker`, because they are not in a worker group: own ({OLDER})" in capsys.readouterr().err
 
 
 def test_rollback_works_when_the_only_control_plane_node_is_down(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -193,9 +193,9 @@ def test_rollback_works_when_the_only_control_plane_node_is_down(monkeypatch: py
 
 def test_failed_check_leaves_the_stack_unchanged(monkeypatch: pytest.MonkeyPatch) -> None:
     stack: Any = Stack(OLDER)
-    items = [problem("PodDisruptionBudget shop/web lets no pod go")]
+    items = [problem("PodDisruptionBudget shop/web allows no evictions")]
     monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: upgrade.report_findings(stack, items, OLDER, NEWEST))
-    with pytest.raises(RefusedError, match=f"^stack s stays with {OLDER}"):
+    with pytest.raises(RefusedError, match=f"^stack s was not changed and still runs {OLDER}"):
         run(stack, NEWEST)
     assert "kubernetesVersion" not in stack.config
 
@@ -204,14 +204,14 @@ def test_failed_check_leaves_the_stack_unchanged(monkeypatch: pytest.MonkeyPatch
 def test_unknown_version_is_refused_with_the_supported_versions(to: str) -> None:
     with pytest.raises(RefusedError) as refused:
         run(Stack(OLDER), to)
-    assert str(refused.value).startswith(f"TO={to}: ")
+    assert str(refused.value).startswith(f"--to {to}: ")
     assert NEWEST in str(refused.value)
 
 
 def test_upgrade_to_the_current_version_changes_nothing(capsys: pytest.CaptureFixture[str]) -> None:
     stack = Stack(OLDER)
     assert run(stack, OLDER) == 0
-    assert f"runs Kubernetes {OLDER} already" in capsys.readouterr().err
+    assert f"already runs Kubernetes {OLDER}" in capsys.readouterr().err
     assert "kubernetesVersion" not in stack.config
 
 
@@ -223,12 +223,15 @@ def test_managed_control_plane_upgrades_only_to_the_next_minor_version(
     monkeypatch.setattr(upgrade, "up", lambda engine: engine.up())
     monkeypatch.setattr("kube_ha.cli.upgrade_checks.check_cluster", lambda *_, **__: items)
     assert run(stack) == 0
-    assert "runs Kubernetes 1.35; the next one: make upgrade STACK=s TO=1.36" in capsys.readouterr().err
+    assert (
+        "runs Kubernetes 1.35. To upgrade to the next version, run `kube-ha upgrade --stack s --to 1.36`"
+        in capsys.readouterr().err
+    )
     for to, expected in {
-        "1.37": "take 1.36 first",
-        "1.34": "A managed control plane does not go back: stay with 1.35",
-        "1.36.4": "TO=1.36.4: ",
-        "1.36": "stack s stays with 1.35",
+        "1.37": "upgrade to 1.36 first",
+        "1.34": "A managed control plane cannot be downgraded: keep 1.35",
+        "1.36.4": "--to 1.36.4: ",
+        "1.36": "stack s was not changed and still runs 1.35",
     }.items():
         with pytest.raises(RefusedError, match=expected):
             run(stack, to)

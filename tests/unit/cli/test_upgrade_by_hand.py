@@ -32,7 +32,7 @@ def test_plain_up_checks_takes_one_snapshot_and_orders_both_steps(done: list[str
     assert done == ["checks"]
     upgrade_guard.prepare(stack, NEWEST, preview=False)
     stack.up()
-    with pytest.raises(RefusedError, match=f"master-3 .* must have {NEWEST} first"):
+    with pytest.raises(RefusedError, match=f"master-3 .* must run {NEWEST} first"):
         upgrade_guard.prepare(stack, NEWEST, preview=False)
     stack.get("nodes")
     upgrade_guard.prepare(stack, NEWEST, preview=False)
@@ -43,9 +43,9 @@ def test_plain_up_without_api_access_warns_and_takes_a_snapshot(
     done: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stack: Any = Stack(OLDER)
-    monkeypatch.setattr(stack, "get", Mock(side_effect=RefusedError("no way in")))
+    monkeypatch.setattr(stack, "get", Mock(side_effect=RefusedError("no API access")))
     upgrade_guard.prepare(stack, NEWEST, preview=False)
-    assert done == [f"nothing was checked for Kubernetes {NEWEST}: no way in", "snapshot"]
+    assert done == [f"skipped the upgrade checks for Kubernetes {NEWEST}: no API access", "snapshot"]
 
 
 def test_managed_cluster_is_checked_only_when_the_version_changes(

@@ -33,11 +33,11 @@ def page(start_time: int, removed: str = "") -> str:
     return f"{used}process_start_time_seconds {start_time}\n"
 
 
-@pytest.mark.parametrize(("removed", "found"), [("1.37", 1), ("1.36", 1), ("1.38", 0), ("", 0)])
-def test_removed_api_requested_on_any_server_is_reported(removed: str, found: int) -> None:
+@pytest.mark.parametrize(("removed", "count"), [("1.37", 1), ("1.36", 1), ("1.38", 0), ("", 0)])
+def test_removed_api_requested_on_any_server_is_reported(removed: str, count: int) -> None:
     servers: Any = Servers(page(1), page(2), page(3, removed))
     texts = [str(finding) for finding in upgrade_checks.check_removed_apis(servers, "1.37.2", 3)]
-    assert len(texts) == found
+    assert len(texts) == count
     assert all(
         f"a client uses shop.test/v1beta1/carts, which Kubernetes {removed} removes" in finding for finding in texts
     )
@@ -45,7 +45,7 @@ def test_removed_api_requested_on_any_server_is_reported(removed: str, found: in
 
 def test_servers_that_never_respond_are_only_a_note() -> None:
     (texts,) = upgrade_checks.check_removed_apis(Servers(page(1)), "1.37.2", 3)  # type: ignore[arg-type]
-    assert (texts.kind, texts.text) == (Kind.NOTE, "removed APIs: 1 of 3 API servers answered")
+    assert (texts.kind, texts.text) == (Kind.NOTE, "use of removed APIs was checked on only 1 of 3 API servers")
 
 
 def test_running_rotation_and_cluster_lock_are_reported() -> None:
@@ -60,8 +60,8 @@ def test_running_rotation_and_cluster_lock_are_reported() -> None:
             storage, {CERTIFICATE_AUTHORITIES.name: {"signing": 1, "trusted": [1, 2]}}
         )
     ]
-    assert "end this rotation first, with make rotate-authorities" in texts[0]
-    assert texts[1] == "master-2 holds the cluster's lock (replacement): try again when it is done"
+    assert "Finish it first with `kube-ha rotate-cas`" in texts[0]
+    assert texts[1] == "master-2 holds the cluster lock (replacement). Try again when that operation has finished"
     lock.release()
     assert list(upgrade_checks.check_running_operations(storage, {})) == []
 
@@ -79,12 +79,13 @@ def test_missing_unready_and_unreachable_control_plane_nodes_are_reported() -> N
 
     found = upgrade_checks.check_agents(Asked(), ("master-1", "master-2", "master-3"), 4)  # type: ignore[arg-type]
     assert [finding.text for finding in found] == [
-        "3 of 4 control plane nodes are there: wait for the others",
-        "master-2 is not ready (etcd: no quorum): docs/on-call.md",
-        "master-3 does not say how it is (kubectl: no route to host): docs/on-call.md",
+        "only 3 of 4 control plane nodes are registered. Wait for the others",
+        "master-2 is not ready (etcd: no quorum). Check `kube-ha logs master-2` and docs/on-call.md",
+        "cannot read the status of master-3 (kubectl: no route to host)."
+        " Check `kube-ha logs master-3` and docs/on-call.md",
     ]
 
 
 def test_ungrouped_worker_newer_than_the_rollback_target_is_reported() -> None:
     (found,) = upgrade_checks.check_ungrouped_workers({"old": "1.36.4", "new": "1.37.2"}, "1.36.4")
-    assert found.text.startswith("worker new has 1.37.2, and no kubelet may be newer than an API server")
+    assert found.text.startswith("worker new runs 1.37.2, and a kubelet must not be newer than the API server")

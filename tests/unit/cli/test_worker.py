@@ -125,7 +125,7 @@ def test_cni_template_is_omitted_with_a_custom_network_plugin() -> None:
 
 
 def test_stack_from_an_older_release_must_be_updated_first() -> None:
-    with pytest.raises(RefusedError, match="bring it up with this version of the program first"):
+    with pytest.raises(RefusedError, match="Run `kube-ha up` with this version of kube-ha first"):
         printed(Engine(with_workers=False))
 
 
@@ -140,12 +140,12 @@ def test_local_worker_embeds_the_token_and_downloads_nothing(monkeypatch: pytest
 def test_managed_stack_is_refused() -> None:
     managed = Engine()
     managed.declaration["controlPlane"] = "managed"
-    with pytest.raises(RefusedError, match="stack prod-aws is managed: its workers are its nodes"):
+    with pytest.raises(RefusedError, match="stack prod-aws is managed, so the cloud creates its workers"):
         printed(managed)
 
 
 def test_undeployed_stack_is_refused() -> None:
     undeployed = Engine()
     undeployed.resources = list  # type: ignore[method-assign]
-    with pytest.raises(EngineError, match="stack prod-aws is not up: make up STACK=prod-aws"):
+    with pytest.raises(EngineError, match=r"stack prod-aws is not deployed\. Run `kube-ha up --stack prod-aws`"):
         printed(undeployed)

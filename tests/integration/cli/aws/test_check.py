@@ -64,8 +64,8 @@ def account(aws: Aws) -> Iterator[Any]:
 def test_default_vcpu_quota_is_too_low_for_prod_aws(account: Any) -> None:
     (line,) = said(quotas.findings(account(5), "prod-aws", NEEDS), Kind.PROBLEM)
     assert line == (
-        "vCPUs of running on-demand machines: the stack takes 11, others have 0, and the quota is 5; ask for 11 or more"
-        " at https://eu-west-1.console.aws.amazon.com/servicequotas/home/services/ec2/quotas/L-1216C47A"
+        "vCPUs of running on-demand instances: the stack needs 11, other resources use 0, and the quota is 5."
+        " Request at least 11 at https://eu-west-1.console.aws.amazon.com/servicequotas/home/services/ec2/quotas/L-1216C47A"
     )
 
 
@@ -76,7 +76,7 @@ def test_instances_of_the_stack_are_not_counted_twice(account: Any) -> None:
     launch(aws, 1, {"team": "shop"}, "m5.large")
     launch(aws, 1, {"team": "shop"}, "p3.2xlarge")  # counts against a different quota
     (line,) = said(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
-    assert "the stack takes 11, others have 2, and the quota is 11; ask for 13 or more" in line
+    assert "the stack needs 11, other resources use 2, and the quota is 11. Request at least 13" in line
 
 
 def test_elastic_ip_vpc_and_nat_gateway_quotas_are_checked(account: Any) -> None:
@@ -97,9 +97,9 @@ def test_elastic_ip_vpc_and_nat_gateway_quotas_are_checked(account: Any) -> None
         for vpc in vpcs:
             ec2.delete_vpc(VpcId=vpc)
     assert [line.split(",")[0] for line in lines] == [
-        "Elastic IP addresses: the stack takes 3",
-        "VPCs: the stack takes 1",
-        "NAT gateways in a zone: the stack takes 1",
+        "Elastic IP addresses: the stack needs 3",
+        "VPCs: the stack needs 1",
+        "NAT gateways per zone: the stack needs 1",
     ]
 
 
@@ -107,11 +107,11 @@ def test_missing_permission_is_only_a_note(account: Any, monkeypatch: pytest.Mon
     findings = list(quotas.findings(account(readable=False), "prod-aws", NEEDS))
     assert not said(findings, Kind.PROBLEM)
     (line,) = said(findings, Kind.NOTE)
-    assert "a new account may have 5; this one's quota cannot be read (GetServiceQuota: AccessDenied)" in line
+    assert "the default quota is 5. This account's quota cannot be read (GetServiceQuota: AccessDenied)" in line
     monkeypatch.setattr(quotas.Account, "other_resources", Mock(side_effect=denied("DescribeInstances")))
     findings = list(quotas.findings(account(), "prod-aws", NEEDS))
     assert {finding.kind for finding in findings} == {Kind.NOTE}
-    assert "vCPUs of running on-demand machines: not counted (DescribeInstances: AccessDenied)" in findings[0].text
+    assert "vCPUs of running on-demand instances: not checked (DescribeInstances: AccessDenied)" in findings[0].text
 
 
 def test_all_findings_are_reported_in_one_run(account: Any, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -120,14 +120,16 @@ def test_all_findings_are_reported_in_one_run(account: Any, monkeypatch: pytest.
     settings = settings_of("prod-aws", machines={"memberType": "m0.tiny"})
     findings = list(check.findings("prod-aws", settings, {}))
     lines = said(findings, Kind.PROBLEM)
-    assert lines[0].startswith("eu-west-1a, eu-west-1b, eu-west-1c has no m0.tiny; set kube-ha:machines.memberType to")
-    assert lines[1].startswith("vCPUs of running on-demand machines")
+    assert lines[0].startswith(
+        "eu-west-1a, eu-west-1b, eu-west-1c does not offer m0.tiny. Set kube-ha:machines.memberType to"
+    )
+    assert lines[1].startswith("vCPUs of running on-demand instances")
     (access_note,) = said(findings, Kind.NOTE)
-    assert access_note.startswith("the API will have private addresses only: reach it by `make connect STACK=prod-aws`")
+    assert access_note.startswith("the API will be private. Reach it with `kube-ha connect --stack prod-aws`")
     facts = said(findings, Kind.FACT)
     assert facts[0].startswith(f"account 123456789012 in {REGION}, as arn:aws:")
-    assert any(line.startswith("a month costs about US$ ") for line in facts)
-    assert "        ?  m0.tiny: 5, without a price" in facts
+    assert any(line.startswith("estimated cost: US$ ") for line in facts)
+    assert "        ?  m0.tiny: 5 (price unknown)" in facts
 
 
 def test_worker_groups_are_checked_and_counted_against_quotas(account: Any) -> None:
@@ -137,11 +139,16 @@ def test_worker_groups_are_checked_and_counted_against_quotas(account: Any) -> N
     findings = list(check.findings("prod-aws", settings, {}))
     odd, on_demand, spot = said(findings, Kind.PROBLEM)
     assert odd.startswith(
-        "eu-west-1a, eu-west-1b, eu-west-1c has no m0.tiny; add a type that it has to kube-ha:workers[2]"
+        "eu-west-1a, eu-west-1b, eu-west-1c does not offer m0.tiny."
+        " Add a type that is offered there to kube-ha:workers[2]"
     )
-    assert on_demand.startswith("vCPUs of running on-demand machines: the stack takes 17, others have 0")
-    assert spot.startswith("vCPUs of running spot machines: the stack takes 8, others have 0, and the quota is 5")
-    assert any("m5.xlarge: 2 at most, since they are spot machines" in line for line in said(findings, Kind.FACT))
+    assert on_demand.startswith("vCPUs of running on-demand instances: the stack needs 17, other resources use 0")
+    assert spot.startswith(
+        "vCPUs of running spot instances: the stack needs 8, other resources use 0, and the quota is 5"
+    )
+    assert any(
+        "m5.xlarge: 2 (spot machines, so the price is an upper limit)" in line for line in said(findings, Kind.FACT)
+    )
 
 
 def test_missing_credentials_report_the_fix_and_the_cost_estimate(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -149,26 +156,29 @@ def test_missing_credentials_report_the_fix_and_the_cost_estimate(monkeypatch: p
     monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
     findings = list(check.findings("prod-aws", PROD, {}))
     (line,) = said(findings, Kind.PROBLEM)
-    assert line.startswith("no credentials for AWS: log in (`aws sso login`")
-    assert any(finding.text.startswith("a month costs about US$ ") for finding in findings)
+    assert line.startswith("no AWS credentials found. Log in with `aws sso login`")
+    assert any(finding.text.startswith("estimated cost: US$ ") for finding in findings)
 
 
 def test_public_endpoint_finding_lists_the_allowed_cidrs() -> None:
     settings = settings_of("small-aws", loadBalancer={"public": True, "cidrs": ["203.0.113.0/24"]})
-    assert "will answer 203.0.113.0/24" in check.describe_api_access("small-aws", settings).text
+    assert "will accept connections from 203.0.113.0/24" in check.describe_api_access("small-aws", settings).text
 
 
 @pytest.mark.parametrize(
-    ("blocked", "says"),
+    ("blocked", "expected"),
     [
         (None, None),
         ({"BlockPublicAcls": True}, None),
-        ({"BlockPublicPolicy": True, "RestrictPublicBuckets": True}, "has BlockPublicPolicy and RestrictPublicBuckets"),
+        (
+            {"BlockPublicPolicy": True, "RestrictPublicBuckets": True},
+            "enforces BlockPublicPolicy and RestrictPublicBuckets",
+        ),
     ],
     ids=["nothing", "lists alone", "all"],
 )
 def test_blocked_public_buckets_are_a_problem_with_pod_identity(
-    blocked: dict[str, bool] | None, says: str | None
+    blocked: dict[str, bool] | None, expected: str | None
 ) -> None:
     # The emulator does not serve the per-account host name that this S3 API uses.
     def get_public_access_block(**_: str) -> dict[str, Any]:
@@ -180,8 +190,8 @@ def test_blocked_public_buckets_are_a_problem_with_pod_identity(
     findings = list(
         check.check_public_access_block(aws, "123456789012", settings_of("small-aws", addOns={"podIdentity": True}))
     )
-    assert [finding.kind for finding in findings] == ([Kind.PROBLEM] if says else [])
-    assert all(says in finding.text for finding in findings if says)
+    assert [finding.kind for finding in findings] == ([Kind.PROBLEM] if expected else [])
+    assert all(expected in finding.text for finding in findings if expected)
     assert not list(check.check_public_access_block(aws, "123456789012", settings_of("small-aws")))
 
 
@@ -195,7 +205,7 @@ def test_certificate_must_exist_and_be_issued(aws: Aws) -> None:
     made = aws.client("acm").import_certificate(Certificate=pair.certificate, PrivateKey=pair.key)["CertificateArn"]
     assert not problems(made)
     (line,) = problems(CERTIFICATE)
-    assert line.startswith(f"{CERTIFICATE} is not in this account; set kube-ha:loadBalancer.certificate to one that")
+    assert line.startswith(f"{CERTIFICATE} is not in this account. Set kube-ha:loadBalancer.certificate to an ACM")
     pending = aws.client("acm").request_certificate(DomainName="api.example.com")["CertificateArn"]
     assert f"{pending} is PENDING_VALIDATION" in problems(pending)[0]
 

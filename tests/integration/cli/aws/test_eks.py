@@ -41,33 +41,42 @@ def region(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> Aws:
 
 
 @pytest.mark.parametrize(
-    ("stack", "version", "kind", "says"),
+    ("stack", "version", "kind", "expected"),
     [
-        ("prod-eks", None, Kind.FACT, "1.35, in standard support until 02 August 2027; from then on it costs US"),
-        ("small-eks", "1.36", Kind.FACT, "from then on EKS upgrades it by itself"),
-        ("prod-eks", "1.32", Kind.NOTE, "it costs US$ 365 a month more, until 02 August 2028"),
-        ("prod-eks", "1.37", Kind.PROBLEM, "no Kubernetes 1.37 in eu-west-1; set kube-ha:kubernetesVersion to"),
+        (
+            "prod-eks",
+            None,
+            Kind.FACT,
+            "1.35 is in standard support until 02 August 2027. After that, it costs an extra",
+        ),
+        ("small-eks", "1.36", Kind.FACT, "After that, EKS upgrades it automatically"),
+        ("prod-eks", "1.32", Kind.NOTE, "until 02 August 2028, which costs an extra US$ 365 per month"),
+        ("prod-eks", "1.37", Kind.PROBLEM, "not offer Kubernetes 1.37 in eu-west-1. Set kube-ha:kubernetesVersion to"),
     ],
 )
 def test_kubernetes_version_is_checked_against_the_region(
-    region: Aws, stack: str, version: str | None, kind: Kind, says: str
+    region: Aws, stack: str, version: str | None, kind: Kind, expected: str
 ) -> None:
     settings = settings_of(stack, **({"kubernetesVersion": version} if version else {}))
     found, costs_more = eks.check_version(region, settings)
     assert (found.kind, costs_more) == (kind, kind is Kind.NOTE)
-    assert says in found.text
+    assert expected in found.text
 
 
 def test_eks_findings_are_part_of_the_account_check(region: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(eks, "WITHOUT_EKS", {"euw1-az1", "euw1-az2", "euw1-az3"} - {zone_id(region, "eu-west-1a")})
     found = list(check.findings("prod-eks", settings_of("prod-eks", kubernetesVersion="1.32"), {}))
     problems = said(found, Kind.PROBLEM)
-    assert problems[0].startswith("kubectl gets its token for EKS from the `aws` command, which is not installed: http")
-    assert problems[1].startswith("EKS uses no eu-west-1b, eu-west-1c of this account; set kube-ha:zones to some of")
+    assert problems[0].startswith(
+        "kubectl needs the `aws` command to get EKS tokens, and it is not installed. See http"
+    )
+    assert problems[1].startswith(
+        "EKS is not available in eu-west-1b, eu-west-1c for this account. Choose kube-ha:zones from"
+    )
     assert len(problems) == 2
-    (updates,) = (finding.text for finding in found if finding.kind is Kind.NOTE and "updated" in finding.text)
-    assert updates.startswith("while nodes are updated, up to 6 more run for some minutes; vCPUs of running on-demand")
-    assert "the stack takes 18, others have 0, and the quota is 12" in updates
+    (updates,) = (finding.text for finding in found if finding.kind is Kind.NOTE and "node update" in finding.text)
+    assert updates.startswith("a node update runs up to 6 extra nodes for a few minutes. vCPUs of running on-demand")
+    assert "the stack needs 18, other resources use 0, and the quota is 12" in updates
     assert any(finding.text == "   365.00  EKS, extended support" for finding in found)
 
 
@@ -95,11 +104,11 @@ def test_worker_groups_are_checked_with_their_own_types_and_zones(region: Aws, m
     def found(*group: str) -> Iterable[Finding]:
         return check.findings("dev-eks", settings_of("dev-eks", **workers(*group)), {})
 
-    spot = "vCPUs of running spot machines: the stack takes"
+    spot = "vCPUs of running spot instances: the stack needs"
     assert not said(found("eu-west-1b", "m5.large", "m4.large"), Kind.PROBLEM)
     notes = said(found("eu-west-1b", "m5.large", "m4.large"), Kind.NOTE)
-    assert f"while all groups of workers are at their largest: {spot} 20, others have 0" in "".join(notes)
+    assert f"with all worker groups at their maximum size: {spot} 20, other resources use 0" in "".join(notes)
     (line,) = said(found("eu-west-1a", "m5.large", "m4.large"), Kind.PROBLEM)
-    assert line.startswith("eu-west-1a has no m4.large; set kube-ha:workers[1].types to a type")
+    assert line.startswith("eu-west-1a does not offer m4.large. Set kube-ha:workers[1].types to a type")
     (line,) = said(found("eu-west-1b", "m5.4xlarge"), Kind.PROBLEM)
     assert line.startswith(f"{spot} 16")

@@ -30,8 +30,8 @@ def test_address_in_use_is_reported_with_its_network_interface(aws: Aws, monkeyp
     monkeypatch.setattr(check, "check_instance_types", lambda *_: ())
     interface = occupy(aws, subnet := new_subnet(aws), ADDRESS, "another")
     assert [finding.text for finding in check.findings(STACK, within(subnet), {}) if finding.kind is Kind.PROBLEM] == [
-        f"{ADDRESS}, the fixed address of master-1, is in use by {interface}; free it, or name another subnet in"
-        f" kube-ha:network.existing.privateSubnets.{ZONE}"
+        f"{ADDRESS}, the fixed address of master-1, is in use by {interface}. Release the address, or choose"
+        f" another subnet in kube-ha:network.existing.privateSubnets.{ZONE}"
     ]
 
 
@@ -50,7 +50,7 @@ def test_address_within_a_delegated_prefix_is_in_use() -> None:
 
 def test_too_small_or_missing_subnet_is_a_problem(aws: Aws) -> None:
     small = new_subnet(aws, "172.20.0.0/28")
-    for subnet, expected in ((small, "has no room"), ({**small, "SubnetId": "subnet-0123"}, "does not exist")):
+    for subnet, expected in ((small, "is too small"), ({**small, "SubnetId": "subnet-0123"}, "does not exist")):
         (finding,) = existing_network.findings(aws, STACK, within(subnet))
         assert finding.kind is Kind.PROBLEM
         assert expected in finding.text

@@ -30,7 +30,7 @@ HOST = "prod-aws.elb.eu-west-1.amazonaws.com"
 
 PLUGIN = """\
 #!{python}
-# Forwards as AWS's own does: what it is told by the caller, and the token from its environment alone.
+# Like the real plugin, this fake takes the request from its arguments and the token only from its environment.
 import json, os, socket, sys, threading
 if sys.argv[1:] == ["--version"]:
     sys.exit(print("1.2.707.0"))
@@ -132,7 +132,7 @@ def test_tunnel_serves_the_api_on_a_local_port_and_verifies_tls(
         assert not kubeconfig.is_api_reachable(tunnel.kubeconfig.replace(HOST, "another.example.com"))
     assert not kubeconfig.is_api_reachable(tunnel.kubeconfig)
     (session,) = started(tmp_path)
-    assert session["asked"]["Target"] == ssm.online[1], "masters first"
+    assert session["asked"]["Target"] == ssm.online[1], "control plane nodes are tried first"
     assert session["asked"]["Parameters"] == {
         "host": [HOST],
         "portNumber": ["6443"],
@@ -150,7 +150,11 @@ def test_tunnel_moves_to_another_machine_when_its_session_ends(
         wait_until(lambda: len(messages) >= 3, 120, 0.1)
         assert kubeconfig.is_api_reachable(tunnel.kubeconfig)
     first, second = ssm.online[1:]
-    assert messages == [f"open through {first}", f"{first} is gone; trying another way", f"open through {second}"]
+    assert messages == [
+        f"connected through {first}",
+        f"lost the connection through {first}; reconnecting",
+        f"connected through {second}",
+    ]
 
 
 def test_machine_whose_session_fails_is_skipped(
@@ -184,7 +188,7 @@ def test_error_lists_machines_not_connected_to_session_manager(
     sessions: Callable[..., SessionManager], ssm: Ssm
 ) -> None:
     manager, ssm.online = sessions(), []
-    with pytest.raises(RefusedError, match=r"has a connection to none of i-\w+, i-\w+, i-\w+: a machine that has just"):
+    with pytest.raises(RefusedError, match=r"is online in Session Manager: i-\w+, i-\w+, i-\w+\. A new machine"):
         manager.open(1, avoid="")
 
 
@@ -193,7 +197,7 @@ def test_old_plugin_that_exposes_session_tokens_is_refused(
     version: str, refused: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(RefusedError, match=r"session-manager-plugin is not installed, .*(dpkg -i|brew install)"):
+    with pytest.raises(RefusedError, match=r"session-manager-plugin, which is not installed.*(dpkg -i|brew install)"):
         plugin.require()
     (tmp_path / plugin.NAME).write_text(f"#!/bin/sh\necho {version}\n")
     (tmp_path / plugin.NAME).chmod(0o755)

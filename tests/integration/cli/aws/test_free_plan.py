@@ -26,7 +26,7 @@ def problems(aws: Aws, plan: dict[str, str] | Exception, **changes: Any) -> list
 
 def test_type_outside_the_free_plan_is_reported_with_both_fixes(aws: Aws) -> None:
     (line,) = problems(aws, FREE)
-    assert line.startswith("the account is on AWS's free plan, which launches no t3a.medium; ")
+    assert line.startswith("the account is on the AWS free plan, which does not allow t3a.medium. ")
     assert "`aws freetier upgrade-account-plan --account-plan-type PAID`" in line
     assert "set kube-ha:machines.masterType to one of c7i-flex.large, m7i-flex.large" in line
     assert "t3.micro" not in line, "too small for any node"

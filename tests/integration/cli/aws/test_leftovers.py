@@ -79,7 +79,7 @@ def test_pod_volumes_are_listed_with_delete_commands(aws: Aws) -> None:
 @pytest.mark.parametrize("tag", [(f"kubernetes.io/cluster/{STACK}", "owned"), ("elbv2.k8s.aws/cluster", STACK)])
 def test_destroy_is_refused_while_service_load_balancers_exist(aws: Aws, tag: tuple[str, str]) -> None:
     arn = new_balancer(aws, "shop", dict([tag]))
-    with pytest.raises(RefusedError, match=r"stand in its network \(arn:\S+shop\S+\); delete the Services"):
+    with pytest.raises(RefusedError, match=r"load balancers in its VPC \(arn:\S+shop\S+\)\. Delete their Services"):
         leftovers.check_balancers(aws, STACK)
     aws.client("elbv2").delete_load_balancer(LoadBalancerArn=arn)
     leftovers.check_balancers(aws, STACK)

@@ -48,7 +48,8 @@ def test_retained_resources_are_listed_with_delete_commands() -> None:
         resource("aws:kms/key:Key", "prod-aws", keyId="goes-with-the-stack"),
     ]
     bucket, key = protections.describe_retained("eu-west-1", stack)
-    assert bucket.startswith("bucket prod-aws-1a2b: `aws s3 rb s3://prod-aws-1a2b`, once it was emptied")
+    assert bucket.startswith("bucket prod-aws-1a2b: empty it at https://")
+    assert bucket.endswith("then run `aws s3 rb s3://prod-aws-1a2b`")
     assert "`aws kms schedule-key-deletion --region eu-west-1 --key-id k-1`" in key
 
 
@@ -59,11 +60,11 @@ def test_service_load_balancers_must_be_deleted_first(aws: Aws, plane: str) -> N
     group = ec2.create_security_group(GroupName=plane, Description="d", VpcId=vpc, **tagged("security-group", tags))
     arn = new_balancer(aws, "shop", tags)
     stack = [{**resource("kube-ha:aws:ControlPlane", "prod-aws"), "inputs": {"controlPlane": plane}}]
-    with pytest.raises(RefusedError, match="delete the Services"):
+    with pytest.raises(RefusedError, match="Delete their Services"):
         protections.disable(aws, stack)
     elb.delete_load_balancer(LoadBalancerArn=arn)
     protections.disable(aws, stack)
     remaining = [security_group["GroupId"] for security_group in ec2.describe_security_groups()["SecurityGroups"]]
-    assert (group["GroupId"] in remaining) is (plane == "managed"), "EKS has one of its own"
+    assert (group["GroupId"] in remaining) is (plane == "managed"), "EKS deletes its own security group"
     if plane == "managed":
         ec2.delete_security_group(GroupId=group["GroupId"])

@@ -24,26 +24,26 @@ def test_profile_in_the_stack_file_is_used(ask: Ask, tmp_path: Path, monkeypatch
     config.write_text("[profile platform]\naws_access_key_id = AKIAPLATFORM\naws_secret_access_key = x\n")
     monkeypatch.setenv("AWS_CONFIG_FILE", str(config))
     assert ask(profile="platform").session.get_credentials().access_key == "AKIAPLATFORM"
-    with pytest.raises(RefusedError, match=r"\(plattform\) could not be found: `aws configure list-profiles`"):
+    with pytest.raises(RefusedError, match=r"\(plattform\) could not be found\. List .* `aws configure list-profiles`"):
         ask(profile="plattform")
 
 
 def test_account_that_the_stack_does_not_allow_is_refused(ask: Ask) -> None:
     assert ask(allowedAccountIds='["123456789012"]').identity()
-    with pytest.raises(RefusedError, match="are of account 123456789012, which the stack's file does not allow"):
+    with pytest.raises(RefusedError, match="belong to account 123456789012, which the stack file does not allow"):
         ask(allowedAccountIds='["210987654321"]').identity()
     with pytest.raises(RefusedError, match="does not allow"):
         ask(forbiddenAccountIds="[123456789012]").identity()
 
 
 @pytest.mark.parametrize(
-    ("code", "said"),
+    ("code", "expected"),
     [
-        ("ExpiredToken", "credentials for AWS have expired: `aws sso login --profile p`"),
-        ("InvalidClientTokenId", "AWS does not know these credentials"),
+        ("ExpiredToken", "AWS credentials have expired. Run `aws sso login --profile p`"),
+        ("InvalidClientTokenId", "AWS rejected the credentials"),
         ("Throttling", "AWS: An error occurred"),
     ],
 )
-def test_credential_errors_include_the_fix(code: str, said: str) -> None:
-    with pytest.raises(RefusedError, match=said), session.explain_errors("p"):
+def test_credential_errors_include_the_fix(code: str, expected: str) -> None:
+    with pytest.raises(RefusedError, match=expected), session.explain_errors("p"):
         raise ClientError({"Error": {"Code": code, "Message": ""}}, "GetCallerIdentity")

@@ -77,7 +77,7 @@ def test_subscription_with_enough_quota_has_no_problems(roomy: Subscription) -> 
     assert not said(findings, Kind.NOTE)
     facts = said(findings, Kind.FACT)
     assert facts[0] == f"subscription Shop ({SUBSCRIPTION}) in {REGION}, as anna@example.com"
-    assert "a month costs about US$ 1,286, by Azure's price list of June 2026 for westeurope" in facts
+    assert "estimated cost: US$ 1,286 per month, based on Azure's price list of June 2026 for westeurope" in facts
     assert " 1,191.36  Standard_D4ds_v5: 6" in facts
 
 
@@ -85,8 +85,8 @@ def test_default_vcpu_quota_is_too_low_for_prod_aks(roomy: Subscription) -> None
     roomy.answers[QUOTAS]["value"] = [usage("cores", "Total Regional vCPUs", 4, 20), usage(FAMILY, "DDSv5", 4, 44)]
     (line,) = said(look(), Kind.PROBLEM)
     assert line.startswith(
-        "Total Regional vCPUs in westeurope: the stack takes 24 and 16 more while an upgrade rolls, others have 4, and"
-        " the quota is 20; ask for 44 or more: https://"
+        "Total Regional vCPUs in westeurope: the stack needs 24, plus 16 during an upgrade. Other resources use 4,"
+        " and the quota is 20. Request at least 44: https://"
     )
 
 
@@ -94,12 +94,12 @@ def test_quota_too_low_only_for_an_upgrade_is_a_note(roomy: Subscription) -> Non
     roomy.answers[QUOTAS]["value"] = [usage("cores", "Total Regional vCPUs", 0, 24)]
     findings = look()
     assert not said(findings, Kind.PROBLEM)
-    assert "24 and 16 more while an upgrade rolls" in said(findings, Kind.NOTE)[0]
+    assert "24, plus 16 during an upgrade" in said(findings, Kind.NOTE)[0]
 
 
 def test_machines_of_the_stack_are_not_counted_twice(roomy: Subscription) -> None:
     roomy.answers[QUOTAS]["value"] = [usage("cores", "Total Regional vCPUs", 24, 40)]
-    assert "others have 24" in said(look(), Kind.PROBLEM)[0]
+    assert "Other resources use 24" in said(look(), Kind.PROBLEM)[0]
     nodes = {"location": REGION, "sku": {"name": "Standard_D4ds_v5", "capacity": 6}}
     roomy.answers[SCALE_SETS]["value"] = [{**nodes, "tags": {"kube-ha:cluster": "prod-aks"}}, {**nodes, "tags": {}}]
     assert not said(look(), Kind.PROBLEM)
@@ -113,8 +113,10 @@ def test_size_missing_in_a_zone_is_reported_with_an_alternative(roomy: Subscript
         sku("Standard_D8ds_v5", 8, "1", "2", "3"),
     ]
     (line,) = said(look(), Kind.PROBLEM)
-    assert line.startswith("this subscription has no Standard_D4ds_v5 in zone 2 of westeurope; set kube-ha:nodes.type")
-    assert "have, such as Standard_D4ads_v5, or choose other kube-ha:zones" in line
+    assert line.startswith(
+        "Standard_D4ds_v5 is not available to this subscription in zone 2 of westeurope. Set kube-ha:nodes.type"
+    )
+    assert "offer, such as Standard_D4ads_v5, or change kube-ha:zones" in line
 
 
 def test_worker_groups_are_checked_with_their_own_sizes_and_zones(roomy: Subscription) -> None:
@@ -122,10 +124,11 @@ def test_worker_groups_are_checked_with_their_own_sizes_and_zones(roomy: Subscri
     spot_workers = workers("3", "Standard_D8ds_v5")
     assert not said(look(**spot_workers), Kind.PROBLEM)
     (line,) = said(look(**workers("2", "Standard_D8ds_v5")), Kind.PROBLEM)
-    assert "no Standard_D8ds_v5 in zone 2 of westeurope; set kube-ha:workers[1].types to a size that all" in line
+    assert "Standard_D8ds_v5 is not available to this subscription in zone 2 of westeurope" in line
+    assert "Set kube-ha:workers[1].types to a size that all" in line
     roomy.answers[QUOTAS]["value"] = [usage("lowPriorityCores", "Total Regional Spot vCPUs", 0, 7)]
     (line,) = said(look(**spot_workers), Kind.PROBLEM)
-    assert line.startswith("Total Regional Spot vCPUs in westeurope: the stack takes 8 and 0 more")
+    assert line.startswith("Total Regional Spot vCPUs in westeurope: the stack needs 8, plus 0 during")
 
 
 def test_maximum_worker_count_gives_a_quota_note_and_a_cost_estimate(roomy: Subscription) -> None:
@@ -134,21 +137,24 @@ def test_maximum_worker_count_gives_a_quota_note_and_a_cost_estimate(roomy: Subs
     findings = look(**workers("3", "Standard_D8ds_v5"))
     assert not said(findings, Kind.PROBLEM)
     (line,) = said(findings, Kind.NOTE)
-    assert line.startswith("while all groups of workers are at their largest: Total Regional Spot vCPUs in westeurope")
-    assert any("while all groups of workers are at their largest" in finding for finding in said(findings, Kind.FACT))
+    assert line.startswith("with all worker groups at their maximum size: Total Regional Spot vCPUs in westeurope")
+    assert any("with all worker groups at their maximum size" in finding for finding in said(findings, Kind.FACT))
 
 
 def test_version_with_only_long_term_support_is_not_suggested(roomy: Subscription) -> None:
     (line,) = said(look(kubernetesVersion="1.36"), Kind.PROBLEM)
     assert line == (
-        "westeurope makes no cluster of Kubernetes 1.36: set kube-ha:kubernetesVersion to one of 1.35, or leave it out"
+        "AKS does not offer Kubernetes 1.36 in westeurope. Set kube-ha:kubernetesVersion to one of 1.35,"
+        " or remove the setting"
     )
 
 
 def test_missing_permission_to_assign_roles_is_a_problem(roomy: Subscription) -> None:
     roomy.answers[RIGHTS]["value"] = [{"actions": ["*"], "notActions": ["Microsoft.Authorization/*/Write"]}]
     (line,) = said(look(), Kind.PROBLEM)
-    assert line.startswith("anna@example.com may not hand out roles in the subscription: have its owner run `az role")
+    assert line.startswith(
+        "anna@example.com is not allowed to assign roles in the subscription. Ask an owner to run `az role"
+    )
 
 
 def test_denied_read_and_unregistered_provider_are_only_notes(roomy: Subscription) -> None:
@@ -158,15 +164,16 @@ def test_denied_read_and_unregistered_provider_are_only_notes(roomy: Subscriptio
     assert not said(findings, Kind.PROBLEM)
     providers, machines = said(findings, Kind.NOTE)
     assert providers.endswith("`az provider register --wait --namespace Microsoft.Storage`")
-    assert machines == "types of machines and quotas: not checked (AuthorizationFailed)"
+    assert machines == "VM sizes and quotas: not checked (AuthorizationFailed)"
 
 
 def test_missing_credentials_report_the_fix_and_the_cost_estimate() -> None:
     findings = look()
     (line,) = said(findings, Kind.PROBLEM)
-    assert line.startswith("no credentials for Azure: log in with `az login`, or set ARM_CLIENT_ID")
-    assert any(finding.text.startswith("a month costs about US$ ") for finding in findings)
-    assert "and takes the Azure CLI: https://" in said(findings, Kind.NOTE)[0]
+    assert line.startswith("no Azure credentials found (")
+    assert "Log in with `az login`, or set ARM_CLIENT_ID" in line
+    assert any(finding.text.startswith("estimated cost: US$ ") for finding in findings)
+    assert "which needs the Azure CLI: https://" in said(findings, Kind.NOTE)[0]
 
 
 HUB = f"/subscriptions/{SUBSCRIPTION}/resourceGroups/platform/providers/Microsoft.Network/virtualNetworks/hub"
@@ -208,24 +215,24 @@ def test_suitable_existing_network_has_no_problems(hub: Subscription) -> None:
     findings = look(network=EXISTING)
     assert not said(findings, Kind.PROBLEM)
     assert not said(findings, Kind.NOTE)
-    assert "network hub: what leaves the cluster does so by userDefinedRouting" in said(findings, Kind.FACT)
-    assert not balancers(findings), "AKS makes none there"
+    assert "network hub: the outbound type is userDefinedRouting" in said(findings, Kind.FACT)
+    assert not balancers(findings), "AKS creates no load balancer with this outbound type"
     hub.answers[TABLE]["properties"]["routes"] = []
     assert balancers(look(network=EXISTING))
 
 
 def balancers(findings: list[Finding]) -> list[str]:
     """Return the cost lines for the outbound load balancer."""
-    return [text for text in said(findings, Kind.FACT) if "for what leaves the cluster" in text]
+    return [text for text in said(findings, Kind.FACT) if "outbound load balancer" in text]
 
 
 def test_missing_subnet_delegation_and_permission_are_problems(hub: Subscription) -> None:
     hub.answers[BELOW]["properties"]["subnets"][1]["properties"]["delegations"] = []
     hub.answers[f"{BELOW}/subnets/aks{RIGHTS}"] = {"value": [{"actions": ["Microsoft.Network/*"]}]}
     delegated, granted = said(look(network=EXISTING), Kind.PROBLEM)
-    assert "privateSubnets.controlPlane: aks-api is delegated to nothing" in delegated
+    assert "privateSubnets.controlPlane: aks-api is delegated to no service" in delegated
     assert f"--role 'Role Based Access Control Administrator' --scope {HUB}/subnets/aks " in granted
 
 
 def test_missing_existing_network_is_a_problem(roomy: Subscription) -> None:
-    assert said(look(network=EXISTING), Kind.PROBLEM) == [f"kube-ha:network.existing.vpc: there is no {HUB}"]
+    assert said(look(network=EXISTING), Kind.PROBLEM) == [f"kube-ha:network.existing.vpc: {HUB} not found"]

@@ -48,7 +48,13 @@ class Running(Up):
 
 @pytest.fixture
 def engine(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Any:
-    for name in ("refuse_known_passphrase", "check.refuse", "interrupted.release_lock", "authorities.check", "judge"):
+    for name in (
+        "require_private_passphrase",
+        "check.require_usable_account",
+        "interrupted.release_lock",
+        "key_generations.validate_rotation_step",
+        "check_policies",
+    ):
         monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine: None)
     monkeypatch.setattr("kube_ha.cli.up.kubeconfig_path", lambda stack: tmp_path / stack)
     monkeypatch.setattr(kubeconfig, "is_api_reachable", lambda text: False)
@@ -74,21 +80,21 @@ def test_up_and_connect_run_kubectl_through_azure_and_print_the_command(
 
 
 @pytest.mark.parametrize(
-    ("invoked", "said"),
+    ("invoked", "expected"),
     [
-        (None, "the Azure CLI is not installed: https://"),
+        (None, "the Azure CLI is not installed. See https://"),
         ("echo 'Please run az login' >&2; exit 1", "az aks command invoke: Please run az login"),
         (answer(1, "Forbidden"), "kubectl get nodes: Forbidden"),
     ],
 )
 def test_failed_invoke_is_a_warning_for_up_and_an_error_for_connect(
-    invoked: str | None, said: str, engine: Engine, az: Az, capsys: pytest.CaptureFixture[str]
+    invoked: str | None, expected: str, engine: Engine, az: Az, capsys: pytest.CaptureFixture[str]
 ) -> None:
     if invoked:
         az(invoked)
     assert up.up(engine) == 0
-    assert f"the stack is up, but its API has private addresses: {said}" in capsys.readouterr().err
-    with pytest.raises(RefusedError, match=said.split(":", maxsplit=1)[0]):
+    assert f"the stack is deployed, but its private API is not reachable: {expected}" in capsys.readouterr().err
+    with pytest.raises(RefusedError, match=expected.split(":", maxsplit=1)[0]):
         connect.connect(engine)
 
 
@@ -101,12 +107,12 @@ def test_upgrade_checks_run_through_azure(
         (tmp_path / name).write_text(json.dumps({"exitCode": 0, "logs": text}))
     select_file = 'case "$*" in */version*) f=version;; */metrics*grep*) f=metrics;; *) f=list;; esac'
     az_calls = az(f"{select_file}; cat {tmp_path}/$f")
-    monkeypatch.setattr(upgrade, "set_version", lambda *_: pytest.fail("went on"))
-    with pytest.raises(RefusedError, match=r"stack dev-aks stays with 1\.35"):
+    monkeypatch.setattr(upgrade, "set_version", lambda *_: pytest.fail("the upgrade continued"))
+    with pytest.raises(RefusedError, match=r"stack dev-aks was not changed and still runs 1\.35"):
         upgrade.upgrade_managed(engine, "1.36")
     assert any("kubectl get poddisruptionbudgets --all-namespaces --output=json" in call for call in az_calls())
     (tmp_path / "list").write_text(json.dumps({"exitCode": 0, "logs": '{"items": [{"meta'}))
-    with pytest.raises(RefusedError, match="Azure cut its answer short"):
+    with pytest.raises(RefusedError, match="Azure truncated the output"):
         upgrade.upgrade_managed(engine, "1.36")
 
 
@@ -119,7 +125,9 @@ def test_new_cluster_blocks_pod_access_to_node_identities(engine: Any, az: Az, t
     assert "--command kubectl apply --filename=typed.json" in az_calls()[0]
     sent = json.loads((tmp_path / "sent").read_text())
     assert sent["spec"]["egressDeny"] == [{"toCIDR": ["169.254.169.254/32"]}]
-    assert sent["spec"]["enableDefaultDeny"] == {"egress": False, "ingress": False}, "else pods reach nothing"
+    assert sent["spec"]["enableDefaultDeny"] == {"egress": False, "ingress": False}, (
+        "default deny would block all pod traffic"
+    )
     assert sent == yaml.safe_load((ROOT / "docs/managed.md").read_text().split("```yaml")[1].split("```")[0])
 
 
@@ -129,4 +137,4 @@ def test_failure_to_apply_the_network_policy_is_reported(
     az(answer(1, "Forbidden"))
     engine.made.clear()
     assert up.up(engine) == 0
-    assert "pods can use their nodes' identities" in capsys.readouterr().err
+    assert "could not block pods from using their nodes' identities" in capsys.readouterr().err

@@ -40,9 +40,9 @@ def test_stack_file_takes_precedence_over_the_environment() -> None:
 
 
 def test_incomplete_service_principal_error_names_the_missing_setting() -> None:
-    with pytest.raises(RefusedError, match=r"need ARM_TENANT_ID, or azure-native:tenantId"):
+    with pytest.raises(RefusedError, match=r"Set ARM_TENANT_ID or azure-native:tenantId"):
         credentials.find(credentials.setting_lookup({"clientSecret": "s"}, {}))
-    with pytest.raises(RefusedError, match=r"ARM_OIDC_TOKEN, or a job that may have `id-token: write`"):
+    with pytest.raises(RefusedError, match=r"ARM_OIDC_TOKEN, or give the GitHub job the permission `id-token: write`"):
         credentials.find(credentials.setting_lookup({"useOidc": "true"}, APPLICATION))
 
 

@@ -70,7 +70,7 @@ def subscription(monkeypatch: pytest.MonkeyPatch) -> Iterator[Subscription]:
             self.end_headers()
             self.wfile.write(payload)
 
-        do_GET = do_POST = do_DELETE = handle_any  # noqa: N815 - names of the protocol
+        do_GET = do_POST = do_DELETE = handle_any  # noqa: N815 - names required by http.server
 
         def log_message(self, *_: Any) -> None: ...
 

@@ -61,27 +61,27 @@ def test_ready_project_has_no_problems_and_gets_a_cost_estimate(ready: Project) 
     facts = said(findings, Kind.FACT)
     assert facts[:2] == [
         f"project {NAME} in {REGION}, as user:ann@example.com",
-        "Kubernetes 1.35.2-gke.1, of GKE's channel STABLE",
+        "Kubernetes 1.35.2-gke.1 from GKE's STABLE channel",
     ]
-    assert any(line.startswith("a month costs about US$ 594, by Google's price list of ") for line in facts)
+    assert any(line.startswith("estimated cost: US$ 594 per month, based on Google's price list of ") for line in facts)
 
 
 @pytest.mark.parametrize(
-    ("where", "answer", "says"),
+    ("where", "answer", "expected"),
     [
-        (f"GET cloudbilling{HOME}/billingInfo", {}, "has no billing account: link one at https://console"),
+        (f"GET cloudbilling{HOME}/billingInfo", {}, "has no billing account. Link one at https://console"),
         (RIGHTS, {"permissions": ALL[3:]}, "--role roles/cloudkms.admin --member user:ann@"),
         (f"GET {COMPUTE}", {"quotas": quotas(NETWORKS=2, CPUS_ALL_REGIONS=64)}, "networks (NETWORKS): the stack"),
-        (f"GET {COMPUTE}", {"quotas": quotas(NETWORKS=5, CPUS_ALL_REGIONS=9)}, "_REGIONS): the stack takes 18"),
+        (f"GET {COMPUTE}", {"quotas": quotas(NETWORKS=5, CPUS_ALL_REGIONS=9)}, "_REGIONS): the stack needs 18"),
         (
             f"GET {COMPUTE}/regions/{REGION}",
             {"quotas": quotas(CPUS=24, N2D_CPUS=8, SSD_TOTAL_GB=500)},
-            "vCPUs (N2D_CPUS): the stack takes 12, others have 2, and the quota is 8; ask for 18 or more at https://",
+            "vCPUs (N2D_CPUS): the stack needs 12, other resources use 2, and the quota is 8. Request at least 18 at https://",
         ),
         (
             TYPES,
             {"items": {f"zones/{ZONES[0]}": {"machineTypes": [{"name": "n2d-standard-4", "guestCpus": 4}]}}},
-            f"{ZONES[1]}, {ZONES[2]} has no n2d-standard-4; set kube-ha:nodes.type to a type",
+            f"{ZONES[1]}, {ZONES[2]} does not offer n2d-standard-4. Set kube-ha:nodes.type to a type",
         ),
         (
             SERVICES,
@@ -90,10 +90,10 @@ def test_ready_project_has_no_problems_and_gets_a_cost_estimate(ready: Project) 
         ),
     ],
 )  # fmt: skip
-def test_each_problem_is_reported_with_its_fix(ready: Project, where: str, answer: Any, says: str) -> None:
+def test_each_problem_is_reported_with_its_fix(ready: Project, where: str, answer: Any, expected: str) -> None:
     ready.answers[where] = answer
     lines = said(found(), Kind.PROBLEM)
-    assert any(says in line for line in lines), lines
+    assert any(expected in line for line in lines), lines
 
 
 def test_quota_too_low_only_for_an_upgrade_is_a_note(ready: Project) -> None:
@@ -101,8 +101,8 @@ def test_quota_too_low_only_for_an_upgrade_is_a_note(ready: Project) -> None:
     findings = found()
     assert not said(findings, Kind.PROBLEM)
     (line,) = (text for text in said(findings, Kind.NOTE) if "SSD" in text)
-    assert line.startswith("`up` works, but an upgrade of the nodes takes 50 more for some minutes.")
-    assert "the stack takes 240, others have 2, and the quota is 250; ask for 292 or more" in line
+    assert line.startswith("the quota is enough to deploy, but a node upgrade needs 50 more for a few minutes.")
+    assert "the stack needs 240, other resources use 2, and the quota is 250. Request at least 292" in line
 
 
 def test_resources_of_the_stack_are_not_counted_twice(ready: Project) -> None:
@@ -113,7 +113,7 @@ def test_resources_of_the_stack_are_not_counted_twice(ready: Project) -> None:
     assert not said(found(), Kind.PROBLEM)
     cluster["resourceLabels"] = {"kube-ha-cluster": "small-gke"}
     (line,) = said(found(), Kind.PROBLEM)
-    assert "the stack takes 12, others have 12, and the quota is 16" in line
+    assert "the stack needs 12, other resources use 12, and the quota is 16" in line
 
 
 def test_worker_groups_are_checked_with_their_own_types_and_zones(ready: Project) -> None:
@@ -124,20 +124,18 @@ def test_worker_groups_are_checked_with_their_own_types_and_zones(ready: Project
     ready.answers[f"GET {COMPUTE}/regions/{REGION}"] = {"quotas": quotas(N2D_CPUS=64, N2_CPUS=64, SSD_TOTAL_GB=500)}
     findings = found(**workers(ZONES[1], "n2-standard-8"))
     assert not said(findings, Kind.PROBLEM)
-    assert any(
-        "while all groups of workers are at their largest: GB of SSD" in text for text in said(findings, Kind.NOTE)
-    )
+    assert any("with all worker groups at their maximum size: GB of SSD" in text for text in said(findings, Kind.NOTE))
     (line,) = said(found(**workers(ZONES[2], "n2-standard-8")), Kind.PROBLEM)
-    assert line.startswith(f"{ZONES[2]} has no n2-standard-8; set kube-ha:workers[1].types to a type")
+    assert line.startswith(f"{ZONES[2]} does not offer n2-standard-8. Set kube-ha:workers[1].types to a type")
 
 
 def test_kubernetes_version_must_be_available_in_the_region(ready: Project) -> None:
     assert not said(found(kubernetesVersion="1.34"), Kind.PROBLEM)
     (line,) = said(found(kubernetesVersion="1.37"), Kind.PROBLEM)
-    assert "GKE has no Kubernetes 1.37 in its channel STABLE in europe-west1; set kube-ha:kubernetesVersion to" in line
-    assert "one of 1.34, 1.35, or leave it out" in line
+    assert "GKE does not offer Kubernetes 1.37 in the STABLE channel in europe-west1" in line
+    assert "Set kube-ha:kubernetesVersion to one of 1.34, 1.35, or remove the setting" in line
     ready.answers[CLUSTERS] = {"clusters": [{"resourceLabels": {"kube-ha-cluster": "prod-gke"}}]}
-    assert not said(found(kubernetesVersion="1.33"), Kind.PROBLEM), "a cluster that is there keeps its own"
+    assert not said(found(kubernetesVersion="1.33"), Kind.PROBLEM), "an existing cluster keeps its version"
 
 
 def test_unreadable_quotas_are_only_a_note(ready: Project) -> None:
@@ -145,23 +143,20 @@ def test_unreadable_quotas_are_only_a_note(ready: Project) -> None:
     findings = found()
     assert not said(findings, Kind.PROBLEM)
     (line,) = (text for text in said(findings, Kind.NOTE) if "quotas" in text)
-    assert (
-        line
-        == "types of machines and quotas: not checked (GET compute projects/shop-1234: this API is not switched on)"
-    )
+    assert line == "machine types and quotas: not checked (GET compute projects/shop-1234: this API is not enabled)"
 
 
 def test_inaccessible_project_is_a_problem(ready: Project) -> None:
     ready.answers[f"GET cloudresourcemanager{HOME}"] = (403, refused("The caller does not have permission"))
     (line,) = said(found(), Kind.PROBLEM)
-    assert line.startswith(f"project {NAME} is not there, or user:ann@example.com may not see it")
+    assert line.startswith(f"project {NAME} does not exist, or user:ann@example.com has no access to it")
 
 
 def test_missing_credentials_report_the_fix_and_the_cost_estimate(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(check, "Google", Mock(side_effect=RefusedError("no credentials for Google Cloud: log in")))
+    monkeypatch.setattr(check, "Google", Mock(side_effect=RefusedError("no Google Cloud credentials found")))
     findings = found()
-    assert said(findings, Kind.PROBLEM) == ["no credentials for Google Cloud: log in"]
-    assert any(text.text.startswith("a month costs about US$ ") for text in findings)
+    assert said(findings, Kind.PROBLEM) == ["no Google Cloud credentials found"]
+    assert any(text.text.startswith("estimated cost: US$ ") for text in findings)
 
 
 def test_missing_auth_plugin_is_reported_with_the_install_command(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -216,9 +211,9 @@ def test_suitable_existing_network_has_no_problems_and_no_nat_cost(shared: Proje
 
 
 @pytest.mark.parametrize(
-    ("where", "answer", "says"),
+    ("where", "answer", "expected"),
     [
-        (f"GET {REGIONAL}/subnetworks/gke", (404, refused("gone")), f"privateSubnets.nodes: there is no {NODES}"),
+        (f"GET {REGIONAL}/subnetworks/gke", (404, refused("gone")), f"privateSubnets.nodes: {NODES} not found"),
         (f"POST {REGIONAL}/subnetworks/gke/testIamPermissions", {}, "ann@example.com lacks compute.subnetworks.use"),
         (USABLE, {}, "service-42@container-engine-robot.iam.gserviceaccount.com"),
         (
@@ -233,16 +228,16 @@ def test_suitable_existing_network_has_no_problems_and_no_nat_cost(shared: Proje
                     {"subnetwork": NODES, "secondaryIpRanges": [{"rangeName": "pods", "status": "IN_USE_SERVICE"}]}
                 ]
             },
-            "existing.podRange: pods is taken by another cluster (IN_USE_SERVICE); name another range",
+            "existing.podRange: pods is in use by another cluster (IN_USE_SERVICE). Choose another range",
         ),
     ],
 )
-def test_unusable_existing_network_is_a_problem(shared: Project, where: str, answer: Any, says: str) -> None:
+def test_unusable_existing_network_is_a_problem(shared: Project, where: str, answer: Any, expected: str) -> None:
     shared.answers[where] = answer
     (problem,) = said(found(network=EXISTING), Kind.PROBLEM)
-    assert says in problem
+    assert expected in problem
 
 
 def test_network_without_cloud_nat_gets_a_note(shared: Project) -> None:
     shared.answers[f"GET {REGIONAL}/routers"] = {}
-    assert any(f"no Cloud NAT serves {NODES}" in line for line in said(found(network=EXISTING), Kind.NOTE))
+    assert any(f"{NODES} has no Cloud NAT" in line for line in said(found(network=EXISTING), Kind.NOTE))

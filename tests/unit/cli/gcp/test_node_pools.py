@@ -66,6 +66,6 @@ def test_outdated_node_pools_are_upgraded_one_at_a_time(stack: Any, project: Pro
 )
 def test_failed_node_pool_stops_the_upgrade(answer: dict[str, Any], stack: Any, project: Project) -> None:
     project.answers |= answer
-    with pytest.raises(RefusedError, match=r"no room.*To go on: make upgrade STACK=s TO=1\.36"):
+    with pytest.raises(RefusedError, match=r"no room.*To resume, run `kube-ha upgrade --stack s --to 1\.36"):
         upgrade.upgrade(stack, "1.36")
     assert [request for request, _ in project.asked].count(UPDATE) == 1

@@ -64,7 +64,7 @@ def test_second_down_ignores_a_deleted_plan_and_removes_firewall_rules(project: 
     assert [request for request, _ in project.asked if "DELETE" in request] == [f"DELETE {FIREWALLS}/k8s-fw-1"]
     project.asked.clear()
     protections.disable(google, [*remaining, of("container/cluster:Cluster")])
-    assert [request for request, _ in project.asked] == [BACKUPS], "a cluster that is there removes its own"
+    assert [request for request, _ in project.asked] == [BACKUPS], "an existing cluster removes its own firewall rules"
 
 
 def test_locked_backup_stops_the_destroy(project: Project, google: Google) -> None:
@@ -73,7 +73,7 @@ def test_locked_backup_stops_the_destroy(project: Project, google: Google) -> No
         BACKUPS: {"backups": [{"name": name}]},
         f"DELETE gkebackup/v1/{name}": (400, refused("Backup is locked until 2027")),
     }
-    with pytest.raises(RefusedError, match="Backup is locked until 2027; `make down` again goes on from here"):
+    with pytest.raises(RefusedError, match=r"Backup is locked until 2027\. To resume, run the same command again"):
         protections.disable(google, [of("gkebackup/backupPlan:BackupPlan", id=PLAN)])
 
 
@@ -90,7 +90,7 @@ def test_retained_resources_are_listed_with_delete_commands() -> None:
     )
     assert f"backup-plans delete far --location=europe-west4 --project={NAME}`" in plan
     assert f"`gcloud kms keys versions destroy <version> --key={key}`" in retained_key
-    assert ring.startswith("key ring r: Google deletes none")
+    assert ring.startswith("key ring r: Google does not delete key rings")
 
 
 def test_sweep_deactivates_backup_plans_and_lists_disks(project: Project, google: Google) -> None:

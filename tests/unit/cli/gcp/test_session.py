@@ -41,28 +41,28 @@ def test_access_token_wins_over_a_key_and_allows_impersonation(monkeypatch: pyte
 
 
 @pytest.mark.parametrize(
-    ("said", "error", "says"),
+    ("config", "error", "expected"),
     [
-        ({}, None, "no project of Google Cloud is named"),
-        ({"project": NAME}, DefaultCredentialsError("none"), "no credentials for Google Cloud: log in"),
+        ({}, None, "no Google Cloud project is selected"),
+        ({"project": NAME}, DefaultCredentialsError("none"), "no Google Cloud credentials found. Log in"),
         (
             {"project": NAME},
             RefreshError("invalid_grant"),
-            r"has expired or is refused \(invalid_grant\): `gcloud auth",
+            r"has expired or was rejected \(invalid_grant\)\. Run `gcloud auth",
         ),
-        ({"project": NAME, "credentials": "{"}, None, "neither a key file's path nor its JSON"),
-        ({"project": NAME, "credentials": "gone.json"}, None, "neither a key file's path nor its JSON"),
+        ({"project": NAME, "credentials": "{"}, None, "the path of a key file, or its JSON content"),
+        ({"project": NAME, "credentials": "gone.json"}, None, "the path of a key file, or its JSON content"),
     ],
 )
 def test_project_and_credential_errors_include_the_fix(
-    said: dict[str, str], error: Exception | None, says: str, monkeypatch: pytest.MonkeyPatch
+    config: dict[str, str], error: Exception | None, expected: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(google.auth, "default", Mock(side_effect=error or AssertionError))
-    with pytest.raises(RefusedError, match=says):
-        Google(REGION, said)
+    with pytest.raises(RefusedError, match=expected):
+        Google(REGION, config)
 
 
 def test_expired_token_error_includes_the_login_command(project: Project, google: Google) -> None:
     project.answers[f"GET cloudresourcemanager/v1/projects/{NAME}"] = (401, {"error": {"message": "expired"}})
-    with pytest.raises(RefusedError, match="they have expired: `gcloud auth application-default login`"):
+    with pytest.raises(RefusedError, match=r"have expired\. Run `gcloud auth application-default login`"):
         google.request("cloudresourcemanager", google.project_path)
