@@ -1,4 +1,4 @@
-# Thin on purpose: what a stack is told, `python -m kube_ha` tells it, from the table in kube_ha/commands.py.
+# Targets for development. Each kube-ha command is also a target, which forwards to the command line.
 
 PYTHON  ?= python3
 VENV    := .venv
@@ -8,21 +8,21 @@ stamp    = $(VENV)/.$(1)-$(shell cat $(2) | cksum | cut -d ' ' -f 1)
 INPUTS  := requirements.lock $(wildcard kube_ha/old_names.py)
 SYNCED  := $(call stamp,synced,$(INPUTS))
 DEVELOP := $(call stamp,develop,$(INPUTS) requirements-dev.lock)
-# A module that says nothing when it is interrupted: those of others end in a traceback.
+# Runs a third-party module so that Ctrl-C prints no traceback.
 SILENT  := $(PY) -c 'import runpy, signal, sys; signal.signal(signal.SIGINT, signal.SIG_DFL); del sys.argv[0]; runpy.run_module(sys.argv[0], run_name="__main__", alter_sys=True)'
 WITH    := eval "$$($(PY) -m kube_ha.toolchain env)" &&
 ROOT    := $(filter 0,$(shell id -u))
 
-COMMANDS := up preview upgrade check drift cis down \
-	kubeconfig connect worker balancer add-ons \
-	monitor monitoring \
-	snapshot snapshots prove fetch-snapshot restore changes undelete \
-	rotate-authorities rotate-keys recovery-keys adopt-keys \
-	machines console kill cut heal \
-	drill drill-reference drill-controls bench rehearse \
-	tools cloud-tools outdated env
+COMMANDS := check preview up status logs upgrade drift cis down \
+	kubeconfig connect worker balancer add-ons monitor monitoring \
+	snapshot snapshots verify-snapshot fetch-snapshot restore changes undelete \
+	rotate-cas rotate-keys recovery-keys adopt-keys \
+	machines console kill cut heal purge \
+	faults drill drill-reference drill-controls bench emulate \
+	env tools cloud-tools outdated \
+	prove rotate-authorities rehearse
 
-# Python keeps what it compiled, also where a container's image says otherwise: a cloud's SDK takes it seconds each time.
+# Container images often turn off the bytecode cache. Without it, importing a cloud SDK takes seconds each time.
 unexport PYTHONDONTWRITEBYTECODE
 
 # Under sudo, nothing in the clone may end up belonging to root: the user goes on working in it without sudo.
@@ -32,28 +32,31 @@ export UV_LINK_MODE := copy
 HAND_OVER := trap 'chown -hR --reference=. $(VENV) 2>/dev/null' EXIT;
 endif
 
-# An environment without a working Python or pip is made again, whatever its stamps say.
+# An environment without a working Python or pip is recreated, regardless of its stamps.
 ifeq ($(shell $(VENV)/bin/python -B -c 'import pip; print(1)' 2>/dev/null),)
 .PHONY: $(SYNCED) $(DEVELOP)
 endif
 
-# uv trusts only the CAs that it brings: that of a company's proxy is in the system's store.
+# By default uv trusts only its bundled CAs. The CA of a corporate proxy is in the system's store.
 export UV_SYSTEM_CERTS ?= true
 
 .DEFAULT_GOAL := help
-.PHONY: help $(COMMANDS) test test-unit test-integration test-e2e test-long test-fast test-machines machines-alone campaign lint format
+.PHONY: help environment dev-environment docs $(COMMANDS) test test-unit test-integration test-e2e test-long test-fast test-machines machines-alone campaign lint format
 
-help: ## this list
-	@$(PYTHON) -m kube_ha --make help
-	@awk -F ':.*## ' 'BEGIN {print "\ndevelopment"} /^[a-z0-9-]+:.*## / {printf "  make %-20s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
-	@echo; echo 'STACK=local unless you say another: $(patsubst stacks/Pulumi.%.yaml,%,$(wildcard stacks/Pulumi.*.yaml))'
+help: ## show this list
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-20s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@printf '\nTo work with clusters, run bin/kube-ha --help. Its commands are also targets, as in make up STACK=prod-aws:\n\n'
+	@echo $(COMMANDS) | fold -s -w 100 | sed 's/^/  /'
 
-# What its user gives reaches it through the environment, where make puts the variables that are typed.
+environment: $(SYNCED) ## create .venv for bin/kube-ha
+dev-environment: $(DEVELOP) ## also install the libraries of the tests
+
+# make passes its command-line variables in the environment. KUBE_HA_TYPED lists their names.
 $(COMMANDS): export KUBE_HA_TYPED := $(foreach name,$(.VARIABLES),$(if $(findstring command,$(origin $(name))),$(name)))
 $(COMMANDS): $(SYNCED)
 	@$(PY) -m kube_ha --make $@
 
-bench rehearse $(if $(REHEARSAL),env): $(DEVELOP)
+bench emulate rehearse $(if $(REHEARSAL)$(EMULATED),env): $(DEVELOP)
 
 # The four tiers of tests are the folders of tests/ (docs/development.md). No test runs twice.
 PYTEST  := $(PY) -m pytest $(if $(CI),--durations=15 --durations-min=5) $(PYTEST_ARGS)
@@ -107,14 +110,20 @@ lint: $(DEVELOP) ## ruff and mypy
 	@$(PY) -m ruff format --check .
 	@echo 'types …' >&2 && $(PY) -m mypy .
 
-format: $(DEVELOP) ## let ruff rewrite what it can
+docs: $(DEVELOP) ## regenerate the reference pages
+	@$(PY) -m kube_ha.components.generate
+	@$(PY) -m kube_ha.commands.reference > docs/commands.md
+	@$(PY) -m kube_ha.policy.documentation > docs/policies.md
+	@$(PY) -m kube_ha.control_plane.availability_documentation > docs/levers.md
+
+format: $(DEVELOP) ## format the code and apply safe lint fixes
 	@$(PY) -m ruff check --fix .
 	@$(PY) -m ruff format .
 
 # `make up` checks the host before the first download. Later runs leave that to the command itself.
 # A Python without tomllib is too old, which the next line reports.
 $(SYNCED):
-	@$(if $(filter up,$(MAKECMDGOALS)),if $(PYTHON) -c 'import tomllib' 2>/dev/null; then $(PYTHON) -m kube_ha.local.host_check; fi)
+	@$(if $(filter up,$(MAKECMDGOALS))$(CHECK_HOST),if $(PYTHON) -c 'import tomllib' 2>/dev/null; then $(PYTHON) -m kube_ha.local.host_check; fi)
 	@$(HAND_OVER) $(PYTHON) -I kube_ha/toolchain/python_environment.py $(VENV)
 	@$(HAND_OVER) $(SILENT) pip install --quiet --disable-pip-version-check --require-hashes -r kube_ha/toolchain/uv.txt
 	@$(HAND_OVER) echo 'Python environment …' >&2 && $(SILENT) uv pip sync --quiet --require-hashes --python $(PY) requirements.lock

@@ -4,11 +4,9 @@ import re
 from pathlib import Path
 from typing import Final
 
-from kube_ha.commands import COMMANDS
-
 PACKAGE: Final = Path(__file__).parent
 FILE: Final = "Pulumi.yaml"
-IN_A_CLONE: Final = re.compile(rf"\bmake (?:-s )?(?=(?:{'|'.join(COMMANDS)})\b)")
+NOT_ON_PATH: Final = re.compile(r"(sudo |\$\()kube-ha ")
 
 
 def is_installed(package: Path = PACKAGE) -> bool:
@@ -32,5 +30,5 @@ def shipped_path(name: str, package: Path = PACKAGE) -> Path:
 
 
 def adapt_commands(message: str, package: Path = PACKAGE) -> str:
-    """Replace `make COMMAND` with `kube-ha COMMAND` in a message if kube-ha is an installed package."""
-    return IN_A_CLONE.sub("kube-ha ", message) if is_installed(package) else message
+    """In a clone, write `bin/kube-ha` where PATH does not have the program: under sudo, and before `env` has run."""
+    return message if is_installed(package) else NOT_ON_PATH.sub(r"\1bin/kube-ha ", message)

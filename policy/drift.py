@@ -30,7 +30,7 @@ def main(stack: str, folder: Path = REPOSITORY) -> int:
         print(f"stack {stack}: cannot read the resources:\n{error.stdout}{error.stderr}", file=sys.stderr)
         return 2
     except FileNotFoundError:
-        print('pulumi is not on PATH. Use `kube-ha drift`, or run eval "$(make -s env)" first', file=sys.stderr)
+        print('pulumi is not on PATH. Use `kube-ha drift`, or run eval "$(kube-ha env)" first', file=sys.stderr)
         return 2
     changed_steps = steps(json.loads(line) for line in events.splitlines() if line.startswith("{"))
     changes = differences(changed_steps)

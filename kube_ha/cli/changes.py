@@ -16,7 +16,7 @@ from kube_ha.node.agent.backup.change_store import BrokenSegmentError
 from kube_ha.node.etcd.changes import Change
 from kube_ha.node.etcd.snapshots import RequestKind
 from kube_ha.node.kubernetes.stored import Name, is_kind, last_manager, parse_key
-from kube_ha.toolchain.progress import console, print_table, step
+from kube_ha.toolchain.progress import console, print_json, print_table, step
 
 NOISY_RESOURCES: Final = frozenset(
     {"leases", "masterleases", "peerserverleases", "events", "endpoints", "endpointslices", "ranges"}
@@ -34,6 +34,7 @@ class ChangesOptions:
     kind: str = ""
     object: str = ""
     """Object to show diffs for, as kind/name or kind/namespace/name."""
+    as_json: bool = False
 
     def matches(self, name: Name) -> bool:
         if self.namespace and self.namespace != (name.name if name.resource == "namespaces" else name.namespace):
@@ -58,6 +59,12 @@ class Row:
         repeats = f"{self.times} times until {format_time(self.last)}" if self.times > 1 else ""
         return format_time(self.first), self.action, str(self.name), ", ".join(self.authors), repeats
 
+    def to_json(self) -> dict[str, object]:
+        return {
+            "object": str(self.name), "action": self.action, "first": self.first, "last": self.last,
+            "count": self.times, "authors": list(self.authors),
+        }  # fmt: skip
+
 
 def print_changes(storage: ClusterStorage, options: ChangesOptions) -> int:
     """Print the changes, oldest first.
@@ -77,7 +84,9 @@ def print_changes(storage: ClusterStorage, options: ChangesOptions) -> int:
         table_rows = build_rows(history.since(begin), options, load_audit_trail(storage, begin))
     except BrokenSegmentError as error:
         raise RefusedError(f"{error}. To see the changes after this point, pass a later time to --since") from None
-    if table_rows:
+    if options.as_json:
+        print_json([row.to_json() for row in table_rows])
+    elif table_rows:
         print_table((), (row.cells for row in table_rows))
     else:
         console.print("no matching changes")
@@ -141,6 +150,8 @@ def print_diffs(storage: ClusterStorage, history: History, options: ChangesOptio
     ]
     if not matching:
         console.print(f"{options.object} has no changes in this period")
+        if options.as_json:
+            print_json([])
         return 0
     shown = matching[-MAX_DIFFS:]
     # The first diff also needs the revision before the first change.
@@ -160,9 +171,19 @@ def print_diffs(storage: ClusterStorage, history: History, options: ChangesOptio
             namespace=namespace, object=f"{resource}/{name}",
         )  # fmt: skip
     if len(matching) > len(shown):
-        print(f"{len(matching) - len(shown)} earlier changes are not shown")
-    for change, text in zip(shown, response.report, strict=True):
-        user = author(trail, stored_name, change)
+        console.print(f"{len(matching) - len(shown)} earlier changes are not shown")
+    diffs = [
+        (change, author(trail, stored_name, change), text) for change, text in zip(shown, response.report, strict=True)
+    ]
+    if options.as_json:
+        print_json(
+            [
+                {"time": change.time, "action": verb(change), "author": user, "diff": text}
+                for change, user, text in diffs
+            ]
+        )
+        return 0
+    for change, user, text in diffs:
         print(f"{format_time(change.time)}  {verb(change)}{user and f' by {user}'}")
         print("".join(f"    {line}\n" for line in text.splitlines()), end="")
     return 0

@@ -9,10 +9,10 @@ from kube_ha.cli.finding import Finding, Kind, note
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.registry import Cloud
 from kube_ha.settings.stack import Settings
-from kube_ha.toolchain.progress import console, print_info, step
+from kube_ha.toolchain.progress import console, print_info, print_json, step
 
 
-def check(engine: Engine) -> int:
+def check(engine: Engine, *, as_json: bool = False) -> int:
     """Print all findings. Return 1 if any finding is a problem, otherwise 0.
 
     Raises:
@@ -23,7 +23,8 @@ def check(engine: Engine) -> int:
     if settings.cloud is Cloud.LOCAL and not has_own_balancer:
         raise RefusedError(f"stack {engine.stack} is local: there is no cloud account to check")
     findings = [] if settings.cloud is Cloud.LOCAL else account_findings(engine, settings)
-    return print_findings(engine.stack, [*findings, *(balancer_findings(engine, settings) if has_own_balancer else ())])
+    findings += balancer_findings(engine, settings) if has_own_balancer else []
+    return print_findings(engine.stack, findings, as_json=as_json)
 
 
 def require_usable_account(engine: Engine) -> None:
@@ -51,9 +52,12 @@ def balancer_findings(engine: Engine, settings: Settings) -> list[Finding]:
         )
 
 
-def print_findings(stack: str, findings: list[Finding]) -> int:
+def print_findings(stack: str, findings: list[Finding], *, as_json: bool = False) -> int:
     """Print one line per finding. Return 1 if any finding is a problem, otherwise 0."""
-    console.print(f"stack {stack}:")
-    for finding in findings:
-        print_info(f"  {finding}")
+    if as_json:
+        print_json([{"kind": finding.kind.name.lower(), "text": finding.text.strip()} for finding in findings])
+    else:
+        console.print(f"stack {stack}:")
+        for finding in findings:
+            print_info(f"  {finding}")
     return int(any(finding.kind is Kind.PROBLEM for finding in findings))

@@ -11,7 +11,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.stack_state import Resource, control_plane_inputs
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.etcd.record import Keys
-from kube_ha.toolchain.progress import print_table, step
+from kube_ha.toolchain.progress import print_json, print_table, step
 from kube_ha.waiting import wait_until
 
 STALE_SECONDS: Final = 7200.0
@@ -21,8 +21,8 @@ WAIT_SECONDS: Final = 180.0
 PAUSE_SECONDS: Final = 2.0
 
 
-def run(engine: Engine) -> int:
-    return print_results(open_storage(engine), machine_names(engine.resources()))
+def run(engine: Engine, *, as_json: bool = False) -> int:
+    return print_results(open_storage(engine), machine_names(engine.resources()), as_json=as_json)
 
 
 def machine_names(resources: Sequence[Resource]) -> set[str]:
@@ -30,7 +30,7 @@ def machine_names(resources: Sequence[Resource]) -> set[str]:
     return {machine["name"] for role in ("masters", "members") for machine in declaration.get(role, ())}
 
 
-def print_results(storage: ClusterStorage, expected: Collection[str] = ()) -> int:
+def print_results(storage: ClusterStorage, expected: Collection[str] = (), *, as_json: bool = False) -> int:
     """Print the result of every check. Return 1 if a check fails that is not a documented exception, otherwise 0.
 
     Wait for the `expected` machines first, because right after an update some have not reported their settings yet.
@@ -54,6 +54,9 @@ def print_results(storage: ClusterStorage, expected: Collection[str] = ()) -> in
         pass_text = "pass" if any(map(check.applies_to, machines.values())) else "pass: not applicable"
         result = f"exception: {check.reason}" if check.reason else f"FAIL: {failure}" if failure else pass_text
         rows.append((check.number, check.title, str(check.rule or "manual check"), result))
+    if as_json:
+        print_json([dict(zip(("number", "title", "inspected", "result"), row, strict=True)) for row in rows])
+        return 1 if failures else 0
     print_table(("", "check", "inspected", "result"), rows)
     exceptions = sum(bool(check.reason) for check in CHECKS)
     passed = len(CHECKS) - exceptions - failures

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from kube_ha.cli.kubectl import Kubectl
     from kube_ha.cli.object_store import Store
     from kube_ha.cli.stack_state import Resource
+    from kube_ha.cli.status.model import Instance, ManagedPart
     from kube_ha.settings.stack import Settings
 
 
@@ -29,6 +30,18 @@ class CloudCommands:
     def store(self, engine: Engine) -> Store | None:
         """Return the bucket of a self-managed control plane, or None if the state has none."""
         return None
+
+    def instances(self, engine: Engine) -> list[Instance]:
+        """Return the machines of a self-managed cluster, including its workers."""
+        raise RefusedError("this cloud cannot list its machines")
+
+    def console(self, engine: Engine, instance: Instance) -> str:
+        """Return the end of a machine's console output."""
+        raise RefusedError("this cloud cannot read the console of a machine")
+
+    def managed_parts(self, engine: Engine) -> list[ManagedPart]:
+        """Return the state of a managed control plane and of its node pools."""
+        return []
 
     def reserved_addresses(self, engine: Engine, settings: Settings) -> Mapping[str, str]:
         """Return the fixed address of each control plane node."""

@@ -29,6 +29,10 @@ class Kubectl:
         result: dict[str, Any] = json.loads(self.run("get", *arguments, "--output=json"))
         return result
 
+    def get_raw(self, path: str) -> dict[str, Any]:
+        result: dict[str, Any] = json.loads(self.run("get", f"--raw={path}"))
+        return result
+
     def create(self, manifest: dict[str, Any]) -> None:
         self.run("create", "--filename=-", typed=json.dumps(manifest))
 

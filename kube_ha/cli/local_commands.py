@@ -1,15 +1,22 @@
 """Command behavior that is specific to the local cloud."""
 
 from collections.abc import Mapping
+from pathlib import Path
 
 from kube_ha.cli.cloud_commands import CloudCommands
 from kube_ha.cli.engine import Engine, EngineError
+from kube_ha.cli.local_machines import GROUP
 from kube_ha.cli.object_store import LocalStore, Store
+from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.stack_state import outputs_of
+from kube_ha.cli.status.model import Instance
 from kube_ha.components.local.self_managed import addresses
 from kube_ha.local.provider import ownership
 from kube_ha.local.provider.bucket_client import BucketClient
-from kube_ha.local.provider.client import Client
+from kube_ha.local.provider.client import Client, CloudRefusalError, UnreachableError
+from kube_ha.local.provider.progress import describe_status
+from kube_ha.local.provider.specs import WORKER
+from kube_ha.local.provider.view import MachineView
 from kube_ha.settings.stack import Settings
 
 
@@ -25,5 +32,34 @@ class LocalCommands(CloudCommands):
             raise EngineError(str(error)) from None
         return LocalStore(BucketClient(client, engine.stack, bucket["name"]))
 
+    def instances(self, engine: Engine) -> list[Instance]:
+        return [to_instance(view) for view in machine_views(engine)]
+
+    def console(self, engine: Engine, instance: Instance) -> str:
+        network = next(view.network for view in machine_views(engine) if view.machine == instance.machine)
+        file = Path(Client().console(network, instance.machine, 0)["file"])
+        return file.read_text(errors="replace") if file.exists() else ""
+
     def reserved_addresses(self, engine: Engine, settings: Settings) -> Mapping[str, str]:
         return addresses.plan(settings.network.cidr, settings.topology).machines
+
+
+def machine_views(engine: Engine) -> list[MachineView]:
+    """Return the machines in the cluster's network. A user's own program can have several clusters in one stack."""
+    networks = [resource["inputs"]["network"] for resource in engine.resources() if resource["type"] == GROUP]
+    client = Client()
+    try:
+        return client.machines(stack=engine.stack, network=networks[0]) if networks and client.has_state else []
+    except (CloudRefusalError, UnreachableError) as error:
+        raise RefusedError(str(error)) from None
+
+
+def to_instance(view: MachineView) -> Instance:
+    if view.cuts:
+        problem = "cut off from the network until you run `kube-ha heal`"
+    elif view.init_pid is None:
+        problem = "not running"
+    else:
+        problem = "" if view.ready else describe_status(view)
+    outdated = view.template not in ("", view.desired_template) and (view.role != WORKER or view.rolling)
+    return Instance(view.instance, view.machine, view.role, view.zone, outdated, problem, ready=not problem)

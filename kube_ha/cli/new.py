@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import yaml
 
-from kube_ha.places import FILE, PACKAGE, is_installed, shipped_path
+from kube_ha.places import FILE, PACKAGE, shipped_path
 from kube_ha.toolchain.progress import console, print_error, print_info
 
 PROGRAM: Final = '''\
@@ -111,9 +111,3 @@ def requirement(stack: str) -> str:
         return f"{name}=={package.version}"
     version = origin.get("vcs_info")
     return f"{name} @ " + (f"{version['vcs']}+{origin['url']}@{version['commit_id']}" if version else origin["url"])
-
-
-if __name__ == "__main__":
-    if not is_installed():
-        sys.exit("kube-ha new is not needed in a clone, which already has all stacks. Run `kube-ha --help`")
-    sys.exit(main(sys.argv[1:], Path.cwd()))

@@ -12,7 +12,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.node.agent.cloud import ConflictError, NotFoundError
 from kube_ha.node.etcd.snapshots import Proof, Request, RequestKind, Response, Snapshot, SnapshotKeys
-from kube_ha.toolchain.progress import console, print_table
+from kube_ha.toolchain.progress import console, print_json, print_table
 
 POLL_SECONDS = 0.5
 TIMEOUT_SECONDS = {
@@ -43,10 +43,10 @@ def verify(storage: ClusterStorage, name: str | None) -> int:
     return 0 if proof.proven else 1
 
 
-def print_snapshots(storage: ClusterStorage) -> int:
+def print_snapshots(storage: ClusterStorage, *, as_json: bool = False) -> int:
     snapshot_store = SnapshotStore(storage.store, storage.uid)
     catalogue = snapshot_store.catalogue()
-    if not catalogue.snapshots:
+    if not catalogue.snapshots and not as_json:
         console.print("there are no snapshots yet. Take one with `kube-ha snapshot`")
         return 0
     now = time.time()
@@ -56,6 +56,14 @@ def print_snapshots(storage: ClusterStorage) -> int:
         for snapshot in catalogue.snapshots
         if snapshot.name in catalogue.proofs
     }
+    if as_json:
+        print_json(
+            [
+                json_entry(snapshot_store, snapshot, catalogue.sizes[snapshot.name], proofs.get(snapshot.name))
+                for snapshot in catalogue.snapshots
+            ]
+        )
+        return 0
     rows = (
         table_row(snapshot_store, snapshot, catalogue.sizes[snapshot.name], proofs.get(snapshot.name), now)
         for snapshot in catalogue.snapshots
@@ -64,14 +72,32 @@ def print_snapshots(storage: ClusterStorage) -> int:
     return 0
 
 
+def json_entry(snapshot_store: SnapshotStore, snapshot: Snapshot, size: int, proof: Proof | None) -> dict[str, Any]:
+    reason, locked_until = reason_and_lock(snapshot_store, snapshot)
+    return {
+        "name": snapshot.name,
+        "time": snapshot.time,
+        "bytes": size,
+        "revision": snapshot.revision,
+        "reason": reason,
+        "locked_until": locked_until or None,
+        "restore_test": proof and {"time": proof.time, "passed": proof.proven, "message": proof.message},
+    }
+
+
+def reason_and_lock(snapshot_store: SnapshotStore, snapshot: Snapshot) -> tuple[str, float]:
+    """Return why a snapshot was taken, and the Unix time until which it cannot be deleted."""
+    try:
+        metadata = snapshot_store.metadata(snapshot.name)
+    except BrokenSnapshotError as error:
+        return f"broken: {error}", 0
+    return metadata.reason.value, metadata.retain_until
+
+
 def table_row(
     snapshot_store: SnapshotStore, snapshot: Snapshot, size: int, proof: Proof | None, now: float
 ) -> tuple[str, ...]:
-    try:
-        metadata = snapshot_store.metadata(snapshot.name)
-        reason, lock = metadata.reason.value, metadata.retain_until
-    except BrokenSnapshotError as error:
-        reason, lock = f"broken: {error}", 0
+    reason, lock = reason_and_lock(snapshot_store, snapshot)
     locked = f"{format_duration(lock - now)} more" if lock > now else "no"
     return (
         snapshot.name,

@@ -32,9 +32,9 @@ Try next:
   eval "$(kube-ha env)"
   export KUBECONFIG={kubeconfig}
   kubectl get pods --all-namespaces
-  {cli} machines{stack}
+  {cli} status{stack}
   {cli} kill master-1{stack}         the machine is replaced automatically
-  {cli} cut --zone zone-a{stack}     then: {cli} heal{stack}
+  {cli} cut zone-a{stack}            then: {cli} heal{stack}
   {cli} drill{stack}
   {cli} down{stack}"""
 CLOUD_NEXT = """\

@@ -52,7 +52,7 @@ def refuse_mock_providers(settings: Settings) -> None:
     if mocks and not substitutes_allowed(settings):
         raise SettingsError(
             f"PULUMI_HOME={pulumi_home()} has mock providers ({', '.join(mocks)}), which must not generate"
-            " the keys of a cloud stack. Use `kube-ha up`, or a shell in which you have not run `make env`."
+            " the keys of a cloud stack. Use `kube-ha up`, or a shell in which you have not run `kube-ha env`."
             f" To accept them, set `{NAMESPACE}:{substitutes.SETTING}: true`"
         )
 

@@ -30,8 +30,8 @@ def variables(
     With `mocks=False`, the engine uses the official plugins even if the clone has mock providers.
     """
     state(repository).mkdir(mode=0o700, exist_ok=True)
-    # A clone's Pulumi.yaml gives the path of the local provider. An installed package needs the provider on PATH.
-    tool_dirs = [str(cache.bin_dir()), *([str(Path(sys.prefix) / "bin")] if is_installed() else [])]
+    # The second directory has `kube-ha` itself and, in an installed package, the local provider.
+    tool_dirs = [str(cache.bin_dir()), str((Path(sys.prefix) if is_installed() else repository) / "bin")]
     if (user_tools_dir := sudo.user_tools(repository)).is_dir():
         tool_dirs.append(str(user_tools_dir))
     other_dirs = [folder for folder in environ.get("PATH", "").split(os.pathsep) if folder and folder not in tool_dirs]

@@ -1,6 +1,7 @@
 """Show the progress of long steps: a spinner on a terminal, plain lines in logs, or a program's own display."""
 
 import contextvars
+import json
 import sys
 import threading
 import time
@@ -75,6 +76,10 @@ def print_table(columns: Sequence[str | Column], rows: Iterable[Sequence[str]], 
     for row in rows:
         table.add_row(*row)
     Console(width=None if sys.stdout.isatty() else log_width, highlight=False, markup=False).print(table)
+
+
+def print_json(value: object) -> None:
+    print(json.dumps(value, indent=2))
 
 
 def update_progress(progress_text: str) -> None:

@@ -64,15 +64,21 @@ class RemoteKubectl(Kubectl):
             file.write_text(typed)
             return self.cluster.run(command.replace("--filename=-", f"--filename={file.name}"), "--file", str(file))
 
+    def get_raw(self, path: str) -> dict[str, Any]:
+        return self._parse(self.run("get", f"--raw={path}"), path)
+
     def get(self, *arguments: str) -> dict[str, Any]:
-        output = self.run("get", *arguments, "--output=json")
+        return self._parse(self.run("get", *arguments, "--output=json"), arguments[0])
+
+    @staticmethod
+    def _parse(output: str, subject: str) -> dict[str, Any]:
         try:
             parsed: dict[str, Any] = json.loads(
                 "\n".join(line for line in output.splitlines() if not line.startswith("Warning:"))
             )
         except ValueError:
             raise RefusedError(
-                f"kubectl get {arguments[0]}: Azure truncated the output. Run this command from the cluster's"
+                f"kubectl get {subject}: Azure truncated the output. Run this command from the cluster's"
                 " network, through a VPN or a bastion host"
             ) from None
         return parsed

@@ -5,12 +5,13 @@ from contextlib import AbstractContextManager
 
 from kube_ha.cli import configuration
 from kube_ha.cli import kubeconfig as kubeconfigs
-from kube_ha.cli.azure import check, command_invoke, protections, session
+from kube_ha.cli.azure import check, command_invoke, protections, session, status
 from kube_ha.cli.cloud_commands import CloudCommands
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.stack_state import Resource
+from kube_ha.cli.status.model import ManagedPart
 from kube_ha.settings.stack import Settings
 
 
@@ -26,6 +27,9 @@ class AzureCommands(CloudCommands):
 
     def remote_kubectl(self, engine: Engine) -> AbstractContextManager[Kubectl]:
         return command_invoke.admin_kubectl(engine)
+
+    def managed_parts(self, engine: Engine) -> list[ManagedPart]:
+        return list(status.managed_parts(session.for_stack(engine), engine.resources()))
 
     def unlock(self, engine: Engine, resources: Sequence[Resource]) -> list[str]:
         protections.disable(session.for_stack(engine), resources)

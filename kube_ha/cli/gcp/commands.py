@@ -6,8 +6,9 @@ from kube_ha.cli import configuration
 from kube_ha.cli.cloud_commands import CloudCommands
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
-from kube_ha.cli.gcp import check, leftovers, node_pools, protections, session
+from kube_ha.cli.gcp import check, leftovers, node_pools, protections, session, status
 from kube_ha.cli.stack_state import Resource
+from kube_ha.cli.status.model import ManagedPart
 from kube_ha.settings.stack import Settings
 
 
@@ -17,6 +18,9 @@ class GcpCommands(CloudCommands):
 
     def finish_upgrade(self, engine: Engine, version: str) -> None:
         node_pools.upgrade_all(engine, version)
+
+    def managed_parts(self, engine: Engine) -> list[ManagedPart]:
+        return list(status.managed_parts(session.for_stack(engine), engine.cluster))
 
     def unlock(self, engine: Engine, resources: Sequence[Resource]) -> list[str]:
         protections.disable(session.for_stack(engine), resources)

@@ -5,7 +5,6 @@ import sys
 from collections.abc import Iterator
 from importlib.util import find_spec
 
-from kube_ha.commands import STACK
 from kube_ha.local.host_check import problems, report
 from kube_ha.places import find_project
 from kube_ha.toolchain import python_environment
@@ -18,6 +17,6 @@ def python_problems() -> Iterator[problems.Problem]:
 
 
 if __name__ == "__main__":
-    (stack,) = STACK.words(os.environ)
+    stack = os.environ.get("STACK") or "local"
     is_local = "local" in problems.setting_values(report.read_stack_file(stack), "cloud")
     sys.exit(int(is_local and not report.check_host(stack, python_problems())))

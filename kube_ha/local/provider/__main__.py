@@ -1,4 +1,4 @@
-"""Entry point of the provider plugin and of `python -m kube_ha.local.provider <command>`."""
+"""Entry point of the provider plugin and its supervisor. Other arguments run the `kube-ha` command of that name."""
 
 import sys
 from pathlib import Path
@@ -15,9 +15,20 @@ def main() -> None:
     from kube_ha.toolchain import interruption  # noqa: PLC0415 - sys.path must be set first
 
     interruption.install_interrupt_hook()
-    from kube_ha.local.provider.command_line import main as run  # noqa: PLC0415 - as above
+    if sys.argv[1:] == ["supervise"]:
+        return supervise()
+    from kube_ha.commands import running  # noqa: PLC0415 - as above
 
-    return run()
+    sys.exit(running.run(sys.argv[1:] or ["--help"], prepare=False))
+
+
+def supervise() -> None:
+    from kube_ha.local.provider import client, supervisor  # noqa: PLC0415 - sys.path must be set first
+
+    try:
+        supervisor.main(client.root())
+    except supervisor.AlreadyRunningError as error:
+        sys.exit(str(error))
 
 
 def plugin() -> None:

@@ -101,7 +101,7 @@ def _already_exists_message(resource: Resource, other: Resource) -> str:
         )
     return (
         f"{message}. Choose another name, or delete the local resources of stack {stack!r} with"
-        f" `.venv/bin/python -m kube_ha.local.provider purge --stack {stack}`"
+        f" `kube-ha purge --stack {stack}`"
     )
 
 

@@ -48,7 +48,7 @@ def check_ownership(root: Path, stack: str, own_backend: str, *, known: bool = T
         raise OwnershipError(
             f"stack {stack} on this host is not in this clone's state, so another clone created it. To delete"
             f" it, run `kube-ha down --stack {stack}` in that clone. If that clone no longer exists, run"
-            f" `.venv/bin/python -m kube_ha.local.provider purge --stack {stack}`"
+            f" `kube-ha purge --stack {stack}`"
         )
 
 

@@ -20,6 +20,7 @@ from kube_ha.node.agent.cloud import Cloud, CloudError, Instance
 from kube_ha.node.agent.clouds import connect
 from kube_ha.node.agent.health.rolling import Rolling
 from kube_ha.node.agent.loop import Loop
+from kube_ha.node.agent.machine.heartbeat import HeartbeatWriter
 from kube_ha.node.agent.machine.identity import complete, load_instance
 from kube_ha.node.agent.machine.status import Reporter, serve
 from kube_ha.node.agent.step import Context, Paths, Step
@@ -87,6 +88,7 @@ def find_step(steps: Sequence[Step], name: str) -> Step:
 def run_forever(context: Context, steps: Sequence[Step]) -> None:
     reporter = Reporter(context)
     serve(context, reporter)
+    HeartbeatWriter(context, reporter).start()
     loop = Loop(context, steps, reporter)
     # Imported modules are never freed, so the garbage collector can skip them.
     gc.freeze()

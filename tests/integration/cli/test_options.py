@@ -1,4 +1,4 @@
-"""What is typed is refused by its name before anything is asked of a stack, or read as it was meant."""
+"""Paths, times and interrupts on the command line."""
 
 import io
 import signal
@@ -8,28 +8,29 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.cli import __main__ as command_line
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.refused import RefusedError
+from kube_ha.commands import UsageError, backups, base, running
 
 
-def test_a_file_in_a_folder_that_is_not_there_is_named_as_it_was_typed(tmp_path: Path) -> None:
-    assert command_line.new(tmp_path / "snap.db") == tmp_path / "snap.db"
-    with pytest.raises(RefusedError, match=r"FILE=backups/snap\.db: there is no folder backups; make it first"):
-        command_line.new(Path("backups/snap.db"))
+def test_a_file_in_a_missing_directory_is_refused(tmp_path: Path) -> None:
+    assert base.writable(tmp_path / "snap.db") == tmp_path / "snap.db"
+    with pytest.raises(UsageError, match=r"--file backups/snap\.db: the directory backups does not exist"):
+        base.writable(Path("backups/snap.db"))
 
 
-def test_a_tilde_that_the_shell_left_is_the_home_folder() -> None:
-    """zsh and sh do not expand it in `FILE=~/keys.json`."""
-    parse = command_line.parser().parse_args
+def test_a_tilde_that_the_shell_did_not_expand_is_the_home_directory() -> None:
+    def parse(*words: str) -> dict:
+        return running.parse(words)[1].arguments
+
     for name in ("recovery-keys", "fetch-snapshot", "adopt-keys"):
-        assert parse([name, "local", "~/a"]).file == Path.home() / "a"
-    assert parse(["restore", "local", "--from", "~/a"]).source == Path.home() / "a"
-    assert parse(["monitoring", "local", "~/a"]).folder == Path.home() / "a"
-    assert parse(["adopt-keys", "local", "~keys.json"]).file == Path("~keys.json")
+        assert parse(name, "--file=~/a")["file"] == Path.home() / "a"
+    assert parse("restore", "--from=~/a")["source"] == Path.home() / "a"
+    assert parse("monitoring", "--folder=~/a")["folder"] == Path.home() / "a"
+    assert parse("adopt-keys", "--file=~keys.json")["file"] == Path("~keys.json")
 
 
-def test_ctrl_d_at_a_question_is_no(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ctrl_d_at_a_question_means_no(monkeypatch: pytest.MonkeyPatch) -> None:
     ended = io.StringIO()
     monkeypatch.setattr(ended, "isatty", lambda: True)
     monkeypatch.setattr(sys, "stdin", ended)
@@ -37,11 +38,13 @@ def test_ctrl_d_at_a_question_is_no(monkeypatch: pytest.MonkeyPatch) -> None:
         confirm("local", "restore it")
 
 
-def test_a_time_is_repeated_as_it_was_read(capsys: pytest.CaptureFixture[str]) -> None:
-    assert command_line.moment("18.12.2025 10:00 UTC") == "2025-12-18T10:00:00+00:00"
-    assert "AT=18.12.2025 10:00 UTC: Thursday 2025-12-18 10:00:00+00:00" in capsys.readouterr().err
-    with pytest.raises(RefusedError, match=r"AT=01/02/2025 10:00: 2025-01-02 or 2025-02-01\?"):
-        command_line.moment("01/02/2025 10:00")
+def test_the_parsed_time_is_printed(capsys: pytest.CaptureFixture[str]) -> None:
+    assert backups.parse_at("18.12.2025 10:00 UTC") == "2025-12-18T10:00:00+00:00"
+    assert "--at 18.12.2025 10:00 UTC: Thursday 2025-12-18 10:00:00+00:00" in capsys.readouterr().err
+    with pytest.raises(
+        UsageError, match=r"--at 01/02/2025 10:00: the date is ambiguous. Write 2025-01-02 or 2025-02-01"
+    ):
+        backups.parse_at("01/02/2025 10:00")
 
 
 def test_ctrl_c_ends_a_command_in_one_line(tmp_path: Path) -> None:
@@ -50,6 +53,6 @@ def test_ctrl_c_ends_a_command_in_one_line(tmp_path: Path) -> None:
         assert process.stdout is not None
         process.stdout.readline()
         process.send_signal(signal.SIGINT)
-        _, said = process.communicate(timeout=60)
-    assert said.split() == [b"interrupted"]
+        _, stderr = process.communicate(timeout=60)
+    assert stderr.split() == [b"interrupted"]
     assert process.returncode == -signal.SIGINT

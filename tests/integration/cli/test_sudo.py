@@ -10,6 +10,7 @@ import pytest
 
 from kube_ha import __main__ as program
 from kube_ha import sudo
+from kube_ha.cli import down
 from kube_ha.toolchain.environment import REPOSITORY
 from kube_ha.toolchain.image import stage
 
@@ -70,6 +71,7 @@ def test_a_command_for_roots_local_stack_asks_for_sudo(stack, refused, monkeypat
     )
     monkeypatch.setattr(os, "geteuid", lambda: USER[0])
     monkeypatch.setattr(sys, "argv", ["kube-ha", "down", stack])
-    monkeypatch.setattr(program, "replace", lambda *_: 0)
-    assert program.main() == (program.REFUSED if refused else 0)
+    monkeypatch.setattr(sys, "excepthook", sys.excepthook)
+    monkeypatch.setattr(down, "down", lambda _: 0)
+    assert program.main() == (2 if refused else 0)
     assert ("run this command with sudo" in capsys.readouterr().err) == refused

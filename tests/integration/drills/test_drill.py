@@ -9,12 +9,12 @@ import pytest
 
 from kube_ha.drills import drill as drill_module
 from kube_ha.drills import record, store
-from kube_ha.drills.__main__ import _write_reports
 from kube_ha.drills.api import ApiError
 from kube_ha.drills.cluster import UnhealthyError, UnreadyError
 from kube_ha.drills.drill import Drill, DrillResult
 from kube_ha.drills.fault import Fault
 from kube_ha.drills.judge import Verdict, judge
+from kube_ha.drills.operations import _write_reports
 from kube_ha.drills.probe import NAMESPACE
 from kube_ha.drills.thresholds import slo_limits
 from tests.support.drills.fake_api import FakeApi

@@ -62,8 +62,8 @@ def test_the_only_cluster_needs_no_name():
     ("clusters", "wanted", "message"),
     [
         ([], "", "has no kube-ha control plane"),
-        (["shop", "staging"], "", "has the clusters shop, staging. Choose one: add CLUSTER=shop"),
-        (["shop"], "sho", "CLUSTER=sho: stack prod has no such cluster; it has shop"),
+        (["shop", "staging"], "", "has several clusters: shop, staging. Choose one, for example --cluster shop"),
+        (["shop"], "sho", "--cluster sho: not found in stack prod. Available clusters: shop"),
     ],
 )
 def test_an_unclear_cluster_is_refused(clusters, wanted, message):
@@ -91,21 +91,25 @@ def test_a_project_of_stack_files_is_told_from_a_program_of_the_users(tmp_path, 
 @pytest.mark.parametrize(
     ("versions", "action", "next_step"),
     [
-        ((OLD, OLD), "judge", "It takes and tests a snapshot first"),
-        ((NEW, OLD), "await_first", f"gives {NEW} to the remaining machines"),
-        ((NEW, NEW), "await_machines", f"every machine of shop has Kubernetes {NEW}"),
+        ((OLD, OLD), "check_self_managed", "The update first takes and verifies a snapshot"),
+        ((NEW, OLD), "await_first_step", f"moves the remaining machines to {NEW}"),
+        ((NEW, NEW), "await_machines", f"all machines of shop run Kubernetes {NEW}"),
     ],
 )
 def test_an_upgrade_checks_or_waits_and_names_the_next_step(versions, action, next_step, monkeypatch, capsys):
     control_plane, workers = versions
-    told = DesiredVersions(
+    desired = DesiredVersions(
         {"kubernetesVersion": control_plane}, {"kubernetesVersion": control_plane, "workersVersion": workers}
     )
     done = []
-    monkeypatch.setattr(DesiredVersions, "from_state", lambda _: told)
+    monkeypatch.setattr(DesiredVersions, "from_state", lambda _: desired)
     monkeypatch.setattr(upgrade, "validate_version", lambda _, to: to)
     monkeypatch.setattr(upgrade, "read_node_versions", lambda *_: NodeVersions.from_nodes([]))
-    for module, name in ((upgrade, "judge"), (component_upgrade, "await_first"), (component_upgrade, "await_machines")):
+    for module, name in (
+        (upgrade, "check_self_managed"),
+        (component_upgrade, "await_first_step"),
+        (component_upgrade, "await_machines"),
+    ):
         monkeypatch.setattr(module, name, lambda *_, name=name: done.append(name))
 
     assert component_upgrade.run(SimpleNamespace(stack="prod", cluster="shop"), NEW) == 0
@@ -115,4 +119,4 @@ def test_an_upgrade_checks_or_waits_and_names_the_next_step(versions, action, ne
 
 def test_a_stack_file_refuses_another_clusters_name(capsys):
     assert main(["restore", "local", "--cluster", "shop"]) == 1
-    assert "CLUSTER=shop: a stack file has one cluster" in capsys.readouterr().err
+    assert "--cluster shop: a stack file has only one cluster" in capsys.readouterr().err

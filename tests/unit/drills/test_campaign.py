@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.drills import __main__ as main
-from kube_ha.drills import store
+from kube_ha.commands import running
+from kube_ha.drills import operations, store
+from kube_ha.drills.__main__ import translate
 from kube_ha.drills.cluster import UnhealthyError, UnreadyError
 from kube_ha.drills.conditions import Conditions
 from kube_ha.drills.drill import DrillResult, Trace
@@ -157,25 +158,27 @@ def refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Capt
     """
 
     def output(command: Callable[..., None], stub: Stub, *faults: str, repeat: int = 1) -> str:
-        monkeypatch.setattr("kube_ha.drills.__main__.drill_session", lambda *_: nullcontext(campaign(stub)))
+        monkeypatch.setattr("kube_ha.drills.operations.drill_session", lambda *_: nullcontext(campaign(stub)))
         monkeypatch.setattr("kube_ha.drills.pages._figure", lambda *_: ("", ""))
         with pytest.raises(SystemExit) as exit_info:
             command(kubeconfig=tmp_path, fault=faults, repeat=repeat, output=tmp_path / "out")
-        assert exit_info.value.code == main.EXIT_INCONCLUSIVE
+        assert exit_info.value.code == operations.EXIT_INCONCLUSIVE
         return capsys.readouterr().out
 
     return output
 
 
 def test_ctrl_c_keeps_and_judges_finished_runs(refused: Refused, tmp_path: Path) -> None:
-    assert "finished runs are kept" in refused(main.run, Stub(run(), KeyboardInterrupt()), "master-kill", repeat=2)
+    assert "finished runs are kept" in refused(
+        operations.run, Stub(run(), KeyboardInterrupt()), "master-kill", repeat=2
+    )
     assert (tmp_path / "out/report.html").exists()
     assert len(store.load(tmp_path / "out")["master-kill"]) == 1
 
 
 def test_interrupted_comparison_prints_finished_runs(refused: Refused) -> None:
     stub = Stub(run(((10.0, 10.5),)), run(((10.0, 19.0),)), KeyboardInterrupt())
-    assert "19.9" in refused(main.reference, stub, "master-kill", repeat=2)
+    assert "19.9" in refused(operations.reference, stub, "master-kill", repeat=2)
 
 
 def test_further_signals_are_ignored_during_cleanup(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -201,34 +204,32 @@ def test_unsupported_or_unknown_named_fault_is_refused_before_any_run(
     fault: str, message: str, refused: Refused, tmp_path: Path
 ) -> None:
     stub = Stub()
-    assert message in refused(main.run, stub, "master-kill", fault)
+    assert message in refused(operations.run, stub, "master-kill", fault)
     assert stub.drilled == []
     assert list(tmp_path.iterdir()) == []
 
 
 def test_abandoned_fault_is_named_and_makes_the_result_inconclusive(refused: Refused) -> None:
-    output = refused(main.run, Stub(run(), InjectionError("no")), "master-kill", "apiserver-killed")
+    output = refused(operations.run, Stub(run(), InjectionError("no")), "master-kill", "apiserver-killed")
     assert "fewer than 1 valid runs of: apiserver-killed" in output
 
 
 def test_no_report_is_written_without_runs(refused: Refused, tmp_path: Path) -> None:
-    assert "no drill was run" in refused(main.run, Stub(InjectionError("no")), "master-kill")
+    assert "no drill was run" in refused(operations.run, Stub(InjectionError("no")), "master-kill")
     assert not list(tmp_path.rglob("report*"))
 
 
 @pytest.mark.parametrize("option", ["--repeat", "--times"])
 def test_count_below_one_is_refused(option: str, capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(SystemExit) as exit_info:
-        main.app(["run", "--kubeconfig", "k", option, "0"])
-    assert exit_info.value.code == main.EXIT_INCONCLUSIVE
+    assert running.run(translate(["run", "--kubeconfig", "k", option, "0"]), prepare=False) == 2
     assert "Must be >= 1" in capsys.readouterr().err.replace("\n", " ")
 
 
 @pytest.mark.parametrize(
     ("ask", "message"),
     [
-        (main.report_again, "no finished drill found in"),
-        (lambda here: main.kube_burner(here / "load.yaml", here / "made"), "load.yaml: "),
+        (operations.report_again, "no finished drill found in"),
+        (lambda here: operations.kube_burner(here / "load.yaml", here / "made"), "load.yaml: "),
     ],
 )
 def test_missing_results_or_load_file_gives_a_short_error(
@@ -236,6 +237,6 @@ def test_missing_results_or_load_file_gives_a_short_error(
 ) -> None:
     with pytest.raises(SystemExit) as exit_info:
         ask(tmp_path)
-    assert exit_info.value.code == main.EXIT_INCONCLUSIVE
+    assert exit_info.value.code == operations.EXIT_INCONCLUSIVE
     assert message in capsys.readouterr().out
     assert list(tmp_path.iterdir()) == []

@@ -5,7 +5,7 @@ import io
 import pytest
 from rich.console import Console
 
-from kube_ha.drills.__main__ import WIDTH
+from kube_ha.drills.operations import WIDTH
 from kube_ha.drills.summary import summarize
 from kube_ha.drills.table import table
 from tests.unit.drills.test_judge import FAULT, FLOOR, run

@@ -14,7 +14,6 @@ from hypothesis import strategies as st
 
 from kube_ha.cli import changes, etcd_file
 from kube_ha.cli.refused import RefusedError
-from kube_ha.commands import OFF, ON, YES, WordsError
 from kube_ha.drills import http2, record
 from kube_ha.node.agent.base import sock_diag
 from kube_ha.node.agent.etcd import defragmentation, grpc
@@ -63,13 +62,6 @@ def test_an_endpoint_is_refused_or_has_a_port_and_reads_as_itself(text: str) -> 
         return
     assert 0 < int(found.partition(":")[2]) < 2**16
     assert load_balancer.host_and_port(found) == found
-
-
-@quick
-@given(st.text(max_size=5) | st.sampled_from([*ON, *OFF]))
-def test_nothing_but_a_yes_is_a_yes(text: str) -> None:
-    with suppress(WordsError):
-        assert bool(list(YES.words({"YES": text}))) is (text in ("1", "yes", "true"))
 
 
 @quick

@@ -1,0 +1,45 @@
+"""`kube-ha logs`: prints an agent's log from the machine's console, which needs neither the API nor the agent."""
+
+import re
+from typing import Final
+
+from kube_ha.cli import cloud_commands
+from kube_ha.cli.engine import Engine
+from kube_ha.cli.object_store import open_storage
+from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.status.assess import declared_machines, find_instance, is_managed
+from kube_ha.cli.status.collect import read_heartbeats, record_error
+from kube_ha.cli.status.model import Observations
+from kube_ha.cli.upgrade_state import DesiredVersions
+from kube_ha.toolchain.progress import print_info
+
+AGENT_LINE: Final = re.compile(r"kube-ha [\w -]+: .*")
+"""An agent's line may follow unfinished output of another program, such as a login prompt."""
+CONTROL_CODES: Final = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|[\x00-\x08\x0b-\x1f\x7f]")
+
+
+def print_log(engine: Engine, machine: str, lines: int) -> int:
+    """Print the last lines. `machine` is a machine name or an instance ID."""
+    declaration = DesiredVersions.from_state(engine).declaration
+    if is_managed(declaration):
+        raise RefusedError(
+            f"stack {engine.stack} has a managed control plane, which runs no kube-ha agent. Its logs are in the"
+            " cloud's logging service"
+        )
+    cloud = cloud_commands.for_cloud(declaration["cloud"])
+    instances = cloud.instances(engine)
+    observed = Observations(engine.stack, 0, declaration, instances=instances)
+    declared = declared_machines(declaration)
+    if machine in declared and not find_instance(observed, machine):
+        with record_error(observed, "bucket"):
+            observed.heartbeats = read_heartbeats(open_storage(engine), [machine])
+    instance = find_instance(observed, machine) or next((entry for entry in instances if entry.id == machine), None)
+    if instance is None:
+        names = ", ".join(entry.machine or f"{entry.id} ({entry.role})" for entry in instances[:20]) or "none"
+        raise RefusedError(f"stack {engine.stack} has no instance for {machine}. Its instances are: {names}")
+    console = CONTROL_CODES.sub("", cloud.console(engine, instance))
+    if not (log := AGENT_LINE.findall(console)):
+        print_info(f"the console of {machine} has no agent output, so all of it is shown. Workers run no agent")
+    for line in (log or console.splitlines())[-lines:]:
+        print(line)
+    return 0

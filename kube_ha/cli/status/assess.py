@@ -1,0 +1,207 @@
+"""Decides whether a cluster is healthy, and what to do about each problem. Does no I/O."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from kube_ha.cli.status.model import Instance, Issue, MachineStatus, Observations, Report
+from kube_ha.components.registry import Management
+from kube_ha.node.agent.cloud import OUTAGES
+from kube_ha.node.agent.kubernetes import nodes
+from kube_ha.node.boot.machine import Role
+from kube_ha.node.heartbeat import STALE_SECONDS, Heartbeat
+
+WORKER: Final = "worker"
+MAX_NAMES: Final = 5
+
+READ_LOG: Final = "Read the agent's log: `kube-ha logs {machine} --stack {stack}`"
+LIST_PODS: Final = "Check `kubectl get pods --namespace kube-system`"
+RETEST: Final = "Run `kube-ha snapshot --stack {stack}`, then `kube-ha verify-snapshot --stack {stack}`"
+CHECK_LINK: Final = "Check the network traffic of {machine} and its bandwidth limit"
+NEXT_STEPS: Final = {
+    "aggregated-apis": "Restore the API's Service, or delete the APIService with kubectl",
+    "changes-proof": "Run `kube-ha snapshot --stack {stack}`, so that later times can be restored",
+    "clock": "Repair time synchronization on {machine}",
+    "disk": "Free disk space on {machine}, or give it a larger disk",
+    "disk-speed": "Check what else writes to the disk of {machine}, and the disk's IOPS limit",
+    "dns": LIST_PODS,
+    "kube-proxy": LIST_PODS,
+    "leaders": "Check `kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations` for a dead webhook",
+    "link-speed": CHECK_LINK,
+    "many-crds": "Stop the client that creates them. The audit log names it",
+    "many-events": "Stop the client that creates them: `kubectl get --raw '/api/v1/events?limit=100'`",
+    "many-namespaces": "Stop the client that creates them. The audit log names it",
+    "proof": RETEST,
+}
+"""Next step by the subject of an agent's warning. For other subjects it is `READ_LOG`."""
+
+
+def assess(observed: Observations) -> Report:
+    managed = is_managed(observed.declaration)
+    machines = [] if managed else list(machine_statuses(observed))
+    current = [machine.name for machine in machines if current_heartbeat(observed, machine.name)]
+    heartbeats = {name: observed.heartbeats[name] for name in current}
+    workers = [node for node in observed.nodes if managed or not nodes.has_agent(node)]
+    problems = [*cluster_problems(observed, machines), *agent_issues(observed.stack, heartbeats, outages=True)]
+    outdated_workers = [
+        instance.machine or instance.id
+        for instance in observed.instances or ()
+        if instance.role == WORKER and instance.outdated
+    ]
+    return Report(
+        stack=observed.stack,
+        time=observed.time,
+        healthy=not problems,
+        api_reachable=not observed.api_error,
+        machines=machines,
+        managed_parts=observed.parts,
+        etcd_members=0 if managed else len(observed.declaration["members"]),
+        workers=len(workers),
+        ready_workers=sum(map(nodes.ready, workers)),
+        worker_versions=sorted(version.removeprefix("v") for version in nodes.versions(workers)),
+        snapshot=observed.snapshot,
+        restore_test=observed.proof,
+        certificate_expiry=min(filter(None, (beat.certificate_expiry for beat in heartbeats.values())), default=None),
+        updating=[
+            *(machine.name for machine in machines if machine.outdated),
+            *outdated_workers,
+            *(part.name for part in observed.parts if part.updating),
+        ],
+        problems=problems,
+        warnings=[*agent_issues(observed.stack, heartbeats, outages=False), *other_warnings(observed, heartbeats)],
+    )
+
+
+def is_managed(declaration: Mapping[str, Any]) -> bool:
+    return declaration.get("controlPlane") == Management.MANAGED
+
+
+def declared_machines(declaration: Mapping[str, Any]) -> dict[str, tuple[str, str]]:
+    """Return the role and zone of each control plane node and etcd member, by name."""
+    machines = {entry["name"]: (str(Role.MASTER), entry["zone"]) for entry in declaration["masters"]}
+    for entry in declaration["members"]:
+        machines.setdefault(entry["name"], (str(Role.MEMBER), entry["zone"]))
+    return machines
+
+
+def find_instance(observed: Observations, machine: str) -> Instance | None:
+    """Return a machine's instance. While the cloud lists an old and a new instance, prefer the one without problems."""
+    reported = observed.heartbeats[machine].instance if machine in observed.heartbeats else None
+    matches = [
+        instance for instance in observed.instances or () if machine == instance.machine or reported == instance.id
+    ]
+    return min(matches, key=lambda instance: bool(instance.problem), default=None)
+
+
+def current_heartbeat(observed: Observations, machine: str) -> Heartbeat | None:
+    """Return a machine's heartbeat, unless it is old or comes from an instance that has since been replaced."""
+    beat, instance = observed.heartbeats.get(machine), find_instance(observed, machine)
+    if beat is None or observed.time - beat.time > STALE_SECONDS:
+        return None
+    return beat if observed.instances is None or (instance and instance.id == beat.instance) else None
+
+
+def machine_statuses(observed: Observations) -> Iterator[MachineStatus]:
+    machines = declared_machines(observed.declaration)
+    matched = {find_instance(observed, name) for name in machines}
+    # Load balancers are not declared by name, and a cloud may not know the name of an instance that is starting.
+    for extra in observed.instances or ():
+        if extra not in matched and extra.role != WORKER:
+            machines.setdefault(extra.machine or extra.id, (extra.role, extra.zone))
+    by_name = {nodes.name(node): node for node in observed.nodes}
+    by_id = {instance.id: instance for instance in observed.instances or ()}
+    for name, (role, zone) in machines.items():
+        instance = find_instance(observed, name) or by_id.get(name)
+        beat, node = current_heartbeat(observed, name), by_name.get(name)
+        problem = machine_problem(instance, beat, node, cloud_known=observed.instances is not None)
+        member = beat.etcd if beat and not (instance and instance.problem) else None
+        yield MachineStatus(
+            name=name,
+            role=role,
+            zone=instance.zone if instance else zone,
+            healthy=not problem,
+            state=problem or "ready",
+            kubernetes_version=beat.kubernetes_version if beat else nodes.version(node)[1:] if node else "",
+            etcd_version=member.version if member else "",
+            etcd_role="" if not member else "leader" if member.leader else "learner" if member.learner else "follower",
+            outdated=bool(instance and instance.outdated),
+        )
+
+
+def machine_problem(
+    instance: Instance | None, beat: Heartbeat | None, node: nodes.Node | None, *, cloud_known: bool
+) -> str:
+    """Return why a machine is unhealthy, or "". The most current evidence comes first."""
+    if instance is None and cloud_known:
+        return "has no instance"
+    if instance and (instance.problem or instance.ready):
+        return instance.problem
+    if node and not nodes.ready(node) and not nodes.lacks_network(node):
+        return f"Node is not Ready: {nodes.why_not_ready(node)}"
+    if beat:
+        return "" if beat.ready else f"{beat.phase}: {beat.message}"
+    # Agents of releases before 0.3.0 write no heartbeat.
+    return "" if node else "the agent is not reporting"
+
+
+def cluster_problems(observed: Observations, machines: Sequence[MachineStatus]) -> Iterator[Issue]:
+    stack = observed.stack
+    if observed.api_error:
+        yield Issue(
+            f"the API is unreachable from this workstation: {observed.api_error}",
+            "If nothing else is wrong, check your network path and credentials",
+        )
+    members = {entry["name"] for entry in observed.declaration.get("members", ())}
+    running = [machine for machine in machines if machine.name in members and (machine.healthy or machine.etcd_role)]
+    if machines and observed.api_error and not observed.errors and len(running) <= len(members) // 2:
+        yield Issue(
+            f"etcd has no quorum: {len(running)} of {len(members)} members are running",
+            "Wait for the machines, which return with their disks. If most disks are lost, run"
+            f" `kube-ha restore --stack {stack} --dry-run`",
+        )
+    for machine in machines:
+        if not machine.healthy:
+            yield Issue(f"{machine.name}: {machine.state}", READ_LOG.format(machine=machine.name, stack=stack))
+    for part in observed.parts:
+        if part.problem:
+            yield Issue(f"{part.name}: {part.problem}", "See the cluster's page in the cloud's console")
+
+
+def agent_issues(stack: str, heartbeats: Mapping[str, Heartbeat], *, outages: bool) -> Iterator[Issue]:
+    """Yield the agents' warnings that are outages, or the others. Identical warnings are merged."""
+    reporters: dict[tuple[str, str], list[str]] = {}
+    for machine, beat in heartbeats.items():
+        for subject, message in beat.warnings.items():
+            if (subject in OUTAGES) is outages:
+                reporters.setdefault((subject, message), []).append(machine)
+    for (subject, message), machines in reporters.items():
+        next_step = NEXT_STEPS.get(subject, READ_LOG).format(machine=machines[0], stack=stack)
+        yield Issue(f"{', '.join(machines)}: {message}", next_step)
+
+
+def other_warnings(observed: Observations, heartbeats: Mapping[str, Heartbeat]) -> Iterator[Issue]:
+    stack = observed.stack
+    for source, error in observed.errors.items():
+        yield Issue(f"cannot read the {source}: {error}", "This report is incomplete. Fix the error and run it again")
+    managed = is_managed(observed.declaration)
+    unready = [
+        nodes.name(node)
+        for node in observed.nodes
+        if not nodes.ready(node) and (managed or not nodes.has_agent(node) or nodes.lacks_network(node))
+    ]
+    if unready:
+        yield Issue(f"Nodes are not Ready: {shorten(unready)}", f"Run `kubectl describe node {unready[0]}`")
+    if managed or "bucket" in observed.errors:
+        return
+    if silent := [name for name in declared_machines(observed.declaration) if name not in observed.heartbeats]:
+        yield Issue(
+            f"no agent has ever reported from {shorten(silent)}",
+            f"Wait a minute. If the agents are older than 0.3.0, run `kube-ha up --stack {stack}`",
+        )
+    if observed.snapshot is None:
+        yield Issue("there is no snapshot yet", f"Run `kube-ha snapshot --stack {stack}`")
+    if observed.proof and not observed.proof.proven and not any("proof" in b.warnings for b in heartbeats.values()):
+        yield Issue(f"the newest restore test failed: {observed.proof.message}", RETEST.format(stack=stack))
+
+
+def shorten(names: Sequence[str]) -> str:
+    return ", ".join(names[:MAX_NAMES]) + (f" and {len(names) - MAX_NAMES} more" if len(names) > MAX_NAMES else "")

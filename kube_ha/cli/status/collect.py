@@ -1,0 +1,84 @@
+"""Gathers a cluster's status from the Kubernetes API, the cloud and the bucket. Each source may fail on its own."""
+
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from functools import cached_property
+
+from pydantic import ValidationError
+
+from kube_ha.cli import cloud_commands
+from kube_ha.cli.api_access import admin_kubectl
+from kube_ha.cli.engine import Engine
+from kube_ha.cli.kubectl import Kubectl
+from kube_ha.cli.object_store import ClusterStorage, open_storage
+from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.status.assess import WORKER, declared_machines, is_managed
+from kube_ha.cli.status.model import Observations
+from kube_ha.cli.upgrade_state import DesiredVersions
+from kube_ha.node import heartbeat
+from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
+from kube_ha.node.agent.cloud import CloudError, NotFoundError
+
+
+class Collector:
+    """Reads the sources, repeatedly if needed. A tunnel to the API stays open until `exit_stack` closes."""
+
+    def __init__(self, engine: Engine, exit_stack: ExitStack) -> None:
+        self._engine, self._exit_stack = engine, exit_stack
+        self._declaration = DesiredVersions.from_state(engine).declaration
+        self._cloud = cloud_commands.for_cloud(self._declaration["cloud"])
+
+    def collect(self) -> Observations:
+        observed = Observations(self._engine.stack, time.time(), self._declaration)
+        try:
+            # A raw request skips API discovery, whose retries take most of a minute when the API is down.
+            observed.nodes = self._kubectl.get_raw("/api/v1/nodes")["items"]
+        except RefusedError as error:
+            observed.api_error = " ".join(str(error).split())
+        if is_managed(self._declaration):
+            with record_error(observed, "cloud"):
+                observed.parts = self._cloud.managed_parts(self._engine)
+            return observed
+        with record_error(observed, "cloud"):
+            observed.instances = self._cloud.instances(self._engine)
+        others = [instance.machine for instance in observed.instances or () if instance.role != WORKER]
+        with record_error(observed, "bucket"):
+            names = filter(None, {*declared_machines(self._declaration), *others})
+            observed.heartbeats = read_heartbeats(self._storage, names)
+            read_snapshots(self._storage, observed)
+        return observed
+
+    @cached_property
+    def _kubectl(self) -> Kubectl:
+        return self._exit_stack.enter_context(self._cloud.remote_kubectl(self._engine) or admin_kubectl(self._engine))
+
+    @cached_property
+    def _storage(self) -> ClusterStorage:
+        return open_storage(self._engine)
+
+
+@contextmanager
+def record_error(observed: Observations, source: str) -> Iterator[None]:
+    try:
+        yield
+    except (RefusedError, CloudError, BrokenSnapshotError) as error:
+        observed.errors[source] = str(error)
+
+
+def read_heartbeats(storage: ClusterStorage, machines: Iterable[str]) -> dict[str, heartbeat.Heartbeat]:
+    heartbeats = {}
+    for machine in machines:
+        # The agent overwrites a damaged heartbeat within a minute.
+        with suppress(NotFoundError, ValidationError):
+            content, _ = storage.store.get(heartbeat.key(storage.uid, machine))
+            heartbeats[machine] = heartbeat.Heartbeat.model_validate_json(content)
+    return heartbeats
+
+
+def read_snapshots(storage: ClusterStorage, observed: Observations) -> None:
+    store = SnapshotStore(storage.store, storage.uid)
+    catalogue = store.catalogue()
+    tested = [snapshot.name for snapshot in catalogue.snapshots if snapshot.name in catalogue.proofs]
+    observed.snapshot = catalogue.newest
+    observed.proof = store.proof(tested[-1]) if tested else None

@@ -1,0 +1,99 @@
+"""Prints the status report as text or JSON, optionally after waiting for the cluster to settle."""
+
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from dataclasses import asdict
+from typing import Any, Final
+
+from kube_ha.cli.engine import Engine
+from kube_ha.cli.snapshots import format_duration
+from kube_ha.cli.status.assess import assess, shorten
+from kube_ha.cli.status.collect import Collector
+from kube_ha.cli.status.model import Report
+from kube_ha.toolchain.progress import print_info, print_json, print_table
+
+UNHEALTHY: Final = 3
+"""Exit status when the cluster has a problem, or when `--wait` times out."""
+POLL_SECONDS: Final = 5.0
+
+
+def show_status(engine: Engine, *, wait_seconds: float | None = None, as_json: bool = False) -> int:
+    with ExitStack() as exit_stack:
+        collector = Collector(engine, exit_stack)
+        report = wait_until_settled(lambda: assess(collector.collect()), wait_seconds or 0)
+    if as_json:
+        print_json(to_json(report))
+    else:
+        print_report(report)
+    return 0 if report.healthy and not (wait_seconds is not None and report.updating) else UNHEALTHY
+
+
+def wait_until_settled(read_report: Callable[[], Report], seconds: float) -> Report:
+    """Return the first report that is healthy and shows no rolling update, or the last report after `seconds`."""
+    deadline, printed = time.monotonic() + seconds, ""
+    while True:
+        report = read_report()
+        if (report.healthy and not report.updating) or time.monotonic() >= deadline:
+            return report
+        reasons = [f"updating {shorten(report.updating)}"] if report.updating else []
+        if (line := "; ".join([*reasons, *(problem.message for problem in report.problems[:1])])) != printed:
+            print_info(f"waiting: {line}")
+            printed = line
+        time.sleep(POLL_SECONDS)
+
+
+def to_json(report: Report) -> dict[str, Any]:
+    snapshot, test = report.snapshot, report.restore_test
+    return {
+        **asdict(report),
+        "snapshot": snapshot and {"name": snapshot.name, "time": snapshot.time, "revision": snapshot.revision},
+        "restore_test": test and {"time": test.time, "passed": test.proven, "message": test.message},
+    }
+
+
+def print_report(report: Report) -> None:
+    print(f"stack {report.stack}: {'healthy' if report.healthy else 'NOT HEALTHY'}\n")
+    if report.machines:
+        rows = (
+            (
+                machine.name, machine.zone, machine.kubernetes_version or "-",
+                f"{machine.etcd_version} {machine.etcd_role}".strip() or "-",
+                machine.state + " (outdated)" * machine.outdated,
+            )
+            for machine in report.machines
+        )  # fmt: skip
+        print_table(("machine", "zone", "Kubernetes", "etcd", "state"), rows)
+        print()
+    if report.managed_parts:
+        print_table(("part", "Kubernetes", "state"), ((p.name, p.version, p.state) for p in report.managed_parts))
+        print()
+    for label, text in summary_lines(report):
+        print(f"{label:14}{text}")
+    for label, issues in (("problem", report.problems), ("warning", report.warnings)):
+        for issue in issues:
+            print(f"\n{label}: {issue.message}\n  {issue.next_step}")
+
+
+def summary_lines(report: Report) -> Iterator[tuple[str, str]]:
+    yield "API", "reachable" if report.api_reachable else "UNREACHABLE"
+    if report.api_reachable:
+        versions = f", Kubernetes {' and '.join(report.worker_versions)}"
+        yield "workers", f"{report.ready_workers} of {report.workers} Ready{versions}" if report.workers else "none"
+    if report.etcd_members:
+        members = [machine for machine in report.machines if machine.etcd_role]
+        leaders = " or ".join(machine.name for machine in members if machine.etcd_role == "leader")
+        yield "etcd", f"{len(members)} of {report.etcd_members} members reporting, leader {leaders or 'unknown'}"
+    else:
+        yield "etcd", "run by the cloud, which also renews the certificates"
+    if snapshot := report.snapshot:
+        yield "snapshot", f"{snapshot.name}, {format_duration(report.time - snapshot.time)} old"
+        if test := report.restore_test:
+            result = "passed" if test.proven else "FAILED"
+            yield "restore test", f"{result} {format_duration(report.time - test.time)} ago"
+        else:
+            yield "restore test", "not run yet"
+    if expiry := report.certificate_expiry:
+        left = expiry - report.time
+        yield "certificates", f"the first expires in {format_duration(left)}" if left > 0 else "EXPIRED"
+    yield "update", f"in progress, remaining: {shorten(report.updating)}" if report.updating else "none in progress"

@@ -1,0 +1,100 @@
+"""Commands for API access, workers, load balancers and monitoring."""
+
+from pathlib import Path
+
+from kube_ha.commands.base import (
+    ACCESS,
+    DEFAULT_STACK,
+    MONITORING,
+    Cluster,
+    File,
+    Stack,
+    Text,
+    command,
+    open_cluster,
+    open_stack,
+)
+
+
+@command(ACCESS)
+def kubeconfig(*, stack: Stack = DEFAULT_STACK, cluster: Cluster = "") -> int:
+    """Print the administrator's kubeconfig."""
+    from kube_ha.cli.kubeconfig import print_kubeconfig
+
+    return print_kubeconfig(open_cluster(stack, cluster))
+
+
+@command(ACCESS)
+def connect(*, stack: Stack = DEFAULT_STACK, cluster: Cluster = "") -> int:
+    """Open a tunnel to a private API server until Ctrl-C.
+
+    On Azure, print how to run kubectl through `az aks command invoke` instead.
+    """
+    from kube_ha.cli.connect import connect
+
+    return connect(open_cluster(stack, cluster))
+
+
+@command(ACCESS)
+def worker(*, zone: str, stack: Stack = DEFAULT_STACK, cluster: Cluster = "") -> int:
+    """Print cloud-init user data that joins your own machine as a worker.
+
+    The join token in it is valid for one day.
+
+    Parameters
+    ----------
+    zone
+        Zone of the machine. It must be one of the stack's zones.
+    """
+    from kube_ha.cli.worker import print_user_data
+
+    return print_user_data(open_cluster(stack, cluster, kubectl=True), zone)
+
+
+@command(ACCESS)
+def balancer(*, kind: str, stack: Stack = DEFAULT_STACK, address: Text = "") -> int:
+    """Print the configuration for your own load balancer.
+
+    Parameters
+    ----------
+    kind
+        haproxy, nginx, envoy, f5 or citrix.
+    address
+        IP address of the load balancer. f5 and citrix need it if the stack's endpoint is a host name.
+    """
+    from kube_ha.cli.balancer import print_configuration
+
+    return print_configuration(open_stack(stack), kind, address)
+
+
+@command(ACCESS)
+def add_ons(*, stack: Stack = DEFAULT_STACK, cluster: Cluster = "") -> int:
+    """Print manifests that spread a managed cluster's add-ons across zones.
+
+    Apply them with `kubectl apply --server-side`.
+    """
+    from kube_ha.cli.add_ons import print_manifests
+
+    return print_manifests(open_cluster(stack, cluster, kubectl=True))
+
+
+@command(MONITORING)
+def monitor(*, stack: Stack = DEFAULT_STACK) -> int:
+    """Serve live dashboards and alerts for a local stack until Ctrl-C."""
+    from kube_ha.cli.monitor import monitor
+
+    return monitor(open_stack(stack))
+
+
+@command(MONITORING)
+def monitoring(*, stack: Stack = DEFAULT_STACK, folder: File = Path("monitoring"), cluster: Cluster = "") -> int:
+    """Write dashboards, alert rules and scrape configuration for Prometheus and Grafana.
+
+    Parameters
+    ----------
+    folder
+        Directory for the files. Files from an earlier run are replaced.
+    """
+    from kube_ha.cli.monitoring import write
+
+    return write(open_cluster(stack, cluster), folder)

@@ -1,0 +1,144 @@
+"""The cyclopts application, the decorator that registers a command, and the options that commands share."""
+
+import os
+import sys
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Final, NoReturn, TypeVar
+
+from cyclopts import App, Group, Parameter, Token
+from cyclopts.validators import Number
+
+from kube_ha import __version__
+
+if TYPE_CHECKING:
+    from kube_ha.cli.engine import Engine
+
+EXIT_CODES: Final = """\
+Exit codes: 0 success; 1 the command failed or a check found a problem; 2 invalid arguments, or no conclusive result \
+(drills, drift); 3 the cluster is not healthy (status); 130 interrupted."""
+
+app = App(
+    name="kube-ha",
+    help=f"Deploy and operate highly available Kubernetes control planes.\n\n{EXIT_CODES}",
+    version=f"kube-ha {__version__}",
+    default_parameter=Parameter(negative=()),
+)
+
+CLUSTERS, ACCESS, BACKUPS, KEYS, MONITORING, LOCAL, DRILLS, TOOLS = (
+    Group(title, sort_key=position)
+    for position, title in enumerate(
+        ("Clusters", "Access and workers", "Backups", "Keys", "Monitoring", "Local machines", "Drills", "Tools")
+    )
+)
+app["--help"].group = app["--version"].group = TOOLS
+
+
+class UsageError(ValueError):
+    """The arguments are invalid, and nothing was run."""
+
+
+def expand_home(_: type, tokens: Sequence[Token]) -> Path:
+    """Expand `~/`, which shells leave alone in `--file=~/keys.json`."""
+    text = tokens[0].value
+    return Path(text).expanduser() if text.partition("/")[0] == "~" else Path(text)
+
+
+DEFAULT_STACK: Final = "local"
+Stack = Annotated[str, Parameter(name=("--stack", "-s"), help="Name of the Pulumi stack.")]
+Cluster = Annotated[
+    str, Parameter(show_default=False, help="In your own program: the component's name, if the stack has several.")
+]
+Yes = Annotated[bool, Parameter(name=("--yes", "-y"), show_default=False, help="Do not ask for confirmation.")]
+Json = Annotated[bool, Parameter(name="--json", show_default=False, help="Print JSON.")]
+Flag = Annotated[bool, Parameter(show_default=False)]
+Text = Annotated[str, Parameter(show_default=False)]
+Count = Annotated[int, Parameter(validator=Number(gte=1))]
+File = Annotated[Path, Parameter(converter=expand_home)]
+OptionalFile = Annotated[Path | None, Parameter(converter=expand_home)]
+
+
+@dataclass(frozen=True)
+class Command:
+    """A command's group in the help, and what must be prepared before it runs."""
+
+    group: Group
+    tools: bool = False
+    """Check the host and install the stack's tools."""
+    emulated: bool = False
+    """The stack runs on an emulated cloud, which only a clone has. Substitutes for downloads are allowed."""
+    exports: bool = False
+    """Set the environment variables that `kube-ha env` prints."""
+
+
+COMMANDS: Final[dict[str, Command]] = {}
+
+Function = TypeVar("Function", bound=Callable[..., int])
+
+
+def command(
+    group: Group, name: str = "", *, tools: bool = False, emulated: bool = False, exports: bool = False
+) -> Callable[[Function], Function]:
+    """Register a function that returns an exit status. The default name is the function's name with hyphens."""
+
+    def register(function: Function) -> Function:
+        command_name = name or function.__name__.replace("_", "-")
+        app.command(function, name=command_name, group=group, sort_key=len(COMMANDS), version_flags=())
+        COMMANDS[command_name] = Command(group, tools, emulated, exports)
+        return function
+
+    return register
+
+
+def open_stack(stack: str) -> "Engine":
+    """Return the engine for a command that needs a stack file."""
+    from kube_ha.cli.component_engine import is_own_program
+    from kube_ha.cli.engine import Engine
+    from kube_ha.cli.refused import RefusedError
+    from kube_ha.toolchain.environment import REPOSITORY
+
+    if is_own_program(REPOSITORY):
+        raise RefusedError(
+            f"this command works only on stack files, and {REPOSITORY} is your own program. Use `pulumi preview`,"
+            " `pulumi up` and `pulumi destroy`. Commands that have a --cluster option also work here"
+        )
+    return Engine(stack, REPOSITORY)
+
+
+def open_cluster(stack: str, cluster: str, *, kubectl: bool = False) -> "Engine":
+    """Return the engine for a command that also works on a component in the user's own program."""
+    from kube_ha.cli.component_engine import ComponentEngine, is_own_program
+    from kube_ha.cli.kubectl import install_kubectl
+    from kube_ha.cli.refused import RefusedError
+    from kube_ha.toolchain.environment import REPOSITORY
+
+    if not is_own_program(REPOSITORY):
+        if cluster not in ("", stack):
+            raise RefusedError(f"--cluster {cluster}: a stack file has only one cluster. Remove the option")
+        return open_stack(stack)
+    engine = ComponentEngine(stack, REPOSITORY, cluster)
+    # Reading `cluster` validates the name before anything is downloaded.
+    if kubectl and engine.cluster:
+        install_kubectl()
+    return engine
+
+
+def writable(file: Path) -> Path:
+    """Return `file`, or raise `UsageError` if its directory is missing or not writable."""
+    if not file.parent.is_dir():
+        raise UsageError(f"--file {file}: the directory {file.parent} does not exist. Create it first")
+    if not os.access(file.parent, os.W_OK):
+        raise UsageError(f"--file {file}: you may not write to the directory {file.parent}")
+    return file
+
+
+def module_command(module: str, *arguments: str) -> list[str]:
+    """Return the command that runs a module. It keeps the working directory off sys.path if this process does."""
+    return [sys.executable, *(["-P"] if sys.flags.safe_path else []), "-m", module, *arguments]
+
+
+def exec_module(module: str, *arguments: str) -> NoReturn:
+    """Replace this process with a module that sets up its own signal handling."""
+    sys.stdout.flush()
+    os.execv(sys.executable, module_command(module, *arguments))  # noqa: S606 - no shell is involved

@@ -1,0 +1,146 @@
+"""Commands that create, inspect, upgrade and delete clusters."""
+
+from pathlib import Path
+
+from kube_ha.commands.base import (
+    CLUSTERS,
+    DEFAULT_STACK,
+    Cluster,
+    Count,
+    Flag,
+    Json,
+    Stack,
+    Text,
+    UsageError,
+    command,
+    exec_module,
+    open_cluster,
+    open_stack,
+)
+from kube_ha.places import is_installed
+
+
+@command(CLUSTERS)
+def new(example: str, /) -> int:
+    """Create a Pulumi project in the current directory.
+
+    Parameters
+    ----------
+    example
+        Example stack to start from, such as dev-aws or small-eks.
+    """
+    from kube_ha.cli.new import main
+
+    if not is_installed():
+        raise UsageError("`kube-ha new` is not needed in a clone, which already has all stacks in stacks/")
+    return main([example], Path.cwd())
+
+
+@command(CLUSTERS)
+def check(*, stack: Stack = DEFAULT_STACK, as_json: Json = False) -> int:
+    """Check the cloud account's credentials and quotas, and estimate the monthly cost.
+
+    On a deployed stack that uses your own load balancer, also test that load balancer. Creates nothing.
+    """
+    from kube_ha.cli.check import check
+
+    return check(open_stack(stack), as_json=as_json)
+
+
+@command(CLUSTERS, tools=True)
+def preview(*, stack: Stack = DEFAULT_STACK) -> int:
+    """Show what an update would change, and which policies it would violate."""
+    from kube_ha.cli.up import preview
+
+    return preview(open_stack(stack))
+
+
+@command(CLUSTERS, tools=True)
+def up(*, stack: Stack = DEFAULT_STACK) -> int:
+    """Install the tools, check the policies, run `pulumi up` and write a kubeconfig."""
+    from kube_ha.cli.up import up
+
+    return up(open_stack(stack))
+
+
+@command(CLUSTERS)
+def status(
+    *,
+    stack: Stack = DEFAULT_STACK,
+    wait: Flag = False,
+    timeout: Count = 3600,
+    as_json: Json = False,
+    cluster: Cluster = "",
+) -> int:
+    """Show the health of the machines, etcd, backups and certificates.
+
+    Works while the API is down. The exit code is 3 if the cluster has a problem. Warnings alone do not change it.
+
+    Parameters
+    ----------
+    wait
+        Wait until no rolling update is in progress and the cluster is healthy.
+    timeout
+        Seconds after which --wait gives up with exit code 3.
+    """
+    from kube_ha.cli.status.show import show_status
+
+    engine = open_cluster(stack, cluster, kubectl=True)
+    return show_status(engine, wait_seconds=timeout if wait else None, as_json=as_json)
+
+
+@command(CLUSTERS)
+def logs(machine: str, *, stack: Stack = DEFAULT_STACK, lines: Count = 200, cluster: Cluster = "") -> int:
+    """Print the log of a machine's agent.
+
+    The log is read from the machine's console, so this works while the API is down. AWS keeps the last 64 KB.
+
+    Parameters
+    ----------
+    machine
+        Machine name as in `kube-ha status`, such as master-1, or an instance ID.
+    lines
+        Number of lines to print.
+    """
+    from kube_ha.cli.logs import print_log
+
+    return print_log(open_cluster(stack, cluster), machine, lines)
+
+
+@command(CLUSTERS, tools=True)
+def upgrade(*, stack: Stack = DEFAULT_STACK, to: Text = "", cluster: Cluster = "") -> int:
+    """Upgrade or roll back Kubernetes, after checks and a tested snapshot.
+
+    Parameters
+    ----------
+    to
+        Kubernetes version, such as 1.37.2. Without it, the available versions are listed.
+    """
+    from kube_ha.cli import component_upgrade
+    from kube_ha.cli.component_engine import ComponentEngine
+    from kube_ha.cli.upgrade import upgrade
+
+    engine = open_cluster(stack, cluster, kubectl=True)
+    return component_upgrade.run(engine, to) if isinstance(engine, ComponentEngine) else upgrade(engine, to)
+
+
+@command(CLUSTERS, exports=True)
+def drift(*, stack: Stack = DEFAULT_STACK) -> int:
+    """List changes that were made outside Pulumi, and the policies that they violate."""
+    exec_module("kube_ha.policy.drift", stack)
+
+
+@command(CLUSTERS)
+def cis(*, stack: Stack = DEFAULT_STACK, as_json: Json = False, cluster: Cluster = "") -> int:
+    """Check the machines against the CIS Kubernetes Benchmark."""
+    from kube_ha.cli.cis import run
+
+    return run(open_cluster(stack, cluster), as_json=as_json)
+
+
+@command(CLUSTERS)
+def down(*, stack: Stack = DEFAULT_STACK) -> int:
+    """Destroy the stack. Lists the data that is deleted and the resources that are kept."""
+    from kube_ha.cli.down import down
+
+    return down(open_stack(stack))

@@ -1,0 +1,189 @@
+"""Commands that inject faults, run benchmarks and emulate clouds."""
+
+from pathlib import Path
+from typing import Annotated
+
+from cyclopts import Parameter
+from cyclopts.validators import Number
+
+from kube_ha.commands.base import (
+    DEFAULT_STACK,
+    DRILLS,
+    Count,
+    File,
+    Flag,
+    Json,
+    OptionalFile,
+    Stack,
+    command,
+    exec_module,
+)
+from kube_ha.places import find_project
+
+Faults = Annotated[tuple[str, ...], Parameter(show_default=False)]
+Kubeconfig = Annotated[
+    OptionalFile,
+    Parameter(help="Kubeconfig that may write ConfigMaps and read nodes and pods. Default: the one from `kube-ha up`."),
+]
+Output = Annotated[
+    OptionalFile,
+    Parameter(help="Directory for records and reports. Reuse a directory to resume. Default: .state/drills/TIME."),
+]
+
+
+def stack_kubeconfig(stack: str) -> Path:
+    return find_project() / ".state" / f"kubeconfig-{stack}"
+
+
+@command(DRILLS)
+def faults(*, as_json: Json = False) -> int:
+    """List the faults and negative controls that drills can run."""
+    from kube_ha.drills import operations
+
+    operations.list_faults(as_json=as_json)
+    return 0
+
+
+@command(DRILLS, exports=True)
+def drill(
+    *,
+    stack: Stack = DEFAULT_STACK,
+    fault: Faults = (),
+    repeat: Count = 5,
+    load: OptionalFile = None,
+    times: Count = 1,
+    pace: Annotated[int, Parameter(validator=Number(gte=1, lte=5))] = 1,
+    output: Output = None,
+    kubeconfig: Kubeconfig = None,
+    inventory: OptionalFile = None,
+    harm: str | None = None,
+) -> int:
+    """Inject faults and measure the outage that clients see.
+
+    The exit code is 1 if an SLO was violated, and 2 if the result is inconclusive.
+
+    Parameters
+    ----------
+    fault
+        Fault to run. Can be repeated. Default: all faults except the long ones.
+    repeat
+        Number of runs per fault. Matching runs that are already in --output count.
+    load
+        YAML file that declares background load.
+    times
+        Multiplier for the request rate of the background load.
+    pace
+        Divide the probe's request rate by this factor (1 to 5) on a busy host. Outages are measured less precisely.
+    inventory
+        File with the cloud, region and name of a cloud cluster to test instead of a local stack.
+    harm
+        Name of the inventory's cluster. Required as confirmation before faults are injected into that cluster.
+    """
+    from kube_ha.drills import operations
+
+    operations.run(
+        kubeconfig=kubeconfig or stack_kubeconfig(stack), stack=stack, fault=fault, repeat=repeat, load_file=load,
+        times=times, pace=pace, output=output, inventory=inventory, harm=harm,
+    )  # fmt: skip
+
+
+@command(DRILLS)
+def drill_report(folder: File) -> int:
+    """Evaluate saved drills again and rewrite their reports.
+
+    Parameters
+    ----------
+    folder
+        The output directory of `kube-ha drill`.
+    """
+    from kube_ha.drills import operations
+
+    operations.report_again(folder)
+
+
+@command(DRILLS, exports=True)
+def drill_reference(
+    *,
+    stack: Stack = DEFAULT_STACK,
+    fault: Faults = (),
+    repeat: Count = 3,
+    output: Output = None,
+    kubeconfig: Kubeconfig = None,
+) -> int:
+    """Compare kube-ha's configuration with the one in the kubeadm documentation.
+
+    Both run on the same machines under the same faults. The configuration is restored afterwards.
+
+    Parameters
+    ----------
+    fault
+        Fault to run. Can be repeated. Default: one fault of each kind.
+    repeat
+        Number of runs per fault and configuration.
+    """
+    from kube_ha.drills import operations
+
+    operations.reference(
+        kubeconfig=kubeconfig or stack_kubeconfig(stack), stack=stack, fault=fault, repeat=repeat, output=output
+    )
+
+
+@command(DRILLS, exports=True)
+def drill_controls(
+    *, stack: Stack = DEFAULT_STACK, control: str | None = None, output: Output = None, kubeconfig: Kubeconfig = None
+) -> int:
+    """Check that the drills detect a deliberately misconfigured cluster.
+
+    The configuration is restored afterwards. The exit code is 1 if a problem was not detected.
+
+    Parameters
+    ----------
+    control
+        Negative control to run. Default: all.
+    """
+    from kube_ha.drills import operations
+
+    operations.controls(kubeconfig=kubeconfig or stack_kubeconfig(stack), stack=stack, name=control, output=output)
+
+
+@command(DRILLS)
+def kube_burner(load_file: File, folder: File, *, seconds: float = 120) -> int:
+    """Convert a load declaration to a configuration for kube-burner.
+
+    Parameters
+    ----------
+    load_file
+        The load declaration, such as kube_ha/drills/loads/configmaps.yaml.
+    folder
+        Directory for the configuration and the object templates.
+    seconds
+        How long kube-burner deletes and recreates objects.
+    """
+    from kube_ha.drills import operations
+
+    operations.kube_burner(load_file, folder, seconds=seconds)
+    return 0
+
+
+@command(DRILLS, tools=True, emulated=True, exports=True)
+def bench(*, stack: Stack = DEFAULT_STACK, runs: Count = 3) -> int:
+    """Measure boot time, memory use and the Pulumi program's overhead. Needs a clone.
+
+    Parameters
+    ----------
+    runs
+        Number of runs per measurement.
+    """
+    exec_module("kube_ha.bench", "--stack", stack, "--runs", str(runs))
+
+
+@command(DRILLS, tools=True, emulated=True)
+def emulate(*, stack: Stack, boot: Flag = False) -> int:
+    """Create, update and destroy a cloud stack on an emulated cloud. Needs a clone, but no account.
+
+    Parameters
+    ----------
+    boot
+        Also boot the machines of an AWS stack from their user data. Needs root.
+    """
+    exec_module("tests.emulation.runs", "run", "--stack", stack, *(["--boot"] if boot else []))

@@ -1,0 +1,126 @@
+"""Parses a command line, prepares what the command needs, runs it, and reports expected errors."""
+
+import os
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Sequence
+from inspect import BoundArguments
+from typing import Final
+
+from cyclopts import CycloptsError
+
+from kube_ha import sudo
+from kube_ha.commands import COMMANDS, UsageError, app
+from kube_ha.commands.base import Command, module_command
+from kube_ha.places import adapt_commands, find_project, is_installed
+
+FAILED: Final = 1
+INVALID_ARGUMENTS: Final = 2
+
+WRITTEN_FOLDERS: Final = (".state", "stacks", "build", "monitoring")
+OUTPUT_OPTIONS: Final = ("file", "folder", "output")
+
+
+def run(words: Sequence[str], *, prepare: bool = True) -> int:
+    """Run a command line in the standard form and return the exit status.
+
+    With `prepare=False`, the caller has already installed the tools and set up the environment.
+    """
+    try:
+        function, arguments = parse(words)
+        if prepare and function.__module__.startswith(__package__):
+            if (user := sudo.invoking_user(find_project())) is not None:
+                return run_for_sudo_user(user, arguments)
+            if status := prepare_command(words[0], COMMANDS[words[0]], arguments):
+                return status
+        return function(*arguments.args, **arguments.kwargs) or 0
+    except UsageError as error:
+        return report(error, INVALID_ARGUMENTS)
+    except Exception as error:
+        if not isinstance(error, expected_errors()):
+            raise
+        return report(error, FAILED)
+
+
+def parse(words: Sequence[str]) -> tuple[Callable[..., int | None], BoundArguments]:
+    try:
+        function, arguments, _ = app.parse_args(list(words), print_error=False, exit_on_error=False)
+    except CycloptsError as error:
+        name = f" {words[0]}" if words[0] in COMMANDS else ""
+        raise UsageError(f"{error} See `kube-ha{name} --help`") from None
+    arguments.apply_defaults()
+    return function, arguments
+
+
+def prepare_command(name: str, needs: Command, arguments: BoundArguments) -> int:
+    """Install the tools and set the environment variables that a command needs. Return the exit status."""
+    if (needs.emulated or arguments.arguments.get("emulated")) and is_installed():
+        raise UsageError(f"{name} uses the cloud emulators, which are not installed. Run it in a git clone of kube-ha")
+    if (stack := arguments.arguments.get("stack")) is None:
+        return 0
+    if needs.tools:
+        ready = module_command("kube_ha.toolchain", "ready", stack, *(["--emulated"] if needs.emulated else []))
+        if status := subprocess.run(ready, check=False).returncode:
+            return status
+    elif belongs_to_root(stack):
+        raise UsageError("the local stacks on this host belong to root: run this command with sudo")
+    if needs.exports:
+        from kube_ha.cli import login
+
+        os.environ.update(login.environ_of(stack))
+    return 0
+
+
+def belongs_to_root(stack: str) -> bool:
+    """Return whether a stack is local, and the local cloud has files that this user may not read."""
+    if os.geteuid() == 0:
+        return False
+    from kube_ha.toolchain import workstation
+    from kube_ha.toolchain.image.stage import LOCAL_CLOUD
+
+    try:
+        (LOCAL_CLOUD / "state.json").stat()
+    except OSError as error:
+        return isinstance(error, PermissionError) and workstation.is_local(stack)
+    return False
+
+
+def run_for_sudo_user(user: tuple[int, int], arguments: BoundArguments) -> int:
+    """Run this command again in a child process, then give its files to the user who ran sudo."""
+    from kube_ha.toolchain import cache
+
+    project, started = find_project(), time.time() - 1  # File systems round times down.
+    env = {name: value for name, value in os.environ.items() if name != "SUDO_UID"}
+    # Root's bytecode in the user's folders could be neither updated nor deleted by the user.
+    env.setdefault("PYTHONPYCACHEPREFIX", str(cache.root() / "pycache"))
+    status = sudo.run_to_end(module_command("kube_ha", *sys.argv[1:]), env)
+    if (project / ".state").is_dir():
+        sudo.copy_clients(cache.bin_dir(), project)
+    sudo.hand_over([project / name for name in WRITTEN_FOLDERS], user)
+    outputs = [path for name in OUTPUT_OPTIONS if (path := arguments.arguments.get(name))]
+    sudo.hand_over(outputs, user, since=started)
+    return status
+
+
+def expected_errors() -> tuple[type[Exception], ...]:
+    """Return the errors whose message is enough for the user. Any other error is a bug and keeps its traceback."""
+    from kube_ha.cli.engine import EngineError
+    from kube_ha.cli.refused import RefusedError
+    from kube_ha.local.provider.client import CloudRefusalError, UnreachableError
+    from kube_ha.local.provider.faults import NotRunningError
+    from kube_ha.local.provider.ownership import OwnershipError
+    from kube_ha.node.agent.cloud import CloudError
+    from kube_ha.settings.text_files import UnreadableError
+    from kube_ha.toolchain.cache import MissingToolError
+    from kube_ha.toolchain.install_method import InstallMethodError
+
+    return (
+        CloudError, CloudRefusalError, EngineError, InstallMethodError, MissingToolError, NotRunningError,
+        OwnershipError, RefusedError, UnreachableError, UnreadableError,
+    )  # fmt: skip
+
+
+def report(error: Exception, status: int) -> int:
+    print(f"error: {adapt_commands(str(error))}", file=sys.stderr)
+    return status

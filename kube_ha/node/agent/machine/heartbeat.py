@@ -1,0 +1,68 @@
+"""Upload this machine's heartbeat to the bucket when it changes, and once a minute."""
+
+import re
+import time
+import urllib.request
+from contextlib import suppress
+from http.client import HTTPException
+from typing import Final
+
+from kube_ha.node import heartbeat
+from kube_ha.node.agent.base.background import Background
+from kube_ha.node.agent.cloud import CloudError
+from kube_ha.node.agent.machine.expiry import expiry_times
+from kube_ha.node.agent.machine.status import Reporter
+from kube_ha.node.agent.step import Context
+from kube_ha.node.boot.machine import Role
+from kube_ha.node.etcd import sync_times
+from kube_ha.node.etcd.etcd import metrics_url
+
+CHECK_SECONDS: Final = 10.0
+TIMEOUT_SECONDS: Final = 2.0
+
+
+class HeartbeatWriter:
+    def __init__(self, context: Context, reporter: Reporter) -> None:
+        self._context = context
+        self._reporter = reporter
+        self._written: heartbeat.Heartbeat | None = None
+
+    def start(self) -> None:
+        """Write from a separate thread, because a slow bucket must not delay the main loop."""
+        Background(self._context, "heartbeat", lambda: self.write(time.time()), CHECK_SECONDS).start()
+
+    def write(self, now: float) -> None:
+        context, status, last = self._context, self._reporter.last_status, self._written
+        if status is None:
+            return
+        machine = context.machine
+        current = heartbeat.Heartbeat(
+            time=now,
+            instance=status.incarnation,
+            ready=status.ready,
+            phase=status.phase,
+            message=status.message,
+            warnings=dict(context.warnings),
+            kubernetes_version=machine.kubernetes.version.removeprefix("v") if machine.role is Role.MASTER else "",
+            etcd=read_member(metrics_url(machine.address, "/metrics")) if machine.carries_member else None,
+            certificate_expiry=min(expiry_times(context.paths.root).values(), default=None),
+        )
+        is_recent = last and 0 <= now - last.time < heartbeat.REPEAT_SECONDS
+        if last and is_recent and last.model_copy(update={"time": now}) == current:
+            return
+        # Other steps report a bucket that cannot be reached.
+        with suppress(CloudError):
+            context.cloud.put(heartbeat.key(machine.uid, machine.name), current.encode())
+            self._written = current
+
+
+def read_member(url: str) -> heartbeat.EtcdMember | None:
+    """Return an etcd member's state from its metrics, or None if the member does not respond."""
+    try:
+        with urllib.request.urlopen(url, timeout=TIMEOUT_SECONDS) as response:  # noqa: S310 - this machine's address
+            metrics = response.read().decode()
+        sample = sync_times.parse(metrics)
+    except (OSError, HTTPException, ValueError):
+        return None
+    version = re.search(r'^etcd_server_version\{server_version="([^"]+)"', metrics, re.MULTILINE)
+    return heartbeat.EtcdMember(version=version[1] if version else "", leader=sample.leads, learner=not sample.votes)
