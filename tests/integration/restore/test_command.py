@@ -105,7 +105,7 @@ def test_invalid_restore_is_refused_before_the_order_is_written(
         patch.setattr(machines.store, "put", Mock(side_effect=CloudError("507: the store is full")))
         refused("507: the store is full", CloudError)
         machines.store.down = True
-        refused("does not answer", CloudError)
+        refused("does not respond", CloudError)
         machines.store.down = False
     metadata = SnapshotStore(machines.store, UID).metadata(snapshot.name)
 

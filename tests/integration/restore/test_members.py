@@ -1,5 +1,6 @@
 """Restores of real etcd clusters, carried out by the agents."""
 
+import re
 import shutil
 from unittest.mock import Mock
 
@@ -126,7 +127,8 @@ def test_restore_resumes_after_an_object_store_outage(machines: Restorable) -> N
         clouds = [machines.machines[name].cloud for name in machines.names]
         for cloud in clouds:
             cloud.down = True  # type: ignore[attr-defined]
-        eventually(lambda: all("does not answer" in machines.agents[n].said or machines.serving(n)
+        unavailable = re.compile("does not respond|is not responding")
+        eventually(lambda: all(unavailable.search(machines.agents[n].said) or machines.serving(n)
                                for n in machines.names), "they go on serving or say why not")  # fmt: skip
         for cloud in clouds:
             cloud.down = False  # type: ignore[attr-defined]
