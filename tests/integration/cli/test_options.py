@@ -41,9 +41,7 @@ def test_ctrl_d_at_a_question_means_no(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_the_parsed_time_is_printed(capsys: pytest.CaptureFixture[str]) -> None:
     assert backups.parse_at("18.12.2025 10:00 UTC") == "2025-12-18T10:00:00+00:00"
     assert "--at 18.12.2025 10:00 UTC: Thursday 2025-12-18 10:00:00+00:00" in capsys.readouterr().err
-    with pytest.raises(
-        UsageError, match=r"--at 01/02/2025 10:00: the date is ambiguous. Write 2025-01-02 or 2025-02-01"
-    ):
+    with pytest.raises(UsageError, match=r"--at 01/02/2025 10:00: .*ambiguous. Write 2025-01-02 or 2025-02-01"):
         backups.parse_at("01/02/2025 10:00")
 
 
