@@ -11,8 +11,8 @@ from typing import Final
 
 from kube_ha.toolchain.install_method import run
 
-REQUIRED: Final = ("cryptography", "pydantic")
-"""Libraries that kube_ha/node imports. The architecture document lists the allowed libraries."""
+REQUIRED: Final = ("cryptography", "h2", "pydantic")
+"""Libraries that kube_ha/node imports."""
 
 PYTHON: Final = "3.11"
 """Python version of Debian 12."""

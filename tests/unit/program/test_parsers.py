@@ -162,6 +162,12 @@ def frame(kind: int, content: bytes, flags: int = 0, stream: int = 1) -> bytes:
     return len(content).to_bytes(3, "big") + bytes((kind, flags)) + stream.to_bytes(4, "big") + content
 
 
+DATA, HEADERS, PING = 0, 1, 6
+END_STREAM, END_HEADERS = 1, 4
+RESPONSE_HEADERS = frame(HEADERS, b"\x88", END_HEADERS)
+OK_TRAILERS = frame(HEADERS, b"\0\x0bgrpc-status\x010", END_HEADERS | END_STREAM)
+
+
 def answers(said: bytes, piece: int) -> list[bytes]:
     connection = grpc.Connection(cast(socket.socket, Recorded(said, piece)))
     connection.open("etcdserverpb.Watch/Watch", b"")
@@ -172,9 +178,9 @@ def answers(said: bytes, piece: int) -> list[bytes]:
 @given(st.lists(st.binary(max_size=40), max_size=5), st.integers(1, 50), st.integers(1, 50))
 def test_messages_of_etcd_come_whole_however_they_are_cut(sent: list[bytes], size: int, piece: int) -> None:
     body = b"".join(b"\0" + len(one).to_bytes(4, "big") + one for one in sent)
-    ping = frame(grpc.PING, bytes(8), stream=0)
-    frames = b"".join(frame(grpc.DATA, body[at : at + size]) + ping for at in range(0, len(body), size))
-    assert answers(frames + frame(grpc.HEADERS, b"", grpc.END_OF_STREAM), piece) == sent
+    ping = frame(PING, bytes(8), stream=0)
+    frames = b"".join(frame(DATA, body[at : at + size]) + ping for at in range(0, len(body), size))
+    assert answers(RESPONSE_HEADERS + frames + OK_TRAILERS, piece) == sent
 
 
 @quick
@@ -182,6 +188,8 @@ def test_messages_of_etcd_come_whole_however_they_are_cut(sent: list[bytes], siz
 def test_any_frames_end_as_a_call_or_as_its_error(frames: list[bytes]) -> None:
     with suppress(grpc.GrpcError):
         answers(b"".join(frames), 7)
+    with suppress(grpc.GrpcError):
+        answers(RESPONSE_HEADERS + b"".join(frames), 7)
 
 
 times = st.floats(0, 1e9)

@@ -1,26 +1,40 @@
 """A minimal gRPC client for etcd. `etcdctl watch` is unsuitable, because it buffers without limit for a slow reader.
 
-The client implements just enough of HTTP/2 (RFC 9113) for one stream at a time. Flow control keeps etcd from sending
-faster than the client reads, and etcd reads the backlog from its own disk.
+The client makes one call at a time. Flow control keeps etcd from sending faster than the client reads, and etcd reads
+the backlog from its own disk.
 """
 
 import socket
+from collections.abc import Mapping
 from typing import Final, Self
+from urllib.parse import unquote
 
-PREFACE: Final = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-DATA, HEADERS, RESET, SETTINGS, PING, GO_AWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
-ACKNOWLEDGES: Final = 0x1
-END_OF_STREAM: Final = 0x1
-END_OF_HEADERS: Final = 0x4
-INITIAL_WINDOW: Final = 4
-"""Identifier of SETTINGS_INITIAL_WINDOW_SIZE."""
+from h2 import events
+from h2.config import H2Configuration
+from h2.connection import H2Connection
+from h2.errors import ErrorCodes
+from h2.exceptions import H2Error
+from h2.settings import SettingCodes
 
 WINDOW: Final = 1024 * 1024
-"""Flow control window in bytes."""
-DEFAULT_WINDOW: Final = 65_535
-FRAME_BYTES: Final = 16_384
-"""Largest frame size that every HTTP/2 peer accepts."""
+"""Flow control window and largest frame, in bytes. h2 acknowledges received data once per half window."""
 CHUNK: Final = 65_536
+
+CONFIGURATION: Final = H2Configuration(
+    # These checks cost CPU time on every call. Our headers are constants, and only the status is read from etcd's.
+    validate_outbound_headers=False,
+    normalize_outbound_headers=False,
+    validate_inbound_headers=False,
+    normalize_inbound_headers=False,
+)
+HEADERS: Final = ((b":authority", b"etcd"), (b"content-type", b"application/grpc"), (b"te", b"trailers"))
+
+STATUS_NAMES: Final = (
+    "OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEEDED", "NOT_FOUND", "ALREADY_EXISTS",
+    "PERMISSION_DENIED", "RESOURCE_EXHAUSTED", "FAILED_PRECONDITION", "ABORTED", "OUT_OF_RANGE", "UNIMPLEMENTED",
+    "INTERNAL", "UNAVAILABLE", "DATA_LOSS", "UNAUTHENTICATED",
+)  # fmt: skip
+"""gRPC status names, indexed by status code."""
 
 
 class GrpcError(Exception):
@@ -38,14 +52,15 @@ class Connection:
         self._socket = connected
         self._received = bytearray()
         self._message = bytearray()
-        self._stream = -1
-        self._ended = False
-        self._unconfirmed = 0
-        self._send_window = DEFAULT_WINDOW
-        self._first_window = self._stream_send_window = DEFAULT_WINDOW
-        connected.sendall(PREFACE)
-        self._send(SETTINGS, INITIAL_WINDOW.to_bytes(2, "big") + WINDOW.to_bytes(4, "big"))
-        self._send(WINDOW_UPDATE, (WINDOW - DEFAULT_WINDOW).to_bytes(4, "big"))
+        self._stream = 0
+        self._method = ""
+        self._ended = True
+        self._failure: str | None = None
+        self._http = H2Connection(CONFIGURATION)
+        self._http.initiate_connection()
+        self._http.update_settings({SettingCodes.INITIAL_WINDOW_SIZE: WINDOW, SettingCodes.MAX_FRAME_SIZE: WINDOW})
+        self._http.increment_flow_control_window(WINDOW - self._http.inbound_flow_control_window)
+        self._flush()
 
     def __enter__(self) -> Self:
         return self
@@ -56,35 +71,37 @@ class Connection:
     def call(self, method: str, request: bytes) -> bytes:
         """Make a unary call to a method such as `etcdserverpb.KV/Txn`, and return the response."""
         self.open(method, request, last=True)
-        response = self.receive()
-        if response is None:
-            raise RefusedCallError(f"etcd rejected the call to {method}")
-        return response
+        # Read to the end of the stream, because the status follows the response.
+        responses = list(iter(self.receive, None))
+        if not responses:
+            raise RefusedCallError(f"etcd rejected the call to {method}: no response")
+        return responses[0]
 
     def open(self, method: str, request: bytes, *, last: bool = False) -> None:
-        """Start a new call and abandon the previous call. With `last`, no further request follows on the stream."""
-        self._stream += 2
-        self._ended = False
+        """Start a new call and cancel the previous call. With `last`, no further request follows on the stream."""
+        if not self._ended:
+            self._http.reset_stream(self._stream, ErrorCodes.CANCEL)
+        self._stream, self._method = self._http.get_next_available_stream_id(), method
+        self._ended, self._failure = False, None
         self._message.clear()
-        self._stream_send_window = self._first_window
-        headers = {":method": "POST", ":scheme": "https", ":path": f"/{method}", ":authority": "etcd",
-                   "content-type": "application/grpc", "te": "trailers"}  # fmt: skip
-        self._send(HEADERS, b"".join(_literal(*header) for header in headers.items()), END_OF_HEADERS, self._stream)
-        message = b"\0" + len(request).to_bytes(4, "big") + request
-        while message:
-            size = min(len(message), self._send_window, self._stream_send_window, FRAME_BYTES)
+        target = ((b":method", b"POST"), (b":scheme", b"https"), (b":path", f"/{method}".encode()))
+        self._http.send_headers(self._stream, target + HEADERS)
+        unsent = memoryview(b"\0" + len(request).to_bytes(4, "big") + request)
+        # etcd can reject a call before it has read the whole request.
+        while unsent and not self._ended:
+            size = min(self._http.local_flow_control_window(self._stream), self._http.max_outbound_frame_size)
             if size <= 0:
                 self._process_frame()
                 continue
-            self._send_window -= size
-            self._stream_send_window -= size
-            part, message = message[:size], message[size:]
-            self._send(DATA, part, END_OF_STREAM if last and not message else 0, self._stream)
+            part, unsent = unsent[:size], unsent[size:]
+            self._http.send_data(self._stream, bytes(part), end_stream=last and not unsent)
+        self._flush()
 
     def receive(self, timeout: float | None = None) -> bytes | None:
-        """Return the call's next message, or None if the stream has ended.
+        """Return the call's next message, or None if the call has ended successfully.
 
         Raises:
+            RefusedCallError: The call ended with an error status.
             TimeoutError: No message arrived within `timeout` seconds. The call stays open.
         """
         self._socket.settimeout(timeout)
@@ -94,63 +111,56 @@ class Connection:
                 message = bytes(self._message[5:size])
                 del self._message[:size]
                 return message
+            if self._failure is not None:
+                raise RefusedCallError(f"etcd rejected the call to {self._method}: {self._failure}")
             if self._ended:
                 return None
             self._process_frame()
 
     def _process_frame(self) -> None:
-        self._fill(9)
-        size, kind, flags = int.from_bytes(self._received[:3], "big"), self._received[3], self._received[4]
-        stream = int.from_bytes(self._received[5:9], "big")
-        self._fill(9 + size)
-        content = bytes(self._received[9 : 9 + size])
-        del self._received[: 9 + size]
-        if kind == DATA:
-            self._update_window(size)
-        if kind == SETTINGS and not flags & ACKNOWLEDGES:
-            self._apply_settings(content)
-        elif kind == PING and not flags & ACKNOWLEDGES:
-            self._send(PING, content, ACKNOWLEDGES)
-        elif kind == GO_AWAY:
-            raise GrpcError("etcd closed the connection with GOAWAY")
-        elif kind == WINDOW_UPDATE and stream == 0:
-            self._send_window += int.from_bytes(content, "big")
-        elif stream == self._stream:
-            if kind == DATA:
-                self._message += content
-            elif kind == WINDOW_UPDATE:
-                self._stream_send_window += int.from_bytes(content, "big")
-            self._ended |= kind == RESET or (kind in (DATA, HEADERS) and bool(flags & END_OF_STREAM))
-
-    def _apply_settings(self, content: bytes) -> None:
-        for offset in range(0, len(content), 6):
-            if int.from_bytes(content[offset : offset + 2], "big") == INITIAL_WINDOW:
-                window = int.from_bytes(content[offset + 2 : offset + 6], "big")
-                self._stream_send_window += window - self._first_window
-                self._first_window = window
-        self._send(SETTINGS, b"", ACKNOWLEDGES)
-
-    def _update_window(self, size: int) -> None:
-        """Return `size` bytes to etcd's flow control window."""
-        self._unconfirmed += size
-        if self._unconfirmed >= WINDOW // 2:
-            for stream in (0, self._stream):
-                self._send(WINDOW_UPDATE, self._unconfirmed.to_bytes(4, "big"), 0, stream)
-            self._unconfirmed = 0
-
-    def _fill(self, size: int) -> None:
-        # Buffer the received bytes, so that a timeout does not lose them.
-        while len(self._received) < size:
-            chunk = self._socket.recv(CHUNK)
-            if not chunk:
+        # Pass one frame at a time. h2 rejects any frame after GOAWAY, and would drop the watch events in that batch.
+        while len(self._received) < (size := 9 + int.from_bytes(self._received[:3], "big")):
+            self._flush()
+            if not (chunk := self._socket.recv(CHUNK)):
                 raise GrpcError("etcd closed the connection")
             self._received += chunk
+        frame = self._received[:size]
+        del self._received[:size]
+        try:
+            for event in self._http.receive_data(frame):
+                self._handle(event)
+        except H2Error as error:
+            raise GrpcError(f"etcd sent an invalid HTTP/2 frame: {error}") from None
 
-    def _send(self, kind: int, content: bytes, flags: int = 0, stream: int = 0) -> None:
-        head = len(content).to_bytes(3, "big") + bytes((kind, flags)) + stream.to_bytes(4, "big")
-        self._socket.sendall(head + content)
+    def _handle(self, event: events.Event) -> None:
+        # h2 drops the frames of cancelled calls, so these events belong to the current call.
+        match event:
+            case events.DataReceived():
+                self._message += event.data
+                self._http.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
+            case events.ResponseReceived() | events.TrailersReceived() if event.stream_ended:
+                self._failure = describe_failure(dict(event.headers))
+            case events.StreamEnded():
+                self._ended = True
+            case events.StreamReset() if event.stream_id == self._stream and not self._ended:
+                self._ended, self._failure = True, f"the stream was reset with HTTP/2 error {event.error_code}"
+            case events.ConnectionTerminated():
+                raise GrpcError("etcd closed the connection with GOAWAY")
+
+    def _flush(self) -> None:
+        if data := self._http.data_to_send():
+            try:
+                self._socket.sendall(data)
+            except TimeoutError:
+                # Part of a frame may be lost, so the caller must not retry as it does after a read timeout.
+                raise GrpcError("etcd stopped reading from the connection") from None
 
 
-def _literal(name: str, value: str) -> bytes:
-    """Encode a literal header without indexing (RFC 7541, 6.2.2). Name and value must be under 127 bytes."""
-    return b"\0" + bytes((len(name),)) + name.encode() + bytes((len(value),)) + value.encode()
+def describe_failure(trailers: Mapping[bytes, bytes]) -> str | None:
+    """Return the gRPC status and message of a failed call, or None if the call succeeded."""
+    code = trailers.get(b"grpc-status", b"")
+    if code == b"0":
+        return None
+    name = STATUS_NAMES[int(code)] if code.isdigit() and int(code) < len(STATUS_NAMES) else "UNKNOWN"
+    message = unquote(trailers.get(b"grpc-message", b""))
+    return f"{name}: {message}" if message else name
