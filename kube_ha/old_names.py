@@ -8,6 +8,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder
+from importlib.util import find_spec
 from types import CodeType, ModuleType
 from typing import Final
 
@@ -37,7 +38,7 @@ RELEASE_0_1: Final = {
     "components.control_plane": "kube_ha.components.base",
     "components.gcp": EMPTY_PACKAGE,
     "components.gcp.managed": "kube_ha.components.gcp.managed.control_plane",
-    "components.lever_documentation": "kube_ha.control_plane.lever_documentation",
+    "components.lever_documentation": "kube_ha.control_plane.availability_documentation",
     "components.local": EMPTY_PACKAGE,
     "components.local.self_managed": "kube_ha.components.local.self_managed.control_plane",
     "components.settings": "kube_ha.settings.stack",
@@ -45,7 +46,7 @@ RELEASE_0_1: Final = {
     "drills": "kube_ha.drills",
     "providers": EMPTY_PACKAGE,
     "providers.local": "kube_ha.local.provider",
-    "rehearsal": "kube_ha.offline.rehearsal",
+    "rehearsal": "tests.emulation.runs",
     "toolchain": "kube_ha.toolchain",
 }
 """The top-level names of 0.1.0. They work only in a clone, because users' projects have such names too."""
@@ -94,7 +95,8 @@ class AliasFinder:
         if loaded is None or loaded.__name__ != new_package:
             return None
         new_name = f"{new_package}.{module}"
-        return new_name if PathFinder.find_spec(new_name, loaded.__path__) else None
+        # The module itself may have been renamed too. Another finder then knows its name.
+        return new_name if find_spec(new_name) else None
 
 
 FINDER: Final = AliasFinder()
