@@ -68,7 +68,6 @@ def wait(awaitable: Awaitable[T]) -> T:
 
 
 def unknown() -> pulumi.Output[Any]:
-    """Return an Output that a preview shows as unknown."""
     return pulumi.Output.from_input(pulumi.UNKNOWN)
 
 
@@ -99,7 +98,6 @@ class Resolved:
         return value
 
     def hide_placeholders(self, args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
-        """Apply `hide` to a resource's inputs. This method is a resource transformation."""
         return pulumi.ResourceTransformationResult(self.hide(dict(args.props)), args.opts)
 
 
@@ -167,7 +165,6 @@ def dotted(path: Path) -> str:
 
 
 def value_at(settings: Any, path: Path) -> Any:
-    """Return the value at a path of nested mappings, or None."""
     for key in path:
         settings = settings.get(key) if isinstance(settings, Mapping) else None
     return settings

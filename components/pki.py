@@ -35,8 +35,6 @@ CA_NAMES: Final = {
 
 @dataclass(frozen=True)
 class CertificateAuthority:
-    """A certificate authority. `key` is a secret."""
-
     certificate: pulumi.Output[str]
     """PEM certificate of the signing generation."""
     key: pulumi.Output[str]
@@ -52,8 +50,6 @@ class PkiArgs:
 
 
 class Pki(pulumi.ComponentResource):
-    """A cluster's CAs, service account keys, encryption keys, bootstrap token and unique ID."""
-
     uid: pulumi.Output[str]
     """Unique ID of 16 hexadecimal digits. It identifies the cluster in the object store."""
     secrets: dict[str, pulumi.Output[str]]

@@ -17,8 +17,6 @@ UNKNOWN: Final = "knownafterupdate"
 
 @dataclass(frozen=True)
 class Tagging:
-    """A cloud's rules for tags."""
-
     key: re.Pattern[str]
     value: re.Pattern[str]
     accepted: str
@@ -63,7 +61,6 @@ class CloudSpec:
     network_id: tuple[re.Pattern[str], str] | None = None
     """Pattern and example of a network ID. None if a control plane always creates its network."""
     tagging: Tagging | None = None
-    """Rules for tags. None if the cloud has no tags."""
     account: AccountSource | None = None
     placeholders: Mapping[str, str] = field(default_factory=dict)
     """Preview placeholders for the settings whose format depends on the cloud."""

@@ -15,8 +15,7 @@ from kube_ha.toolchain.artifacts import Artifact
 class SelfManaged(ControlPlane):
     """Base class of self-managed control planes.
 
-    A subclass sets `member_addresses`, calls `create_pki()`, creates its network, stores and machines, and then calls
-    `finish()`.
+    A subclass sets `member_addresses`, calls `create_pki()`, creates its other resources, and calls `finish()`.
     """
 
     def create_pki(self) -> None:

@@ -56,5 +56,4 @@ def reserved(private: IPv4Network) -> IPv4Network:
 
 
 def members(reserved: Mapping[str, IPv4Network], topology: Topology) -> Mapping[str, str]:
-    """Assign each etcd member the next address in its zone's reserved range."""
     return assign_addresses(topology.members, reserved)

@@ -13,8 +13,6 @@ MINUTE: Final = 60
 
 @dataclass(frozen=True, kw_only=True)
 class Alarm:
-    """Definition of a CloudWatch alarm on one metric."""
-
     namespace: str
     metric: str
     dimensions: Any
@@ -70,7 +68,6 @@ def create_topic(
 
 
 def create_alarm(name: str, alarm: Alarm, topic_arn: pulumi.Input[str], opts: pulumi.ResourceOptions) -> MetricAlarm:
-    """Create an alarm that notifies the topic when it fires and when it resolves."""
     return MetricAlarm(
         name,
         namespace=alarm.namespace,

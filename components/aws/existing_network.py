@@ -25,7 +25,6 @@ class Subnet:
 
     @property
     def reserved(self) -> IPv4Network:
-        """Address range reserved for etcd members."""
         return addresses.reserved(self.range)
 
 
@@ -38,7 +37,6 @@ class NetworkInfo:
 
     @property
     def reserved(self) -> Mapping[str, IPv4Network]:
-        """Map from zone to the address range reserved for etcd members."""
         return {zone: subnet.reserved for zone, subnet in self.private.items()}
 
 

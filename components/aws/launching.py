@@ -15,8 +15,6 @@ MONITORING: Final = ec2.LaunchTemplateMonitoringArgs(enabled=True)
 
 @dataclass(frozen=True, kw_only=True)
 class LaunchArgs:
-    """Inputs that the Auto Scaling groups of all machine roles share."""
-
     cluster: str
     subnets: Sequence[pulumi.Input[str]]
     image: pulumi.Input[str]

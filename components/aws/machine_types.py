@@ -24,7 +24,6 @@ from kube_ha.settings.stack import SettingsError
 
 SETTING: Final = {Role.MASTER: "masterType", Role.MEMBER: "memberType"}
 ATTRIBUTE: Final = {Role.MASTER: "master_type", Role.MEMBER: "member_type"}
-"""Name of the `MachineSettings` attribute for each role."""
 
 ARCHITECTURES: Final = {"x86_64": "amd64", "arm64": "arm64"}
 """Map from AWS architecture names to Debian's names. The first entry is the default."""
@@ -80,11 +79,6 @@ def types_for_roles(
 def best_type_in_all_zones(
     setting: str, names: Sequence[str], zones: Sequence[str], offers: Mapping[str, set[str]]
 ) -> str:
-    """Return the best instance type that all zones offer.
-
-    Raises:
-        SettingsError: No type is offered in all zones.
-    """
     name = first_available(names, zones, offers)
     if name is None:
         raise SettingsError(

@@ -81,7 +81,7 @@ def pool_types(settings: Settings) -> Iterator[tuple[str, Sequence[str], Sequenc
 
 
 def worker_types(settings: Settings) -> Mapping[str, tuple[Sequence[str], Sequence[str]]]:
-    """Return setting → (candidate instance types, zones) for the worker groups of a self-managed cluster.
+    """Return the candidate instance types and the zones of each self-managed worker group, keyed by setting.
 
     The best candidate is first. Each zone must offer at least one candidate.
     """
@@ -145,7 +145,7 @@ def requirements(
 
 
 def preferred_types(settings: Settings) -> dict[str, str]:
-    """Return setting → preferred instance type, without checking what the region offers."""
+    """Return the preferred instance type for each setting, without checking what the region offers."""
     pools = {setting: names[0] for setting, names, _ in reversed([*pool_types(settings)])}
     workers = {setting: names[0] for setting, (names, _) in worker_types(settings).items()}
     return {setting: names[0] for setting, names in candidate_types(settings).items()} | pools | workers

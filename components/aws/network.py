@@ -12,8 +12,7 @@ from kube_ha.components.aws import policies
 from kube_ha.components.aws.addresses import Subnets
 
 FLOW_LOG_DAYS: Final = 30
-"""Retention of flow logs. It matches that of audit logs (kube_ha/node/kubernetes/audit.py), so the two can be compared.
-"""
+"""Same retention as audit logs (kube_ha/node/kubernetes/audit.py), so that the two can be compared."""
 
 SUBNET_ROLES: Final = {"public": "kubernetes.io/role/elb", "private": "kubernetes.io/role/internal-elb"}
 """Tags that Kubernetes controllers use to find subnets for the load balancers of Services."""
@@ -26,7 +25,6 @@ class NetworkArgs:
     zones: Mapping[str, Subnets]
     single_nat_gateway: bool
     has_members: bool
-    """Whether to reserve fixed addresses for etcd members."""
     endpoints: Sequence[str]
     """AWS services that get an interface endpoint, so that machines keep working without internet access."""
     key_arn: pulumi.Input[str]
@@ -41,9 +39,9 @@ class Network(pulumi.ComponentResource):
     vpc_id: pulumi.Output[str]
     machines_cidr: str
     public_subnets: Mapping[str, pulumi.Output[str]]
-    """Zone → subnet ID."""
+    """Map from zone to subnet ID."""
     private_subnets: Mapping[str, pulumi.Output[str]]
-    """Zone → subnet ID."""
+    """Map from zone to subnet ID."""
     route_tables: Sequence[pulumi.Output[str]]
     """ARNs of the private subnets' route tables, to which machines add pod routes."""
     groundwork: Sequence[pulumi.Resource]

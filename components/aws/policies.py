@@ -104,7 +104,6 @@ class MachineAccess:
     creates_volumes: bool
     creates_load_balancers: bool
     scales_workers: bool
-    """Whether the machine runs cluster-autoscaler."""
     route_table_arns: Sequence[Text]
     """Route tables to which the machine adds pod routes. Empty if it adds none."""
     worker_token_arn: Text | None
@@ -136,7 +135,6 @@ def allow(actions: Sequence[str], resources: Any, condition: Mapping[str, Any] |
 
 
 def trust_policy(service: str, *actions: str) -> str:
-    """Return a trust policy for an AWS service. `actions` defaults to `sts:AssumeRole`."""
     action = list(actions) or "sts:AssumeRole"
     statement = {"Effect": "Allow", "Action": action, "Principal": {"Service": service}}
     return json.dumps(document(statement))
@@ -188,7 +186,6 @@ def bucket_statements(access: MachineAccess) -> list[Statement]:
 
 
 def secret_statements(access: MachineAccess) -> list[Statement]:
-    """Allow reading the machine's secrets, and writing the workers' join token."""
     token_arns = [] if access.worker_token_arn is None else [access.worker_token_arn]
     write_statements = [allow(["secretsmanager:PutSecretValue"], token_arns)] if token_arns else []
     return [allow(["secretsmanager:GetSecretValue"], [*access.secret_arns, *token_arns]), *write_statements]
@@ -207,7 +204,6 @@ def key_statements(access: MachineAccess) -> list[Statement]:
 
 
 def allow_decrypt_via(service: str, region: str, key_arn: Text, context: Mapping[str, Text] | None = None) -> Statement:
-    """Allow decryption through an AWS service, optionally limited to an encryption context."""
     conditions = {f"kms:EncryptionContext:{name}": value for name, value in (context or {}).items()}
     conditions["kms:ViaService"] = f"{service}.{region}.amazonaws.com"
     return allow(["kms:Decrypt"], key_arn, {"StringEquals": conditions})
@@ -231,7 +227,6 @@ def worker_policy(
 
 
 def allow_worker_lifecycle_hook(partition: str, region: str, account: str, cluster: str) -> Statement:
-    """Allow completing the termination lifecycle hook of this cluster's worker groups."""
     groups = f"arn:{partition}:autoscaling:{region}:{account}:autoScalingGroup:*:autoScalingGroupName/*"
     return allow_on_worker_groups("autoscaling:CompleteLifecycleAction", groups, cluster)
 

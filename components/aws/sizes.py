@@ -57,7 +57,6 @@ MIN_WORKER_MEMORY_MIB: Final = 2048
 """Minimum memory of a worker. The system uses half of it."""
 
 ROOT_DEVICE: Final = "/dev/xvda"
-"""Device name of the root volume, which launch templates size and encrypt."""
 ROOT_GIB: Final = {Role.MASTER: 30, Role.MEMBER: 20}
 """Root volume size for each role. The Debian image itself takes 8 GiB.
 

@@ -31,11 +31,6 @@ class ExistingNetwork:
 def look_up(
     settings: Settings, network_settings: ExistingNetworkSettings, opts: pulumi.InvokeOptions
 ) -> ExistingNetwork:
-    """Look up and validate the existing network.
-
-    Raises:
-        SettingsError: The network is unsuitable. The message has one line per problem.
-    """
     network = get_resource("VirtualNetwork", network_settings.vpc, opts)
     table = route_table(network, network_settings)
     routes = get_resource("RouteTable", table, opts).get("routes", []) if table else []

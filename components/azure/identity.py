@@ -14,7 +14,7 @@ from kube_ha.components.azure.roles import Role, after_propagation, assign
 class IdentityArgs:
     place: Placement
     subnets: Mapping[str, pulumi.Input[str]]
-    """Name → ID of the subnets that the cluster uses."""
+    """Map from name to ID of each subnet that the cluster uses."""
 
 
 class Identity(pulumi.ComponentResource):

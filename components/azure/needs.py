@@ -42,7 +42,6 @@ class Requirements:
 
 
 def requirements(settings: Settings, *, at_max_size: bool = False) -> Requirements:
-    """Return the resources that a stack requires. `at_max_size` counts each pool at its autoscaling maximum."""
     availability, zones = AVAILABILITY_SETTINGS[settings.scenario], settings.topology.zones
     default_pool_zones = [tuple(zones), *([(zone,) for zone in zones] if availability.own_system_pool else [])]
     pools = [

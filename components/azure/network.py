@@ -72,6 +72,5 @@ class Network(pulumi.ComponentResource):
 
 
 def subnet_ranges(cidr: IPv4Network) -> tuple[IPv4Network, IPv4Network]:
-    """Return the node subnet (the first range of the network) and the API server subnet (the last range)."""
     *_, last = cidr.subnets(new_prefix=API_SERVER_PREFIX)
     return next(cidr.subnets(new_prefix=NODES_PREFIX)), last

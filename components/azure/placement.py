@@ -21,5 +21,4 @@ class Placement:
 
     @property
     def arguments(self) -> PlacementArguments:
-        """Keyword arguments that put a resource in this group and region, with these tags."""
         return {"resource_group_name": self.resource_group, "location": self.location, "tags": self.tags}

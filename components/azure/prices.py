@@ -14,7 +14,7 @@ AS_OF: Final = "June 2026"
 """Date of the prices. VM prices are from the list of 18 June 2026 in Microsoft's karpenter-provider-azure."""
 
 TIER_HOUR: Final[Mapping[str, float]] = {"Free": 0, "Standard": 0.10}
-"""AKS tier → hourly price of a cluster."""
+"""Hourly price of a cluster in each AKS tier."""
 BALANCER_HOUR: Final = 0.025
 """Hourly price of a Standard load balancer with up to five rules."""
 ADDRESS_HOUR: Final = 0.005
@@ -65,6 +65,5 @@ def parse_size(node_type: str) -> tuple[str, int]:
 
 
 def hourly_price(node_type: str, region: str) -> float | None:
-    """Return the hourly price of a VM size, or None if the price is unknown."""
     series, cores = parse_size(node_type)
     return CORE_HOUR[region][SERIES.index(series)] * cores if series else None

@@ -52,8 +52,7 @@ def assign(
         name,
         principal_id=to,
         # A new identity takes time to appear in the directory. With an explicit type, Azure skips the lookup.
-        # The SDK replaces a plain None with "User", but the deployer may be a pipeline, so None is wrapped in an
-        # output.
+        # The SDK replaces a plain None with "User", but the deployer may be a pipeline, so an output wraps None.
         principal_type=principal_type or pulumi.Output.from_input(None),
         role_definition_id=pulumi.Output.from_input(on).apply(lambda scope: role_definition_id(scope, role)),
         scope=on,

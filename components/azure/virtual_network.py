@@ -69,7 +69,6 @@ def find_subnet(network: Properties, name: str) -> Properties | None:
 
 
 def route_table(network: Properties, network_settings: ExistingNetworkSettings) -> str | None:
-    """Return the ID of the node subnet's route table, or None."""
     nodes = find_subnet(network, network_settings.private_subnets[NODES])
     return nodes["routeTable"]["id"] if nodes and nodes.get("routeTable") else None
 
@@ -81,7 +80,6 @@ def ranges(resource: Properties) -> list[IPv4Network]:
 
 
 def next_hop(routes: Sequence[Properties]) -> str | None:
-    """Return the next hop type of the default route, or None if there is no default route."""
     return next((item["nextHopType"] for item in routes if item["addressPrefix"] == EVERYWHERE), None)
 
 

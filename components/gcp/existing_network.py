@@ -30,11 +30,6 @@ class ExistingNetwork:
 def look_up(
     settings: Settings, network_settings: ExistingNetworkSettings, opts: pulumi.InvokeOptions
 ) -> ExistingNetwork:
-    """Look up and validate the existing network.
-
-    Raises:
-        SettingsError: The network is unsuitable. The message has one line per problem.
-    """
     names = subnetworks(settings, network_settings)
     descriptions = {use: get_subnetwork(use, name, opts) for use, name in names.items()}
     if lines := [f"{line}." for line in find_problems(settings, network_settings, descriptions)]:

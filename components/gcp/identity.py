@@ -70,7 +70,6 @@ class Identity(pulumi.ComponentResource):
 
 
 def check_administrators(administrators: Sequence[str]) -> None:
-    """Raise `SettingsError`, with one line per invalid value, unless each administrator is an IAM member."""
     errors = [
         f"kube-ha:administrators: invalid value {member!r}. Expected an IAM member with a type prefix, such"
         " as user:ann@example.com or group:oncall@example.com."

@@ -9,8 +9,7 @@ from pulumi_gcp import kms
 
 ROTATION_DAYS: Final = 90
 DELETION_DAYS: Final = 30
-"""Time for which a deleted key version can be restored. Google's default is kept, because a lost key means lost data.
-"""
+"""Time for which a deleted key version can be restored. This is Google's default; a lost key means lost data."""
 DAY: Final = 86_400
 
 
@@ -18,7 +17,7 @@ DAY: Final = 86_400
 class KeyArgs:
     region: str
     users: Mapping[str, pulumi.Input[str]]
-    """Name → IAM member that may encrypt and decrypt with the key."""
+    """Map from name to an IAM member that may encrypt and decrypt with the key."""
     outlives_the_stack: bool
     """Whether to keep the key when the stack is destroyed, because retained backups need it."""
 

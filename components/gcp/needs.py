@@ -31,11 +31,9 @@ class Requirements:
     """Size of the largest node disk. An upgrade creates one extra node before it deletes an old node."""
     tier: str
     own_network: bool
-    """Whether the stack creates its own network and Cloud NAT."""
 
 
 def requirements(settings: Settings, *, at_max_size: bool = False) -> Requirements:
-    """Return the resources that a stack requires. `at_max_size` counts each pool at its autoscaling maximum."""
     machines: Counter[Machine] = Counter()
     disk, largest = 0, 0
     for pool in pools(settings):
@@ -53,7 +51,6 @@ def requirements(settings: Settings, *, at_max_size: bool = False) -> Requiremen
 
 
 def monthly_cost(needs: Requirements, region: str) -> Bill:
-    """Return the monthly cost, most expensive item first."""
     count = sum(needs.machines.values())
     items = [
         Item.for_machines(

@@ -33,8 +33,6 @@ class NetworkArgs:
 
 
 class Network(pulumi.ComponentResource):
-    """VPC network in which machines have no public address."""
-
     network: pulumi.Output[str]
     subnetwork: pulumi.Output[str]
     """ID of the nodes' subnetwork."""

@@ -31,9 +31,8 @@ ROLES: Final[Mapping[str, tuple[str, ...]]] = {
     "roles/resourcemanager.projectIamAdmin": ("resourcemanager.projects.setIamPolicy",),
     "roles/serviceusage.serviceUsageAdmin": ("serviceusage.services.enable",),
 }
-"""Narrowest predefined role → its permissions that the program needs."""
+"""Map from the narrowest predefined roles to those of their permissions that the program needs."""
 
 
 def roles(*, own_network: bool) -> Mapping[str, tuple[str, ...]]:
-    """Return the required roles. The network role is required only if the stack creates its own network."""
     return {role: needed for role, needed in ROLES.items() if own_network or role != NETWORK}

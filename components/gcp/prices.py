@@ -27,7 +27,7 @@ VCPU_MONTH: Final[Mapping[str, float]] = {
     "c3-standard": 36.79, "c3-highmem": 48.29, "c3-highcpu": 31.04,
     "c4-standard": 36.07, "c4-highmem": 47.57, "c4-highcpu": 31.04,
 }  # fmt: skip
-"""Machine type without its size → monthly price per vCPU in us-central1.
+"""Monthly price per vCPU in us-central1, by machine type without its size.
 
 The prices of n2 and n2d include the sustained use discount for a full month.
 """
@@ -37,8 +37,6 @@ OLDER_FAMILIES: Final = ("e2", "n2", "n2d")
 
 @dataclass(frozen=True)
 class Region:
-    """Price factors and disk price of one region."""
-
     older: float
     """Price of the older machine families, relative to us-central1."""
     newer: float

@@ -17,7 +17,7 @@ AGENTS: Final = {
     "gkebackup": "gcp-sa-gkebackup",
     "monitoring": "gcp-sa-monitoring-notification",
 }
-"""API → domain of its service agent (Google's IAM documentation, "Service agents")."""
+"""Domain of each API's service agent (Google's IAM documentation, "Service agents")."""
 
 AGENT_CREATED_WITH_API: Final = ("compute",)
 """APIs whose service agent is created when the API is enabled. The other agents must be requested explicitly."""
@@ -68,7 +68,6 @@ class Services(pulumi.ComponentResource):
         self.register_outputs({})
 
     def agent(self, api: str) -> str:
-        """Return the IAM member of an API's service agent."""
         return f"serviceAccount:service-{self.number}@{AGENTS[api]}.iam.gserviceaccount.com"
 
 

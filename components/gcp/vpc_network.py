@@ -29,24 +29,19 @@ def host_project(network: str) -> str:
 
 
 def subnetworks(settings: Settings, network_settings: ExistingNetworkSettings) -> dict[str, str]:
-    """Return purpose → full resource name of the subnetwork."""
+    """Return the full resource name of each subnetwork, by purpose."""
     prefix = f"projects/{host_project(network_settings.vpc)}/regions/{settings.region}/subnetworks"
     return {use: f"{prefix}/{name}" for use, name in network_settings.private_subnets.items()}
 
 
 def secondary_ranges(nodes: Properties) -> dict[str, IPv4Network]:
-    """Return name → CIDR range for a subnetwork's secondary ranges."""
     return {item["rangeName"]: IPv4Network(item["ipCidrRange"]) for item in nodes.get("secondaryIpRanges") or []}
 
 
 def find_problems(
     settings: Settings, network_settings: ExistingNetworkSettings, descriptions: Mapping[str, Properties]
 ) -> Iterator[str]:
-    """Yield one message for each problem that prevents the stack from using the network.
-
-    Args:
-        descriptions: Purpose → properties of the subnetwork.
-    """
+    """Yield a message for each problem that makes the network unusable. `descriptions` is keyed by purpose."""
     for use, subnetwork in descriptions.items():
         if (
             not subnetwork["network"].endswith(f"/{network_settings.vpc}")

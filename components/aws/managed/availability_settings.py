@@ -161,4 +161,3 @@ ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
         cost="A second cluster and a health check.",
     ),
 }
-"""Availability features that every scenario enables."""

@@ -13,7 +13,7 @@ from kube_ha.components.aws.roles import create_role
 from kube_ha.control_plane.scenarios import Tier
 
 SCHEDULES: Final = {timedelta(hours=1): "cron(0 * ? * * *)", timedelta(days=1): "cron(30 2 ? * * *)"}
-"""Backup interval → cron expression in UTC."""
+"""Map from backup interval to cron expression in UTC."""
 
 START_MINUTES: Final = 60
 """Shortest start window that AWS Backup allows. A job that has not started by then is canceled."""

@@ -30,7 +30,7 @@ class ClusterArgs:
     vpc_id: pulumi.Input[str]
     network_cidr: str
     subnets: Mapping[str, pulumi.Input[str]]
-    """Zone → subnet ID."""
+    """Map from zone to subnet ID."""
     service_cidr: str
     version: str | None
     """Kubernetes version. None selects the EKS default."""
@@ -170,7 +170,6 @@ class Cluster(pulumi.ComponentResource):
 
 
 def check_administrators(principals: Sequence[str]) -> None:
-    """Raise `SettingsError` unless each administrator is the ARN of an IAM role or user."""
     for principal in principals:
         if not PRINCIPAL.fullmatch(principal):
             raise SettingsError(

@@ -25,7 +25,7 @@ class ClusterNetwork:
     cidr: str
     """CIDR range of the whole VPC."""
     subnets: Mapping[str, pulumi.Output[str]]
-    """Zone → private subnet ID."""
+    """Map from zone to private subnet ID."""
 
 
 def look_up(

@@ -50,11 +50,9 @@ class ClusterMonitoringArgs:
 
 
 class ClusterMonitoring(pulumi.ComponentResource):
-    """Alarms and a dashboard for an EKS cluster. All alarms notify one SNS topic."""
-
     topic_arn: pulumi.Output[str]
     alarm_arns: Mapping[str, pulumi.Output[str]]
-    """Alarm name suffix, such as `errors` → alarm ARN."""
+    """Map from alarm name suffix, such as `errors`, to alarm ARN."""
 
     def __init__(self, name: str, args: ClusterMonitoringArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:ClusterMonitoring", name, None, opts)
@@ -104,8 +102,7 @@ class ClusterMonitoring(pulumi.ComponentResource):
 def no_requests_alarm(cluster: dict[str, Any]) -> Alarm:
     """Return an alarm for an API that receives no requests.
 
-    Kubelets send requests constantly, so no requests means that the API is unreachable or that EKS publishes no
-    metrics.
+    Kubelets send requests constantly, so the API is then unreachable, or EKS publishes no metrics.
     """
     return Alarm(
         namespace=EKS,

@@ -32,7 +32,7 @@ class NodeGroupArgs:
     """Kubernetes version. None leaves the version unchanged."""
     partition: str
     subnets: Mapping[str, pulumi.Input[str]]
-    """Zone → subnet ID."""
+    """Map from zone to subnet ID."""
     per_zone: int
     machine_type: str
     architecture: str

@@ -34,7 +34,7 @@ class WorkerPoolArgs:
     types: Sequence[MachineType]
     deployed: Sequence[DeployedGroup]
     subnets: Mapping[str, pulumi.Input[str]]
-    """Zone → subnet ID."""
+    """Map from zone to subnet ID."""
     role_arn: pulumi.Input[str]
     key_arn: pulumi.Input[str]
     tags: Mapping[str, str]
@@ -91,7 +91,6 @@ class WorkerPool(pulumi.ComponentResource):
 
 
 def desired_size(pool: NodePool, deployed: Sequence[DeployedGroup]) -> int:
-    """Return the desired node count. For an autoscaled group, clamp the current count to the configured range."""
     if not pool.autoscaled:
         return pool.min_size
     current_size = max((group.desired_size for group in deployed if group.group == pool.group), default=0)

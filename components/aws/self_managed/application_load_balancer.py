@@ -17,7 +17,6 @@ from kube_ha.node.health import API_PORT
 
 PORT: Final = 443
 TLS: Final = "ELBSecurityPolicy-TLS13-1-2-2021-06"
-"""Security policy that allows TLS 1.2 and 1.3."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -26,8 +25,6 @@ class ApplicationLoadBalancerArgs(LoadBalancerArgs):
 
 
 class ApplicationLoadBalancer(pulumi.ComponentResource):
-    """Load balancer that forwards HTTPS requests to the control plane nodes that pass /readyz."""
-
     dns_name: pulumi.Output[str]
     target_group_arn: pulumi.Output[str]
 

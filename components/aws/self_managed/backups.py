@@ -28,7 +28,7 @@ class Upload:
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
     uploads: Mapping[str, Upload]
-    """Object key → file."""
+    """Map from object key to file."""
     key_arn: pulumi.Input[str]
     snapshots: SnapshotPlan
     changes_prefix: pulumi.Input[str]
@@ -76,8 +76,7 @@ class Backups(pulumi.ComponentResource):
                 source_hash=upload.sha256,
                 # S3 allows only ten tags per object, so only the bucket gets the stack's tags.
                 override_provider=UNTAGGED,
-                # A child of the bucket would inherit its protection, and a new agent version could not replace the
-                # object.
+                # As a child of the bucket, the object would be protected and could not be replaced by a new agent.
                 opts=pulumi.ResourceOptions(
                     parent=self, depends_on=[versioning], ignore_changes=["source"] if missing else None
                 ),

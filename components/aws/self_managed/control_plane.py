@@ -114,7 +114,6 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
     @property
     def routes_pods(self) -> bool:
-        """Whether the control plane nodes manage the VPC routes to pods."""
         return self.settings.network_plugin is NetworkPlugin.REFERENCE
 
     @property
@@ -318,7 +317,6 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         )
 
     def user_data(self, identity: Identity) -> pulumi.Output[str]:
-        """Return a machine's cloud-init user data, which depends on the cluster's UID, bucket and endpoint."""
 
         def render(values: list[str]) -> str:
             uid, bucket, host, client_address = values

@@ -15,8 +15,6 @@ TTL_SECONDS: Final = 60
 
 @dataclass(frozen=True, kw_only=True)
 class Alias:
-    """Target of an alias record: a load balancer's DNS name and hosted zone."""
-
     dns_name: pulumi.Input[str]
     zone_id: pulumi.Input[str]
 
@@ -26,16 +24,12 @@ class DnsArgs:
     domain: str
     vpc_id: pulumi.Input[str]
     api: Alias | str
-    """Target of the `api` record: the stack's load balancer, the user's own load balancer, or the only control plane
-    node.
-    """
+    """Target of the `api` record: the stack's or the user's load balancer, or the only control plane node."""
     members: Mapping[str, str]
-    """etcd member name → IP address."""
+    """Map from etcd member name to IP address."""
 
 
 class Dns(pulumi.ComponentResource):
-    """Private zone with one record for the API and one for each etcd member."""
-
     api: str
 
     def __init__(self, name: str, args: DnsArgs, opts: pulumi.ResourceOptions | None = None) -> None:

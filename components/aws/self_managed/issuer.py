@@ -27,7 +27,6 @@ class Issuer(pulumi.ComponentResource):
 
     url: pulumi.Output[str]
     provider_arn: pulumi.Output[str]
-    """ARN of the IAM OIDC provider, which a role's trust policy names to trust the cluster's service accounts."""
 
     def __init__(self, name: str, args: IssuerArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:Issuer", name, None, opts)

@@ -22,8 +22,7 @@ class LoadBalancerArgs:
     public: bool
     """Whether the load balancer has public addresses. The security group decides who can reach them.
 
-    Machines and pods never use a public load balancer, because its name resolves to public addresses even inside the
-    VPC.
+    Machines and pods never use a public load balancer: its name resolves to public addresses even in the VPC.
     """
     probes_agents: bool = False
     """Whether health checks go to the node's agent, which also runs the user's probe, instead of the API server."""
@@ -31,11 +30,8 @@ class LoadBalancerArgs:
 
 
 class LoadBalancer(pulumi.ComponentResource):
-    """Load balancer that forwards TCP port 6443 to the control plane nodes that pass /readyz."""
-
     dns_name: pulumi.Output[str]
     zone_id: pulumi.Output[str]
-    """Hosted zone of `dns_name`, for alias records."""
     target_group_arn: pulumi.Output[str]
     dimensions: pulumi.Output[dict[str, str]]
     """CloudWatch dimensions of the target group's metrics."""

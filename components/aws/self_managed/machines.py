@@ -52,7 +52,6 @@ class MachineGroup(pulumi.ComponentResource):
     group_name: pulumi.Output[str]
     count: int
     volume_id: pulumi.Output[str] | None
-    """ID of the etcd data volume, or None if the group has no volume."""
 
     def __init__(self, name: str, args: MachineGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:MachineGroup", name, None, opts)
@@ -157,7 +156,6 @@ class MachineGroup(pulumi.ComponentResource):
 def is_metadata_tag_key(key: str) -> bool:
     """Return whether a tag key is allowed on an instance that exposes its tags in instance metadata.
 
-    Agents read their tags from the metadata, and EC2 then rejects other keys. Volumes and network interfaces accept all
-    keys.
+    Agents read their tags from the metadata, so EC2 rejects other keys. Volumes and interfaces accept all keys.
     """
     return METADATA_TAG_KEY.fullmatch(key) is not None

@@ -41,8 +41,6 @@ class MonitoringArgs:
 
 
 class Monitoring(pulumi.ComponentResource):
-    """Alarms and a dashboard for a self-managed control plane. All alarms notify one SNS topic."""
-
     topic_arn: pulumi.Output[str]
 
     def __init__(self, name: str, args: MonitoringArgs, opts: pulumi.ResourceOptions | None = None) -> None:
@@ -111,7 +109,6 @@ class Monitoring(pulumi.ComponentResource):
 
 
 def unhealthy_targets_alarm(balancer: LoadBalancer, masters: int) -> Alarm:
-    """Return an alarm for a control plane node that fails the load balancer's health check for three minutes."""
     description = f"fewer than {masters} control plane nodes answer /readyz: one more loss may be an outage"
     return healthy_host_count_alarm(balancer, masters, "Minimum", 3, description)
 
@@ -131,7 +128,6 @@ def api_unavailable_alarm(cluster: str, balancer: LoadBalancer | None) -> Alarm:
 def healthy_host_count_alarm(
     balancer: LoadBalancer, min_healthy: int, statistic: str, minutes: int, description: str
 ) -> Alarm:
-    """Return an alarm that fires when the load balancer has fewer than `min_healthy` healthy targets."""
     return Alarm(
         namespace="AWS/NetworkELB",
         metric="HealthyHostCount",
@@ -203,7 +199,6 @@ def unhealthy_agents_alarm(cluster: str) -> Alarm:
 
 
 def certificate_expiry_alarm(cluster: str) -> Alarm:
-    """Return an alarm for a certificate whose renewal is overdue. The agents' metrics identify the certificate."""
     return Alarm(
         namespace=METRICS_NAMESPACE,
         metric="CertificateDays",

@@ -26,7 +26,7 @@ class Secrets(pulumi.ComponentResource):
     """One secret per CA or key. The machines' IAM roles control which secrets they can read."""
 
     readable: Mapping[Role, Sequence[pulumi.Output[str]]]
-    """Role → ARNs of the secrets that its machines may read."""
+    """Map from role to the ARNs of the secrets that its machines may read."""
 
     def __init__(self, name: str, args: SecretsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:Secrets", name, None, opts)
@@ -35,8 +35,7 @@ class Secrets(pulumi.ComponentResource):
         for secret in allowed:
             stored = secretsmanager.Secret(
                 f"{name}-{secret}",
-                # A deleted secret keeps its name during the recovery window. The UID lets a recreated stack use new
-                # names.
+                # A deleted secret keeps its name until it is purged. The UID gives a recreated stack new names.
                 name=pulumi.Output.concat("kube-ha/", args.uid, "/", secret),
                 kms_key_id=args.key_arn,
                 recovery_window_in_days=RECOVERY_DAYS,
@@ -46,8 +45,7 @@ class Secrets(pulumi.ComponentResource):
                 f"{name}-{secret}",
                 secret_id=stored.id,
                 secret_string=args.values[secret],
-                # The version is a direct child, so that a dependency on this component also waits for the secret's
-                # value.
+                # As a direct child, the version makes a dependency on this component wait for the secret's value.
                 opts=pulumi.ResourceOptions(parent=self),
             )
             arns[secret] = stored.arn

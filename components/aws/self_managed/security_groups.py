@@ -72,7 +72,6 @@ class SecurityGroupsArgs:
     external_etcd: bool
     load_balancer: bool
     application: bool = False
-    """Whether the stack also has an Application Load Balancer."""
     probes_agents: bool = False
     endpoint: str | None = None
     """`host:port` of the user's own load balancer."""
@@ -134,7 +133,6 @@ class SecurityGroups(pulumi.ComponentResource):
         return balancer
 
     def admit_clients(self, role: str, group: ec2.SecurityGroup, port: tuple[int, int]) -> None:
-        """Allow ingress from the machines' network and the configured client ranges."""
         ranges = (self.args.machines_cidr, *self.args.client_cidrs)
         for cidr, alias in with_aliases(f"{self.name}-{role}-clients", ranges):
             self.ingress(f"{role}-clients-{cidr}", group, port, aliases=[alias], cidr=cidr)
@@ -142,8 +140,7 @@ class SecurityGroups(pulumi.ComponentResource):
     def allow_external_endpoint(self, endpoint: str, masters: ec2.SecurityGroup) -> None:
         """Allow control plane nodes to reach the user's own load balancer.
 
-        Rules cannot contain DNS names, so a named endpoint opens its port to all destinations. Port 443 is already
-        open.
+        Rules cannot contain DNS names, so a named endpoint opens its port to all destinations. 443 is already open.
         """
         host, _, port = endpoint.partition(":")
         ports = (int(port), int(port))
@@ -176,9 +173,7 @@ class SecurityGroups(pulumi.ComponentResource):
     def add_node_rules(
         self, masters: ec2.SecurityGroup, members: ec2.SecurityGroup, workers: ec2.SecurityGroup
     ) -> None:
-        """Allow traffic between nodes. The rules use port ranges, because pods and network plugins choose their own
-        ports.
-        """
+        """Allow traffic between nodes on port ranges, because pods and network plugins choose their own ports."""
         self.allow("masters-all", masters, masters, None)
         self.egress("masters-workers-all", masters, None, group=workers)
         self.ingress("workers-masters-udp", masters, EVERY_PORT, group=workers, protocol="udp")
@@ -203,7 +198,6 @@ class SecurityGroups(pulumi.ComponentResource):
         return group
 
     def allow(self, name: str, source: ec2.SecurityGroup, target: ec2.SecurityGroup, ports: Ports) -> None:
-        """Create an egress rule on `source` and the matching ingress rule on `target`."""
         self.egress(name, source, ports, group=target)
         self.ingress(name, target, ports, group=source)
 
@@ -239,7 +233,6 @@ def peer_properties(
     cidr: str | None = None,
     protocol: str = "tcp",
 ) -> dict[str, Any]:
-    """Return a rule's protocol and peer properties. Without ports, the rule covers all traffic."""
     return {
         "ip_protocol": protocol if ports else "-1",
         "referenced_security_group_id": group.id if group else None,

@@ -25,13 +25,11 @@ The EBS CSI driver is always uploaded, because it keeps running after it is disa
 CHECKSUMS: Final = "checksums"
 """Key of `Checksums` among the saved settings."""
 Checksums = Mapping[str, Mapping[str, str]]
-"""Fingerprint of all pinned versions → artifact name → sha256."""
+"""Artifact checksums (name → sha256), keyed by a fingerprint of all pinned versions."""
 
 
 @dataclass(frozen=True)
 class Provisions:
-    """Files that machines download, and the cloud-init user data that downloads them."""
-
     files: Sequence[artifacts.Artifact]
     """Binaries, container images and packages that the Debian image lacks."""
     libraries: artifacts.Artifact
@@ -41,7 +39,6 @@ class Provisions:
 
     @property
     def uploads(self) -> Mapping[str, Upload]:
-        """Object key → file."""
         files = uploads([*self.files, self.libraries])
         return {**files, self.agent.key: Upload(self.agent.file, self.agent.sha256)}
 

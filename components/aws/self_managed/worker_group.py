@@ -58,8 +58,6 @@ class WorkerGroupArgs(launching.LaunchArgs):
 
 
 class WorkerGroup(pulumi.ComponentResource):
-    """Auto Scaling group with a fixed size, or with limits between which an autoscaler sets the size."""
-
     group_name: pulumi.Output[str]
     count: int
     """Minimum number of workers."""

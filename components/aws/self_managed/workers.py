@@ -13,7 +13,6 @@ from kube_ha.components.aws.self_managed.secrets import RECOVERY_DAYS
 from kube_ha.node.kubernetes.bootstrap_token import SECRET
 
 SUFFIX: Final = "worker"
-"""Suffix after the stack name in the name of the instance profile."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -23,7 +22,6 @@ class WorkersArgs:
     key_arn: pulumi.Output[str]
     bucket_arn: pulumi.Output[str]
     extra_statements: Sequence[policies.Statement] = ()
-    """Policy statements for the workers' role, in addition to the permissions needed to join."""
 
 
 class Workers(pulumi.ComponentResource):

@@ -13,8 +13,6 @@ from kube_ha.control_plane.scenarios import Scenario
 
 @dataclass(frozen=True, kw_only=True)
 class BackupPlan:
-    """Schedule and retention for backups of the cluster's objects and volumes."""
-
     every_hours: int
     """Backup interval. Azure Backup for AKS supports 4, 6, 8, 12 or 24 hours."""
     keep_days: int
@@ -184,4 +182,3 @@ ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
         benefit="`pulumi destroy` fails instead of deleting the cluster.", cost="No charge."
     ),
 }
-"""Availability features that every scenario enables."""

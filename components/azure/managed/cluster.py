@@ -23,7 +23,7 @@ DNS_ADDRESS_OFFSET: Final = 10
 """Offset of the cluster DNS address in the Service range. This is the AKS convention."""
 
 WINDOWS: Final = {"aksManagedAutoUpgradeSchedule": "Tuesday", "aksManagedNodeOSUpgradeSchedule": "Wednesday"}
-"""AKS maintenance schedule name → weekday. The schedules use different working days, when operators are available."""
+"""Weekday of each AKS maintenance schedule. They are different working days, when operators are available."""
 WINDOW_START: Final = "02:00"
 WINDOW_HOURS: Final = 4
 """Length of a maintenance window, which is the AKS minimum. `WINDOW_START` is in UTC."""
@@ -55,7 +55,6 @@ class ClusterArgs:
 class Cluster(pulumi.ComponentResource):
     resource: aks.ManagedCluster
     host: pulumi.Output[str]
-    """DNS name of the API endpoint."""
     issuer: pulumi.Output[dict[str, str]]
 
     def __init__(self, name: str, args: ClusterArgs, opts: pulumi.ResourceOptions | None = None) -> None:

@@ -253,8 +253,7 @@ class ControlPlane(control_plane.ControlPlane):
 def azure_cli_kubeconfig(kubeconfig: bytes) -> str:
     """Change a kubeconfig to use the Azure CLI's login.
 
-    AKS returns a kubeconfig with device code login, which does not work in pipelines and which Conditional Access
-    blocks.
+    AKS returns a kubeconfig with device code login, which fails in pipelines and which Conditional Access blocks.
     """
     document = yaml.safe_load(kubeconfig)
     exec_config = document["users"][0]["user"]["exec"]

@@ -10,7 +10,6 @@ from pulumi_azure_native import monitor, operationalinsights
 from kube_ha.components.azure.placement import Placement
 
 CONTAINER_INSIGHTS: Final = "Microsoft-ContainerInsights-Group-Default"
-"""Stream group that contains all Container insights streams."""
 DESTINATION: Final = "workspace"
 
 

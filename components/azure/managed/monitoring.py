@@ -22,7 +22,6 @@ class Alert:
     window: str = "PT15M"
     """Evaluation window, as an ISO 8601 duration."""
     dimensions: Mapping[str, str] = field(default_factory=dict)
-    """Dimension → value to filter by."""
     severity: int = 2
     """Azure alert severity, from 0 (critical) to 4 (verbose)."""
     description: str

@@ -22,8 +22,6 @@ DRAIN_MINUTES: Final = 30
 
 @dataclass(frozen=True, kw_only=True)
 class Nodes:
-    """Settings that all node pools share."""
-
     place: Placement
     subnet: pulumi.Input[str]
     type: str
@@ -33,7 +31,6 @@ class Nodes:
 
 
 def pool_properties(nodes: Nodes, mode: str, zones: Sequence[str], taints: Sequence[str] = ()) -> dict[str, Any]:
-    """Return the properties of a node pool, for both the cluster's initial pool and separate pool resources."""
     return {
         "mode": mode,
         "type": "VirtualMachineScaleSets",

@@ -81,8 +81,6 @@ class PrometheusArgs:
 
 
 class Prometheus(pulumi.ComponentResource):
-    """Azure Monitor workspace, with a data collection rule and alert rules for one cluster."""
-
     def __init__(self, name: str, args: PrometheusArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:azure:Prometheus", name, None, opts)
         self.name, self.args = name, args

@@ -14,8 +14,6 @@ from kube_ha.control_plane.scenarios import Scenario
 
 @dataclass(frozen=True, kw_only=True)
 class BackupTier:
-    """Schedule and retention of one Backup for GKE plan."""
-
     name: str
     every: timedelta
     keep: timedelta
@@ -214,4 +212,3 @@ ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
         cost="Cloud Monitoring, billed per alert condition.",
     ),
 }
-"""Availability features that every scenario enables."""

@@ -30,7 +30,7 @@ REMOTE_REGIONS: Final[Mapping[str, str]] = {
     "us-west1": "us-central1",
     "us-west2": "us-central1",
 }
-"""Region → region for cross-region backups, on the same continent where possible."""
+"""Destination of each region's cross-region backups, on the same continent where possible."""
 
 HOUR: Final = timedelta(hours=1)
 DAILY_BACKUP_HOUR: Final = 3
@@ -49,15 +49,13 @@ class BackupsArgs:
     cluster_id: pulumi.Input[str]
     tiers: Sequence[BackupTier]
     stores: Mapping[str, Store]
-    """Tier name → store."""
+    """Map from tier name to store."""
     outlives_the_stack: bool
 
 
 class Backups(pulumi.ComponentResource):
-    """One Backup for GKE plan per tier."""
-
     plans: Mapping[str, pulumi.Output[str]]
-    """Tier name → full resource name of the plan."""
+    """Map from tier name to the full resource name of its plan."""
 
     def __init__(self, name: str, args: BackupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Backups", name, None, opts)

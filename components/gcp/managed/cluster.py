@@ -39,7 +39,7 @@ class ClusterArgs:
     node_account: pulumi.Input[str]
     public: bool
     clients: Mapping[str, str]
-    """Name → CIDR range that may reach the API."""
+    """CIDR ranges that may reach the API, by display name."""
     labels: Mapping[str, str]
 
 
@@ -116,7 +116,6 @@ class Cluster(pulumi.ComponentResource):
 
 
 def private_cluster_config(args: ClusterArgs) -> container.ClusterPrivateClusterConfigArgs:
-    """Return a configuration with private nodes and an API endpoint in the cluster's network."""
     return container.ClusterPrivateClusterConfigArgs(
         enable_private_nodes=True,
         enable_private_endpoint=not args.public,
@@ -184,7 +183,6 @@ def without_readonly_port() -> container.ClusterNodePoolDefaultsArgs:
 
 
 def maintenance_policy(availability: AvailabilitySettings) -> container.ClusterMaintenancePolicyArgs:
-    """Return the maintenance window, exclusions and disruption budget for automatic upgrades."""
     no_minor_upgrades = container.ClusterMaintenancePolicyMaintenanceExclusionArgs(
         exclusion_name="minor-upgrades-by-hand",
         start_time=EXCLUSION_START,

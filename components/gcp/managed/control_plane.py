@@ -169,7 +169,6 @@ class ControlPlane(control_plane.ControlPlane):
             )
 
     def create_backups(self) -> Backups:
-        """Create backup plans in the cluster's region, and in a second region for cross-region backups."""
         local_store = Store(region=self.settings.region, key_id=self.key.id)
         stores = {tier.name: local_store for tier in self.availability.backups}
         if any(tier.cross_region for tier in self.availability.backups):
@@ -207,7 +206,6 @@ class ControlPlane(control_plane.ControlPlane):
 
 
 def configured_project() -> str:
-    """Return the project from the stack's configuration or the environment. Raises `SettingsError` if it is not set."""
     project_id = gcp.config.project
     if not project_id:
         raise SettingsError(
@@ -218,7 +216,6 @@ def configured_project() -> str:
 
 
 def project_of(provider: pulumi.ProviderResource) -> str:
-    """Return the project of the caller's provider. Raises `SettingsError` if it has none."""
     if project_id := providers.config_of(provider).values.get("project"):
         return str(project_id)
     raise SettingsError(
@@ -234,7 +231,7 @@ def takes_labels(args: pulumi.ResourceTransformationArgs) -> bool:
 
 
 def client_ranges(settings: Settings, network: IPv4Network) -> dict[str, str]:
-    """Return name → CIDR range that may reach the API: the cluster's network and the configured client ranges."""
+    """Return the CIDR ranges that may reach the API, by name: the cluster's network and the configured clients."""
     configured = [cidr for cidr in settings.load_balancer.cidrs if cidr != network]
     ranges = {"network": network, **{f"client-{number}": cidr for number, cidr in enumerate(configured, 1)}}
     return {name: str(cidr) for name, cidr in ranges.items()}

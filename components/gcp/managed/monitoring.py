@@ -36,8 +36,6 @@ class MonitoringArgs:
 
 
 class Monitoring(pulumi.ComponentResource):
-    """Alert policies that notify one Pub/Sub topic and the configured email addresses."""
-
     topic: pulumi.Output[str]
 
     def __init__(self, name: str, args: MonitoringArgs, opts: pulumi.ResourceOptions | None = None) -> None:
@@ -116,8 +114,7 @@ class Monitoring(pulumi.ComponentResource):
 def failed_backup_condition() -> monitoring.AlertPolicyConditionArgs:
     """Return a condition that fires on any failed backup.
 
-    The metric is a distribution of durations, which no aligner can count. A duration above zero therefore signals a
-    failure.
+    The metric is a distribution of durations, which no aligner can count, so any duration above zero is a failure.
     """
     aggregation = monitoring.AlertPolicyConditionConditionThresholdAggregationArgs(
         alignment_period=f"{10 * MINUTE}s", per_series_aligner="ALIGN_PERCENTILE_99"

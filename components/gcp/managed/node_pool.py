@@ -55,7 +55,6 @@ class NodePool(pulumi.ComponentResource):
 
 
 def size_arguments(pool: Pool) -> dict[str, Any]:
-    """Return the size arguments of a pool. For an autoscaled pool, set only the limits and the initial size."""
     if not pool.scaled:
         return {"node_count": pool.per_zone}
     scaling = container.NodePoolAutoscalingArgs(

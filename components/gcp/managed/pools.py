@@ -53,7 +53,6 @@ class Pool:
 
 
 def pools(settings: Settings) -> Iterator[Pool]:
-    """Yield the default pool, the system pool if the scenario has one, and one pool per worker group."""
     availability, nodes, zones = AVAILABILITY_SETTINGS[settings.scenario], settings.nodes, settings.topology.zones
     count = nodes.per_zone * len(zones)
     yield Pool(

@@ -45,7 +45,7 @@ class Worker:
 @dataclass(frozen=True)
 class Addresses:
     machines: Mapping[str, str]
-    """Machine name → address, for control plane nodes and external etcd members."""
+    """Addresses of the control plane nodes and external etcd members, by machine name."""
     balancers: tuple[Balancer, ...]
     virtual: str | None
     """Virtual IP address of the load balancers, with its prefix length. None if there are no load balancers."""
@@ -56,7 +56,6 @@ class Addresses:
 
 
 def plan(cidr: IPv4Network, topology: Topology) -> Addresses:
-    """Assign addresses within a /16 to the machines of a topology."""
     edge, *zone_networks = islice(cidr.subnets(new_prefix=24), len(topology.zones) + 1)
     networks = dict(zip(topology.zones, zone_networks, strict=True))
     balancers = tuple(

@@ -21,7 +21,7 @@ class Upload:
 class BackupsArgs:
     network: pulumi.Input[str]
     uploads: Mapping[str, Upload]
-    """Object key → file."""
+    """Map from object key to file."""
 
 
 class Backups(pulumi.ComponentResource):
@@ -46,8 +46,7 @@ class Backups(pulumi.ComponentResource):
                     source=unknown() if upload.source == NOT_DOWNLOADED else str(upload.source),
                     sha256=upload.sha256,
                 ),
-                # Do not inherit the bucket's protection. A new agent version has a new key, and the old object must be
-                # deleted.
+                # Do not inherit the bucket's protection: a new agent has a new key, and the old object is deleted.
                 opts=pulumi.ResourceOptions(parent=bucket, protect=False),
             )
             for key, upload in args.uploads.items()

@@ -88,7 +88,6 @@ class ControlPlane(SelfManaged):
         return {"cluster_name": self.name, "network_id": self.network.id, "bucket_name": self.store.bucket}
 
     def uploads(self) -> Mapping[str, Upload]:
-        """Return object key → file for the agent, the cluster size file and the files that the image lacks."""
         size_file = self.size_file()
         return {
             self.libraries.key: Upload(self.libraries.source, self.libraries.sha256),
@@ -100,7 +99,6 @@ class ControlPlane(SelfManaged):
         }
 
     def create_machine_group(self, group: machine_groups.Group) -> MachineGroup:
-        """Create a group of control plane nodes or etcd members at their reserved addresses."""
         reserved = self.addresses.machines
         return MachineGroup(
             f"{self.name}-{group.name}",
@@ -150,7 +148,6 @@ class ControlPlane(SelfManaged):
         yield balancer.group
 
     def create_workers(self, control_plane_groups: Sequence[MachineGroup]) -> Workers:
-        """Create the worker groups, if any, and the credentials that workers join with."""
         return Workers(
             self.name,
             WorkersArgs(
@@ -166,7 +163,6 @@ class ControlPlane(SelfManaged):
         )
 
     def user_data(self, identity: Identity, balancing: Balancing | None = None) -> pulumi.Output[str]:
-        """Return a machine's cloud-init user data, which depends on the cluster's UID."""
         agent = cloud_init.AgentSource(
             bundle_key=self.agent.key,
             bundle_sha256=self.agent.sha256,

@@ -12,8 +12,7 @@ from kube_ha.components.local.self_managed.machines import MachineGroup, Machine
 from kube_ha.node.boot.machine import Proxy, Role
 
 ENVOY_MB: Final = 128
-"""Extra memory for Envoy. Its 102 MiB binary counts against the machine's memory limit while it is in the page cache.
-"""
+"""Extra memory for Envoy. Its 102 MiB binary counts against the memory limit while it is in the page cache."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -28,7 +28,6 @@ class Slot:
     zone: str
     address: str
     edge: bool = False
-    """Whether the machine is attached to the edge network segment."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -40,12 +39,12 @@ class MachineGroupArgs:
     user_data: pulumi.Input[str]
     slots: Sequence[Slot]
     more_memory_mb: int = 0
-    """Memory in addition to the role's default limit."""
     durable: bool = False
     """Whether each machine has a persistent volume. Machines that run an etcd member need a volume."""
     needs: Sequence[pulumi.Resource] = ()
-    """Resources that are created before the first machine boots and deleted after the last machine. Pulumi does not
-    pass a component's `depends_on` to its children.
+    """Resources that are created before the first machine boots and deleted after the last machine.
+
+    Pulumi does not pass a component's `depends_on` to its children.
     """
 
 

@@ -18,8 +18,6 @@ class SecretsArgs:
 
 
 class Secrets(pulumi.ComponentResource):
-    """One secret per CA or key, readable only by the roles that need it."""
-
     def __init__(self, name: str, args: SecretsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:local:Secrets", name, None, opts)
         for secret, roles in readers(external_etcd=args.external_etcd).items():

@@ -30,10 +30,10 @@ class WorkersArgs:
     authorities: pulumi.Input[str]
     """Trusted Kubernetes CA certificates in PEM format, with the signing CA first."""
     machines: Mapping[str, Sequence[Worker]]
-    """The machines of each worker group, by group name."""
     control_plane: Sequence[MachineGroup]
-    """Control plane groups, whose templates must be updated first. The provider replaces workers as soon as no machine
-    in these groups is outdated.
+    """Control plane groups, whose templates must be updated first.
+
+    The provider replaces workers as soon as no machine in these groups is outdated.
     """
 
 
