@@ -22,7 +22,6 @@ OPENING_SECONDS: Final = 30.0
 CHECK_INTERVAL_SECONDS: Final = 5.0
 """Interval between health checks of a tunnel. The checks also prevent an idle timeout."""
 MAX_MISSES: Final = 2
-"""Number of consecutive failed checks after which the tunnel is reopened."""
 
 
 class ForwardingSession(Protocol):
@@ -68,7 +67,6 @@ def open_kubeconfig(engine: Engine) -> Iterator[str]:
 
 @contextmanager
 def admin_kubectl(engine: Engine) -> Iterator[Kubectl]:
-    """Yield a kubectl with administrator access. Raise `RefusedError` if the API is unreachable."""
     with open_kubeconfig(engine) as text, kubectl_for(text) as kubectl:
         yield kubectl
 
@@ -82,7 +80,7 @@ def commands(engine: Engine) -> cloud_commands.CloudCommands:
 
 
 def explain_remote_kubectl(engine: Engine, text: str) -> bool:
-    """Test and explain kubectl through the cloud if that is the only API access. Return whether it is.
+    """If kubectl works only through the cloud, test it, print how to use it, and return True.
 
     Raises:
         RefusedError: The cloud could not run kubectl.
@@ -99,9 +97,7 @@ def describe_nodes(engine: Engine) -> str:
 
 
 def preferred_port(stack: str) -> int:
-    """Return a stable local port for the stack, so that its kubeconfig stays valid. If that port is in use, return any
-    free port.
-    """
+    """Return a stable local port, so that the stack's kubeconfig stays valid, or any free port if it is in use."""
     preferred = FIRST_PORT + zlib.crc32(stack.encode()) % PORTS
     for port in (preferred, 0):
         with socket.socket() as probe, suppress(OSError):
@@ -141,7 +137,6 @@ class Tunnel:
         self._close()
 
     def _open(self) -> None:
-        """Open a session and wait until the API responds through it. Raise `RefusedError` on failure."""
         session = self._forwarding.open(self.port, avoid=self._last_machine)
         self._session, self._last_machine = session, session.via
         deadline, reason = time.monotonic() + OPENING_SECONDS, None

@@ -115,7 +115,6 @@ def no_api_problem(endpoint: Endpoint, error: object) -> Finding:
 
 
 def check_client_certificate(endpoint: Endpoint, ca_certificate: str, user: Mapping[str, str]) -> Finding | None:
-    """Return a problem if the administrator's client certificate does not work through the load balancer."""
     tls = cluster_tls.client_context(ca_certificate)
     # Python loads a client certificate only from a file. A temporary file is readable only by its owner.
     with tempfile.NamedTemporaryFile() as pair:
@@ -133,7 +132,6 @@ def check_client_certificate(endpoint: Endpoint, ca_certificate: str, user: Mapp
 
 
 def check_distribution(endpoint: Endpoint, nodes: dict[str, Endpoint]) -> Iterator[Finding]:
-    """Report how connections are distributed, and whether unready nodes receive any."""
     not_ready = unready_nodes(nodes)
     if no_direct_access := len(not_ready) == len(nodes):  # One node has just responded, so direct access is blocked.
         not_ready = []

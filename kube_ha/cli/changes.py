@@ -24,7 +24,7 @@ NOISY_RESOURCES: Final = frozenset(
 """Resources that change constantly or as a side effect. They are shown only if `--kind` selects them."""
 
 MAX_DIFFS: Final = 50
-"""Maximum number of diffs shown for one object, newest kept. Each diff costs an API server request."""
+"""Number of most recent diffs that are shown for one object. Each diff costs an API server request."""
 
 
 @dataclass(frozen=True)
@@ -67,11 +67,6 @@ class Row:
 
 
 def print_changes(storage: ClusterStorage, options: ChangesOptions) -> int:
-    """Print the changes, oldest first.
-
-    Raises:
-        RefusedError: An option is invalid, or no changes are recorded.
-    """
     begin = parse_since(options.since, datetime.now().astimezone())
     history = History(storage)
     if not history.segments:
@@ -94,9 +89,7 @@ def print_changes(storage: ClusterStorage, options: ChangesOptions) -> int:
 
 
 def parse_since(text: str, now: datetime) -> float:
-    """Parse `--since`, a duration such as 30m or a time as for `--at`, into a Unix time. Raise `RefusedError` if
-    invalid.
-    """
+    """Return the Unix time for `--since`, which is a duration such as 30m, or a time as for `--at`."""
     try:
         return time_parsing.parse_time(
             f"{text} ago" if time_parsing.AGO.fullmatch(f"{text} ago") else text, now
@@ -190,7 +183,6 @@ def print_diffs(storage: ClusterStorage, history: History, options: ChangesOptio
 
 
 def parse_object(options: ChangesOptions) -> tuple[str, str, str]:
-    """Return the kind, namespace and name from `--object`. Raise `RefusedError` if the value is invalid."""
     match options.object.split("/"):
         case [kind, name] if kind and name:
             return kind, options.namespace, name

@@ -53,7 +53,6 @@ def balancer_findings(engine: Engine, settings: Settings) -> list[Finding]:
 
 
 def print_findings(stack: str, findings: list[Finding], *, as_json: bool = False) -> int:
-    """Print one line per finding. Return 1 if any finding is a problem, otherwise 0."""
     if as_json:
         print_json([{"kind": finding.kind.name.lower(), "text": finding.text.strip()} for finding in findings])
     else:

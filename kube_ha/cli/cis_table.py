@@ -1,7 +1,6 @@
 """The checks of the CIS Kubernetes Benchmark 1.12, with the reason for each exception.
 
-Sections 1 to 4 are listed with the benchmark's order and numbers. Section 5 is omitted because it covers users'
-workloads.
+Sections 1 to 4 keep the benchmark's order and numbers. Section 5 is omitted because it covers users' workloads.
 """
 
 from collections.abc import Callable, Mapping
@@ -87,8 +86,6 @@ class SettingRule:
 
 @dataclass(frozen=True)
 class FileRule:
-    """A requirement on the owner or the permissions of the files that match a pattern."""
-
     pattern: str
     owner: str = ""
     max_mode: int = 0
@@ -136,8 +133,7 @@ class Check:
     def applies_to(self, facts: Facts) -> bool:
         """Return whether the check applies to a machine. etcd runs on control plane nodes or on dedicated machines."""
         if self.number.startswith("4.3."):
-            # A network plugin may replace kube-proxy. A kube-proxy that runs but does not respond on loopback is still
-            # checked.
+            # A network plugin may replace kube-proxy. A running kube-proxy is checked even if it does not respond.
             return bool(facts["kube-proxy"]) or facts["flags"].get("kube-proxy") is not None
         etcd = self.number.startswith("2.") or self.number in {"1.1.11", "1.1.12"}
         return bool(facts["etcd"]) if etcd else facts["role"] == "master"
@@ -197,7 +193,6 @@ def has_dedicated_etcd_ca(facts: Facts) -> bool:
 
 
 def has_complete_audit_policy(facts: Facts) -> bool:
-    """Return whether the audit policy has a catch-all rule and logs Secrets without their content."""
     rules = facts["audit"]
     secrets = [rule for rule in rules if any("secrets" in entry["resources"] for entry in rule.get("resources", ()))]
     return bool(rules) and rules[-1] == {"level": "Metadata"} and [entry["level"] for entry in secrets] == ["Metadata"]

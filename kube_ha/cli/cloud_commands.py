@@ -70,15 +70,11 @@ class CloudCommands:
         """Upgrade the node pools that do not follow a managed control plane automatically."""
 
     def unlock(self, engine: Engine, resources: Sequence[Resource]) -> list[str]:
-        """Turn off the cloud's deletion protections. Return a line for each resource that is kept after the stack is
-        destroyed.
-        """
+        """Turn off the cloud's deletion protections. Return a line for each resource that outlives the stack."""
         return []
 
     def sweep(self, engine: Engine) -> list[str]:
-        """Delete the leftovers of an earlier managed cluster with this name. Return a line for each resource that
-        remains.
-        """
+        """Delete the leftovers of an earlier managed cluster of this name. Return a line for each remaining one."""
         return []
 
     def pod_volumes(self, engine: Engine) -> list[str]:

@@ -13,7 +13,6 @@ from kube_ha.settings.saved_settings import SETTINGS
 
 
 def choose_cluster(resources: Sequence[Resource], stack: str, requested: str) -> str:
-    """Return the name of the cluster that a command applies to. Raise `RefusedError` if it is unknown or ambiguous."""
     names = sorted({resource_name(resource) for resource in resources if resource["type"] in CONTROL_PLANES})
     if not names:
         raise RefusedError(f"stack {stack} has no kube-ha control plane. `pulumi stack ls` lists the project's stacks")
@@ -27,9 +26,7 @@ def choose_cluster(resources: Sequence[Resource], stack: str, requested: str) ->
 
 
 def resources_of(resources: Sequence[Resource], cluster: str) -> list[Resource]:
-    """Return a cluster's control plane, its descendants and its saved settings. Relies on the state listing parents
-    first.
-    """
+    """Return a cluster's control plane, its descendants and its saved settings. Parents must be listed first."""
     selected: dict[str, Resource] = {}
     for resource in resources:
         is_root = resource["type"] in (*CONTROL_PLANES, STASH) and resource_name(resource) == cluster

@@ -37,7 +37,6 @@ def encode_value(engine: Engine, key: str, value: Any) -> str:
 
 
 def load_settings(engine: Engine) -> Settings:
-    """Return the stack's validated settings. Raise `EngineError` if they are invalid."""
     try:
         return load({f"{NAMESPACE}:{key}": value for key, value in read_namespace(engine, NAMESPACE).items()})
     except SettingsError as error:

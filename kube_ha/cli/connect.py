@@ -9,11 +9,7 @@ from kube_ha.toolchain.progress import console, print_info
 
 
 def connect(engine: Engine) -> int:
-    """Open the tunnel, print how to use it, and keep it open until Ctrl-C.
-
-    Raises:
-        RefusedError: The tunnel cannot be opened.
-    """
+    """Open the tunnel, print how to use it, and keep it open until Ctrl-C."""
     text, path = kubeconfig.admin_kubeconfig(engine), kubeconfig.kubeconfig_path(engine.stack, engine.cluster)
     usage = f"  export KUBECONFIG={path}\n  kubectl get nodes"
     if is_local(engine) or kubeconfig.is_api_reachable(text):

@@ -1,6 +1,4 @@
-"""`kube-ha down`: lists the data to be deleted, destroys the stack including protected resources, and lists what
-remains.
-"""
+"""`kube-ha down`: destroys a stack, including protected resources, and lists what is deleted and what remains."""
 
 import subprocess
 import sys
@@ -59,7 +57,6 @@ def down(engine: Engine) -> int:
 
 
 def disable_cloud_protections(engine: Engine, resources: list[stack_state.Resource]) -> list[str]:
-    """Turn off the cloud's deletion protections. Return a line for each resource that will be kept."""
     return cloud_commands.for_cloud(configuration.load_settings(engine).cloud).unlock(engine, resources)
 
 

@@ -11,7 +11,6 @@ from kube_ha.cli import login
 from kube_ha.toolchain.cache import binary
 
 READ_ONLY_COMMANDS: Final = ("config get", "preview", "stack export", "stack output")
-"""Pulumi commands that do not modify the state."""
 
 
 class EngineError(Exception):
@@ -71,7 +70,7 @@ class Engine:
         self.read("stack", "select", "--create", self.stack)
 
     def read(self, *arguments: str, typed: str | None = None) -> str:
-        """Run a command and return its output. Pass secrets through `stdin`, never as arguments.
+        """Run a command and return its output. Pass secrets in `typed` (standard input), never as arguments.
 
         Raises:
             EngineError: The command failed. The message includes its output.
@@ -91,7 +90,6 @@ class Engine:
         )
 
     def outputs(self) -> dict[str, Any]:
-        """Return the stack's outputs with secrets decrypted."""
         values: dict[str, Any] = json.loads(
             self.read("stack", "output", "--json", "--show-secrets", "--stack", self.stack)
         )

@@ -51,7 +51,6 @@ class Summary:
     secret: bytes | None = None
     """Stored bytes of the most recently written Secret, or None if there is no Secret."""
     names: Mapping[str, list[str]] = field(default_factory=dict)
-    """Object names for each kind in `KINDS`."""
     api_address: str = ""
     """ClusterIP of the Service `kubernetes`, which is the first address of the Service range. Empty if unknown."""
 
@@ -72,7 +71,6 @@ KINDS: Final[Mapping[bytes, str]] = {
 
 
 def summarize(file: Path) -> Summary:
-    """Summarize a snapshot in one pass. Raise `DatabaseError` if the file is damaged."""
     secret, seen, names = None, set(), dict[str, list[str]]()
     address = ""
     for entry in newest_first(file):
@@ -135,7 +133,6 @@ class _Tree:
         """Number of pages that may still be read. Stops the endless loop that a cycle in a damaged tree would cause."""
 
     def bucket(self, name: bytes) -> Iterator[tuple[int, bytes, bytes]]:
-        """Yield the flags, key and value of each entry in a bucket."""
         for flags, key, value in self._entries(self._content, self._root * self._page_bytes):
             if flags & IS_BUCKET and key == name:
                 (root,) = struct.unpack_from("<Q", value)

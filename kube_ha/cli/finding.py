@@ -63,11 +63,7 @@ def problem(text: str) -> Finding:
 
 
 def cost_findings(bill: Bill, grown: Bill) -> Iterator[Finding]:
-    """Yield the stack's monthly cost, starting with the total.
-
-    Args:
-        grown: The bill with every worker group at its maximum size.
-    """
+    """Yield the monthly cost, total first. `grown` is the bill with every worker group at its maximum size."""
     yield fact(f"estimated cost: US$ {bill.dollars:,.0f} per month, based on {bill.source}")
     if grown.dollars > bill.dollars:
         yield fact(f"up to US$ {grown.dollars:,.0f} with all worker groups at their maximum size")

@@ -29,7 +29,6 @@ class History:
         )
 
     def backwards(self) -> Iterator[Change]:
-        """Yield all recorded changes, newest first."""
         oldest_seen = float("inf")
         for end in range(len(self.segments), 0, -PARALLEL_DOWNLOADS):
             batch = self.segments[max(end - PARALLEL_DOWNLOADS, 0) : end]

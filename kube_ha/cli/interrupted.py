@@ -36,7 +36,6 @@ def read_locks(backend: Path, stack: str) -> list[dict[str, object]]:
 
 
 def is_stale(lock: dict[str, object]) -> bool:
-    """Return whether the lock belongs to a process on this host that has exited."""
     pid = lock.get("pid")
     if lock.get("hostname") != socket.gethostname() or not isinstance(pid, int):
         return False

@@ -28,7 +28,6 @@ class KeySet:
 
     @property
     def command(self) -> str:
-        """The command that performs one step of this rotation."""
         return "kube-ha rotate-cas" if self.name == "authorities" else f"kube-ha rotate-{self.name}"
 
     def from_settings(self, settings: Settings) -> AuthoritySettings:
@@ -67,7 +66,6 @@ def validate_rotation_step(engine: Engine) -> None:
 
 
 def deployed_declaration(engine: Engine) -> Mapping[str, Any] | None:
-    """Return the declaration of the deployed self-managed control plane, or None if there is none."""
     declaration = control_plane_inputs(engine.resources())
     return declaration if declaration and declaration.get("controlPlane") == Management.SELF_MANAGED else None
 

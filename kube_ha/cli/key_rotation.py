@@ -1,6 +1,4 @@
-"""`kube-ha rotate-keys`: rotates the service account signing key and the Secret encryption key, in the same steps as
-CAs.
-"""
+"""`kube-ha rotate-keys`: rotates the service account key and the Secret encryption key, in the same steps as CAs."""
 
 from datetime import UTC, datetime
 from typing import Final
@@ -23,9 +21,7 @@ NOW_HINT: Final = "If a key has leaked, add --now to continue anyway. Old tokens
 
 
 class ServiceKeyRotation(Rotation):
-    """Rotates both keys together, because anyone who can read one key on a node or in the state can also read the
-    other.
-    """
+    """Rotates both keys together, because anyone who can read one of them can also read the other."""
 
     key_set = SERVICE_KEYS
     trust = (
@@ -77,7 +73,6 @@ class ServiceKeyRotation(Rotation):
             )
 
     def refuse_unless_forced(self, reason: str) -> None:
-        """Raise `RefusedError`, or only print a warning if `--now` was given."""
         if not self.at_once:
             raise RefusedError(f"{reason}. {NOW_HINT}")
         print_info(f"continuing because of --now: {reason}")

@@ -24,9 +24,6 @@ def print_kubeconfig(engine: Engine) -> int:
 
 
 def admin_kubeconfig(engine: Engine) -> str:
-    """Return the administrator's kubeconfig, which grants full access. Raise `EngineError` if the stack is not
-    deployed.
-    """
     outputs = engine.outputs() if engine.resources() else {}
     if "kubeconfig" not in outputs:
         raise EngineError(f"stack {engine.stack} is not deployed. Run `kube-ha up --stack {engine.stack}` first")
@@ -70,7 +67,6 @@ def is_api_reachable(kubeconfig: str) -> bool:
 
 
 def missing_plugin_hint(kubeconfig: str) -> str:
-    """Return installation advice if kubectl's credential plugin is missing, otherwise ""."""
     command = yaml.safe_load(kubeconfig)["users"][0]["user"].get("exec")
     if command is None or shutil.which(command["command"]):
         return ""

@@ -21,8 +21,7 @@ NO_QUORUM_SECONDS: Final = 90.0
 
 
 def require_machines_exist(engine: Engine) -> None:
-    """Check that the machine groups in the state exist on this host. They are missing on another host or after a
-    cleanup.
+    """Check that the state's machine groups exist on this host. They are missing on another host or after cleanup.
 
     Raises:
         RefusedError: A group is missing. An update would see no changes and would not create the machines.

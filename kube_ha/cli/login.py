@@ -22,8 +22,9 @@ def environ_of(stack: str, repository: Path = environment.REPOSITORY) -> dict[st
 
 
 def backend_variables(stack: str, repository: Path, environ: Mapping[str, str]) -> dict[str, str]:
-    """Return the variables that select the user's backend. Empty without a login, or if the project's own state has the
-    stack.
+    """Return the variables that select the user's backend.
+
+    The result is empty if the user is not logged in, or if the project's own state has the stack.
     """
     folder = Path(environ.get(CREDENTIALS) or environ.get("PULUMI_HOME") or Path.home() / ".pulumi")
     if url := environ.get(BACKEND):

@@ -46,9 +46,7 @@ def write(engine: Engine, folder: Path) -> int:
 
 
 def cloud_dashboards(cloud: Cloud) -> dict[str, dict[str, Any]]:
-    """Return the dashboard for the cloud's managed Prometheus, by file name. On AWS the stack creates one in
-    CloudWatch.
-    """
+    """Return the dashboard for the cloud's managed Prometheus, by file name. AWS stacks create one in CloudWatch."""
     if cloud is Cloud.AZURE:
         return {"azure-monitor.json": grafana.dashboard(managed_dashboard(objectives.AKS_JOB))}
     if cloud is Cloud.GCP:
@@ -58,8 +56,6 @@ def cloud_dashboards(cloud: Cloud) -> dict[str, dict[str, Any]]:
 
 
 class NoAliasDumper(yaml.SafeDumper):
-    """YAML dumper that repeats values instead of using anchors and aliases."""
-
     def ignore_aliases(self, data: object) -> bool:
         return True
 

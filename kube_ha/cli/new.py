@@ -79,13 +79,11 @@ def main(arguments: Sequence[str], folder: Path) -> int:
 
 
 def workflow(stack: str, config: Mapping[str, Any]) -> str:
-    """Return a GitHub workflow that runs the tests, and previews a stack with the policy pack."""
     text = (TEMPLATES / "pull-request.yml.txt").read_text().replace("@LOGIN@", LOGINS.get(config["kube-ha:cloud"], ""))
     return text.replace("@STACK@", stack).replace("@REGION@", config.get("kube-ha:region", ""))
 
 
 def python_environment(folder: Path) -> Path:
-    """Return the path of the current Python environment, relative to `folder` if it is inside that folder."""
     prefix = Path(sys.prefix)
     return prefix.relative_to(folder) if prefix.is_relative_to(folder) else prefix
 
@@ -100,9 +98,7 @@ def project_file(python: Path) -> dict[str, Any]:
 
 
 def requirement(stack: str) -> str:
-    """Return the pip requirement for this package: its original URL if it was installed from one, otherwise its
-    version.
-    """
+    """Return the pip requirement for this package: the URL that it was installed from, or else its version."""
     package = distribution("kube-ha")
     extra = yaml.safe_load((shipped_path("stacks") / f"Pulumi.{stack}.yaml").read_text())["config"]["kube-ha:cloud"]
     name = "kube-ha" if extra == "local" else f"kube-ha[{extra}]"

@@ -77,7 +77,6 @@ class LocalStore:
             self._bucket.delete(key)
 
     def list(self, prefix: str) -> list[StoredObject]:
-        """Return the objects whose keys start with `prefix`, sorted by key."""
         with _as_cloud_errors():
             return [StoredObject(**entry) for entry in self._bucket.list(prefix)]
 

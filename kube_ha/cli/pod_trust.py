@@ -26,14 +26,11 @@ CONFIG_MAP: Final = "kube-root-ca.crt"
 """The ConfigMap that the leading controller manager publishes in every namespace."""
 PUBLISHER: Final = "kube-controller-manager"
 TIMEOUT_SECONDS: Final = 300.0
-"""Maximum wait for the CA bundle to be published. After a controller manager's machine is replaced, its lease takes up
-to 15 s to expire.
-"""
+"""Maximum wait for the CA bundle to be published. A replaced controller manager's lease expires within 15 s."""
 POLL_SECONDS: Final = 2.0
 
 
 def wait_for_ca_bundle(engine: Engine) -> None:
-    """Wait until every namespace has the stack's current CA bundle. Raise `EngineError` on timeout."""
     # The administrator's kubeconfig has the same CAs as the stack.
     trusted = fingerprints(kubeconfig.ca_certificates(kubeconfig.admin_kubeconfig(engine)))
     with admin_kubectl(engine) as kubectl, step("waiting for the CA bundle to reach all namespaces"):
@@ -41,9 +38,7 @@ def wait_for_ca_bundle(engine: Engine) -> None:
 
 
 def workers_with_old_bundle(engine: Engine) -> list[str]:
-    """Return the workers that joined before the current CA bundle was published. Their kubelets still use the old
-    bundle.
-    """
+    """Return the workers that joined before the current CA bundle was published, and still use the old bundle."""
     with admin_kubectl(engine) as kubectl:
         published = min(map(published_at, list_ca_config_maps(kubectl)))
         workers = kubectl.get("nodes", f"--selector=!{CONTROL_PLANE}")["items"]
@@ -84,9 +79,7 @@ def fingerprints(certificates: bytes) -> frozenset[bytes]:
 
 
 def published_at(config_map: Object) -> datetime:
-    """Return when the ConfigMap was last written. If unknown, return the current time so that all workers count as
-    older.
-    """
+    """Return when the ConfigMap was last written. If unknown, return now, so that all workers count as older."""
     writes = [
         datetime.fromisoformat(field["time"])
         for field in config_map["metadata"].get("managedFields", [])

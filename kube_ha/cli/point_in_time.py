@@ -104,7 +104,6 @@ def describe_gap(segments: list[Segment], revision: int, at: float | None) -> st
 
 
 def download_snapshot(storage: ClusterStorage, source: Source, folder: Path) -> Path:
-    """Return the snapshot's file, downloading it if necessary. Raise `RefusedError` if its checksum is wrong."""
     if source.file is not None:
         return source.file
     storage.store.download(source.key, str(file := folder / "snapshot.db"))

@@ -24,6 +24,5 @@ def disable(engine: Engine, resources: Sequence[Resource]) -> None:
 
 
 def active_guard(resource: Resource) -> str | None:
-    """Return the name of the property that currently protects a resource, or None."""
     name = GUARDS.get(resource["type"])
     return name if name and resource["outputs"].get(name) else None

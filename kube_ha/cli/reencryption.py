@@ -44,7 +44,7 @@ def list_secrets(kubectl: Kubectl) -> Sequence[Name]:
 
 
 def touch(kubectl: Kubectl, page: Sequence[Name]) -> None:
-    """Apply an empty patch to each Secret, ignoring deleted ones. Raise `RefusedError` on other failures."""
+    """Apply an empty patch to each Secret that still exists. Raise `RefusedError` on failure."""
     items = [
         {"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": namespace, "name": name}}
         for namespace, name in page

@@ -115,7 +115,6 @@ def run_restore(engine: Engine, options: RestoreOptions, folder: Path) -> int:
 
 
 def select_source(engine: Engine, storage: ClusterStorage, options: RestoreOptions, folder: Path) -> Source:
-    """Return the source that the options select. Raise `RefusedError` if it cannot be restored."""
     if options.source is None:
         source = source_from_store(storage, options.snapshot, options.at)
         if options.snapshot is not None:
@@ -218,7 +217,6 @@ def read_record(storage: ClusterStorage) -> Record:
 
 
 def read_last_order(storage: ClusterStorage) -> tuple[RestoreOrder | None, str | None]:
-    """Return the last restore order and its ETag, or (None, None) if there is none."""
     try:
         content, etag = storage.store.get(Keys(storage.uid).restore)
     except NotFoundError:
@@ -244,7 +242,6 @@ def newest_revision(machines: list[dict[str, Any]]) -> int | None:
 
 
 def revision_at(address: str) -> int | None:
-    """Return the revision from an etcd member's metrics, or None if they are unavailable."""
     try:
         with urllib.request.urlopen(metrics_url(address, "/metrics"), timeout=2) as response:  # noqa: S310
             lines = response.read().decode().splitlines()

@@ -60,7 +60,6 @@ def select_snapshot(snapshots: Sequence[Snapshot], name: str | None, at: str | N
 
 
 def parse_timestamp(text: str) -> float:
-    """Parse an ISO 8601 time with a time zone into a Unix time. Raise `RefusedError` if it is invalid."""
     try:
         moment = datetime.fromisoformat(text)
     except ValueError:
@@ -118,8 +117,6 @@ def loss(
         revision: Revision of the snapshot.
         taken: Unix time of the snapshot.
         newest: Highest revision of any member, or None if no member is reachable.
-        now: Current Unix time.
-        previous_order: The last restore order, if any.
     """
     return Loss(None if newest is None else lost_revisions(revision, newest, previous_order), max(now - taken, 0.0))
 

@@ -29,7 +29,6 @@ ENCRYPTED: Final = b"k8s:enc:"
 """Prefix of a value that the API server encrypted. The provider and key name follow, as in `secretbox:v1:key1:`."""
 
 MAX_NAMES: Final = 8
-"""Maximum number of names in a printed list."""
 
 
 @dataclass(frozen=True)
@@ -41,7 +40,6 @@ class Source:
     sha256: str
     revision: int
     details: tuple[str, ...]
-    """Lines that describe the snapshot to the user."""
     time: float | None
     """Unix time of the snapshot, or None for a user's file, which belongs to another history."""
     file: Path | None = None
@@ -68,7 +66,6 @@ class Source:
         return f"{plan.lost_revisions(self.revision, ended_at, previous_order)} revisions"
 
     def upload(self, storage: ClusterStorage) -> None:
-        """Upload the snapshot to the object store if it is a local file."""
         if self.file is not None:
             storage.store.upload(self.key, str(self.file))
 

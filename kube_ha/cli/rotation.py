@@ -1,6 +1,4 @@
-"""`kube-ha rotate-cas` and `kube-ha rotate-keys`: perform the next step of a rotation once the previous step is
-complete.
-"""
+"""`kube-ha rotate-cas` and `kube-ha rotate-keys`: perform a rotation's next step once the last is complete."""
 
 import time
 from abc import ABC, abstractmethod

@@ -119,7 +119,6 @@ def describe_test_result(proof: Proof | None, now: float) -> str:
 
 
 def format_duration(seconds: float) -> str:
-    """Format a duration, such as `3 d`, `2 h`, `5 min` or `12 s`."""
     for unit, size in UNITS:
         if seconds >= 2 * size:
             return f"{seconds // size:.0f} {unit}"

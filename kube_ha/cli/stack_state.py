@@ -28,9 +28,7 @@ def control_plane_inputs(resources: Sequence[Resource]) -> dict[str, Any] | None
 
 
 def outputs_of(resources: Sequence[Resource], kind: str, cluster: str) -> dict[str, Any]:
-    """Return the outputs of a resource of type `kind`, preferring the one named like the cluster. Empty if there is
-    none.
-    """
+    """Return the outputs of a resource of type `kind`, preferring the one named like the cluster, or `{}`."""
     matches = sorted(
         (resource for resource in resources if resource["type"] == kind),
         key=lambda resource: resource_name(resource) != cluster,
@@ -53,7 +51,6 @@ def describe_data(resources: Sequence[Resource], *, kept: bool = False) -> list[
 
 
 def holds_data(resource: Resource) -> bool:
-    """Return whether a resource is a volume, a bucket, or another protected resource that may hold data."""
     kind = resource["type"].split(":")[-1]
     return kind in DATA_TYPES or bool(resource.get("protect") and kind not in DATALESS_TYPES)
 

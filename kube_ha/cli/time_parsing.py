@@ -17,7 +17,6 @@ MOMENT: Final = re.compile(
     r" ?(?P<zone>z|utc|gmt|(?P<sign>[+-])(?P<hours>\d\d):?(?P<minutes>\d\d))?"
 )
 NAMED_DAYS: Final = {"today": 0, "yesterday": 1}
-"""Number of days before today, by name."""
 DATES: Final = (
     re.compile(r"(?P<year>20\d\d)-(?P<month>\d\d?)-(?P<day>\d\d?)"),
     re.compile(r"(?P<day>\d\d?)\.(?P<month>\d\d?)\.(?P<year>20\d\d)"),
@@ -32,9 +31,7 @@ class InvalidTimeError(ValueError):
 
 
 def parse_time(text: str, now: datetime) -> datetime:
-    """Parse a time. Use the local time zone if the text has none. Raise `InvalidTimeError` if it is invalid or
-    ambiguous.
-    """
+    """Parse a time, by default in the local time zone. Raise `InvalidTimeError` if it is invalid or ambiguous."""
     normalized = " ".join(text.lower().split())
     if ago := AGO.fullmatch(normalized):
         return (now - timedelta(**{UNITS[ago[2][0]]: int(ago[1])})).astimezone()
@@ -63,7 +60,6 @@ def parse_time(text: str, now: datetime) -> datetime:
 
 
 def zone_of(matched: re.Match[str]) -> timezone | None:
-    """Return the time zone in the matched text, or None. Raise `InvalidTimeError` if the offset is invalid."""
     if not matched["zone"]:
         return None
     offset = timedelta(hours=int(matched["hours"] or 0), minutes=int(matched["minutes"] or 0))

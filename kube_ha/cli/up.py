@@ -93,7 +93,7 @@ def check_policies(engine: Engine) -> None:
 
 
 def uses_remote_kubectl(engine: Engine, path: Path) -> bool:
-    """Explain how to run kubectl through the cloud if that is the only API access. Return whether it is."""
+    """If kubectl works only through the cloud, print how to use it and return True."""
     try:
         return explain_remote_kubectl(engine, path.read_text())
     except RefusedError as error:

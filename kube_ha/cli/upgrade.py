@@ -102,7 +102,6 @@ def configured_version(engine: Engine, desired: DesiredVersions) -> str:
 
 
 def describe_unfinished(engine: Engine, desired: DesiredVersions, actual: NodeVersions) -> str:
-    """Describe the progress of an unfinished upgrade, and how to resume it or roll it back."""
     target = configured_version(engine, desired)
     advice = recovery_hint(engine.stack, target, previous_version(desired, actual, target))
     return f"an upgrade to {target} is in progress ({describe_progress(desired, actual)}). {advice}"
@@ -141,7 +140,6 @@ def report_findings(engine: Engine, findings: Sequence[Finding], current: str, t
 
 
 def take_verified_snapshot(engine: Engine) -> None:
-    """Take a snapshot and test that it can be restored. Raise `RefusedError` if either fails."""
     storage = open_storage(engine)
     console.print("requesting a snapshot …")
     name = str(snapshots.request_and_wait(storage, RequestKind.SNAPSHOT).snapshot)

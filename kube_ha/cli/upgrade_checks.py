@@ -30,7 +30,6 @@ Object = dict[str, Any]
 
 
 def check_running_operations(storage: ClusterStorage, declaration: Mapping[str, Any]) -> Iterator[Finding]:
-    """Report a restore, a key rotation or a locked operation that is already in progress."""
     order, _ = restore.read_last_order(storage)
     try:
         restore_plan.require_no_active_restore(restore.read_progress(storage, order) if order else None, time.time())
@@ -162,7 +161,6 @@ def check_webhooks(configurations: Iterable[Object], slices: Iterable[Object]) -
 
 
 def check_disruption_budgets(budgets: Iterable[Object]) -> Iterator[Finding]:
-    """Report PodDisruptionBudgets that would block the draining of workers."""
     for budget in budgets:
         status = budget.get("status", {})
         if status.get("disruptionsAllowed", 0) > 0 or not status.get("expectedPods"):

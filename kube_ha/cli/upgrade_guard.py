@@ -49,9 +49,7 @@ class RunningStack(Engine):
         )
 
     def outputs(self) -> dict[str, Any]:
-        """Read the outputs from the running engine, because a new process would not know an interactively typed
-        passphrase.
-        """
+        """Read the outputs from the running engine, because a new process would not know a typed passphrase."""
         values = next(
             resource["outputs"]
             for resource in saved_settings.read_state(saved_settings.current_stack()).values()
@@ -111,9 +109,7 @@ def prepare(engine: Engine, target: str, *, preview: bool) -> None:
 
 
 def run_checks(engine: Engine, desired: DesiredVersions, target: str) -> bool:
-    """Run the checks unless an upgrade is already in progress. Return whether this update starts a self-managed
-    upgrade.
-    """
+    """Run the checks unless an upgrade is in progress. Return whether this update starts a self-managed upgrade."""
     if desired.managed:
         upgrade.check_managed(engine, target, by_hand=True)
         return False

@@ -76,7 +76,6 @@ class NodeVersions:
         return {**self.control_plane, **self.grouped}
 
     def outdated(self, desired: DesiredVersions) -> dict[str, str]:
-        """Return the nodes that do not run their desired version, with their actual version."""
         outdated = {name: version for name, version in self.control_plane.items() if version != desired.control_plane}
         return outdated | {name: version for name, version in self.grouped.items() if version != desired.workers}
 

@@ -124,9 +124,7 @@ def resource_output(resources: Sequence[Resource], selector: tuple[str, str], ou
 
 
 def labels_of(zone: str, control_plane_nodes: dict[str, Any]) -> dict[str, str]:
-    """Return the region and zone labels for a Node in `zone`. Raise `RefusedError` if no control plane node is in that
-    zone.
-    """
+    """Return a Node's region and zone labels. Raise `RefusedError` if `zone` has no control plane node."""
     regions = {
         node["metadata"]["labels"][ZONE_LABEL]: node["metadata"]["labels"][REGION_LABEL]
         for node in control_plane_nodes["items"]

@@ -126,7 +126,6 @@ def zones_by_instance_type(aws: Aws, names: list[str]) -> Mapping[str, set[str]]
 
 
 def describe_api_access(stack: str, settings: Settings) -> Finding:
-    """Describe how the workstation will reach the API. Its public IP address cannot be determined locally."""
     if settings.load_balancer.public:
         ranges = ", ".join(map(str, settings.load_balancer.cidrs))
         return note(

@@ -35,7 +35,6 @@ def findings(aws: Aws, stack: str, settings: Settings) -> Iterator[Finding]:
 
 
 def check_addresses(ec2: Any, stack: str, subnets: Mapping[str, str], topology: Topology) -> Iterator[Finding]:
-    """Report member addresses that other network interfaces use. `subnets` maps zones to subnet IDs."""
     described = ec2.describe_subnets(SubnetIds=list(subnets.values()))["Subnets"]
     ranges = {entry["SubnetId"]: IPv4Network(entry["CidrBlock"]) for entry in described}
     try:

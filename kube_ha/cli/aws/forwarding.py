@@ -31,7 +31,6 @@ TARGETS: Final = "aws:lb/targetGroup:TargetGroup"
 
 
 def for_stack(engine: Engine, host: str, port: int) -> "SessionManager":
-    """Return the forwarder for a deployed stack. Raise `RefusedError` if the plugin is missing."""
     return SessionManager(session.for_stack(engine), engine.cluster, plugin.require(), (host, port))
 
 
@@ -66,9 +65,7 @@ class SessionManager:
             return PluginSession(self.aws, self.program, request)
 
     def machines(self) -> Sequence[str]:
-        """Return the stack's instances that are online, control plane nodes first. Raise `RefusedError` if there are
-        none.
-        """
+        """Return the stack's online instances, control plane nodes first. Raise `RefusedError` if there are none."""
         filters = [
             {"Name": f"tag:{CLUSTER_TAG}", "Values": [self.stack]},
             {"Name": "instance-state-name", "Values": ["running"]},
@@ -100,8 +97,6 @@ class SessionManager:
 
 
 class PluginSession:
-    """A Session Manager session and the plugin process that serves it."""
-
     def __init__(self, aws: Aws, program: Path, request: dict[str, Any]) -> None:
         self.via = str(request["Target"])
         self._ssm = aws.client("ssm")
@@ -121,7 +116,6 @@ class PluginSession:
         )
 
     def ended(self) -> str | None:
-        """Return the plugin's last line of output if it has exited, otherwise None."""
         if self._process.poll() is None:
             return None
         self._output.seek(0)

@@ -11,9 +11,7 @@ from kube_ha.settings.stack import NAMESPACE
 
 
 def findings(aws: Aws, chosen: Mapping[str, str]) -> Iterator[Finding]:
-    """Report instance types that the free plan does not allow. `chosen` maps settings to types. May raise
-    `ClientError`.
-    """
+    """Report instance types that the free plan does not allow. `chosen` maps settings to types."""
     if not is_free(aws):
         return
     filters = [{"Name": "free-tier-eligible", "Values": ["true"]}]
@@ -31,7 +29,10 @@ def findings(aws: Aws, chosen: Mapping[str, str]) -> Iterator[Finding]:
 
 
 def is_free(aws: Aws) -> bool:
-    """Return False if the plan cannot be read. Older accounts have no plan, and few roles have billing access."""
+    """Return whether the account is on the free plan, or False if the plan cannot be read.
+
+    Older accounts have no plan, and few roles have billing access.
+    """
     try:
         return bool(aws.client("freetier").get_account_plan_state()["accountPlanType"] == "FREE")
     except (BotoCoreError, ClientError):

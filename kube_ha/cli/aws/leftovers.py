@@ -78,8 +78,7 @@ def check_balancers(aws: Aws, stack: str) -> None:
 
 
 def remove_security_groups(aws: Aws, stack: str) -> None:
-    """Delete the security groups of workload load balancers that were deleted by hand. They block the deletion of the
-    VPC.
+    """Delete the security groups left by manually deleted workload load balancers. They block the VPC's deletion.
 
     Do not call this for EKS, where the cluster's own security group has the same tag.
     """

@@ -84,7 +84,6 @@ KEPT: Final = {
 
 
 def describe_retained(region: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """Yield a line, with the delete command, for each retained resource."""
     for resource in resources:
         if resource.get("retainOnDelete") and resource["type"] in KEPT:
             yield KEPT[resource["type"]].format(**{**resource["outputs"], "region": region})

@@ -19,9 +19,7 @@ STANDARD: Final = re.compile(r"(a|c|d|h|i|im|is|m|r|t|z)\d")
 
 @dataclass(frozen=True)
 class Account:
-    """Counts an account's usage outside a stack. The stack's resources are excluded by tag, so they are not counted
-    twice.
-    """
+    """An account's usage outside a stack. The stack's resources are excluded by tag, to count them only once."""
 
     aws: Aws
     stack: str
@@ -39,7 +37,6 @@ class Account:
         ]
 
     def vcpus_by_type(self, types: Collection[str]) -> Mapping[str, int]:
-        """Return the vCPU count of each instance type that the Standard quota covers."""
         counted = sorted(kind for kind in types if STANDARD.match(kind))
         if not counted:
             return {}
@@ -162,5 +159,4 @@ def limit_of(aws: Aws, quota: Quota) -> tuple[int, str]:
 
 
 def describe_error(error: ClientError) -> str:
-    """Return the operation and error code, such as `GetServiceQuota: AccessDeniedException`."""
     return f"{error.operation_name}: {error.response.get('Error', {}).get('Code', 'refused')}"

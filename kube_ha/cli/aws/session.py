@@ -39,7 +39,6 @@ ASSUME_ROLE_PARAMETERS: Final = {
     "tags": "Tags",
     "transitiveTagKeys": "TransitiveTagKeys",
 }
-"""STS parameter name for each key of `aws:assumeRoles`."""
 
 
 @dataclass(frozen=True)
@@ -71,9 +70,7 @@ class Aws:
         return [item for page in pages for item in page[result_key]]
 
     def identity(self) -> Identity:
-        """Return the caller's identity. Raise `RefusedError` if the credentials are invalid or the account is not
-        allowed.
-        """
+        """Return the caller's identity. Raise `RefusedError` for invalid credentials or a forbidden account."""
         with explain_errors(self.profile):
             response = self.client("sts").get_caller_identity()
         allowed = json.loads(self.provider.get("allowedAccountIds", "[]"))
@@ -89,9 +86,6 @@ class Aws:
 
 
 def for_stack(engine: Engine) -> Aws:
-    """Return a stack's session. Raise `RefusedError` if its profile is missing, or `EngineError` if its settings are
-    invalid.
-    """
     return Aws(configuration.load_settings(engine).region, configuration.read_namespace(engine, "aws"))
 
 

@@ -20,9 +20,7 @@ class AwsStore(Objects):
         self._kms: Any = aws.client("kms")
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """Decrypt the agent's envelope: the content is encrypted with a data key, and the data key with the cluster's
-        KMS key.
-        """
+        """Decrypt the agent's envelope: a data key encrypts the content, and the KMS key encrypts the data key."""
         envelope = {name: b64decode(value) for name, value in json.loads(wrapped).items()}
         with translate_errors("unwrap"):
             key = self._kms.decrypt(CiphertextBlob=envelope["key"])["Plaintext"]

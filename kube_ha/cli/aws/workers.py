@@ -13,8 +13,7 @@ from kube_ha.node.boot.machine import Role
 TEMPLATE: Final = "aws:ec2/launchTemplate:LaunchTemplate"
 GROUP: Final = "aws:ec2/securityGroup:SecurityGroup"
 RESERVATION: Final = "aws:ec2/subnetCidrReservation:SubnetCidrReservation"
-"""Every private subnet has a CIDR reservation, even in an existing VPC, so the reservation identifies a zone's subnet.
-"""
+"""Resource type that identifies a zone's private subnet. Each has a reservation, even in an existing VPC."""
 
 
 def launch_command(stack: str, region: str, zone: str, profile: str, resources: Sequence[Resource]) -> str:

@@ -26,14 +26,11 @@ PLAN: Final = "KubernetesOfficial"
 """The support plan that every stack uses. Older versions are available only with long-term support."""
 ALTERNATIVES: Final = 3
 GENERAL: Final = re.compile(r"Standard_D\d+a?ds_v\d+")
-"""Sizes to suggest as alternatives. Like the default size, they have a local disk and general-purpose memory per vCPU.
-"""
+"""Sizes to suggest as alternatives. Like the default size, they are general-purpose and have a local disk."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Size:
-    """A VM size and the zones in which the subscription can use it."""
-
     name: str
     cores: int
     family: str

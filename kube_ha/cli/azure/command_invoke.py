@@ -101,7 +101,6 @@ def cluster_of(engine: Engine) -> Cluster:
 
 
 def print_usage(engine: Engine) -> None:
-    """Test `az aks command invoke` and print an example. Raise `RefusedError` if it does not work."""
     cluster = cluster_of(engine)
     with step("running kubectl get nodes through Azure"):
         nodes = cluster.run("kubectl get nodes")

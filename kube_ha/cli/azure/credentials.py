@@ -1,6 +1,4 @@
-"""Finds Azure credentials as the provider does: in the stack file's `azure-native:*` keys, then in ARM_* variables,
-then from `az login`.
-"""
+"""Finds Azure credentials in the provider's order: `azure-native:*` keys, ARM_* variables, then `az login`."""
 
 import os
 from collections.abc import Callable, Mapping
@@ -34,7 +32,6 @@ SettingLookup = Callable[[str], str]
 
 
 def setting_lookup(file: Mapping[str, str], environ: Mapping[str, str] = os.environ) -> SettingLookup:
-    """Return a lookup function that prefers the stack file over the environment."""
 
     def find(setting: str) -> str:
         return file.get(setting) or environ.get(GITHUB.get(setting, variable(setting)), "")
@@ -77,7 +74,6 @@ def service_principal(lookup: SettingLookup) -> tuple[str, str]:
 
 
 def oidc_token_source(lookup: SettingLookup) -> Callable[[], str]:
-    """Return a function that gets the OIDC token that `useOidc` exchanges for an Azure token."""
     if token := lookup("oidcToken"):
         return lambda: token
     if path := lookup("oidcTokenFilePath"):

@@ -32,8 +32,9 @@ REQUIRED_ACTIONS: Final[Mapping[str, str]] = {
     "Microsoft.Network/virtualNetworks/subnets/join/action": "Network Contributor",
     "Microsoft.Authorization/roleAssignments/write": "Role Based Access Control Administrator",
 }
-"""Actions needed on each subnet, with a role that grants each. The program joins the cluster to the subnet and gives
-the cluster's identity access to it.
+"""Actions needed on each subnet, with a role that grants each.
+
+The program joins the cluster to the subnet and gives the cluster's identity access to it.
 """
 
 

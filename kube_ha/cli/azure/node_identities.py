@@ -36,9 +36,7 @@ POLICY: Final = {
 
 
 def block_metadata_access(engine: Engine, before: Sequence[Resource]) -> None:
-    """Apply the network policy if this was an AKS cluster's first complete update. `before` is the state before the
-    update.
-    """
+    """Apply the network policy after an AKS cluster's first complete update. `before` is the previous state."""
     if any(resource["type"] == STACK and resource.get("outputs", {}).get("endpoint") for resource in before):
         return
     if not any(resource["type"] == AKS for resource in engine.resources()):

@@ -55,9 +55,7 @@ class Azure:
         return str(payload.get("upn") or payload.get("unique_name") or f"application {payload.get('appid')}")
 
     def send(self, method: str, path: str, version: str, **query: str) -> HttpResponse:
-        """Send a request to a path below the subscription, or to a full resource ID. Raise `HttpResponseError` on
-        failure.
-        """
+        """Send a request to a subscription-relative path or a resource ID. Raise `HttpResponseError` on failure."""
         full_path = path if path.startswith("/subscriptions/") else f"/subscriptions/{self.subscription}{path}"
         return self._send(HttpRequest(method, f"{ENDPOINT}{full_path}", params={"api-version": version, **query}))
 
@@ -78,12 +76,9 @@ class Azure:
             yield from page["value"]
 
     def is_allowed(self, action: str, scope: str = "") -> bool:
-        """Return whether the caller may perform an action on the resource ID `scope`, or on the subscription by
-        default.
-        """
+        """Return whether the caller may perform an action on the resource ID `scope` (default: the subscription)."""
 
         def covers(patterns: list[str]) -> bool:
-            """Match an action against Azure's patterns, which use `*` and ignore case."""
             return any(fnmatch(action.lower(), pattern.lower()) for pattern in patterns)
 
         roles = self.list_all(f"{scope}/providers/Microsoft.Authorization/permissions", "2022-04-01")
@@ -91,7 +86,6 @@ class Azure:
 
 
 def for_stack(engine: Engine) -> Azure:
-    """Return a stack's client. Raise `RefusedError` without credentials, or `EngineError` for invalid settings."""
     return Azure(configuration.load_settings(engine).region, configuration.provider_config(engine, Cloud.AZURE))
 
 
@@ -118,7 +112,6 @@ def explain_errors() -> Iterator[None]:
 
 
 def error_code(error: HttpResponseError) -> str:
-    """Return the error code, such as `AuthorizationFailed`, or else the HTTP status."""
     return str(getattr(error.error, "code", None) or error.status_code)
 
 

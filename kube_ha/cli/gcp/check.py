@@ -64,7 +64,6 @@ def check_project(google: Google) -> Iterator[Finding]:
 
 
 def check_billing(google: Google) -> Iterator[Finding]:
-    """Report a missing billing account. Paid APIs cannot be enabled without one."""
     if not google.request("cloudbilling", f"{google.project_path}/billingInfo").get("billingEnabled"):
         yield problem(
             f"project {google.project} has no billing account. Link one at"

@@ -22,7 +22,6 @@ TAKEN: Final[Mapping[str, frozenset[str]]] = {
 
 
 def findings(google: Google, settings: Settings) -> Iterator[Finding]:
-    """Yield the findings for an existing VPC. Yield nothing if the stack creates its own. May raise `ApiError`."""
     existing = settings.network.existing
     if existing is None:
         return
@@ -57,7 +56,6 @@ def grant_instructions(subnetwork: str, member: str) -> str:
 
 
 def check_usable_by_gke(google: Google, existing: ExistingNetworkSettings, node_subnetwork: str) -> Iterator[Finding]:
-    """Check the node subnetwork against GKE's list of usable subnetworks."""
     project = host_project(existing.vpc)
     shared = project != google.project
     path = f"{google.project_path}/aggregated/usableSubnetworks"
@@ -98,9 +96,7 @@ def check_usable_by_gke(google: Google, existing: ExistingNetworkSettings, node_
 
 
 def check_cloud_nat(google: Google, existing: ExistingNetworkSettings, node_subnetwork: str) -> Iterator[Finding]:
-    """Check for Cloud NAT, because nodes have no public address. This is only a note, since a firewall can provide
-    egress too.
-    """
+    """Check for Cloud NAT, since nodes have no public address. Only a note: a firewall can provide egress too."""
     region = node_subnetwork.rpartition("/subnetworks/")[0]
     for router in google.request("compute", f"{region}/routers").get("items", []):
         if router["network"].endswith(f"/{existing.vpc}"):

@@ -20,7 +20,6 @@ POLL_SECONDS: Final = 15.0
 
 
 def upgrade_all(engine: Engine, target: str) -> None:
-    """Upgrade the node pools that are older than `target`, one at a time. Raise `RefusedError` if an upgrade fails."""
     google = session.for_stack(engine)
     try:
         for cluster in google.clusters(engine.cluster):

@@ -55,7 +55,6 @@ class Region:
 
 
 def findings(google: Google, stack: str, needs: Requirements, processors: Mapping[str, int]) -> Iterator[Finding]:
-    """Report quotas that are too low for the stack or for a node upgrade. May raise `ApiError`."""
     region = Region(read_quotas(google), processors)
     current, surge = region.amounts(*current_usage(google, stack)), region.surge(needs)
     creates_network = needs.own_network and not has_network(google, stack)

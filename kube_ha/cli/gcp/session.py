@@ -44,8 +44,6 @@ API_DISABLED_REASONS: Final = frozenset({"SERVICE_DISABLED", "accessNotConfigure
 
 
 class ApiError(Exception):
-    """A Google Cloud API returned an error. The message is a single line."""
-
     def __init__(self, request: str, status: int, response: Mapping[str, Any]) -> None:
         error = response.get("error", {})
         details = [*error.get("details", []), *error.get("errors", [])]
@@ -120,17 +118,14 @@ class Google:
 
 
 def for_stack(engine: Engine) -> Google:
-    """Return a stack's client. Raise `RefusedError` without credentials, or `EngineError` for invalid settings."""
     return Google(configuration.load_settings(engine).region, configuration.read_namespace(engine, "gcp"))
 
 
 def setting(provider: Mapping[str, str], key: str) -> str | None:
-    """Return a provider setting from the stack file, or else from the environment."""
     return provider.get(key) or next((value for name in VARIABLES[key] if (value := os.environ.get(name))), None)
 
 
 def credentials(provider: Mapping[str, str], project: str) -> Any:
-    """Return the credentials that the provider would use."""
     if token := setting(provider, "accessToken"):
         result: Any = Token(read_if_path(token))
     elif key := setting(provider, "credentials"):
