@@ -113,6 +113,7 @@ lint: $(DEVELOP) ## ruff and mypy
 docs: $(DEVELOP) ## regenerate the reference pages
 	@$(PY) -m kube_ha.components.generate
 	@$(PY) -m kube_ha.commands.reference > docs/commands.md
+	@$(PY) -m kube_ha.settings.reference > docs/settings-reference.md
 	@$(PY) -m kube_ha.policy.documentation > docs/policies.md
 	@$(PY) -m kube_ha.control_plane.availability_documentation > docs/levers.md
 

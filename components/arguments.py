@@ -10,16 +10,19 @@ class EtcdSettings(TypedDict, total=False):
     """Version, size and timing of etcd."""
 
     version: str
-    """Minor version of etcd. A running cluster keeps its version unless this is set. Default: 3.7."""
+    """Minor version of etcd. A running cluster keeps its version unless this is set. Patch versions come with kube-ha
+    (docs/upgrades.md). Default: 3.7."""
     members: int
-    """Number of etcd members: an odd number up to 7. Default: depends on the scenario."""
+    """Number of etcd members: an odd number up to 7. With stacked etcd it must equal `masters`. Default: depends on the
+    scenario."""
     heartbeat_ms: int
     """Heartbeat interval in milliseconds. Default: 40."""
     election_ms: int
     """Election timeout in milliseconds, at least five heartbeat intervals. The default suits zones that are less than 2
     ms apart. etcd's own default is 1000 (docs/timeouts.md). Default: 400."""
     changes: bool
-    """Copy every write to the backup bucket within seconds, for point-in-time restores. Default: true."""
+    """Copy every write to the backup bucket within seconds, for point-in-time restores (docs/snapshots.md). This costs
+    about 4 USD a month on S3. Default: true."""
 
 
 class NetworkSettings(TypedDict, total=False):
@@ -28,7 +31,8 @@ class NetworkSettings(TypedDict, total=False):
     cidr: str
     """Address range of the machines, a /16. Not allowed with an existing network. Default: 10.77.0.0/16."""
     pod_cidr: str
-    """Address range of the pods, from /8 to /20. Each node gets a /24. Not allowed on EKS. Default: 10.244.0.0/16."""
+    """Address range of the pods, from /8 to /20. Each node gets a /24. Not allowed on EKS, where pods get addresses
+    from the machines' range. Default: 10.244.0.0/16."""
     service_cidr: str
     """Address range of the Services, from /12 to /24. Default: 10.96.0.0/16."""
 
@@ -37,9 +41,10 @@ class AddOnSettings(TypedDict, total=False):
     """Optional add-ons in the cluster."""
 
     metrics_server: bool
-    """Install metrics-server, for `kubectl top` and pod autoscaling. Default: true."""
+    """Install metrics-server, for `kubectl top` and pod autoscaling, unless the cluster already has one. Default:
+    true."""
     storage: bool
-    """Install a default StorageClass and its provisioner. Default: true."""
+    """Install a default StorageClass and its provisioner, unless the cluster already has one. Default: true."""
     pod_identity: bool
     """On AWS: IAM roles for service accounts. Needs a publicly readable bucket. Default: false."""
     load_balancers: bool
@@ -52,7 +57,9 @@ class LoadBalancerSettings(TypedDict, total=False):
     """Access to the Kubernetes API."""
 
     endpoint: pulumi.Input[str]
-    """Host and port of a load balancer that you run yourself. Default: kube-ha creates one."""
+    """IPv4 address or DNS name of a load balancer that you run yourself, with an optional port (docs/load-
+    balancers.md). Not allowed in the critical scenario on AWS. Default: kube-ha creates a load balancer, except in the
+    development scenario."""
     address: str
     """IPv4 address of the `endpoint` if it is a DNS name. Needed for F5 and NetScaler configurations."""
     kind: Literal["haproxy", "nginx", "envoy"]
@@ -62,20 +69,26 @@ class LoadBalancerSettings(TypedDict, total=False):
     probe: str
     """Path of a script that must succeed before a control plane node receives traffic."""
     public: bool
-    """Make the API reachable from the internet, but only from the ranges in `cidrs`. Default: false."""
+    """Make the API reachable from the internet, but only from the ranges in `cidrs`. On self-managed AWS this adds a
+    second, public load balancer, and is not allowed in the development scenario. Default: false."""
     cidrs: Sequence[str]
-    """Address ranges that may reach the API, in addition to the cluster's own network."""
+    """Address ranges that may reach the API, in addition to the cluster's own network. Without `public` they are
+    connected private networks, which AKS does not support. Up to 50 ranges on AWS, but 40 on a public EKS endpoint, 200
+    on AKS and 99 on GKE."""
 
 
 class MachineSettings(TypedDict, total=False):
     """Instance types and image of the machines."""
 
     master_type: str
-    """Instance type of the control plane nodes, with at least 4 GiB of memory. Default: depends on the scenario."""
+    """Instance type of the control plane nodes, with at least 4 GiB of memory. The first type that you set selects
+    amd64 or arm64 for all machines, so set it before the first update. Default: m7a.large, or t3a.medium in the
+    development scenario. If a zone lacks that type, the next best type that all zones offer is used."""
     member_type: str
-    """Instance type of dedicated etcd machines, with at least 2 GiB of memory. Default: depends on the scenario."""
+    """Instance type of the etcd machines in the critical scenario, with at least 2 GiB of memory. Default: m7a.medium,
+    or the next best type that all zones offer."""
     image: pulumi.Input[str]
-    """ID of a Debian 12 image. Default: the newest image at the first update. Later updates keep that image."""
+    """ID of a Debian 12 AMI. Default: the newest image at the first update. Later updates keep that image."""
 
 
 class OidcSettings(TypedDict, total=False):
@@ -115,13 +128,15 @@ class WorkerGroup(TypedDict, total=False):
     types: Sequence[str]
     """Machine types, in order of preference. Only AWS accepts more than one. Default: depends on the scenario."""
     count: int
-    """Number of machines. Default: one in each of the group's zones."""
+    """Number of machines. On GKE it must be a multiple of the number of the group's zones. Default: one in each of the
+    group's zones."""
     min: int
-    """Minimum number of machines, for an autoscaler. Set it with `max`, instead of `count`."""
+    """Minimum number of machines, for an autoscaler. Set it with `max`, instead of `count`. Self-managed AWS also needs
+    the `autoscaler` add-on."""
     max: int
     """Maximum number of machines, for an autoscaler."""
     zones: Sequence[str]
-    """Zones of the group. Default: all of the cluster's zones."""
+    """Zones of the group, chosen from the cluster's zones. Default: all of them."""
     spot: bool
     """Use spot machines, which are cheaper but which the cloud may reclaim at any time. Default: false."""
     labels: Mapping[str, str]
@@ -134,14 +149,15 @@ class MonitoringSettings(TypedDict, total=False):
     """The recipients of alarms."""
 
     emails: Sequence[str]
-    """Email addresses that receive the cluster's alarms."""
+    """Email addresses that receive the cluster's alarms. AWS first asks each address to confirm. On AWS and Google
+    Cloud, others can subscribe to the alarm topic. On Azure, the subscription's owners always receive the alarms."""
 
 
 class NodeSettings(TypedDict, total=False):
     """A managed cluster's default nodes."""
 
     type: str
-    """Machine type. Default: depends on the scenario."""
+    """Machine type. Default: depends on the scenario (docs/levers.md)."""
     per_zone: int
     """Number of nodes in each zone, up to 100. Default: 1."""
 
@@ -167,7 +183,7 @@ class FailoverSettings(TypedDict, total=False):
     target: Required[pulumi.Input[str]]
     """DNS name of the load balancer in front of this cluster's workloads."""
     health_path: str
-    """Path that Route 53 requests from a public target over HTTPS."""
+    """Path that Route 53 requests from a public target over HTTPS. Set either this or `watched`."""
     watched: WatchedTargets
     """Targets of a private load balancer. A CloudWatch alarm monitors them instead of an HTTPS health check."""
 
@@ -185,17 +201,19 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     scenario: Required[Literal["development", "production", "critical"]]
     """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     region: str
-    """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
+    """Cloud region, such as eu-west-1. Default: the provider's region for a component. A stack file must set it."""
     zones: Sequence[str]
-    """Availability zones. Default: the zones of an existing network's subnets, or else the region's first zones."""
+    """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
+    zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
-    minor version. A new cluster gets the newest version, or the cloud's default if it is managed."""
+    """Kubernetes version, such as 1.37.2, or a minor version in quotes, such as "1.36", for a managed control plane.
+    `kube-ha upgrade` changes it (docs/upgrades.md). Default: a running cluster keeps its minor version. A new cluster
+    gets the newest version, or the cloud's default if it is managed."""
     allow_end_of_life: bool
     """Allow a Kubernetes version that no longer gets security fixes. Default: false."""
     allow_substitutes: bool
-    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable.
-    Default: false."""
+    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
+    stacks always allow them (docs/installation.md). Default: false."""
     deletion_protection: bool
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
     Default: true."""
@@ -206,9 +224,11 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     network: NetworkSettings
     """Address ranges of machines, pods and Services."""
     network_plugin: Literal["reference", "none"]
-    """Pod network plugin. With `none`, you install a plugin such as Cilium yourself. Default: reference."""
+    """Pod network plugin. With `none`, you install a plugin such as Cilium or Calico yourself, and nodes are not Ready
+    until then (docs/networking.md). Default: reference."""
     network_policies: bool
-    """Enforce NetworkPolicies in the built-in pod network. Default: true."""
+    """Enforce NetworkPolicies in the built-in pod network. Not allowed if the network plugin is `none`. Default:
+    true."""
     add_ons: AddOnSettings
     """Optional add-ons in the cluster."""
     load_balancer: LoadBalancerSettings
@@ -218,11 +238,13 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     authentication: AuthenticationSettings
     """User authentication, in addition to the administrator's kubeconfig."""
     authorities: AuthoritySettings
-    """Generations of the CAs, used during a rotation."""
+    """Generations of the CAs. `kube-ha rotate-cas` writes this setting (docs/security.md)."""
     keys: AuthoritySettings
-    """Generations of the keys that sign service account tokens and encrypt Secrets, used during a rotation."""
+    """Generations of the keys that sign service account tokens and encrypt Secrets. `kube-ha rotate-keys` writes this
+    setting (docs/security.md)."""
     workers: Sequence[WorkerGroup]
-    """Groups of worker machines."""
+    """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
+    cluster they are node pools."""
     monitoring: MonitoringSettings
     """Recipients of alarms."""
     tags: Mapping[str, pulumi.Input[str]]
@@ -241,15 +263,17 @@ class EksControlPlaneArgs(TypedDict, total=False):
     scenario: Required[Literal["development", "production", "critical"]]
     """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     region: str
-    """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
+    """Cloud region, such as eu-west-1. Default: the provider's region for a component. A stack file must set it."""
     zones: Sequence[str]
-    """Availability zones. Default: the zones of an existing network's subnets, or else the region's first zones."""
+    """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
+    zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
-    minor version. A new cluster gets the newest version, or the cloud's default if it is managed."""
+    """Kubernetes version, such as 1.37.2, or a minor version in quotes, such as "1.36", for a managed control plane.
+    `kube-ha upgrade` changes it (docs/upgrades.md). Default: a running cluster keeps its minor version. A new cluster
+    gets the newest version, or the cloud's default if it is managed."""
     allow_substitutes: bool
-    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable.
-    Default: false."""
+    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
+    stacks always allow them (docs/installation.md). Default: false."""
     deletion_protection: bool
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
     Default: true."""
@@ -260,7 +284,8 @@ class EksControlPlaneArgs(TypedDict, total=False):
     nodes: NodeSettings
     """The managed cluster's default nodes."""
     workers: Sequence[WorkerGroup]
-    """Groups of worker machines."""
+    """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
+    cluster they are node pools."""
     administrators: Sequence[pulumi.Input[str]]
     """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM
     members."""
@@ -282,15 +307,17 @@ class AksControlPlaneArgs(TypedDict, total=False):
     scenario: Required[Literal["development", "production", "critical"]]
     """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     region: str
-    """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
+    """Cloud region, such as eu-west-1. Default: the provider's region for a component. A stack file must set it."""
     zones: Sequence[str]
-    """Availability zones. Default: the zones of an existing network's subnets, or else the region's first zones."""
+    """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
+    zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
-    minor version. A new cluster gets the newest version, or the cloud's default if it is managed."""
+    """Kubernetes version, such as 1.37.2, or a minor version in quotes, such as "1.36", for a managed control plane.
+    `kube-ha upgrade` changes it (docs/upgrades.md). Default: a running cluster keeps its minor version. A new cluster
+    gets the newest version, or the cloud's default if it is managed."""
     allow_substitutes: bool
-    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable.
-    Default: false."""
+    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
+    stacks always allow them (docs/installation.md). Default: false."""
     deletion_protection: bool
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
     Default: true."""
@@ -301,7 +328,8 @@ class AksControlPlaneArgs(TypedDict, total=False):
     nodes: NodeSettings
     """The managed cluster's default nodes."""
     workers: Sequence[WorkerGroup]
-    """Groups of worker machines."""
+    """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
+    cluster they are node pools."""
     administrators: Sequence[pulumi.Input[str]]
     """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM
     members."""
@@ -323,15 +351,17 @@ class GkeControlPlaneArgs(TypedDict, total=False):
     scenario: Required[Literal["development", "production", "critical"]]
     """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     region: str
-    """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
+    """Cloud region, such as eu-west-1. Default: the provider's region for a component. A stack file must set it."""
     zones: Sequence[str]
-    """Availability zones. Default: the zones of an existing network's subnets, or else the region's first zones."""
+    """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
+    zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
-    minor version. A new cluster gets the newest version, or the cloud's default if it is managed."""
+    """Kubernetes version, such as 1.37.2, or a minor version in quotes, such as "1.36", for a managed control plane.
+    `kube-ha upgrade` changes it (docs/upgrades.md). Default: a running cluster keeps its minor version. A new cluster
+    gets the newest version, or the cloud's default if it is managed."""
     allow_substitutes: bool
-    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable.
-    Default: false."""
+    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
+    stacks always allow them (docs/installation.md). Default: false."""
     deletion_protection: bool
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
     Default: true."""
@@ -342,7 +372,8 @@ class GkeControlPlaneArgs(TypedDict, total=False):
     nodes: NodeSettings
     """The managed cluster's default nodes."""
     workers: Sequence[WorkerGroup]
-    """Groups of worker machines."""
+    """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
+    cluster they are node pools."""
     administrators: Sequence[pulumi.Input[str]]
     """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM
     members."""
@@ -368,10 +399,12 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     scenario: Required[Literal["development", "production", "critical"]]
     """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     zones: Sequence[str]
-    """Availability zones. Default: the zones of an existing network's subnets, or else the region's first zones."""
+    """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
+    zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
-    minor version. A new cluster gets the newest version, or the cloud's default if it is managed."""
+    """Kubernetes version, such as 1.37.2, or a minor version in quotes, such as "1.36", for a managed control plane.
+    `kube-ha upgrade` changes it (docs/upgrades.md). Default: a running cluster keeps its minor version. A new cluster
+    gets the newest version, or the cloud's default if it is managed."""
     allow_end_of_life: bool
     """Allow a Kubernetes version that no longer gets security fixes. Default: false."""
     deletion_protection: bool
@@ -384,9 +417,11 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     network: NetworkSettings
     """Address ranges of machines, pods and Services."""
     network_plugin: Literal["reference", "none"]
-    """Pod network plugin. With `none`, you install a plugin such as Cilium yourself. Default: reference."""
+    """Pod network plugin. With `none`, you install a plugin such as Cilium or Calico yourself, and nodes are not Ready
+    until then (docs/networking.md). Default: reference."""
     network_policies: bool
-    """Enforce NetworkPolicies in the built-in pod network. Default: true."""
+    """Enforce NetworkPolicies in the built-in pod network. Not allowed if the network plugin is `none`. Default:
+    true."""
     add_ons: AddOnSettings
     """Optional add-ons in the cluster."""
     load_balancer: LoadBalancerSettings
@@ -394,8 +429,10 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     authentication: AuthenticationSettings
     """User authentication, in addition to the administrator's kubeconfig."""
     authorities: AuthoritySettings
-    """Generations of the CAs, used during a rotation."""
+    """Generations of the CAs. `kube-ha rotate-cas` writes this setting (docs/security.md)."""
     keys: AuthoritySettings
-    """Generations of the keys that sign service account tokens and encrypt Secrets, used during a rotation."""
+    """Generations of the keys that sign service account tokens and encrypt Secrets. `kube-ha rotate-keys` writes this
+    setting (docs/security.md)."""
     workers: Sequence[WorkerGroup]
-    """Groups of worker machines."""
+    """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
+    cluster they are node pools."""

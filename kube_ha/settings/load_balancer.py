@@ -60,7 +60,10 @@ class LoadBalancerSettings(Group):
     """Access to the Kubernetes API."""
 
     endpoint: Annotated[str, AfterValidator(host_and_port)] | None = None
-    """Host and port of a load balancer that you run yourself. Default: kube-ha creates one."""
+    """IPv4 address or DNS name of a load balancer that you run yourself, with an optional port
+    (docs/load-balancers.md). Not allowed in the critical scenario on AWS. Default: kube-ha creates a load balancer,
+    except in the development scenario.
+    """
     address: IPv4Address | None = None
     """IPv4 address of the `endpoint` if it is a DNS name. Needed for F5 and NetScaler configurations."""
     kind: Proxy = Proxy.HAPROXY
@@ -70,9 +73,14 @@ class LoadBalancerSettings(Group):
     probe: str | None = None
     """Path of a script that must succeed before a control plane node receives traffic."""
     public: bool = False
-    """Make the API reachable from the internet, but only from the ranges in `cidrs`."""
+    """Make the API reachable from the internet, but only from the ranges in `cidrs`. On self-managed AWS this adds a
+    second, public load balancer, and is not allowed in the development scenario.
+    """
     cidrs: tuple[IPv4Network, ...] = ()
-    """Address ranges that may reach the API, in addition to the cluster's own network."""
+    """Address ranges that may reach the API, in addition to the cluster's own network. Without `public` they are
+    connected private networks, which AKS does not support. Up to 50 ranges on AWS, but 40 on a public EKS endpoint, 200
+    on AKS and 99 on GKE.
+    """
 
     @field_validator("kind", mode="before")
     @classmethod

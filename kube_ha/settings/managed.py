@@ -11,7 +11,7 @@ class NodeSettings(Group):
     """A managed cluster's default nodes."""
 
     type: str | None = Field(default=None, min_length=1)
-    """Machine type. Default: depends on the scenario."""
+    """Machine type. Default: depends on the scenario (docs/levers.md)."""
     per_zone: int = Field(default=1, ge=1, le=100)
     """Number of nodes in each zone, up to 100."""
 
@@ -37,7 +37,7 @@ class FailoverSettings(Group):
     target: str = Field(pattern=r"^([a-z0-9-]+\.)+[a-z]{2,}$")
     """DNS name of the load balancer in front of this cluster's workloads."""
     health_path: str | None = Field(default=None, pattern=r"^/\S*$")
-    """Path that Route 53 requests from a public target over HTTPS."""
+    """Path that Route 53 requests from a public target over HTTPS. Set either this or `watched`."""
     watched: WatchedTargets | None = None
     """Targets of a private load balancer. A CloudWatch alarm monitors them instead of an HTTPS health check."""
 

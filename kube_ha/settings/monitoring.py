@@ -13,4 +13,6 @@ class MonitoringSettings(Group):
     """The recipients of alarms."""
 
     emails: tuple[Email, ...] = ()
-    """Email addresses that receive the cluster's alarms."""
+    """Email addresses that receive the cluster's alarms. AWS first asks each address to confirm. On AWS and Google
+    Cloud, others can subscribe to the alarm topic. On Azure, the subscription's owners always receive the alarms.
+    """

@@ -43,6 +43,7 @@ class ExistingNetworkSettings(Group):
     pod_range: str = "pods"
     """Google Cloud only: name of the node subnet's secondary range for pods."""
     service_range: str = "services"
+    """Google Cloud only: name of the node subnet's secondary range for Services."""
 
 
 class NetworkSettings(Group):
@@ -53,7 +54,9 @@ class NetworkSettings(Group):
     existing: ExistingNetworkSettings | None = None
     """Existing network to use. Default: the stack creates its own network."""
     pod_cidr: Range = IPv4Network("10.244.0.0/16")
-    """Address range of the pods, from /8 to /20. Each node gets a /24. Not allowed on EKS."""
+    """Address range of the pods, from /8 to /20. Each node gets a /24. Not allowed on EKS, where pods get addresses
+    from the machines' range.
+    """
     service_cidr: Range = IPv4Network("10.96.0.0/16")
     """Address range of the Services, from /12 to /24."""
 

@@ -13,9 +13,13 @@ class EtcdSettings(Group):
     """Version, size and timing of etcd."""
 
     version: str = NEWEST_ETCD
-    """Minor version of etcd. A running cluster keeps its version unless this is set."""
+    """Minor version of etcd. A running cluster keeps its version unless this is set. Patch versions come with kube-ha
+    (docs/upgrades.md).
+    """
     members: int | None = None
-    """Number of etcd members: an odd number up to 7. Default: depends on the scenario."""
+    """Number of etcd members: an odd number up to 7. With stacked etcd it must equal `masters`. Default: depends on the
+    scenario.
+    """
     heartbeat_ms: int = Field(default=40, ge=10, le=1000)
     """Heartbeat interval in milliseconds."""
     election_ms: int = Field(default=400, ge=100, le=50_000)
@@ -23,7 +27,9 @@ class EtcdSettings(Group):
     ms apart. etcd's own default is 1000 (docs/timeouts.md).
     """
     changes: bool = True
-    """Copy every write to the backup bucket within seconds, for point-in-time restores."""
+    """Copy every write to the backup bucket within seconds, for point-in-time restores (docs/snapshots.md). This costs
+    about 4 USD a month on S3.
+    """
 
     @field_validator("version", mode="before")
     @classmethod
@@ -48,20 +54,25 @@ class MachineSettings(Group):
     """Instance types and image of the machines."""
 
     master_type: str | None = Field(default=None, min_length=1)
-    """Instance type of the control plane nodes, with at least 4 GiB of memory. Default: depends on the scenario."""
+    """Instance type of the control plane nodes, with at least 4 GiB of memory. The first type that you set selects
+    amd64 or arm64 for all machines, so set it before the first update. Default: m7a.large, or t3a.medium in the
+    development scenario. If a zone lacks that type, the next best type that all zones offer is used.
+    """
     member_type: str | None = Field(default=None, min_length=1)
-    """Instance type of dedicated etcd machines, with at least 2 GiB of memory. Default: depends on the scenario."""
+    """Instance type of the etcd machines in the critical scenario, with at least 2 GiB of memory. Default: m7a.medium,
+    or the next best type that all zones offer.
+    """
     image: str | None = Field(default=None, min_length=1)
-    """ID of a Debian 12 image. Default: the newest image at the first update. Later updates keep that image."""
+    """ID of a Debian 12 AMI. Default: the newest image at the first update. Later updates keep that image."""
 
 
 class AddOnSettings(Group):
     """Optional add-ons in the cluster."""
 
     metrics_server: bool = True
-    """Install metrics-server, for `kubectl top` and pod autoscaling."""
+    """Install metrics-server, for `kubectl top` and pod autoscaling, unless the cluster already has one."""
     storage: bool = True
-    """Install a default StorageClass and its provisioner."""
+    """Install a default StorageClass and its provisioner, unless the cluster already has one."""
     pod_identity: bool = False
     """On AWS: IAM roles for service accounts. Needs a publicly readable bucket."""
     load_balancers: bool = False

@@ -81,21 +81,28 @@ class Settings(Group):
     """A stack's settings with every default filled in."""
 
     cloud: Cloud
+    """Cloud to deploy to."""
     scenario: Scenario
     """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     control_plane: Management = Management.SELF_MANAGED
+    """Kind of control plane. `managed` selects EKS, AKS or GKE, and is required on Azure and Google Cloud."""
     region: str = "local"
-    """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
+    """Cloud region, such as eu-west-1. Default: the provider's region for a component. A stack file must set it."""
     zones: tuple[str, ...] = Field(default=(), min_length=1)
-    """Availability zones. Default: the zones of an existing network's subnets, or else the region's first zones."""
+    """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
+    zones of its subnets.
+    """
     kubernetes_version: str = KUBERNETES_VERSIONS[0]
-    """Kubernetes version, such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
-    minor version. A new cluster gets the newest version, or the cloud's default if it is managed.
+    """Kubernetes version, such as 1.37.2, or a minor version in quotes, such as "1.36", for a managed control plane.
+    `kube-ha upgrade` changes it (docs/upgrades.md). Default: a running cluster keeps its minor version. A new cluster
+    gets the newest version, or the cloud's default if it is managed.
     """
     allow_end_of_life: bool = False
     """Allow a Kubernetes version that no longer gets security fixes."""
     allow_substitutes: bool = False
-    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable."""
+    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
+    stacks always allow them (docs/installation.md).
+    """
     deletion_protection: bool = True
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first."""
     masters: int | None = None
@@ -105,9 +112,11 @@ class Settings(Group):
     network: NetworkSettings = NetworkSettings()
     """Address ranges of machines, pods and Services."""
     network_plugin: NetworkPlugin = NetworkPlugin.REFERENCE
-    """Pod network plugin. With `none`, you install a plugin such as Cilium yourself."""
+    """Pod network plugin. With `none`, you install a plugin such as Cilium or Calico yourself, and nodes are not Ready
+    until then (docs/networking.md).
+    """
     network_policies: bool = True
-    """Enforce NetworkPolicies in the built-in pod network."""
+    """Enforce NetworkPolicies in the built-in pod network. Not allowed if the network plugin is `none`."""
     add_ons: AddOnSettings = AddOnSettings()
     """Optional add-ons in the cluster."""
     load_balancer: LoadBalancerSettings = LoadBalancerSettings()
@@ -117,13 +126,17 @@ class Settings(Group):
     authentication: AuthenticationSettings = AuthenticationSettings()
     """User authentication, in addition to the administrator's kubeconfig."""
     authorities: AuthoritySettings = AuthoritySettings()
-    """Generations of the CAs, used during a rotation."""
+    """Generations of the CAs. `kube-ha rotate-cas` writes this setting (docs/security.md)."""
     keys: AuthoritySettings = AuthoritySettings()
-    """Generations of the keys that sign service account tokens and encrypt Secrets, used during a rotation."""
+    """Generations of the keys that sign service account tokens and encrypt Secrets. `kube-ha rotate-keys` writes this
+    setting (docs/security.md).
+    """
     nodes: NodeSettings = NodeSettings()
     """The managed cluster's default nodes."""
     workers: tuple[WorkerGroup, ...] = ()
-    """Groups of worker machines."""
+    """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
+    cluster they are node pools.
+    """
     administrators: tuple[str, ...] = ()
     """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM members.
     """

@@ -39,13 +39,17 @@ class WorkerGroup(Group):
     types: tuple[str, ...] = ()
     """Machine types, in order of preference. Only AWS accepts more than one. Default: depends on the scenario."""
     count: int | None = Field(default=None, ge=0, le=MAX_GROUP_SIZE)
-    """Number of machines. Default: one in each of the group's zones."""
+    """Number of machines. On GKE it must be a multiple of the number of the group's zones. Default: one in each of the
+    group's zones.
+    """
     min: int | None = Field(default=None, ge=0, le=MAX_GROUP_SIZE)
-    """Minimum number of machines, for an autoscaler. Set it with `max`, instead of `count`."""
+    """Minimum number of machines, for an autoscaler. Set it with `max`, instead of `count`. Self-managed AWS also needs
+    the `autoscaler` add-on.
+    """
     max: int | None = Field(default=None, ge=1, le=MAX_GROUP_SIZE)
     """Maximum number of machines, for an autoscaler."""
     zones: tuple[str, ...] = ()
-    """Zones of the group. Default: all of the cluster's zones."""
+    """Zones of the group, chosen from the cluster's zones. Default: all of them."""
     spot: bool = False
     """Use spot machines, which are cheaper but which the cloud may reclaim at any time."""
     labels: Mapping[str, str] = Field(default_factory=dict)

@@ -1,0 +1,71 @@
+"""Tests that docs/settings-reference.md matches the settings and their validators."""
+
+import json
+from typing import Any
+
+import pytest
+
+from kube_ha.settings import reference
+from kube_ha.settings.stack import SettingsError, load
+from tests.support.program.stacks import ROOT
+
+REGIONS = {"local": "local", "aws": "eu-west-1", "azure": "westeurope", "gcp": "europe-west1"}
+TYPES = {"local": "m7a.large", "aws": "m7a.large", "azure": "Standard_D4s_v5", "gcp": "e2-standard-4"}
+AWS_SUBNETS = {f"eu-west-1{zone}": f"subnet-0123456789abcdef{number}" for number, zone in enumerate("abc")}
+AWS_NETWORK = {"vpc": "vpc-0123456789abcdef0", "privateSubnets": AWS_SUBNETS}
+NETWORKS: dict[str, dict[str, Any]] = {
+    "local": AWS_NETWORK,
+    "aws": AWS_NETWORK,
+    "azure": {
+        "vpc": "/subscriptions/00000000-0000-0000-0000-000000000000/resourceGroups/shop"
+        "/providers/Microsoft.Network/virtualNetworks/shop",
+        "privateSubnets": {"nodes": "nodes", "controlPlane": "api"},
+    },
+    "gcp": {"vpc": "projects/shop-123/global/networks/shop", "privateSubnets": {"nodes": "nodes"}},
+}
+
+
+def examples(cloud: str) -> dict[str, Any]:
+    """Return, for each restricted setting, a value of its top-level group that uses the setting."""
+    public = {"public": True, "cidrs": ["8.8.8.0/24"]}
+    scaled = [{"name": "batch", "min": 1, "max": 3}]
+    return {
+        **{f"addOns.{key}": {key: True} for key in ("podIdentity", "loadBalancers", "autoscaler")},
+        "loadBalancer.endpoint": {"endpoint": "api.example.com"},
+        "loadBalancer.address": {"endpoint": "api.example.com", "address": "192.0.2.1"},
+        "loadBalancer.probe": {"probe": "probe.sh"},
+        "loadBalancer.public": public,
+        "loadBalancer.cidrs": public,
+        "loadBalancer.kind": {"kind": "nginx"},
+        "loadBalancer.certificate": {"certificate": "arn:aws:acm:eu-west-1:123456789012:certificate/0123abcd"},
+        "network.existing": {"existing": NETWORKS[cloud]},
+        "network.existing.publicSubnets": {"existing": {**NETWORKS[cloud], "publicSubnets": AWS_SUBNETS}},
+        "network.existing.podRange": {"existing": {**NETWORKS[cloud], "podRange": "other"}},
+        "network.existing.serviceRange": {"existing": {**NETWORKS[cloud], "serviceRange": "other"}},
+        "network.podCidr": {"podCidr": "10.200.0.0/16"},
+        "workers[N].types": [{"name": "batch", "types": [TYPES[cloud]]}],
+        "workers[N].min": scaled,
+        "workers[N].max": scaled,
+        "workers[N].spot": [{"name": "batch", "spot": True}],
+    }
+
+
+def accepts(platform: str, path: str) -> bool:
+    cloud, management = reference.PLATFORM_NAMES[platform]
+    config = {"cloud": cloud, "controlPlane": management, "region": REGIONS[cloud], "scenario": "production"}
+    config[path.partition(".")[0].removesuffix("[N]")] = json.dumps(examples(cloud)[path])
+    try:
+        load({f"kube-ha:{key}": value for key, value in config.items()})
+    except SettingsError:
+        return False
+    return True
+
+
+def test_page_is_current() -> None:
+    assert (ROOT / "docs/settings-reference.md").read_text() == reference.page(), "run make docs"
+
+
+@pytest.mark.parametrize("path", reference.RESTRICTED)
+def test_restricted_setting_is_accepted_on_exactly_the_listed_platforms(path: str) -> None:
+    accepted = tuple(platform for platform in reference.PLATFORM_NAMES if accepts(platform, path))
+    assert accepted == reference.RESTRICTED[path]
