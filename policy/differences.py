@@ -81,6 +81,5 @@ def real_state(exported: Mapping[str, Any], changed_steps: Sequence[Step]) -> di
 
 
 def refreshed_properties(step: Step) -> dict[str, Any]:
-    """Return a resource's inputs and outputs as the refresh read them."""
     state = step.get("new") or {}
     return {name: state[name] for name in ("inputs", "outputs") if name in state}

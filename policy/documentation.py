@@ -73,7 +73,6 @@ def entry(rule: Rule) -> Iterator[str]:
 
 
 def identifiers(rule: Rule) -> Iterator[str]:
-    """Yield the rule's identifiers in compliance frameworks, one string per framework."""
     for framework, matches in groupby(rule.identifiers, key=lambda identifier: identifier.framework):
         yield f"{framework} {', '.join(identifier.reference for identifier in matches)}"
 

@@ -21,7 +21,6 @@ REPOSITORY = find_project()
 
 
 def main(stack: str, folder: Path = REPOSITORY) -> int:
-    """Print the drift report and return the exit status."""
     print(f"stack {stack}: reading the real resources …", file=sys.stderr, flush=True)
     try:
         events = run_pulumi(folder, "refresh", "--preview-only", "--json", "--stack", stack)

@@ -25,10 +25,10 @@ FIREWALLS: Final = (
 
 EVERY_PORT: Final = (0, 65535)
 ANY_SOURCE: Final = ("*", "any", "internet")
-"""Azure's keywords for any source address."""
 SHORTEST_PREFIX: Final = {4: 8, 6: 16}
-"""Shortest prefix that counts as restricted, by IP version. No single owner has a larger network, and two /1 ranges are
-as open as /0.
+"""Shortest prefix that counts as restricted, by IP version.
+
+No single owner has a larger network, and two /1 ranges are as open as /0.
 """
 
 

@@ -10,8 +10,6 @@ from kube_ha.policy.rule import Level, Rule
 
 @dataclass
 class Judgement:
-    """The result of applying a rule to a resource."""
-
     violations: list[str] = field(default_factory=list)
     """Findings that are reported at the rule's configured enforcement level."""
     advice: list[str] = field(default_factory=list)

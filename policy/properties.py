@@ -45,7 +45,6 @@ class Properties:
             return True
 
     def any(self, path: str) -> Any:
-        """Return the value, of any type, or None."""
         current: Any = self.values
         for part in path.split("."):
             if not isinstance(current, Mapping):
@@ -56,7 +55,6 @@ class Properties:
         return current
 
     def text(self, path: str) -> str:
-        """Return the string, or an empty string."""
         value = self.any(path)
         return value if isinstance(value, str) else ""
 
@@ -79,7 +77,6 @@ class Properties:
         return number if isfinite(number) else None
 
     def group(self, path: str) -> "Properties":
-        """Return the nested properties, which are empty if the path is missing."""
         value = self.any(path)
         return Properties(value if isinstance(value, Mapping) else {}, self.full_path(path))
 
@@ -100,7 +97,6 @@ class Properties:
         return [text for path in paths for text in ([self.text(path)] if self.text(path) else self.texts(path))]
 
     def groups(self, path: str) -> Iterator["Properties"]:
-        """Yield the objects in a list as nested properties."""
         for index, item in enumerate(self.items(path)):
             if isinstance(item, Mapping):
                 yield Properties(item, self.full_path(f"{path}[{index}]"))

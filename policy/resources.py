@@ -31,8 +31,6 @@ def matches(token: str, patterns: Sequence[str]) -> bool:
 
 @dataclass(frozen=True, kw_only=True)
 class Resource:
-    """A resource as Pulumi passes it to a policy."""
-
     type: str
     name: str
     urn: str
@@ -46,12 +44,10 @@ class Resource:
     """Map from property to the URNs of the resources that its value came from. It is only set for stack rules."""
 
     def is_a(self, *patterns: str) -> bool:
-        """Return whether the resource's type matches any pattern. `*` is a wildcard."""
         return matches(self.type, patterns)
 
     @property
     def in_control_plane(self) -> bool:
-        """Whether a kube-ha control plane component created the resource."""
         return self.within(CONTROL_PLANE)
 
     def within(self, component: str) -> bool:

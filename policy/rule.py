@@ -63,8 +63,6 @@ def checkov(*references: str) -> tuple[Identifier, ...]:
 
 @dataclass(frozen=True, kw_only=True)
 class Rule:
-    """A requirement, and the metadata of its check."""
-
     name: str
     why: str
     """Explanation of the risk that the rule prevents."""

@@ -51,7 +51,6 @@ def main(arguments: Sequence[str]) -> int:
 
 
 def positive_int(text: str) -> int:
-    """Parse the number of runs. Raise ArgumentTypeError unless it is a positive integer."""
     if not text.isdecimal() or int(text) < 1:
         raise argparse.ArgumentTypeError(f"expected a positive integer, got {text!r}")
     return int(text)

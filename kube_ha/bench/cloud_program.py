@@ -47,8 +47,6 @@ ResourceDescription = tuple[str, str, bool, Mapping[str, Any]]
 
 @dataclass(frozen=True)
 class Program:
-    """A Pulumi project directory and the environment that Pulumi runs with."""
-
     folder: Path
     env: Mapping[str, str]
 
@@ -92,7 +90,6 @@ def measure_cloud_stack(stack: str, runs: int) -> list[spread.Row]:
 
 
 def measure_larger_stack(project: Project, program: Program) -> list[spread.Row]:
-    """Measure one preview with `MORE_MEMBERS` etcd members."""
     project.configure({"etcd": {"members": MORE_MEMBERS}})
     steps, seconds = program.preview()
     return [spread.row(f"pulumi preview with {MORE_MEMBERS} members, {len(steps)} resources", [seconds], "s")]

@@ -42,7 +42,6 @@ def measure_baseline(folder: Path, engine: Engine, resources: int, runs: int) ->
 
 
 def run_timed(command: list[str], cwd: Path, env: Mapping[str, str]) -> tuple[str, float]:
-    """Run a command and return its output and its duration in seconds."""
     started = time.monotonic()
     result = subprocess.run(command, cwd=cwd, env=env, stdout=subprocess.PIPE, text=True, check=True)
     return result.stdout, time.monotonic() - started

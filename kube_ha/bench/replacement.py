@@ -43,7 +43,6 @@ def is_replaced(views: Sequence[MachineView], old: MachineView) -> bool:
 def wait_for_machines(
     list_machines: Callable[[], list[MachineView]], condition: Callable[[list[MachineView]], bool]
 ) -> list[MachineView]:
-    """Poll the machines until `condition` is true, and return their last state."""
     deadline = time.monotonic() + TIMEOUT_SECONDS
     while not condition(views := list_machines()):
         if time.monotonic() > deadline:

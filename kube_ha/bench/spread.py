@@ -8,7 +8,6 @@ Row = tuple[str, str, str, str, str]
 
 
 def row(label: str, values: Sequence[float], unit: str) -> Row:
-    """Return a row with the label, min, median, max and number of runs."""
     low, middle, high = (f"{value:.1f} {unit}" for value in (min(values), median(values), max(values)))
     return label, low, middle, high, str(len(values))
 

@@ -36,7 +36,6 @@ def memory(process: Path) -> int:
 
 
 def cpu_ticks(process: Path) -> int:
-    """Return the CPU time of a process in clock ticks."""
     return sum(map(int, (process / "stat").read_text().rsplit(")", 1)[1].split()[CPU_TIME_FIELDS]))
 
 

@@ -45,11 +45,11 @@ def page() -> str:
 def scenarios() -> Iterator[str]:
     yield "| | scenario | tier | monthly uptime SLA | node zones | the API survives |"
     yield "|---|---|---|---|---|---|"
-    for cloud, planes in MANAGED_PLANS.items():
-        for scenario, plane in planes.items():
-            sla_link = f"[{plane.agreement.figure}]({plane.agreement.source})"
-            survives = ", ".join(plane.survives) or "no zone failure"
-            yield f"| {NAMES[cloud]} | {scenario} | {plane.tier} | {sla_link} | {plane.zones} | {survives} |"
+    for cloud, plans in MANAGED_PLANS.items():
+        for scenario, plan in plans.items():
+            sla_link = f"[{plan.agreement.figure}]({plan.agreement.source})"
+            survives = ", ".join(plan.survives) or "no zone failure"
+            yield f"| {NAMES[cloud]} | {scenario} | {plan.tier} | {sla_link} | {plan.zones} | {survives} |"
     yield ""
     yield TIERS
 

@@ -15,7 +15,6 @@ class Item:
 
     @classmethod
     def for_machines(cls, kind: str, count: int, dollars: float | None, *, spot: bool) -> Self:
-        """Return an item for machines of one type. Spot machines use the on-demand price as an upper limit."""
         return cls(f"{kind}: {count}{' (spot machines, so the price is an upper limit)' if spot else ''}", dollars)
 
 
@@ -26,10 +25,8 @@ class Bill:
 
     @classmethod
     def of(cls, items: Sequence[Item], source: str) -> Self:
-        """Return a bill with the most expensive item first."""
         return cls(sorted(items, key=lambda item: -(item.dollars or 0)), source)
 
     @property
     def dollars(self) -> float:
-        """Sum of the known prices."""
         return sum(item.dollars or 0 for item in self.items)

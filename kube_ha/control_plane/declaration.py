@@ -39,11 +39,11 @@ def declaration(settings: Settings, topology: Topology, workers_version: str = "
 
 
 def managed(settings: Settings) -> dict[str, Any]:
-    plane = MANAGED_PLANS[settings.cloud][settings.scenario]
+    plan = MANAGED_PLANS[settings.cloud][settings.scenario]
     return {
         "kubernetesVersion": settings.managed_version or "the cloud's default",
-        "tier": plane.tier,
-        "agreement": plane.agreement.figure,
+        "tier": plan.tier,
+        "agreement": plan.agreement.figure,
         "endpoint": api_access(settings),
         "nodes": {"type": settings.nodes.type or "the scenario's", "perZone": settings.nodes.per_zone},
     }

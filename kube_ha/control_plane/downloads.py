@@ -47,7 +47,6 @@ def substitutes_allowed(settings: Settings) -> bool:
 
 
 def refuse_mock_providers(settings: Settings) -> None:
-    """Raise `SettingsError` if a mock provider would generate the keys of a cluster in a real cloud."""
     mocks = [name for name in plugins.NAMES if plugins.is_mock(pulumi_home(), name)]
     if mocks and not substitutes_allowed(settings):
         raise SettingsError(

@@ -39,16 +39,13 @@ class Cluster:
     certificate_names: tuple[str, ...]
     """DNS names and IP addresses that clients use for the API server, in addition to each node's own."""
     member_addresses: Mapping[str, str]
-    """Map from etcd member name to its reserved address."""
     settings: Settings
     topology: Topology
 
 
 @dataclass(frozen=True, kw_only=True)
 class Identity:
-    """A machine's identity. In a group of several machines, `name`, `zone` and `address` are empty: the cloud sets
-    them.
-    """
+    """A machine's identity. `name`, `zone` and `address` are empty in a group of several: the cloud sets them."""
 
     role: Role
     name: str = ""
@@ -59,7 +56,6 @@ class Identity:
 def document(
     cluster: Cluster, identity: Identity, artifacts: Iterable[Artifact], balancing: Balancing | None = None
 ) -> Machine:
-    """Return the document for one machine, or for all machines of a group."""
     settings, topology = cluster.settings, cluster.topology
     return Machine(
         cloud=settings.cloud,

@@ -40,15 +40,11 @@ class AvailabilitySetting:
 
 @dataclass(frozen=True, kw_only=True)
 class ManagedPlan:
-    """Properties of a managed control plane in one scenario."""
-
     tier: str
-    """The cloud's name for the tier."""
     agreement: Agreement
     zones: int
     """Minimum number of zones for nodes. The region's first zones are used unless the stack sets others."""
     survives: tuple[str, ...]
-    """Descriptions of the failures that the API survives."""
 
 
 NO_AGREEMENT: Final = "none"
@@ -94,7 +90,7 @@ versions are available.
 """
 
 NEWEST_MINOR: Final = 37
-"""Newest Kubernetes minor version (1.x), as in `settings.KUBERNETES_VERSIONS`. Clouds offer it weeks after release."""
+"""Newest Kubernetes minor version (1.x), as in `KUBERNETES_VERSIONS`. Clouds offer it weeks after release."""
 
 NODE_TYPES: Final[Mapping[Cloud, tuple[re.Pattern[str], str]]] = {
     cloud: spec.machine_type for cloud, spec in CLOUDS.items() if spec.machine_type
@@ -131,11 +127,6 @@ PRIVATE_RANGES: Final = (IPv4Network("10.0.0.0/8"), IPv4Network("172.16.0.0/12")
 
 
 def check_minor(version: str, cloud: Cloud | None) -> str:
-    """Validate and return the Kubernetes minor version of a managed cluster.
-
-    Raises:
-        ValueError: The value is not a minor version, or the version is too old or too new.
-    """
     oldest = OLDEST_MINORS[cloud] if cloud else 0
     if not re.fullmatch(r"1\.\d{1,2}", version):
         raise ValueError(f"expected a minor version for a managed control plane, such as 1.{oldest + 4}")

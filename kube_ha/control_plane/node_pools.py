@@ -24,7 +24,6 @@ class Taint:
 
     @classmethod
     def read(cls, text: str) -> Self:
-        """Parse a taint in kubectl's format."""
         match = TAINT.fullmatch(text)
         if match is None:
             raise ValueError(f"{text!r} is not a valid taint")
@@ -52,7 +51,6 @@ class NodePool:
     min_size: int
     max_size: int
     autoscaled: bool
-    """Whether an autoscaler chooses the size between the minimum and the maximum."""
     spot: bool
     labels: Mapping[str, str]
     taints: Sequence[Taint]
@@ -64,8 +62,10 @@ class NodePool:
 
     @property
     def name(self) -> str:
-        """The pool's name in the cloud. It includes a hash of the properties that no cloud can change in place, so a
-        replacement pool is created before the old pool is deleted.
+        """The pool's name in the cloud.
+
+        It includes a hash of the properties that no cloud can change in place, so a replacement pool is created before
+        the old pool is deleted.
         """
         properties = json.dumps([self.group, list(self.types), sorted(self.zones), self.spot])
         return self.group[: MAX_NAME_LENGTH - HASH_LENGTH] + sha256(properties.encode()).hexdigest()[:HASH_LENGTH]

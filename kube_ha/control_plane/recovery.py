@@ -29,7 +29,6 @@ class RecoveryKeysError(ValueError):
 
 
 def parse(text: str | None) -> Mapping[str, Mapping[str, str]]:
-    """Return the keys by secret name and field, or an empty dict if `text` is None."""
     if text is None:
         return {}
     try:

@@ -7,8 +7,6 @@ from typing import Final
 
 
 class Scenario(StrEnum):
-    """A control plane's level of availability."""
-
     DEVELOPMENT = "development"
     PRODUCTION = "production"
     CRITICAL = "critical"

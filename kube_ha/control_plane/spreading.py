@@ -23,10 +23,8 @@ class AddOn:
 
     name: str
     labels: Mapping[str, str] = field(default_factory=dict)
-    """Labels that select the add-on's pods."""
     budget: bool = True
-    """Whether to add a PodDisruptionBudget. False if one exists, because two budgets for one pod block all evictions.
-    """
+    """Whether to add a PodDisruptionBudget. False if one exists: two budgets for one pod block all evictions."""
 
 
 ADD_ONS: Final[Mapping[Cloud, tuple[AddOn, ...]]] = {
@@ -69,7 +67,6 @@ def spread_over_zones(labels: Mapping[str, str]) -> list[Object]:
 
 
 def manifests(cloud: Cloud, zones: int) -> list[Object]:
-    """Return the manifests for a cluster with nodes in `zones` zones. A single-zone cluster needs none."""
     if zones < 2:
         return []
     objects = []

@@ -17,7 +17,6 @@ TAGGING: Final[Mapping[Cloud, Tagging]] = {cloud: spec.tagging for cloud, spec i
 
 
 def check(cloud: Cloud, tags: Mapping[str, str]) -> None:
-    """Raise ValueError if the cloud would reject the tags, or if a key has the reserved prefix."""
     if len(tags) > MAX_TAGS:
         raise ValueError(f"tags: got {len(tags)}; accepted: up to {MAX_TAGS}")
     rules = TAGGING[cloud]

@@ -59,7 +59,6 @@ class Topology:
 
     @property
     def quorum(self) -> int:
-        """Number of members required to commit a write."""
         return len(self.members) // 2 + 1
 
     @property
@@ -68,17 +67,14 @@ class Topology:
         return len(self.masters) + (len(self.members) if self.external_etcd else 0)
 
     def quorum_without(self, zones: Sequence[str] = (), members: Sequence[str] = ()) -> bool:
-        """Return whether etcd keeps its quorum after losing the given zones and members."""
         remaining = [m for m in self.members if m.zone not in zones and m.name not in members]
         return len(remaining) >= self.quorum
 
     def serves_without(self, zone: str) -> bool:
-        """Return whether the API stays available after losing the zone."""
         return self.quorum_without([zone]) and any(master.zone != zone for master in self.masters)
 
     @property
     def survives(self) -> tuple[str, ...]:
-        """Descriptions of the simultaneous failures that the API survives."""
         if not self.members:
             return self.promised
         tolerated = len(self.members) - self.quorum
@@ -100,7 +96,6 @@ class Topology:
 
 
 def spread(count: int, zones: Sequence[str]) -> tuple[str, ...]:
-    """Return a zone for each of `count` machines, in round-robin order."""
     return tuple(zones[index % len(zones)] for index in range(count))
 
 
@@ -207,7 +202,6 @@ def check_members(scenario: Scenario, count: int, key: str) -> None:
 
 
 def check_masters(scenario: Scenario, count: int, zones: Sequence[str]) -> None:
-    """Require the scenario's minimum, one node per zone with external etcd, and no more nodes than addresses."""
     shape, maximum = SHAPES[scenario], MASTERS_PER_ZONE * len(zones)
     minimum = max(shape.masters, len(zones)) if shape.external_etcd else shape.masters
     if not minimum <= count <= maximum:

@@ -13,7 +13,6 @@ CHECKS: Final = {"for": "checks"}
 
 
 def render(front: Front) -> str:
-    """Return a complete configuration for `envoy --config-path`."""
     listener = envoy.listener(front.port, idle_seconds=IDLE_SECONDS)
     document = {"static_resources": {"listeners": [listener], "clusters": [cluster(front)]}}
     return f"# {front.header}\n{yaml.safe_dump(document, sort_keys=False)}"
@@ -37,7 +36,6 @@ def cluster(front: Front) -> dict[str, Any]:
 
 
 def health_check() -> dict[str, Any]:
-    """Return a health check with the same timings as kube-ha's own load balancers."""
     interval, fast_interval = seconds(TIMINGS.inter), seconds(TIMINGS.fastinter)
     return {
         "timeout": seconds(TIMINGS.timeout_check),

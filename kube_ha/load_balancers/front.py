@@ -8,13 +8,16 @@ from kube_ha.node.boot.machine import Peer
 from kube_ha.node.health import FRONT
 
 IDLE_SECONDS: Final = 3600
-"""Idle timeout of a connection. `kubectl exec` and `kubectl logs --follow` can be idle for a long time, and a watch for
-about a minute.
+"""Idle timeout of a connection.
+
+`kubectl exec` and `kubectl logs --follow` can be idle for a long time, and a watch for about a minute.
 """
 
 TIMINGS: Final = replace(FRONT, timeout_connect=500)
-"""Timings of kube-ha's own load balancers, with a longer connect timeout. HAProxy counts a check's TLS handshake as
-part of connecting, so the usual 100 ms is too short for a distant or busy node.
+"""Timings of kube-ha's own load balancers, with a longer connect timeout.
+
+HAProxy counts a check's TLS handshake as part of connecting, so the usual 100 ms is too short for a distant or busy
+node.
 """
 
 READINESS: Final = "/readyz"

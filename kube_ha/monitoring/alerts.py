@@ -32,12 +32,10 @@ class Alert:
     name: str
     expression: str
     pending_for: str
-    """Time for which the expression must be true before the alert fires."""
     severity: str
     summary: str
     """Summary text. It can use Prometheus templates, such as `{{ $labels.machine }}`."""
     runbook_anchor: str
-    """Anchor of a heading on the on-call page."""
     window: str = ""
     """Label that distinguishes alerts with the same name."""
 
@@ -52,7 +50,6 @@ class Alert:
 
 
 def warning_query(subjects: Iterable[str]) -> str:
-    """Return a PromQL expression that selects the subjects for which any agent reports a warning."""
     return f'max by (subject) (kube_ha_concern{{subject=~"{"|".join(sorted(subjects))}"}}) == 1'
 
 
@@ -168,7 +165,6 @@ def redundancy_lost(topology: Topology) -> Alert:
 
 
 def snapshot_is_old(topology: Topology) -> Alert:
-    """Return the alert that fires when the newest snapshot is older than two snapshot intervals."""
     max_age_seconds = 2 * int(topology.snapshots.interval.total_seconds())
     return Alert(
         name="SnapshotIsOld",

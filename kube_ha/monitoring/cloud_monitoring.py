@@ -21,7 +21,6 @@ def dashboard(definition: Dashboard) -> dict[str, Any]:
 
 
 def widget(panel: Panel) -> dict[str, Any]:
-    """Return a line chart. A legend without a template shows the labels of each line."""
     lines = [
         {
             "plotType": "LINE",

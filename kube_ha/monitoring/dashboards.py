@@ -42,7 +42,6 @@ def rate(metric: str, labels: str = "") -> str:
 
 
 def total(metric: str, labels: str = "", by: str = "") -> str:
-    """Return a query for the per-second rate, summed over all machines."""
     return f"sum{f' by ({by})' if by else ''} ({rate(metric, labels)})"
 
 
@@ -56,7 +55,6 @@ def per_machine(query: str) -> Mapping[str, str]:
 
 
 def errors(*labels: str) -> Panel:
-    """Return a panel of failed and throttled API requests, for samples with the given labels."""
     codes = {"server errors": 'code=~"5.."', "too many requests": 'code="429"'}
     queries = {
         name: total("apiserver_request_total", ",".join((*labels, code))) + OR_ZERO for name, code in codes.items()

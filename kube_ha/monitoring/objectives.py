@@ -40,7 +40,6 @@ class Burn:
     severity: str
 
     def threshold(self, objective: float) -> float:
-        """Return the share of bad requests above which the alert fires."""
         return self.factor * (1 - objective)
 
 
@@ -63,7 +62,6 @@ UNITS: Final = {"m": 60, "h": 3600, "d": 24 * 3600}
 
 
 def seconds(window: str) -> int:
-    """Convert a PromQL duration to seconds: `5m` is 300."""
     return int(window[:-1]) * UNITS[window[-1]]
 
 
@@ -72,13 +70,7 @@ def bad_ratio_metric(window: str) -> str:
 
 
 def bad_ratio_query(window: str, selector: str = 'job="apiserver"', latency: str = LATENCY) -> str:
-    """Return the query for the share of bad requests in a window.
-
-    Args:
-        window: PromQL duration.
-        selector: Label matchers that select the control plane's samples.
-        latency: Name of the request duration histogram.
-    """
+    """Return the query for the share of bad requests in `window`. `latency` names the request duration histogram."""
     completed = f"sum(rate({latency}_count{{{selector},{NOT_LONG_RUNNING}}}[{window}]))"
     fast = f'sum(rate({latency}_bucket{{{selector},{NOT_LONG_RUNNING},le=~"1(.0)?"}}[{window}]))'
     failed = f'(sum(rate(apiserver_request_total{{{selector},code=~"5.."}}[{window}])) or vector(0))'

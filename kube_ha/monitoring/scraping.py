@@ -32,7 +32,6 @@ class Job:
     token: bool = False
     """Whether to scrape over TLS with a bearer token."""
     workers: bool = False
-    """Whether workers are also targets."""
     service: tuple[str, str, str] | None = None
     """Namespace, name and port of the Service whose endpoints are the targets."""
     job_label: str = ""
@@ -42,7 +41,6 @@ class Job:
 
     @property
     def role(self) -> str:
-        """Prometheus service discovery role."""
         return "endpointslice" if self.service else "node"
 
 
@@ -67,7 +65,6 @@ def jobs(topology: Topology) -> Sequence[Job]:
 
 
 def relabel_rules(job: Job) -> list[Document]:
-    """Return the relabeling rules that select a job's targets and set their addresses and labels."""
     if job.service is None:
         node = "__meta_kubernetes_node"
         return [
@@ -139,6 +136,5 @@ def configuration(topology: Topology, identity: Identity = IN_CLUSTER) -> Docume
 
 
 def in_camel_case(rule: Mapping[str, Any]) -> Document:
-    """Convert a relabeling rule to the field names of the Prometheus Operator."""
     names = {"source_labels": "sourceLabels", "target_label": "targetLabel"}
     return {names.get(name, name): value for name, value in rule.items()}

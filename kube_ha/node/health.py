@@ -11,13 +11,11 @@ from typing import Final
 from kube_ha.node import platforms
 
 API_PORT: Final = 6443
-"""Port of the API servers and of their load balancers."""
 
 READINESS_PATH: Final = "/readyz"
 """Health check path for all load balancers. Unlike a TCP check, it fails while a node cannot serve requests."""
 
 AGENT_PORT: Final = 9900
-"""Port of the agent's status endpoint."""
 
 LEADER_PORT: Final = 2383
 """Port on which a node reports whether load balancers should skip it because its etcd has no leader."""
@@ -96,8 +94,10 @@ PROBE: Final = Check(interval_seconds=5, threshold=2)
 """Check settings for the user's probe. The interval is also the probe's timeout."""
 
 VRRP_ADVERTISEMENT_SECONDS: Final = 0.15
-"""VRRP advertisement interval. Failover takes three intervals plus a skew that is small at high priority: 0.46 s in
-total. An interval of 1 s would take 3 to 4 s.
+"""VRRP advertisement interval.
+
+Failover takes three intervals plus a skew that is small at high priority: 0.46 s in total. An interval of 1 s would
+take 3 to 4 s.
 """
 
 DRAIN_SECONDS: Final = 60

@@ -15,11 +15,11 @@ class Platform:
     fetch: str = ""
     """Shell command that downloads object `$KEY` from `$BUCKET` to `$FILE`, using only tools in the stock image."""
     worker_boot: str = ""
-    """Shell commands that set `$TOKEN` from the secret `$SECRET`, and also set `$ZONE` and `$PROVIDER_ID`. Empty if
-    workers cannot read secrets.
+    """Shell commands that set `$TOKEN` (from the secret `$SECRET`), `$ZONE` and `$PROVIDER_ID`.
+
+    Empty if workers cannot read secrets.
     """
     region: Callable[[str], str] = lambda zone: zone.rpartition("-")[0]
-    """Function that returns a zone's region."""
     health_check: tuple[float, int] | None = None
     """Interval in seconds and failure threshold of the load balancer's health check."""
 
@@ -28,9 +28,9 @@ class Platform:
     replaces_workers: bool = False
     """Whether the adapter implements `WorkerGroups`."""
     remembers_ended_machines: bool = False
-    """Whether the adapter implements `Ended`."""
+    """Whether the adapter implements `TerminationLookup`."""
     lists_machines: bool = False
-    """Whether the adapter implements `Directory`."""
+    """Whether the adapter implements `InstanceLister`."""
     routes_service_addresses: bool = False
     """Whether the agents assign addresses to Services of type LoadBalancer."""
     has_ebs: bool = False

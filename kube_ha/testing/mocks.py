@@ -62,7 +62,6 @@ class Mocks(pulumi.runtime.Mocks):
         return dict(LOOKUPS[args.token](args.args, self._provider(args.provider, args.token), inventory)), []
 
     def _provider(self, reference: str | None, token: str) -> Properties:
-        """Return the settings of the provider that a request names."""
         providers = self.resources.of_type(f"pulumi:providers:{token.partition(':')[0]}")
         return next((provider.inputs for provider in providers if provider.name == provider_name(reference)), {})
 

@@ -1,4 +1,4 @@
-"""Runs a whole Pulumi program against the mocks."""
+"""Run a whole Pulumi program against the mocks."""
 
 import asyncio
 import gc

@@ -22,7 +22,6 @@ BLOCKS: Final = ("blockPublicAcls", "blockPublicPolicy", "ignorePublicAcls", "re
 
 
 def open_ports(firewall: Resource, *ports: int) -> Iterator[str]:
-    """Yield a finding for each of these ports that is open to the internet."""
     for port in ports:
         for opening in openings(firewall):
             if opening.includes_port(port) and (source := opening.public_source()):

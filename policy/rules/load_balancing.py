@@ -23,8 +23,6 @@ HEALTH_CHECKED_TYPES: Final = (CONTROL_PLANE, TARGET_GROUP, AZURE_BALANCER, GCP_
 
 @dataclass(frozen=True)
 class HealthCheck:
-    """A health check in a cloud-independent form."""
-
     protocol: str
     path: str
     interval: float | None
@@ -39,7 +37,6 @@ class HealthCheck:
 
 
 def api_checks(resource: Resource) -> Iterator[HealthCheck]:
-    """Yield a resource's health checks of API servers. Other health checks are ignored."""
     properties = resource.properties
     if resource.is_a(CONTROL_PLANE):
         if properties.has("loadBalancer.healthCheck"):  # A load balancer that the user runs is not checked.

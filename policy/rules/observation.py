@@ -52,7 +52,6 @@ def clusters_log_the_control_plane(cluster: Resource, stack: Stack, config: Conf
 
 
 def keeps_audit(setting: Properties) -> bool:
-    """Return whether a diagnostic setting collects the API server's audit log, by category or category group."""
     return any(
         log.flag("enabled") is not False
         and (log.text("category") in AUDIT_LOGS or log.text("categoryGroup") in ("allLogs", "audit"))

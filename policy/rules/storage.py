@@ -32,7 +32,6 @@ def token(volume: Resource) -> str:
 
 
 def holds_etcd_data(volume: Resource) -> bool:
-    """Return whether a volume holds etcd data: it belongs to a control plane, or its name or tags contain "etcd"."""
     return volume.in_control_plane or "etcd" in volume.label
 
 

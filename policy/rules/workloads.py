@@ -14,7 +14,6 @@ HOST_LABEL: Final = "kubernetes.io/hostname"
 
 
 def replicas(workload: Resource) -> int:
-    """Return the desired number of replicas. The Kubernetes default is 1."""
     count = workload.properties.number("spec.replicas")
     return 1 if count is None else int(count)
 

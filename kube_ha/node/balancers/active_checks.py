@@ -26,7 +26,6 @@ class BackendHealth:
 
     @property
     def known(self) -> bool:
-        """Whether at least one check result has been recorded."""
         return self._ready is not None
 
     @property

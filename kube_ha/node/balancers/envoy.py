@@ -30,7 +30,6 @@ BUFFER_BYTES: Final = 64 * 1024
 
 
 def render(machine: Machine, root: Path) -> str:
-    """Render the bootstrap configuration, with file paths under `root`."""
     source = {"path_config_source": {"path": str(root / ENDPOINTS.lstrip("/"))}}
     backends = {**cluster(FRONT.timeout_connect), "type": "EDS", "eds_cluster_config": {"eds_config": source}}
     document = {
@@ -99,5 +98,4 @@ def socket(address: str, port: int) -> dict[str, Any]:
 
 
 def seconds(milliseconds: int) -> str:
-    """Format a duration for protobuf JSON."""
     return f"{milliseconds / 1000:g}s"

@@ -16,7 +16,6 @@ BACKEND: Final = "masters"
 
 
 def defaults(timings: Haproxy) -> str:
-    """Render a `defaults` section for long-lived TCP connections."""
     return f"""\
 defaults
   mode tcp
@@ -53,7 +52,6 @@ def servers(peers: Sequence[Peer], port: int) -> str:
 
 
 def render(machine: Machine) -> str:
-    """Render a load balancer's HAProxy configuration, or raise `ValueError` if `machine.balancing` is not set."""
     if machine.balancing is None:
         raise ValueError(f"{machine.name}: a {machine.role} without `balancing` has no control plane nodes to balance")
     return f"""\

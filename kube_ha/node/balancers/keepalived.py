@@ -54,11 +54,6 @@ PROTOCOL: Final = 112
 
 
 def render(machine: Machine) -> str:
-    """Render a load balancer's Keepalived configuration.
-
-    Raises:
-        ValueError: `machine.balancing` is not set or does not list this machine.
-    """
     balancing = machine.balancing
     if balancing is None:
         raise ValueError(f"{machine.name}: a {machine.role} without `balancing` has no virtual address to share")
@@ -139,7 +134,6 @@ def vrrp_sockets(raw_sockets: str) -> frozenset[str]:
 
 
 def balancer_service() -> str:
-    """Render HAProxy's unit for a load balancer. The unit also writes the state file that Keepalived tracks."""
     return unit(
         description="kube-ha: load balancer in front of the API servers",
         configuration=HAPROXY_CONFIGURATION,

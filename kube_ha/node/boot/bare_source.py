@@ -25,7 +25,7 @@ CLOSING: Final = (")", "]", "}")
 
 
 class Token(NamedTuple):
-    """Token text and type. `word` is true for a name, a number or a string."""
+    """A token of the source. `word` is true for a name, a number or a string."""
 
     text: str
     word: bool
@@ -34,7 +34,6 @@ class Token(NamedTuple):
 
 @cache
 def bare(source: str) -> str:
-    """Return the source without comments, docstrings and formatting."""
     return "".join(f"{text}\n" for _, text in statements(source))
 
 

@@ -35,7 +35,6 @@ class Bundle:
     """Tar archive of the agent. It is uncompressed, because zlib versions can produce different bytes."""
 
     file: Path
-    """Path of the archive, which is named after its hash."""
     sha256: str
 
     @property

@@ -38,7 +38,6 @@ class AgentSource:
 
 
 def render(machine: Machine, agent: AgentSource) -> str:
-    """Render the machine's `#cloud-config`, or raise `UserDataTooLargeError`."""
     config = {
         "write_files": [
             _file(str(MACHINE_FILE), machine.model_dump_json(exclude_defaults=True) + "\n", "0644"),
@@ -61,11 +60,7 @@ def _file(path: str, content: str, permissions: str) -> dict[str, Any]:
 
 
 def bootstrap(machine: Machine, agent: AgentSource) -> str:
-    """Render the script that downloads and unpacks the agent and its libraries, unless they are already present.
-
-    Raises:
-        ValueError: The machine's cloud has no download command.
-    """
+    """Render the script that downloads and unpacks the agent and its libraries, unless they are already present."""
     if machine.cloud not in FETCH:
         raise ValueError(
             f"cloud: {machine.cloud!r} has no command to download the agent; expected one of {', '.join(FETCH)}"

@@ -23,16 +23,12 @@ class Role(StrEnum):
 
 
 class Proxy(StrEnum):
-    """Proxy software on a load balancer machine."""
-
     HAPROXY = "haproxy"
     NGINX = "nginx"
     ENVOY = "envoy"
 
 
 class Document(BaseModel):
-    """Base class of all document models. Instances are immutable, and unknown keys are rejected."""
-
     model_config = ConfigDict(frozen=True, extra="forbid")
 
 
@@ -58,8 +54,6 @@ class Artifact(Document):
 
 
 class Etcd(Document):
-    """Members and settings of the etcd cluster."""
-
     members: tuple[Peer, ...]
     heartbeat_ms: int
     election_ms: int
@@ -88,9 +82,7 @@ class Kubernetes(Document):
     network_policies: bool = True
     """Whether NetworkPolicies are enforced on the built-in pod network."""
     metrics_server: bool = True
-    """Whether to install metrics-server."""
     storage: bool = True
-    """Whether to install a default StorageClass."""
     pod_identity: bool = False
     """Whether pods can assume the AWS IAM role of their service account."""
     load_balancers: bool = False
@@ -148,8 +140,6 @@ class Retention(Document):
 
 
 class Machine(Document):
-    """Root of the machine document."""
-
     cloud: str
     cluster: str
     """Stack name, used in human-readable names."""
@@ -186,7 +176,6 @@ class Machine(Document):
 
     @model_validator(mode="after")
     def require_balancing(self) -> Self:
-        """Reject a load balancer without backends."""
         if self.role is Role.BALANCER and self.balancing is None:
             raise ValueError("a balancer needs `balancing`")
         return self

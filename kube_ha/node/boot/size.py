@@ -21,8 +21,6 @@ KEY: Final = "agent/size.json"
 
 
 class Size(Stored):
-    """Desired number of control plane nodes, etcd members and etcd version."""
-
     masters: int
     members: dict[str, str] | None = None
     """Address of each etcd member. None if an older kube-ha version wrote the object, and then no member is removed."""
@@ -30,7 +28,6 @@ class Size(Stored):
     """Desired etcd minor version. None if an older kube-ha version wrote the object."""
 
     def write(self, folder: Path) -> Path:
-        """Write the object to a file in `folder` that is named after its hash."""
         content = self.encode()
         file = folder / f"size-{hashlib.sha256(content).hexdigest()[:16]}.json"
         folder.mkdir(parents=True, exist_ok=True)
@@ -38,7 +35,6 @@ class Size(Stored):
         return file
 
     def is_removed(self, member: str) -> bool:
-        """Return whether this etcd member was removed from the stack."""
         return bool(self.members) and member not in (self.members or {})
 
 

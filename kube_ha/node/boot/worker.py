@@ -34,8 +34,9 @@ REGISTER_UNIT: Final = "kube-ha-register.service"
 COMPLETE: Final = "/usr/local/sbin/kube-ha-complete-join"
 STOPPING: Final = "/etc/systemd/system.conf.d/kube-ha.conf"
 STOPPING_SECONDS: Final = 10
-"""Time that a shutdown waits for pods after the kubelet has stopped. kube-proxy ignores SIGTERM, and systemd's default
-is 90 s.
+"""Time that a shutdown waits for pods after the kubelet has stopped.
+
+kube-proxy ignores SIGTERM, and systemd's default is 90 s.
 """
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 """File that exists once the kubelet has joined. The kubeconfig is no proof, because it is created earlier."""
@@ -55,8 +56,6 @@ PATH: Final = "/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bi
 
 @dataclass(frozen=True, kw_only=True)
 class Worker:
-    """Inputs for a worker's cloud-init."""
-
     endpoint: str
     """API endpoint as host:port."""
     token: str = field(default="", repr=False)
@@ -65,7 +64,6 @@ class Worker:
     secret: str = ""
     """Full name of the cloud secret that holds the bootstrap token."""
     bucket: str = ""
-    """The stack's bucket, from which `files` are downloaded."""
     files: tuple[Artifact, ...] = ()
     """Files to download because the machine image lacks them."""
     authority_hash: str
@@ -78,8 +76,7 @@ class Worker:
     taints: tuple[str, ...] = ()
     """Node taints in kubectl syntax."""
     drain_program: str = field(default_factory=draining.program, repr=False)
-    """Source of the program that drains the Node before shutdown. Empty if it is in `files`, to keep user data small.
-    """
+    """Source of the program that drains the Node before shutdown. Empty if it is in `files`, to save user data."""
     lifecycle_hook: str = ""
     """Name of the Auto Scaling lifecycle hook that delays termination until the Node is drained."""
     host: Host
@@ -140,7 +137,6 @@ def drains(worker: Worker) -> bool:
 
 
 def fetches(worker: Worker, path: str) -> bool:
-    """Return whether the worker downloads this file."""
     return any(file.path == path for file in worker.files)
 
 
@@ -219,7 +215,6 @@ def identity(cloud: str) -> dict[str, str]:
 
 
 def taint(text: str) -> dict[str, str]:
-    """Convert a taint such as `dedicated=batch:NoSchedule` to its API form."""
     key, _, value = text.rpartition(":")[0].partition("=")
     return {"key": key, **({"value": value} if value else {}), "effect": text.rpartition(":")[2]}
 
@@ -263,7 +258,6 @@ END
 
 
 def prepare_service(worker: Worker) -> str:
-    """Render the unit that runs the `prepare` script before containerd."""
     network = "After=network-online.target\nWants=network-online.target\n" if worker.files else ""
     first = f"ExecStartPre={OBTAIN}\n" if worker.files else ""
     return f"""\

@@ -13,7 +13,6 @@ from kube_ha.node.kubernetes import cni
 
 OBTAIN: Final = "/usr/local/sbin/kube-ha-obtain"
 PACKAGES: Final = ("nftables",)
-"""Packages that the worker installs from its Debian mirror."""
 IMAGES: Final = "/opt/kube-ha/images"
 IMPORT: Final = "ctr --namespace=k8s.io images import --local --label=io.cri-containerd.pinned=pinned"
 """Import command. Images are pinned against garbage collection, because a registry may be unreachable."""

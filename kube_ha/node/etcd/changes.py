@@ -37,8 +37,6 @@ DELETED: Final = 1
 
 
 class ChangeKeys:
-    """Bucket keys of a cluster's change log."""
-
     def __init__(self, uid: str) -> None:
         self.prefix: Final = f"clusters/{uid}/changes/"
 
@@ -46,7 +44,6 @@ class ChangeKeys:
         return f"{self.prefix}{segment.name}"
 
     def segments(self, keys: Iterable[str]) -> list["Segment"]:
-        """Parse the segments in a key listing, ignoring other keys."""
         parsed = (Segment.parse(key.removeprefix(self.prefix)) for key in keys)
         return [segment for segment in parsed if segment is not None]
 
@@ -68,7 +65,6 @@ class Segment:
 
     @classmethod
     def parse(cls, name: str) -> Self | None:
-        """Parse a segment name, or return None if the name is invalid."""
         match = _NAME.fullmatch(name)
         if match is None or (time := time_of(match["time"])) is None:
             return None
@@ -149,15 +145,12 @@ def following(segments: Iterable[Segment], revision: int) -> list[Segment]:
 
 
 def last_reachable_revision(segments: Iterable[Segment], revision: int) -> int:
-    """Return the last revision that the segments reach from `revision` without a gap."""
     chain = following(segments, revision)
     return chain[-1].last if chain else revision
 
 
 def retention_seconds(plan: Snapshots) -> float:
-    """Return a segment's retention: the first tier's retention plus one interval, to reach back to the preceding
-    snapshot.
-    """
+    """Return a segment's retention: the first tier's plus one interval, to reach back to the preceding snapshot."""
     return float(plan.interval_seconds + (plan.keep[0].for_seconds if plan.keep else 0))
 
 

@@ -15,8 +15,6 @@ Version = tuple[int, ...]
 
 @dataclass(frozen=True)
 class Member:
-    """Version status of an etcd member."""
-
     version: Version
     storage: Version
     """Oldest etcd version that can open the member's data."""
@@ -25,8 +23,6 @@ class Member:
 
 
 class Task(Enum):
-    """Next step of a downgrade."""
-
     NOTHING = auto()
     """Any member can run the desired version now."""
     ENABLE = auto()
@@ -53,5 +49,5 @@ def task(desired: Version, members: Collection[Member]) -> Task:
 
 
 def minor(version: str) -> Version:
-    """Parse the minor version, which determines the storage format. Return () for "", as before etcd 3.6."""
+    """Parse the minor version, which determines the storage format. An empty string (before etcd 3.6) gives ()."""
     return tuple(int(part) for part in version.split(".")[:2]) if version else ()

@@ -34,8 +34,6 @@ and a second partition 5 s later: writes resume after 21 s with the default, and
 
 @dataclass(frozen=True)
 class Files:
-    """Paths of etcd's certificates and configuration."""
-
     folder: Path
 
     @property
@@ -51,7 +49,6 @@ class Files:
         return self.folder / f"{leaf}.key"
 
     def authority(self, leaf: str) -> Path:
-        """Return the path of the CA certificate that signs this leaf."""
         return self.folder / ("peer-ca.crt" if leaf == "peer" else "client-ca.crt")
 
 
@@ -63,7 +60,6 @@ class Start:
     initial_cluster: str
     token: str
     existing: bool
-    """Whether the member joins an existing cluster instead of forming a new one."""
     compares: bool = True
     """Whether the member runs etcd's initial corruption check, which compares its data with its peers'.
 

@@ -128,7 +128,6 @@ class ClusterLock:
         self._held = renewed
 
     def release(self) -> None:
-        """Release the lock if this machine holds it."""
         if self._held is None or self._etag is None:
             return
         held, self._held = self._held, None

@@ -72,7 +72,6 @@ class Quorum:
         return next((member for member in self.members if member.peer_url == peer_url), None)
 
     def survives_removal(self, member_id: int) -> bool:
-        """Return whether the remaining voters still have a healthy majority without this member."""
         rest = [member for member in self.members if not member.learner and member.member_id != member_id]
         return sum(member.healthy for member in rest) >= len(rest) // 2 + 1
 
@@ -93,8 +92,6 @@ class Quorum:
 
 @dataclass(frozen=True)
 class Situation:
-    """All inputs of a membership decision."""
-
     uid: str
     member: str
     peer_url: str
@@ -114,7 +111,6 @@ class Situation:
 
     @property
     def is_removed(self) -> bool:
-        """Whether this member was removed from the stack."""
         return self.stack is not None and self.member not in self.stack
 
 
@@ -134,15 +130,12 @@ class Action(Enum):
 
 @dataclass(frozen=True)
 class Decision:
-    """The table row that matched, with its action and reason."""
-
     row: int
     action: Action
     reason: str
 
 
 def decide(situation: Situation) -> Decision:
-    """Return the decision of the first matching row in `ROWS`."""
     for row in ROWS:
         if decision := row(situation):
             return decision

@@ -39,7 +39,6 @@ def _encode_varint(value: int) -> bytes:
 
 
 def _decode_varint(message: bytes, offset: int) -> tuple[int, int]:
-    """Decode the varint at `offset`, and return its value and end offset."""
     value = 0
     for shift in range(0, 70, 7):
         if offset >= len(message):

@@ -26,8 +26,6 @@ class Stored(BaseModel):
 
 
 class State(StrEnum):
-    """Bootstrap state of a cluster generation."""
-
     FORMING = "forming"
     """Members may form the cluster with the blank disks that they registered in the record."""
     FORMED = "formed"
@@ -90,7 +88,6 @@ class RestoreOrder(Static):
     """Request to start a new generation from a snapshot, stored as `restore.json`."""
 
     snapshot: str = Field(min_length=1)
-    """Key of the snapshot in the bucket."""
     sha256: str
     begins_at: int = 0
     """Revision of the first write after the restore. It is higher than all revisions of earlier generations."""
@@ -103,8 +100,7 @@ class RestoreOrder(Static):
     withdrawn: str = ""
     """Reason why the order was cancelled because no majority could restore the snapshot. Empty while it is active."""
     restored: dict[str, str] = {}
-    """Nonce of the directory into which each member has, or may have, restored the snapshot. No member restores twice.
-    """
+    """Nonce of the directory into which each member may have restored the snapshot. No member restores twice."""
     finished: bool = False
     """Whether the new generation has served requests."""
 
@@ -141,15 +137,12 @@ class Lock(Stored):
 
     @model_validator(mode="after")
     def free_has_no_purpose(self) -> Self:
-        """Reject a free lock that has a purpose."""
         if not self.holder and self.purpose:
             raise ValueError("a lock without a holder has no purpose")
         return self
 
 
 class Keys:
-    """Bucket keys of a cluster's objects."""
-
     def __init__(self, uid: str) -> None:
         self._prefix = f"clusters/{uid}"
         self.record: Final = f"{self._prefix}/record.json"

@@ -46,8 +46,6 @@ class Finished(Stored):
 
 
 class RestoreKeys:
-    """Bucket keys of one restore."""
-
     def __init__(self, uid: str, generation: int) -> None:
         self.prefix: Final = f"clusters/{uid}/restores/{generation}/"
         self.finished: Final = f"{self.prefix}finished"
@@ -56,7 +54,6 @@ class RestoreKeys:
         return f"{self.prefix}prepared/{member}"
 
     def stopped(self, master: str) -> str:
-        """Return the key that marks this node's API server as stopped."""
         return f"{self.prefix}stopped/{master}"
 
     def left(self, member: str) -> str:
@@ -97,7 +94,6 @@ class Progress:
 
     @property
     def majority(self) -> int:
-        """Number of members that must be prepared."""
         return len(self.order.members) // 2 + 1
 
     @property
@@ -107,7 +103,6 @@ class Progress:
 
     @property
     def is_impossible(self) -> bool:
-        """Whether so many members have failed that a majority is impossible."""
         return len(self.order.members) - len(self.failed.keys() & self.order.members.keys()) < self.majority
 
     @property
@@ -121,7 +116,6 @@ class Progress:
         return max(self.left.values(), default=0) or None
 
     def stage(self) -> str:
-        """Describe the current stage."""
         if self.finished:
             return "finished"
         if self.is_impossible:

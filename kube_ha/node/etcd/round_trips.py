@@ -56,14 +56,12 @@ class Link:
     """
 
     near_seconds: float
-    """Longest acceptable round trip."""
     min_peers: int = 2
     """Minimum number of peers that must be slow."""
     before: Mapping[bytes, Stream] | None = None
     known: bool = False
     """Whether enough peers had traffic in the last sample."""
     shortest_round_trip: float = 0.0
-    """Shortest round trip in the last sample."""
     since: float | None = None
     """Time since which all round trips have been slow, or None if any is fast."""
 

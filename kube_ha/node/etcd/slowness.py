@@ -7,8 +7,10 @@ from dataclasses import dataclass
 from typing import Final
 
 HAND_OVER_SECONDS: Final = 30.0
-"""Minimum time between leadership transfers away from one machine, so that intermittent slowness cannot cause repeated
-elections. Leadership goes to a fast member and rarely returns by itself.
+"""Minimum time between leadership transfers away from one machine.
+
+It prevents intermittent slowness from causing repeated elections. Leadership goes to a fast member and rarely returns
+by itself.
 """
 
 RECOVERY_SECONDS: Final = 10.0
@@ -32,5 +34,4 @@ class SlownessTracker:
         return self.slow_at is not None
 
     def may_move(self, now: float) -> bool:
-        """Return whether enough time has passed since the last leadership transfer."""
         return self.moved_at is None or now - self.moved_at >= HAND_OVER_SECONDS

@@ -36,8 +36,6 @@ LEFTOVER_SECONDS: Final = 6 * 3600.0
 
 
 class Reason(StrEnum):
-    """Why a snapshot was taken."""
-
     SCHEDULE = "schedule"
     REQUEST = "request"
     CHANGE = "change"
@@ -83,8 +81,6 @@ class Proof(Stored):
 
 
 class RequestKind(StrEnum):
-    """Type of an operator's request to the machines."""
-
     SNAPSHOT = "snapshot"
     DRILL = "drill"
     UNDELETE = "undelete"
@@ -142,7 +138,6 @@ class Snapshot:
 
     @classmethod
     def parse(cls, name: str) -> Self | None:
-        """Parse a snapshot name, or return None if the name is invalid."""
         match = _NAME.fullmatch(name)
         if match is None or (time := time_of(match["time"])) is None:
             return None
@@ -150,7 +145,6 @@ class Snapshot:
 
 
 def stamp(time: int) -> str:
-    """Format a Unix time for use in a name."""
     return datetime.fromtimestamp(time, UTC).strftime(_TIME_FORMAT)
 
 
@@ -163,8 +157,6 @@ def time_of(stamp: str) -> int | None:
 
 
 class SnapshotKeys:
-    """Bucket keys of a cluster's snapshots and related objects."""
-
     def __init__(self, uid: str) -> None:
         self._cluster = f"clusters/{uid}"
         self.prefix: Final = f"{self._cluster}/snapshots/"
@@ -184,9 +176,7 @@ class SnapshotKeys:
         return f"{self.prefix}{name}/proof.json"
 
     def brought(self, sha256: str) -> str:
-        """Return the key of an imported snapshot. Retention does not apply there, so it cannot disappear during a
-        restore.
-        """
+        """Return the key of an imported snapshot. Retention skips it, so it cannot disappear during a restore."""
         return f"{self.all_brought}{sha256}.db"
 
     def request(self, kind: RequestKind) -> str:
@@ -214,8 +204,6 @@ class SnapshotKeys:
 
 @dataclass(frozen=True)
 class Catalogue:
-    """Parsed listing of a cluster's `snapshots/` prefix."""
-
     snapshots: tuple[Snapshot, ...]
     """Complete snapshots, oldest first."""
     sizes: Mapping[str, int]

@@ -24,7 +24,7 @@ sync more often than the leader.
 
 @dataclass(frozen=True)
 class Syncs:
-    """Number of WAL fsyncs in each of the two histogram buckets, and in total."""
+    """Cumulative WAL fsync counts: up to `FAST_BUCKET` (`quick`), up to `SLOW_BUCKET` (`bearable`), and in total."""
 
     quick: float
     bearable: float
@@ -49,8 +49,6 @@ class Syncs:
 
 @dataclass(frozen=True)
 class MetricsSample:
-    """Sample of a member's metrics."""
-
     member_id: int
     leads: bool
     votes: bool
@@ -73,7 +71,6 @@ def parse(metrics: str) -> MetricsSample:
 
 
 def fast_voters(before: Mapping[str, MetricsSample], after: Mapping[str, MetricsSample]) -> dict[str, MetricsSample]:
-    """Return the voting members whose disk was fast between two samples, by name."""
     return {
         name: sample
         for name, sample in after.items()

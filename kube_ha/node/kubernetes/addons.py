@@ -24,7 +24,6 @@ class VersionError(ValueError):
 
 
 def replicas(kubernetes: Kubernetes) -> int:
-    """Return the number of CoreDNS replicas."""
     return 2 if kubernetes.masters > 1 else 1
 
 
@@ -72,7 +71,6 @@ def marker(version: str, fingerprint: str) -> dict[str, Any]:
 
 
 def parse_version(version: str) -> tuple[int, int, int]:
-    """Parse a version such as `v1.37.2`, or raise `VersionError`."""
     try:
         major, minor, patch = (int(part) for part in version.removeprefix("v").partition("-")[0].split("."))
     except ValueError:

@@ -29,18 +29,15 @@ def objects(name: str, *, binding: Document | None = None, **policy: Any) -> lis
 
 
 def match_constraints(resource: str, *operations: str) -> Document:
-    """Return `matchConstraints` for one resource of the core API group."""
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": list(operations), "resources": [resource]}
     return {"resourceRules": [rule]}
 
 
 def conditions(expressions: Mapping[str, str]) -> list[Document]:
-    """Return `matchConditions` for the named CEL expressions."""
     return [{"name": name, "expression": expression} for name, expression in expressions.items()]
 
 
 def apply_mutation(expression: str) -> Document:
-    """Return an ApplyConfiguration mutation, which merges fields."""
     return {"patchType": "ApplyConfiguration", "applyConfiguration": {"expression": expression}}
 
 

@@ -59,8 +59,6 @@ Server = tuple[str, int]
 
 
 class Servers:
-    """Known API servers and their health."""
-
     def __init__(self) -> None:
         self._listed: dict[Server, float] = {}
         self._failures: dict[Server, int] = {}
@@ -257,8 +255,6 @@ def listed(service: str) -> list[Server]:
 
 
 class Failover:
-    """Failover for the clients of one Service address."""
-
     def __init__(self, service: str) -> None:
         self.servers = Servers()
         self._service = service

@@ -55,7 +55,6 @@ def objects(machine: Machine) -> list[Document]:
 
 
 def cluster_rules() -> list[Document]:
-    """Return RBAC rules to read scheduling inputs, taint Nodes and evict pods."""
     reads = {
         "": "namespaces nodes persistentvolumeclaims persistentvolumes pods replicationcontrollers services",
         "apps": "daemonsets replicasets statefulsets",
@@ -78,7 +77,6 @@ def cluster_rules() -> list[Document]:
 
 
 def namespace_rules() -> list[Document]:
-    """Return RBAC rules for the leader election lease and the status ConfigMap."""
     config_maps = {"apiGroups": [""], "resources": ["configmaps"]}
     return [
         *leader_election_rules(LEASE),
@@ -88,7 +86,6 @@ def namespace_rules() -> list[Document]:
 
 
 def deployment(machine: Machine) -> Document:
-    """Return the Deployment, which runs on control plane nodes with leader election."""
     container = {
         "name": "autoscaler",
         "image": IMAGE,

@@ -17,13 +17,11 @@ RENEW_BEFORE: Final = timedelta(hours=12)
 SECRET: Final = "worker-token"  # noqa: S105 - a secret's name, not its value
 """Name of the cloud secret that holds the token, relative to the cluster's prefix."""
 CLOUDS: Final = tuple(cloud for cloud, platform in platforms.PLATFORMS.items() if platform.worker_boot)
-"""Clouds whose workers read the token at boot."""
 
 _ALPHABET: Final = string.ascii_lowercase + string.digits
 
 
 def generate() -> str:
-    """Generate a random token such as `abcdef.0123456789abcdef`."""
     identity, secret = ("".join(secrets.choice(_ALPHABET) for _ in range(length)) for length in (6, 16))
     return f"{identity}.{secret}"
 

@@ -43,8 +43,6 @@ class KeyPair:
 
 @dataclass(frozen=True)
 class Request:
-    """Subject and usage of a leaf certificate."""
-
     common_name: str
     organization: str | None = None
     names: tuple[str, ...] = ()
@@ -73,12 +71,10 @@ def parse_ca(secret: bytes, name: str) -> KeyPair:
 
 
 def signing_certificate(certificates: bytes) -> bytes:
-    """Return the first certificate of a CA bundle, which is the signing certificate."""
     return x509.load_pem_x509_certificate(certificates).public_bytes(serialization.Encoding.PEM)
 
 
 def issue(issuer: KeyPair, request: Request, now: datetime | None = None) -> KeyPair:
-    """Generate an ECDSA P-256 key and a certificate signed by `issuer`."""
     now = now or datetime.now(UTC)
     issuer_certificate = x509.load_pem_x509_certificate(issuer.certificate)
     key = ec.generate_private_key(ec.SECP256R1())

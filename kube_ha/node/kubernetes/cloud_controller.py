@@ -42,7 +42,6 @@ MASTERS: Final[Document] = {"apiGroup": GROUP, "kind": "User", "name": "system:k
 
 
 def manifests(machine: Machine) -> list[Document]:
-    """Return all objects of the cloud controller manager, or an empty list if the cloud has none."""
     if machine.cloud not in IMAGES:
         return []
     return [service_account(NAME), *permissions(), configuration(machine), daemon_set(machine)]
@@ -65,7 +64,6 @@ def flags(machine: Machine) -> dict[str, str]:
 
 
 def permissions() -> list[Document]:
-    """Return the RBAC objects for Nodes, events and the leader election lease."""
     nodes = {"apiGroups": [""], "resources": ["nodes"], "verbs": ["get", "list", "watch", "patch", "update", "delete"]}
     status = {"apiGroups": [""], "resources": ["nodes/status"], "verbs": ["patch"]}
     events = {"apiGroups": ["", "events.k8s.io"], "resources": ["events"], "verbs": ["create", "patch", "update"]}

@@ -22,7 +22,6 @@ class PodCidrError(ValueError):
 
 
 def render(node_cidr: str, pod_cidr: str) -> dict[str, Any]:
-    """Return the CNI conflist for a node, or raise `PodCidrError` if `node_cidr` is invalid."""
     check(node_cidr, pod_cidr)
     return _conflist(node_cidr)
 

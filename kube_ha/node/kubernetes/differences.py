@@ -27,7 +27,6 @@ def differences(old: Values | None, new: Values | None) -> list[str]:
 
 
 def line(path: str, before: Values, after: Values, *, hidden: bool) -> str:
-    """Format the change of one value."""
     old, new = ("(hidden)" if hidden else json.dumps(obj.get(path), ensure_ascii=False) for obj in (before, after))
     if path not in before:
         return f"+ {path}: {new}"

@@ -10,7 +10,6 @@ UNIT: Final = "kube-ha-drain.service"
 
 
 def program() -> str:
-    """Return the source of `worker_drain.py`."""
     return Path(worker_drain.__file__).read_text(encoding="utf-8")
 
 

@@ -51,13 +51,12 @@ PLUGIN: Final = f"{KUBELET}/plugins/{DRIVER}"
 LEASES: Final = tuple(
     prefix + DRIVER.replace(".", "-") for prefix in ("", "external-attacher-leader-", "external-resizer-")
 )
-"""Leader election leases of the sidecars."""
+"""Leader election leases of the provisioner, attacher and resizer sidecars."""
 RESERVED_ATTACHMENTS: Final = 2
 """Attachment slots reserved for the root volume and the etcd volume."""
 
 
 def encrypted(key: str) -> Document:
-    """Return a default StorageClass that encrypts volumes with this KMS key."""
     return default(STORAGE_CLASS, DRIVER, {"type": "gp3", "encrypted": "true", "kmsKeyId": key})
 
 
@@ -108,7 +107,6 @@ def objects(machine: Machine) -> list[Document]:
 
 
 def controller_deployment(machine: Machine) -> Document:
-    """Return the controller Deployment, which creates, attaches and resizes volumes with the node's IAM role."""
     driver = {
         "endpoint": "unix:///csi/csi.sock",
         # This tag limits the IAM role to the cluster's own volumes, and lets `kube-ha down` find them.

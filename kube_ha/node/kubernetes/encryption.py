@@ -28,7 +28,6 @@ def numbered_keys(secret: Mapping[str, Any]) -> dict[str, str]:
 
 
 def keys_by_name(secret: Mapping[str, Any]) -> dict[str, str]:
-    """Return the keys of all generations by name."""
     return numbered_keys(secret) or {name(1): str(secret["key"])}
 
 
@@ -68,7 +67,6 @@ def render(keys: Mapping[str, str]) -> dict[str, Any]:
 
 
 def check(key: str) -> None:
-    """Raise `ValueError` unless the key is 32 bytes in base64."""
     try:
         length = len(base64.b64decode(key, validate=True))
     except binascii.Error:

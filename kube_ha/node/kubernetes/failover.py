@@ -15,7 +15,6 @@ UNIT: Final = "kube-ha-api-failover.service"
 
 
 def program() -> str:
-    """Return the source of `api_failover.py`."""
     return Path(api_failover.__file__).read_text(encoding="utf-8")
 
 

@@ -145,7 +145,6 @@ def cluster(machine: Machine) -> Document:
 
 
 def api_server_flags(machine: Machine) -> dict[str, str]:
-    """Return the API server flags to add to kubeadm's defaults."""
     return {
         "authentication-config": AUTHENTICATION_FILE,
         "encryption-provider-config": ENCRYPTION_FILE,

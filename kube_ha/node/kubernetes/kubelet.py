@@ -21,7 +21,6 @@ CONFIGURATION: Final = "/var/lib/kubelet/config.yaml"
 REGION_LABEL: Final = "topology.kubernetes.io/region"
 ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 GROUP_LABEL: Final = "kube-ha/worker-group"
-"""Node label with the name of the worker's instance group."""
 LOCAL_PROVIDER: Final = local.PROVIDER
 """Prefix of a local worker's provider ID, which is followed by the machine ID."""
 CONTAINERD_SOCKET: Final = "unix:///run/containerd/containerd.sock"
@@ -81,7 +80,6 @@ def region(cloud: str, zone: str) -> str:
 
 
 def node_labels(machine: Machine) -> dict[str, str]:
-    """Return the topology labels that the kubelet sets on its Node."""
     return {
         REGION_LABEL: region(machine.cloud, machine.zone),
         ZONE_LABEL: machine.zone,

@@ -45,7 +45,6 @@ def storage_class() -> Document:
 
 
 def objects() -> list[Document]:
-    """Return the objects of the provisioner, which creates and deletes the volume directories."""
     metadata = {"name": NAME, "namespace": NAMESPACE}
     reads = ["get", "list", "watch"]
     writes = [*reads, "create", "patch", "update", "delete"]

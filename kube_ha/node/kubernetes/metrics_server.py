@@ -93,7 +93,6 @@ def api_service() -> Document:
 
 
 def deployment(machine: Machine) -> Document:
-    """Return the Deployment, which runs on control plane nodes with as many replicas as CoreDNS."""
     probe = {"port": PORT, "scheme": "HTTPS"}
     container = {
         "name": "metrics-server",

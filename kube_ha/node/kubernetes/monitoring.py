@@ -28,7 +28,6 @@ def manifests(machine: Machine) -> list[Document]:
 
 
 def endpoints(machine: Machine, zone: str, ports: list[Document]) -> Document:
-    """Return the EndpointSlice for the members in a zone."""
     labels = {"kubernetes.io/service-name": SERVICE, "endpointslice.kubernetes.io/managed-by": "kube-ha", ZONE: zone}
     return {
         "apiVersion": "discovery.k8s.io/v1",

@@ -40,7 +40,6 @@ def enforced(machine: Machine) -> bool:
 
 
 def manifests(machine: Machine) -> list[Document]:
-    """Return the objects to install, or an empty list if enforcement is off."""
     return objects() if enforced(machine) else []
 
 

@@ -28,13 +28,11 @@ IMMUTABLE: Final = frozenset({"Pod", "Job", CLAIM, VOLUME})
 """Kinds that are never overwritten."""
 
 AUTO_RECREATED: Final = frozenset({"Event", "Lease", "ControllerRevision", "PodMetrics"})
-"""Kinds that controllers recreate automatically."""
 
 SERVER_SET_METADATA: Final = (
     "uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds",
     "managedFields", "selfLink", "ownerReferences", "finalizers",
 )  # fmt: skip
-"""Metadata fields that the API server or a controller sets."""
 
 NAME: Final = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
 OBJECT: Final = re.compile(r"[A-Za-z0-9.]+/[^/\s]+")
@@ -122,17 +120,14 @@ def kind(obj: Object) -> str:
 
 
 def title(obj: Object) -> str:
-    """Return a label such as `Deployment web`."""
     return f"{kind(obj)} {obj['metadata']['name']}"
 
 
 def identity(obj: Object) -> Identity:
-    """Return the object's kind, namespace and name."""
     return kind(obj), obj["metadata"].get("namespace", ""), obj["metadata"]["name"]
 
 
 def rank(obj: Object) -> tuple[int, Identity]:
-    """Return a sort key that follows `ORDER`."""
     return ORDER.index(kind(obj) if kind(obj) in ORDER else "*"), identity(obj)
 
 
@@ -169,7 +164,6 @@ def is_retained(volume: Object) -> bool:
 
 
 def is_being_reclaimed(volume: Object) -> bool:
-    """Return whether the provisioner is deleting the volume."""
     return not is_retained(volume) and volume["status"].get("phase") == "Released"
 
 
@@ -201,7 +195,6 @@ def describe_loss(obj: Object, volumes: Mapping[str, Object]) -> str:
 
 
 def prepare_for_creation(obj: Object, volumes: Mapping[str, Object]) -> Object:
-    """Return a copy of the object without server-set fields, ready to be created."""
     metadata = without(obj["metadata"], *SERVER_SET_METADATA)
     if "annotations" in metadata:
         metadata["annotations"] = without(metadata["annotations"], *BOUND, REVISION)

@@ -26,7 +26,6 @@ def bucket(uid: str) -> str:
 
 
 def issuer(uid: str, region: str) -> str:
-    """Return the issuer URL, which is the address of the discovery bucket."""
     return f"https://{bucket(uid)}.s3.{region}.amazonaws.com"
 
 

@@ -15,11 +15,11 @@ TYPE_ANNOTATION: Final = "service.beta.kubernetes.io/aws-load-balancer-type"
 NETWORK: Final = "nlb"
 
 CONTROLLER: Final = "service-lb-controller"
-"""Name of the Service controller in the cloud controller manager."""
 
 CONFIGURATION: Final = "DisableSecurityGroupIngress = true\nNLBSecurityGroupMode = Managed\n"
-"""Cloud config that gives each load balancer its own security group, which enforces `loadBalancerSourceRanges`. The
-workers' security group always allows the node ports, and the controller does not change that group.
+"""Cloud config that gives each load balancer its own security group, which enforces `loadBalancerSourceRanges`.
+
+The workers' security group always allows the node ports, and the controller does not change that group.
 """
 
 

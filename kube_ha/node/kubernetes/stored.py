@@ -21,7 +21,6 @@ SHORT_NAMES: Final = {
     "quota": "resourcequotas", "rc": "replicationcontrollers", "rs": "replicasets", "sa": "serviceaccounts",
     "sc": "storageclasses", "sts": "statefulsets", "svc": "services",
 }  # fmt: skip
-"""Resource names by kubectl short name."""
 
 METADATA, DELETION_TIMESTAMP, MANAGED_FIELDS = 1, 9, 17
 """Protobuf field numbers: `metadata` in every object, and two fields of ObjectMeta."""
@@ -106,6 +105,5 @@ def api_version(value: bytes) -> str:
 
 
 def bytes_field(message: bytes, number: int) -> bytes:
-    """Return a protobuf field of type message or string, or empty bytes if the field is missing."""
     field_value = dict(fields(message)).get(number, b"")
     return field_value if isinstance(field_value, bytes) else b""

@@ -97,7 +97,6 @@ def cordon(api: Call, node: str, mark: Path) -> None:
 
 
 def uncordon(api: Call, node: str, mark: Path) -> None:
-    """Undo `cordon`."""
     api("PATCH", f"/api/v1/nodes/{node}", {"spec": {"unschedulable": None}})
     mark.unlink()
 

@@ -14,7 +14,6 @@ ON_CONTROL_PLANE: Final[Document] = {
     "nodeSelector": {CONTROL_PLANE: ""},
     "tolerations": [{"key": CONTROL_PLANE, "effect": "NoSchedule"}],
 }
-"""Pod spec fields that schedule a pod only on control plane nodes."""
 
 RESTRICTED_SECURITY_CONTEXT: Final[Document] = {
     "allowPrivilegeEscalation": False,
@@ -33,9 +32,7 @@ def rbac_object(kind: str, metadata: Document, **content: Any) -> Document:
 
 
 def role_binding(metadata: Document, kind: str, role: str, account: str, *other_subjects: Document) -> Document:
-    """Bind a role to a service account and other subjects. Return a RoleBinding if `metadata` has a namespace,
-    otherwise a ClusterRoleBinding.
-    """
+    """Return a RoleBinding if `metadata` has a namespace, otherwise a ClusterRoleBinding."""
     return rbac_object(
         "RoleBinding" if "namespace" in metadata else "ClusterRoleBinding",
         metadata,

@@ -8,7 +8,6 @@ from kube_ha.node.platform_spec import Platform
 MACHINE_API: Final = "http://169.254.169.254/v1"
 """Base URL of the API that `kube_ha/local/provider/machine_api.py` serves."""
 PROVIDER: Final = "local://"
-"""Prefix of the Nodes' provider IDs."""
 
 
 def connect(bucket: str) -> Cloud:
