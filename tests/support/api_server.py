@@ -2,6 +2,7 @@
 
 import json
 import os
+import ssl
 import subprocess
 from base64 import b64encode
 from collections.abc import Iterator, Mapping
@@ -16,7 +17,6 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from kube_ha.node.agent.backup.throwaway import free_ports
-from kube_ha.node.agent.base import reader
 from kube_ha.node.agent.base.kubectl import KUBECONFIG, Kubectl, KubectlError
 from kube_ha.node.agent.kubernetes.master_keys import PKI
 from kube_ha.node.agent.step import Context
@@ -49,7 +49,7 @@ class ApiServer:
         write.
         """
         port = urlsplit(self.url).port
-        monkeypatch.setattr(reader, "API_PORT", port)
+        monkeypatch.setattr("kube_ha.node.agent.base.kubectl.API_PORT", port)
         kubernetes = context.machine.kubernetes.model_copy(update={"endpoint": f"{HOST}:{port}"})
         context.machine = context.machine.model_copy(update={"address": HOST, "kubernetes": kubernetes})
         for path, text in {
@@ -59,6 +59,12 @@ class ApiServer:
             (context.paths.root / path).parent.mkdir(parents=True, exist_ok=True)
             (context.paths.root / path).write_text(text)
         context.paths.run.mkdir(parents=True, exist_ok=True)
+
+
+def admin_tls(folder: Path) -> ssl.SSLContext:
+    tls = ssl.create_default_context(cafile=folder / "ca.crt")
+    tls.load_cert_chain(folder / "admin.crt", folder / "admin.key")
+    return tls
 
 
 def embedded(folder: Path) -> str:
@@ -82,7 +88,7 @@ def running(folder: Path) -> Iterator[ApiServer]:
         server = processes.enter_context(process("api", api(folder, client, port), folder))
         administrator = {"client-certificate": str(folder / "admin.crt"), "client-key": str(folder / "admin.key")}
         (folder / "kubeconfig").write_text(json.dumps(kubeconfig(folder, url, administrator)))
-        kubectl = Kubectl(cache.binary("kubectl"), folder / "kubeconfig", url)
+        kubectl = Kubectl(cache.binary("kubectl"), folder / "kubeconfig", url, tls=lambda: admin_tls(folder))
         eventually(lambda: answers(server, kubectl), f"the API server answers; see {folder / 'api.log'}")
         yield ApiServer(folder, url, kubectl)
 

@@ -1,19 +1,17 @@
 """The metrics-server and StorageClass add-ons follow their settings and never replace the user's own."""
 
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-from kube_ha.node.agent.base.reader import Reader
+from kube_ha.node.agent.base.kubectl import Kubectl
 from kube_ha.node.agent.kubernetes import metrics
 from kube_ha.node.agent.kubernetes.addons import apply_objects
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import local_storage, metrics_server, storage_class
 from kube_ha.node.kubernetes.storage_class import DEFAULT_ANNOTATION, default_class_names
 from tests.support import api_server
-from tests.support.agent.fixtures import idle_member
 from tests.support.api_server import ApiServer
 from tests.support.rendering.fixtures import STACKS, with_kubernetes
 
@@ -31,13 +29,11 @@ def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiServer]:
 
 
 @pytest.fixture
-def reader(api: ApiServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Reader:
-    """A reader for a cluster without a metrics-server."""
-    context = idle_member(tmp_path)
-    api.reached_by(context, monkeypatch)
+def kubectl(api: ApiServer) -> Kubectl:
+    """A client for a cluster without a metrics-server."""
     api.kubectl.delete([metrics_server.api_service()])
     apply_objects(api.kubectl, OFF)
-    return Reader(context)
+    return api.kubectl
 
 
 def theirs() -> dict[str, Any]:
@@ -67,37 +63,39 @@ def available(api: ApiServer) -> None:
     )
 
 
-def test_metrics_server_is_registered_when_available_and_removed_when_disabled(api: ApiServer, reader: Reader) -> None:
+def test_metrics_server_is_registered_when_available_and_removed_when_disabled(
+    api: ApiServer, kubectl: Kubectl
+) -> None:
     apply_objects(api.kubectl, ON)
-    assert metrics.reconcile(ON, reader, api.kubectl) is None
+    assert metrics.reconcile(ON, kubectl) is None
     assert (there(api), answers(api)) == (True, "")
     available(api)
-    assert metrics.reconcile(ON, reader, api.kubectl) is not None
+    assert metrics.reconcile(ON, kubectl) is not None
     assert answers(api) == metrics_server.NAME
-    assert metrics.is_starting(reader, metrics_server.API)
+    assert metrics.is_starting(kubectl, metrics_server.API)
     apply_objects(api.kubectl, OFF)
-    assert metrics.reconcile(OFF, reader, api.kubectl) is None
+    assert metrics.reconcile(OFF, kubectl) is None
     assert (there(api), answers(api)) == (False, "")
 
 
-def test_user_metrics_server_is_kept_and_the_add_on_is_removed(api: ApiServer, reader: Reader) -> None:
+def test_user_metrics_server_is_kept_and_the_add_on_is_removed(api: ApiServer, kubectl: Kubectl) -> None:
     apply_objects(api.kubectl, ON)
     api.kubectl.apply([theirs()])
-    assert not metrics.is_starting(reader, metrics_server.API)
+    assert not metrics.is_starting(kubectl, metrics_server.API)
     for machine in (ON, OFF):
         apply_objects(api.kubectl, machine)
-        assert metrics.reconcile(machine, reader, api.kubectl) is None
+        assert metrics.reconcile(machine, kubectl) is None
         assert (there(api), answers(api)) == (False, "metrics-server")
 
 
 @pytest.mark.parametrize(("machine", "made"), [(ON, True), (OFF, False)])
 def test_enabled_add_on_is_installed_when_the_user_removes_their_own(
-    api: ApiServer, reader: Reader, machine: Machine, made: bool
+    api: ApiServer, kubectl: Kubectl, machine: Machine, made: bool
 ) -> None:
     api.kubectl.apply([theirs()])
     apply_objects(api.kubectl, machine)
     api.kubectl("delete", "apiservice", metrics_server.API)
-    assert (metrics.reconcile(machine, reader, api.kubectl) is not None) is made
+    assert (metrics.reconcile(machine, kubectl) is not None) is made
     assert there(api) is made
 
 

@@ -11,7 +11,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.node.agent.base.reader import Reader, ReadError
+from kube_ha.node.agent.base.kubectl import ReadError, local_kubectl
 from kube_ha.node.agent.health import cluster_health
 from kube_ha.node.agent.health.cluster_health import (
     ADMINISTRATORS,
@@ -162,7 +162,7 @@ def test_object_flood_is_reported_while_it_grows_even_if_other_reads_fail(
     limit = cluster_health.LIMITS[subject]
     *allowed, last = [one_of(limit.kind, f"flood{number}") for number in range(3)]
     api.kubectl.apply(allowed)
-    most = len(Reader(context).items(limit.path))
+    most = len(local_kubectl(context).read_items(limit.path))
     monkeypatch.setattr(cluster_health, "LIMITS", {subject: limit._replace(most=most)})
     monkeypatch.setattr(cluster_health, "problems", Mock(side_effect=ReadError))
     monkeypatch.setattr(cluster_health, "COUNTS_KEPT", 2)
@@ -227,7 +227,10 @@ def test_network_policy_enforcement_can_be_disabled_and_enabled(api: ApiServer, 
         assert (api.kubectl.get("daemonset", network_policies.NAME, SYSTEM) is not None) is there
 
 
-def test_unreachable_api_server_is_not_treated_as_an_empty_cluster(tmp_path: Path, context: Context) -> None:
+def test_unreachable_api_server_is_not_treated_as_an_empty_cluster(
+    tmp_path: Path, context: Context, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(cluster_health, "local_kubectl", local_kubectl)
     (tmp_path / "etc/kubernetes/super-admin.conf").unlink()
     assert not concerns(ClusterHealth(), context).keys() & set(SUBJECTS)
 

@@ -8,8 +8,7 @@ from typing import Any
 import pytest
 
 from kube_ha.node.agent.base.background import Background
-from kube_ha.node.agent.base.kubectl import KUBECONFIG, Kubectl, KubectlError
-from kube_ha.node.agent.base.reader import ReadError
+from kube_ha.node.agent.base.kubectl import KUBECONFIG, Kubectl, KubectlError, ReadError
 from kube_ha.node.agent.kubernetes import leaders
 from kube_ha.node.agent.kubernetes.leaders import (
     IDLE_AFTER,
@@ -24,7 +23,7 @@ from kube_ha.node.agent.step import Context, StepError
 from kube_ha.toolchain import cache
 from tests.support.agent.processes import eventually
 from tests.support.agent.recorded import only_master
-from tests.support.api_server import ApiServer
+from tests.support.api_server import ApiServer, admin_tls
 
 MANAGER, SCHEDULER = "kube-controller-manager", "kube-scheduler"
 REFUSAL = 'failed calling webhook "left-over.example.test"'
@@ -38,7 +37,7 @@ def context(tmp_path: Path) -> Context:
 
 
 class Api:
-    """Fake kubectl and reader, with leases that the test controls."""
+    """Fake kubectl, with leases that the test controls."""
 
     def __init__(self) -> None:
         self.versions: dict[str, int] = {}
@@ -53,8 +52,9 @@ class Api:
         return ""
 
     def items(self, what: str) -> list[dict[str, Any]]:
-        if "webhook" in what:
-            return []
+        return []
+
+    def read_items(self, path: str) -> list[dict[str, Any]]:
         if self.down:
             raise ReadError("connection refused")
         return [{"metadata": {"name": name, "resourceVersion": str(at)}} for name, at in self.versions.items()]
@@ -81,7 +81,7 @@ def test_only_a_lease_that_is_not_renewed_causes_a_warning(
 ) -> None:
     api, step = Api(), Leaders()
     monkeypatch.setattr(leaders, "local_kubectl", lambda *_: api)
-    monkeypatch.setattr(leaders, "Reader", lambda *_, **__: api)
+    monkeypatch.setattr(leaders, "endpoint_kubectl", lambda *_: api)
     work = Background(context, step.name, lambda: step.look(context), LOOK_SECONDS)
     api.versions, api.write_rejection = {MANAGER: 0, SCHEDULER: 0}, refusal
     for look in looks:
@@ -135,7 +135,13 @@ def test_blocking_webhook_is_named_with_a_real_api_server(
         lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "spec": {"holderIdentity": "a"}}
         lease["metadata"] = {"name": name, "namespace": "kube-system"}
         api.kubectl.apply([lease])
-    kubectl = Kubectl(cache.binary("kubectl"), api.folder / "kubeconfig", api.url, leaders.REQUEST_TIMEOUT_SECONDS)
+    kubectl = Kubectl(
+        cache.binary("kubectl"),
+        api.folder / "kubeconfig",
+        api.url,
+        leaders.REQUEST_TIMEOUT_SECONDS,
+        tls=lambda: admin_tls(api.folder),
+    )
     monkeypatch.setattr(leaders, "local_kubectl", lambda *_: kubectl)
     api.reached_by(context, monkeypatch)
     step = Leaders()

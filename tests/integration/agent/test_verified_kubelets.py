@@ -95,5 +95,5 @@ def test_only_a_kubelet_with_a_cluster_ca_certificate_is_verified(
 ) -> None:
     monkeypatch.setattr(verified_kubelets, "PORT", port)
 
-    reader = Mock(items=lambda _: [node(name, address=host) for name, host in HOSTS.items()])
-    assert unverified(context, reader) == ["of-its-own", "silent"]
+    kubectl = Mock(read_items=lambda _: [node(name, address=host) for name, host in HOSTS.items()])
+    assert unverified(context, kubectl) == ["of-its-own", "silent"]

@@ -80,7 +80,7 @@ def test_worker_that_waits_for_a_custom_network_plugin_is_not_replaced(
     worker["status"]["conditions"][0] |= {"message": message, "lastTransitionTime": "2020-01-01T00:00:00Z"}
     context = mock.Mock(cloud=mock.Mock(spec=WorkerGroups))
     context.machine.name, context.machine.kubernetes.pod_network = "master-1", pod_network
-    with mock.patch.object(unready_workers, "Reader") as reader:
-        reader().items.return_value = [node("master-1"), worker]
+    with mock.patch.object(unready_workers, "local_kubectl") as kubectl:
+        kubectl().read_items.return_value = [node("master-1"), worker]
         unready_workers.UnreadyWorkers().look(context)
     assert context.cloud.replace_worker.call_args_list == ([] if stays else [mock.call("i-a")])

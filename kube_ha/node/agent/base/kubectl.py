@@ -1,18 +1,28 @@
-"""The agent's kubectl wrapper. It normally uses the local API server, which works even if the load balancer is down."""
+"""The agent's Kubernetes client. It normally uses the local API server, which works without the load balancer."""
 
+import base64
+import http.client
 import json
+import re
+import ssl
 import subprocess
-from collections.abc import Iterable, Iterator
+import tempfile
+from collections.abc import Callable, Iterable, Iterator
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Final
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
+from kube_ha.node.agent.kubernetes.master_keys import PKI
 from kube_ha.node.agent.step import Context
 from kube_ha.node.health import API_PORT
 
 KUBECONFIG: Final = "etc/kubernetes/super-admin.conf"
 TIMEOUT_SECONDS: Final = 30
-
+READ_TIMEOUT_SECONDS: Final = 3.0
+TABLE: Final = "application/json;as=Table;v=v1;g=meta.k8s.io"
+"""Accept header that requests the table that kubectl prints instead of full objects."""
+METADATA: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
 
 Changes = tuple[list[dict[str, Any]], list[dict[str, Any]]]
 """Objects to apply, and objects to delete."""
@@ -31,6 +41,10 @@ class KubectlTimeoutError(KubectlError):
     """The API server did not respond in time."""
 
 
+class ReadError(Exception):
+    """An in-process read failed. Steps often ignore this error, but not a failed write."""
+
+
 TIMEOUT_ERRORS: Final = (
     "Client.Timeout",
     "context deadline exceeded",
@@ -40,7 +54,22 @@ TIMEOUT_ERRORS: Final = (
 
 
 class Kubectl:
-    def __init__(self, binary: Path, kubeconfig: Path, server: str, timeout_seconds: int = 20) -> None:
+    """A client for one API server.
+
+    Each run of kubectl costs 0.1 s of CPU time. Frequent checks therefore use `read`, `read_items` and `count`, which
+    send the request from this process with the TLS context that `tls` creates.
+    """
+
+    def __init__(
+        self,
+        binary: Path,
+        kubeconfig: Path,
+        server: str,
+        timeout_seconds: int = 20,
+        *,
+        tls: Callable[[], ssl.SSLContext] = ssl.create_default_context,
+    ) -> None:
+        self._server, self._tls = server, tls
         timeout = f"--request-timeout={timeout_seconds}s"
         self._command = [str(binary), f"--kubeconfig={kubeconfig}", f"--server={server}", timeout]
 
@@ -90,17 +119,74 @@ class Kubectl:
         """Delete the objects that exist, without waiting."""
         self("delete", "--ignore-not-found", "--wait=false", "--filename=-", stdin=as_json_list(objects))
 
+    def read(self, path: str, *, accept: str = "application/json", **parameters: str) -> dict[str, Any] | None:
+        """Return an object or a list, or None if it does not exist. Raises `ReadError`."""
+        try:
+            self._connection.request("GET", f"{quote(path)}?{urlencode(parameters)}", headers={"Accept": accept})
+            response = self._connection.getresponse()
+            body = response.read()
+        except (OSError, http.client.HTTPException) as error:
+            self._connection.close()
+            raise ReadError(f"{path}: {type(error).__name__}: {error}") from None
+        if response.status == http.client.NOT_FOUND:
+            return None
+        if response.status != http.client.OK:
+            raise ReadError(f"{path}: HTTP {response.status}: {' '.join(body[:300].decode(errors='replace').split())}")
+        decoded: dict[str, Any] = json.loads(body)
+        return decoded
+
+    def read_items(self, path: str, **parameters: str) -> list[dict[str, Any]]:
+        return list((self.read(path, **parameters) or {}).get("items") or ())
+
+    def count(self, path: str) -> int:
+        """Return the length of a list, fetching only the first item's metadata."""
+        page = self.read(path, accept=METADATA, limit="1") or {}
+        return len(page.get("items") or ()) + int(page.get("metadata", {}).get("remainingItemCount", 0))
+
+    @cached_property
+    def _connection(self) -> http.client.HTTPSConnection:
+        """The connection for all reads, because a TLS handshake costs more than a request."""
+        try:
+            tls = self._tls()
+        except (OSError, KeyError, ValueError) as error:
+            raise ReadError(f"cannot load the credentials for the API server: {error}") from None
+        address = self._server.removeprefix("https://")
+        return http.client.HTTPSConnection(address, timeout=READ_TIMEOUT_SECONDS, context=tls)
+
 
 def as_json_list(objects: Iterable[dict[str, Any]]) -> str:
     return json.dumps({"apiVersion": "v1", "kind": "List", "items": list(objects)})
 
 
 def local_kubectl(context: Context, timeout_seconds: int = 20) -> Kubectl:
-    server = f"https://{context.machine.address}:{API_PORT}"
-    return Kubectl(context.paths.binaries / "kubectl", context.paths.root / KUBECONFIG, server, timeout_seconds)
+    return _admin_kubectl(context, f"{context.machine.address}:{API_PORT}", timeout_seconds)
 
 
 def endpoint_kubectl(context: Context, timeout_seconds: int = 1) -> Kubectl:
     """Return a client with a short timeout that connects through the cluster's load-balanced endpoint."""
-    server = f"https://{context.machine.kubernetes.endpoint}"
-    return Kubectl(context.paths.binaries / "kubectl", context.paths.root / KUBECONFIG, server, timeout_seconds)
+    return _admin_kubectl(context, context.machine.kubernetes.endpoint, timeout_seconds)
+
+
+def _admin_kubectl(context: Context, address: str, timeout_seconds: int) -> Kubectl:
+    binary, kubeconfig = context.paths.binaries / "kubectl", context.paths.root / KUBECONFIG
+    return Kubectl(binary, kubeconfig, f"https://{address}", timeout_seconds, tls=partial(_admin_tls, context))
+
+
+def _admin_tls(context: Context) -> ssl.SSLContext:
+    tls = ssl.create_default_context(cafile=str(context.paths.root / PKI / "ca.crt"))
+    load_admin_certificate(context, tls)
+    return tls
+
+
+def load_admin_certificate(context: Context, tls: ssl.SSLContext) -> None:
+    """Load this machine's admin client certificate into `tls`.
+
+    Raises:
+        OSError, KeyError, ValueError: The certificate is missing or invalid.
+    """
+    text = (context.paths.root / KUBECONFIG).read_text()
+    credentials = dict(re.findall(r'(client-(?:certificate|key))-data"?:\s*"?([\w+/=]+)', text))
+    with tempfile.NamedTemporaryFile(dir=context.paths.run) as pair:
+        pair.write(b"".join(base64.b64decode(credentials[part]) for part in ("client-certificate", "client-key")))
+        pair.flush()
+        tls.load_cert_chain(pair.name)

@@ -10,8 +10,7 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from kube_ha.node.agent.base.background import PeriodicStep
-from kube_ha.node.agent.base.kubectl import Kubectl, local_kubectl
-from kube_ha.node.agent.base.reader import TABLE, Reader, ReadError
+from kube_ha.node.agent.base.kubectl import TABLE, Kubectl, ReadError, local_kubectl
 from kube_ha.node.agent.kubernetes import metrics
 from kube_ha.node.agent.kubernetes.phases import kubeadm_init
 from kube_ha.node.agent.step import Context
@@ -94,22 +93,22 @@ class ClusterHealth(PeriodicStep):
     def look(self, context: Context) -> None:
         """Run the checks once. Skip them if the local API server is down, which other steps report."""
         with suppress(ReadError):
-            reader = Reader(context)
+            kubectl = local_kubectl(context)
             # Count first, because the larger reads may time out if there are too many objects.
             if self._checks % COUNT_EVERY == 0:
-                check_object_counts(context, reader, self._counts)
+                check_object_counts(context, kubectl, self._counts)
             self._checks += 1
-            current_problems = dict(problems(context, reader))
+            current_problems = dict(problems(context, kubectl))
             self._failures = Counter({subject: self._failures[subject] + 1 for subject in current_problems})
             for subject in SUBJECTS:
                 if self._failures[subject] >= FAILURE_THRESHOLD:
                     context.warnings[subject] = current_problems[subject]
                 else:
                     context.warnings.pop(subject, None)
-            recreate_deleted(context, reader, local_kubectl(context), current_problems)
+            recreate_deleted(context, kubectl, current_problems)
 
 
-def check_object_counts(context: Context, reader: Reader, counts: Mapping[str, deque[int]]) -> None:
+def check_object_counts(context: Context, kubectl: Kubectl, counts: Mapping[str, deque[int]]) -> None:
     """Warn about object counts that are over their limit and still growing.
 
     A cluster that stays large is not reported, because a permanent warning would hide new warnings from the cloud's
@@ -118,30 +117,30 @@ def check_object_counts(context: Context, reader: Reader, counts: Mapping[str, d
     """
     for subject, (kind, path, maximum) in LIMITS.items():
         with suppress(ReadError):
-            counts[subject].append(count := reader.count(path))
+            counts[subject].append(count := kubectl.count(path))
             if count > max(maximum, GROWTH * min(counts[subject])):
                 context.warnings[subject] = f"the cluster has more than {maximum:,} {kind}s, which can overload the API"
             else:
                 context.warnings.pop(subject, None)
 
 
-def problems(context: Context, reader: Reader) -> Iterator[tuple[str, str]]:
+def problems(context: Context, kubectl: Kubectl) -> Iterator[tuple[str, str]]:
     """Yield the subject and message of each current problem."""
-    slices = reader.items(
+    slices = kubectl.read_items(
         f"/apis/discovery.k8s.io/v1/{SYSTEM}/endpointslices", labelSelector="kubernetes.io/service-name=kube-dns"
     )
     if not any(
         is_endpoint_ready(endpoint) for endpoint_slice in slices for endpoint in endpoint_slice.get("endpoints") or ()
     ):
-        yield DNS, f"cluster DNS is down because no CoreDNS pod is ready: {cause(reader, 'kube-dns')}"
-    if (message := kube_proxy_problem(context, reader)) is not None:
-        yield PROXY, f"{message}: {cause(reader, PROXY)}"
-    table = reader.get("/apis/apiregistration.k8s.io/v1/apiservices", accept=TABLE, includeObject="None") or {}
+        yield DNS, f"cluster DNS is down because no CoreDNS pod is ready: {cause(kubectl, 'kube-dns')}"
+    if (message := kube_proxy_problem(context, kubectl)) is not None:
+        yield PROXY, f"{message}: {cause(kubectl, PROXY)}"
+    table = kubectl.read("/apis/apiregistration.k8s.io/v1/apiservices", accept=TABLE, includeObject="None") or {}
     unavailable = [row["cells"] for row in table.get("rows", ()) if row["cells"][2].startswith("False")]
     if descriptions := [
         f"{name} ({service}: {state})"
         for name, service, state, *_ in unavailable
-        if not metrics.is_starting(reader, name)
+        if not metrics.is_starting(kubectl, name)
     ]:
         yield APIS, f"aggregated APIs are unavailable, which blocks namespace deletion: {', '.join(descriptions)}"
 
@@ -150,13 +149,13 @@ def is_endpoint_ready(endpoint: Mapping[str, Any]) -> bool:
     return endpoint.get("conditions", {}).get("ready") is not False
 
 
-def kube_proxy_problem(context: Context, reader: Reader) -> str | None:
+def kube_proxy_problem(context: Context, kubectl: Kubectl) -> str | None:
     """Return a message if a node cannot reach Services. Return None if all can, or if the user replaced kube-proxy."""
-    daemon_set = reader.get(f"/apis/apps/v1/{SYSTEM}/daemonsets/{PROXY}")
+    daemon_set = kubectl.read(f"/apis/apps/v1/{SYSTEM}/daemonsets/{PROXY}")
     if daemon_set is None:
         return "kube-proxy was deleted, so Services are unreachable" if manages_pod_network(context) else None
     name = context.machine.name
-    local_pods = reader.items(
+    local_pods = kubectl.read_items(
         f"/api/v1/{SYSTEM}/pods", labelSelector=f"k8s-app={PROXY}", fieldSelector=f"spec.nodeName={name}"
     )
     if not any(is_pod_ready(pod) for pod in local_pods):
@@ -183,13 +182,13 @@ def is_pod_ready(pod: Mapping[str, Any]) -> bool:
     return any(condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions)
 
 
-def cause(reader: Reader, app: str) -> str:
+def cause(kubectl: Kubectl, app: str) -> str:
     """Return the reason why an add-on's pods are missing or not running, from pod statuses or Events."""
-    pods = reader.items(f"/api/v1/{SYSTEM}/pods", labelSelector=f"k8s-app={app}")
+    pods = kubectl.read_items(f"/api/v1/{SYSTEM}/pods", labelSelector=f"k8s-app={app}")
     reasons = [message for pod in pods if not is_pod_ready(pod) for message in pod_problems(pod)]
     if not reasons:
         prefix = "coredns" if app == "kube-dns" else app
-        events = reader.items(f"/api/v1/{SYSTEM}/events", fieldSelector="reason=FailedCreate", limit="500")
+        events = kubectl.read_items(f"/api/v1/{SYSTEM}/events", fieldSelector="reason=FailedCreate", limit="500")
         matching = [event for event in events if event["involvedObject"]["name"].startswith(prefix)]
         reasons = [
             event["message"] for event in sorted(matching, key=lambda event: event.get("lastTimestamp") or "")[-1:]
@@ -208,9 +207,9 @@ def pod_problems(pod: Mapping[str, Any]) -> Iterator[str]:
             yield f"{pod['metadata']['name']}: {condition.get('message', 'not scheduled')}"
 
 
-def recreate_deleted(context: Context, reader: Reader, kubectl: Kubectl, current_problems: Mapping[str, str]) -> None:
+def recreate_deleted(context: Context, kubectl: Kubectl, current_problems: Mapping[str, str]) -> None:
     """Recreate deleted objects. Objects that a user has modified are left unchanged."""
-    binding = reader.get(f"/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/{ADMINISTRATORS}") or {}
+    binding = kubectl.read(f"/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/{ADMINISTRATORS}") or {}
     if ADMINISTRATORS not in {subject["name"] for subject in binding.get("subjects") or ()}:
         kubectl.apply([admin_role_binding()])
         context.log(ClusterHealth.name, f"recreated ClusterRoleBinding {ADMINISTRATORS}, which was deleted or emptied")
@@ -218,14 +217,14 @@ def recreate_deleted(context: Context, reader: Reader, kubectl: Kubectl, current
     up_to_date = context.instance.template == context.instance.desired_template
     for add_on in (cloud_controller, network_policies):
         manifests = up_to_date and add_on.manifests(context.machine)
-        if manifests and reader.get(f"/apis/apps/v1/{SYSTEM}/daemonsets/{add_on.NAME}") is None:
+        if manifests and kubectl.read(f"/apis/apps/v1/{SYSTEM}/daemonsets/{add_on.NAME}") is None:
             kubectl.apply(manifests)
             context.log(ClusterHealth.name, f"recreated {add_on.NAME}, which was deleted")
-    if up_to_date and (message := metrics.reconcile(context.machine, reader, kubectl)):
+    if up_to_date and (message := metrics.reconcile(context.machine, kubectl)):
         context.log(ClusterHealth.name, message)
     for subject, (phase, objects) in ADD_ONS.items():
         if subject in current_problems and (
-            deleted := [path.partition(SYSTEM)[2] for path in objects if reader.get(path) is None]
+            deleted := [path.partition(SYSTEM)[2] for path in objects if kubectl.read(path) is None]
         ):
             kubeadm_init(context, ("addon", phase))
             context.log(ClusterHealth.name, f"recreated {', '.join(deleted)}, which was deleted")

@@ -5,7 +5,7 @@ These components listen only on loopback, as the CIS Benchmark requires, so Prom
 
 import http.client
 
-from kube_ha.node.agent.base.reader import ReadError, load_admin_certificate
+from kube_ha.node.agent.base.kubectl import ReadError, load_admin_certificate
 from kube_ha.node.agent.health.component_checks import PORTS, loopback_connection, unverified_tls_context
 from kube_ha.node.agent.step import Context
 from kube_ha.node.remedies import Part

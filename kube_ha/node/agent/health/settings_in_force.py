@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.node.agent.base.background import Background
-from kube_ha.node.agent.base.reader import Reader, ReadError
+from kube_ha.node.agent.base.kubectl import ReadError, local_kubectl
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.kubernetes.static_pods import processes
 from kube_ha.node.agent.step import Context, Step
@@ -148,7 +148,7 @@ def read(path: Path) -> dict[str, Any]:
 def kubelet_config(context: Context) -> dict[str, Any]:
     """Return the kubelet's effective configuration, including defaults."""
     with suppress(ReadError):
-        response = Reader(context).get(f"/api/v1/nodes/{context.machine.name}/proxy/configz") or {}
+        response = local_kubectl(context).read(f"/api/v1/nodes/{context.machine.name}/proxy/configz") or {}
         return dict(response.get("kubeletconfig", {}))
     return {}
 

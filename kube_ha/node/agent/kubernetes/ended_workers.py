@@ -9,7 +9,6 @@ from typing import Any, Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
 from kube_ha.node.agent.base.kubectl import Kubectl, local_kubectl
-from kube_ha.node.agent.base.reader import Reader
 from kube_ha.node.agent.cloud import TerminationLookup
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.kubernetes.unready_workers import responsible_node
@@ -39,12 +38,12 @@ class EndedWorkers(PeriodicStep):
 
     def look(self, context: Context) -> None:
         assert isinstance(context.cloud, TerminationLookup)  # noqa: S101 - by `applies`
-        reader = Reader(context)
-        all_nodes = reader.items("/api/v1/nodes")
+        kubectl = local_kubectl(context)
+        all_nodes = kubectl.read_items("/api/v1/nodes")
         if responsible_node(all_nodes) != context.machine.name:
             return
         workers = {nodes.name(node): nodes.instance(node) for node in all_nodes if not nodes.has_agent(node)}
-        attachments = reader.items(ATTACHMENTS)
+        attachments = kubectl.read_items(ATTACHMENTS)
         instance_ids = {*workers.values(), *map(attached_to, attachments)} - {""}
         if instance_ids and (terminated := context.cloud.terminated(instance_ids)):
             gone_nodes = {name for name, machine in workers.items() if machine in terminated}
@@ -53,7 +52,7 @@ class EndedWorkers(PeriodicStep):
             deleted = {attachment["spec"]["nodeName"] for attachment in stale_attachments} - {
                 nodes.name(node) for node in all_nodes
             }
-            release_workloads(local_kubectl(context), gone_nodes, gone_nodes | deleted, stale_attachments)
+            release_workloads(kubectl, gone_nodes, gone_nodes | deleted, stale_attachments)
             context.log(
                 self.name,
                 f"{', '.join(sorted(gone_nodes | deleted))} terminated: moving pods and volumes to other nodes",

@@ -9,8 +9,7 @@ from contextlib import suppress
 from typing import Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
-from kube_ha.node.agent.base.kubectl import local_kubectl
-from kube_ha.node.agent.base.reader import Reader, ReadError
+from kube_ha.node.agent.base.kubectl import ReadError, local_kubectl
 from kube_ha.node.agent.kubernetes import verified_kubelets
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Machine
@@ -43,27 +42,27 @@ class KubeletCertificates(PeriodicStep):
             self._tried = time.monotonic()
             self._verified = verified_kubelets.all_verified(context)
             with suppress(ReadError):
-                if not self._verified and not verified_kubelets.unverified(context, Reader(context)):
+                if not self._verified and not verified_kubelets.unverified(context, local_kubectl(context)):
                     verified_kubelets.record_all_verified(context)
 
 
 def approve(context: Context) -> None:
     """Approve all valid pending requests, then raise `RefusedError` if any request was invalid."""
     with suppress(ReadError):
-        reader = Reader(context)
+        kubectl = local_kubectl(context)
         pending = serving_requests.pending(
-            reader.items(REQUESTS, fieldSelector=f"spec.signerName={serving_requests.SIGNER}")
+            kubectl.read_items(REQUESTS, fieldSelector=f"spec.signerName={serving_requests.SIGNER}")
         )
         if not pending:
             return
-        nodes = reader.items("/api/v1/nodes")
+        nodes = kubectl.read_items("/api/v1/nodes")
         refused = []
         for request in pending:
             name = request["metadata"]["name"]
             if (
                 reason := serving_requests.rejection_reason(request, nodes, reserved_addresses(context.machine))
             ) is None:
-                local_kubectl(context)("certificate", "approve", name)
+                kubectl("certificate", "approve", name)
                 context.log(
                     KubeletCertificates.name, f"approved certificate request {name} of {request['spec']['username']}"
                 )

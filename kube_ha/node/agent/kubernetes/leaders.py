@@ -9,8 +9,14 @@ from contextlib import suppress
 from typing import Any, Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
-from kube_ha.node.agent.base.kubectl import KUBECONFIG, Kubectl, KubectlError, endpoint_kubectl, local_kubectl
-from kube_ha.node.agent.base.reader import Reader, ReadError
+from kube_ha.node.agent.base.kubectl import (
+    KUBECONFIG,
+    Kubectl,
+    KubectlError,
+    ReadError,
+    endpoint_kubectl,
+    local_kubectl,
+)
 from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.kubernetes import cloud_controller
 from kube_ha.node.remedies import Part
@@ -79,13 +85,10 @@ def count_unchanged(
 def read_leases(context: Context) -> tuple[Kubectl | None, Mapping[str, str]]:
     """Return a client for a reachable API server and the resource version of each existing lease, or `(None, {})`."""
     if (context.paths.root / KUBECONFIG).is_file():
-        for is_remote, kubectl in enumerate(
-            (local_kubectl(context, REQUEST_TIMEOUT_SECONDS), endpoint_kubectl(context, REQUEST_TIMEOUT_SECONDS))
-        ):
+        for connect in (local_kubectl, endpoint_kubectl):
+            kubectl = connect(context, REQUEST_TIMEOUT_SECONDS)
             with suppress(ReadError):
-                leases = Reader(context, others=bool(is_remote)).items(
-                    f"/apis/{GROUP}/v1/namespaces/{NAMESPACE}/leases"
-                )
+                leases = kubectl.read_items(f"/apis/{GROUP}/v1/namespaces/{NAMESPACE}/leases")
                 versions = {lease["metadata"]["name"]: lease["metadata"]["resourceVersion"] for lease in leases}
                 return kubectl, {name: versions[name] for name in ELECTED_COMPONENTS if name in versions}
     return None, {}

@@ -4,7 +4,6 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from kube_ha.node.agent.base.kubectl import Changes, Kubectl
-from kube_ha.node.agent.base.reader import Reader
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import metrics_server
 from kube_ha.node.kubernetes.addons import NAMESPACE
@@ -27,16 +26,16 @@ def changes(kubectl: Kubectl, machine: Machine) -> Changes:
     return [], [*([metrics_server.api_service()] if is_managed else []), *metrics_server.objects(machine)]
 
 
-def reconcile(machine: Machine, reader: Reader, kubectl: Kubectl) -> str | None:
+def reconcile(machine: Machine, kubectl: Kubectl) -> str | None:
     """Recreate a deleted metrics-server, and register its APIService once it is available. Return a log message or
     None.
     """
     if not machine.kubernetes.metrics_server:
         return None
-    api_service = reader.get(API_SERVICE)
+    api_service = kubectl.read(API_SERVICE)
     if api_service is not None and not metrics_server.is_managed(api_service):
         return None
-    deployment = reader.get(DEPLOYMENT)
+    deployment = kubectl.read(DEPLOYMENT)
     if deployment is None:
         kubectl.apply(metrics_server.objects(machine))
         return f"{metrics_server.NAME} was missing; created it"
@@ -46,9 +45,9 @@ def reconcile(machine: Machine, reader: Reader, kubectl: Kubectl) -> str | None:
     return None
 
 
-def is_starting(reader: Reader, name: str) -> bool:
+def is_starting(kubectl: Kubectl, name: str) -> bool:
     """Return whether the API `name` is kube-ha's metrics-server and has been unavailable for under `START`."""
-    api_service = reader.get(API_SERVICE) if name == metrics_server.API else None
+    api_service = kubectl.read(API_SERVICE) if name == metrics_server.API else None
     if api_service is None or not metrics_server.is_managed(api_service):
         return False
     since = [

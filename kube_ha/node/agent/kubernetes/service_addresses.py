@@ -11,8 +11,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
-from kube_ha.node.agent.base.kubectl import local_kubectl
-from kube_ha.node.agent.base.reader import Reader, ReadError
+from kube_ha.node.agent.base.kubectl import ReadError, local_kubectl
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Machine
@@ -60,11 +59,11 @@ class ServiceAddresses(PeriodicStep):
     def look(self, context: Context) -> None:
         # If the local API server is unreachable, the other nodes do this work.
         with suppress(ReadError):
-            reader = Reader(context)
-            services = reader.items("/api/v1/services")
+            kubectl = local_kubectl(context)
+            services = kubectl.read_items("/api/v1/services")
             if not any(item["spec"]["type"] == "LoadBalancer" for item in services):
                 return
-            for service, addresses in outdated_services(services, reader.items("/api/v1/nodes")):
+            for service, addresses in outdated_services(services, kubectl.read_items("/api/v1/nodes")):
                 name, namespace = service["metadata"]["name"], service["metadata"]["namespace"]
                 patch = json.dumps(
                     {
@@ -73,6 +72,6 @@ class ServiceAddresses(PeriodicStep):
                     }
                 )
                 options = (f"--namespace={namespace}", "--subresource=status", "--type=merge", f"--patch={patch}")
-                local_kubectl(context)("patch", "service", name, *options)
+                kubectl("patch", "service", name, *options)
                 summary = ", ".join(addresses) or "no address: another Service uses its port, or no worker is Ready"
                 context.log(self.name, f"{namespace}/{name}: {summary}")

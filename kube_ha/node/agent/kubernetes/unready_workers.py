@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from typing import Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
-from kube_ha.node.agent.base.reader import Reader
+from kube_ha.node.agent.base.kubectl import local_kubectl
 from kube_ha.node.agent.cloud import WorkerGroups
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.step import Context
@@ -64,7 +64,7 @@ class UnreadyWorkers(PeriodicStep):
 
     def look(self, context: Context) -> None:
         assert isinstance(context.cloud, WorkerGroups)  # noqa: S101 - by `applies`
-        all_nodes = Reader(context).items("/api/v1/nodes")
+        all_nodes = local_kubectl(context).read_items("/api/v1/nodes")
         if responsible_node(all_nodes) != context.machine.name:
             return
         node = next_to_replace(all_nodes, datetime.now(UTC), own_plugin=not context.machine.kubernetes.pod_network)

@@ -9,7 +9,7 @@ import ssl
 from typing import Final
 
 from kube_ha.node.agent.base.files import write
-from kube_ha.node.agent.base.reader import Reader
+from kube_ha.node.agent.base.kubectl import Kubectl
 from kube_ha.node.agent.cloud import CloudError, NotFoundError
 from kube_ha.node.agent.etcd.etcdctl import Etcdctl, EtcdctlError
 from kube_ha.node.agent.kubernetes.master_keys import PKI
@@ -65,10 +65,10 @@ def has_nodes(context: Context) -> bool:
         return True
 
 
-def unverified(context: Context, reader: Reader) -> list[str]:
+def unverified(context: Context, kubectl: Kubectl) -> list[str]:
     """Return the names of Nodes whose kubelet is unreachable or has no certificate from the cluster CA."""
     tls_context = ssl.create_default_context(cafile=str(context.paths.authority))
-    nodes = reader.items("/api/v1/nodes")
+    nodes = kubectl.read_items("/api/v1/nodes")
     return [node["metadata"]["name"] for node in nodes if not _verified(address(node), tls_context)]
 
 
