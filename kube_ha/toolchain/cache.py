@@ -35,6 +35,11 @@ def bin_dir() -> Path:
     return root() / "bin"
 
 
+def go_dir() -> Path:
+    """Return the directory of Go's module and build caches."""
+    return root() / "go"
+
+
 def folder(tool: Tool) -> Path:
     revision = f"-r{tool.revision}" if tool.revision > 1 else ""
     # Machines with the workstation's platform share the workstation's binaries.

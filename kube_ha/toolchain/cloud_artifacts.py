@@ -11,12 +11,11 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Final
 
-from kube_ha.offline.images import cloud_controller
-from kube_ha.offline.images.plain_images import short_name
 from kube_ha.releases import NEWEST
 from kube_ha.toolchain import (
     artifacts,
     cache,
+    cloud_controller,
     cloud_images,
     cloud_libraries,
     debian_lock,
@@ -25,6 +24,7 @@ from kube_ha.toolchain import (
     versions,
 )
 from kube_ha.toolchain.artifacts import Artifact
+from kube_ha.toolchain.cloud_images import short_name
 from kube_ha.toolchain.image import catalogue
 from kube_ha.toolchain.image.stage import file_identity
 from kube_ha.toolchain.install import Installer

@@ -9,13 +9,11 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.kubernetes import autoscaler, ebs
-from kube_ha.offline.images import container_images, plain_images
-from kube_ha.offline.images.plain_images import folder, image_version, short_name
 from kube_ha.releases import Release
-from kube_ha.toolchain import add_ons, cache, versions
+from kube_ha.toolchain import add_ons, cache, offline_package, versions
 from kube_ha.toolchain.artifacts import Artifact
 from kube_ha.toolchain.fetcher import Fetcher, UnreachableError
-from kube_ha.toolchain.image import catalogue
+from kube_ha.toolchain.image import catalogue, container_images
 from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.progress import step
 from kube_ha.toolchain.registry import Registry
@@ -74,6 +72,9 @@ def build(architecture: str, installer: Installer) -> list[Artifact]:
         archives = {reference: pull_official(reference, architecture, fetcher) for reference in references}
     except UnreachableError as error:
         substitutes.permit("the control plane's images", error)
+        offline_package.require(f"cannot download the control plane's images: {error}")
+        from kube_ha.offline.images import plain_images  # noqa: PLC0415 - optional package
+
         archives = plain_images.build(references, architecture, installer)
     for reference in NEVER_BUILT:
         try:
@@ -130,3 +131,16 @@ def artifact(reference: str, archive: Path, name: str = "") -> Artifact:
         executable=False,
         roles=catalogue.MASTER,
     )
+
+
+def folder() -> Path:
+    return cache.root() / "images"
+
+
+def short_name(reference: str) -> str:
+    return reference.rpartition("/")[2].partition(":")[0]
+
+
+def image_version(reference: str) -> str:
+    """Return the image's tag without a leading "v"."""
+    return reference.rpartition(":")[2].removeprefix("v")

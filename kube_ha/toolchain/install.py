@@ -6,8 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from kube_ha.offline.tools import go_build
-from kube_ha.toolchain import cache, download, image_files, on_path, packages, store, versions
+from kube_ha.toolchain import cache, download, image_files, offline_package, on_path, packages, store, versions
 from kube_ha.toolchain.fetcher import Fetcher, UnreachableError, origin_of
 from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.platforms import Platform, host_platform
@@ -77,7 +76,7 @@ class Installer:
         """Choose the installation method for a tool.
 
         Raises:
-            InstallMethodError: The official host is unreachable, and substitutes are not allowed.
+            InstallMethodError: The official host is unreachable, and substitutes are not allowed or not installed.
         """
         if tool.official_url:
             try:
@@ -85,7 +84,11 @@ class Installer:
             except UnreachableError as error:
                 if not is_mirror(tool.install_methods[-1]):
                     self.substitutes.permit(f"{tool.name} {tool.version}", error)
+                if isinstance(tool.install_methods[-1], GoModules):
+                    offline_package.require(f"cannot download {tool.name} {tool.version}: {error}")
                 return tool.install_methods[-1]
+        if isinstance(tool.install_methods[0], GoModules):
+            offline_package.require(f"{tool.name} {tool.version} has no official download")
         return tool.install_methods[0]
 
     def from_path(self, tool: Tool) -> Installed:
@@ -125,6 +128,8 @@ class Installer:
         if way.headers and tool.target == host_platform():
             for package in ("gcc", "libc6-dev", "pkg-config", way.headers):
                 self.apt.obtain(DebianPackage(package=package))
+        from kube_ha.offline.tools import go_build  # noqa: PLC0415 - optional package
+
         return go_build.obtain(way, into, go, tool.target)
 
     def go(self) -> Path:
@@ -151,7 +156,7 @@ def is_mirror(way: InstallMethod) -> bool:
 
 
 def is_substitute(tool: Tool, receipt: store.Receipt) -> bool:
-    fallback = receipt.source.startswith((go_build.SOURCE, packages.SOURCE))
+    fallback = receipt.source.startswith((GoModules.source, packages.SOURCE))
     return fallback and bool(tool.official_url) and not is_mirror(tool.install_methods[-1])
 
 

@@ -14,6 +14,7 @@ from dataclasses import astuple, dataclass
 from pathlib import Path
 from typing import Any, Final
 
+from kube_ha.places import is_installed
 from kube_ha.toolchain import debian_lock
 from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.install_method import InstallMethodError, run
@@ -132,7 +133,10 @@ def outdated_packages() -> Iterator[Upgrade]:
 
 
 def main() -> int:
-    """Print the outdated dependencies. Return 1 if a registry could not be queried, otherwise 0."""
+    """Print the outdated dependencies. Return 1 if a registry could not be queried, and 2 outside a clone."""
+    if is_installed():
+        print_error("outdated reads the pinned sources, which are not installed. Run it in a git clone of kube-ha")
+        return 2
     upgrades: list[Upgrade] = []
     status = 0
     checks = {

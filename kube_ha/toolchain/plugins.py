@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kube_ha.places import PACKAGE
-from kube_ha.toolchain import cache
-from kube_ha.toolchain.fetcher import Fetcher, UnreachableError
+from kube_ha.toolchain import cache, offline_package
+from kube_ha.toolchain.fetcher import Fetcher, UnreachableError, host_of
 from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.progress import step, warn
 from kube_ha.toolchain.substitutes import Substitutes
@@ -75,10 +75,12 @@ def stacks_with_keys(repository: Path) -> list[str]:
 def should_use_mocks(repository: Path, fetcher: Fetcher, substitutes: Substitutes) -> bool:
     if has_mocks(repository):
         if not fetcher.is_online(PLUGIN_HOST):
+            offline_package.require(f"cannot download the provider plugins: {host_of(PLUGIN_HOST)} is unreachable")
             substitutes.origins.add(PLUGIN_HOST)
             return True
         # Switching providers could replace the CAs of a running cluster.
         if running := stacks_with_keys(repository):
+            offline_package.require(f"the keys of {', '.join(running)} were created by mock providers")
             warn(f"keeping the mock providers that created the keys of {', '.join(running)}, until `kube-ha down`")
         return bool(running)
     if official_installed():
@@ -87,6 +89,7 @@ def should_use_mocks(repository: Path, fetcher: Fetcher, substitutes: Substitute
         fetcher.reach_official(PLUGIN_HOST)
     except UnreachableError as error:
         substitutes.permit("the provider plugins", error)
+        offline_package.require(f"cannot download the provider plugins: {error}")
         return True
     return False
 

@@ -5,10 +5,9 @@ from collections.abc import Sequence
 from contextlib import nullcontext
 from typing import Final
 
-from kube_ha.offline.plugins import python_host
-from kube_ha.offline.tools import go_build
-from kube_ha.toolchain import cache, environment, plugins, store
-from kube_ha.toolchain.install import Installer
+from kube_ha.toolchain import cache, environment, offline_package, plugins, store
+from kube_ha.toolchain.fetcher import host_of
+from kube_ha.toolchain.install import Installed, Installer
 from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.progress import console, position, print_info, print_table
 from kube_ha.toolchain.substitutes import Substitutes
@@ -33,7 +32,9 @@ def install_tools(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = Tru
         InstallMethodError: A tool could not be installed. The next run resumes at that tool.
     """
     installer = Installer(substitutes=Substitutes(allowed=substitutes))
-    plan = {item.name: installer.choose(item) for item in tools if not installer.present(item)}
+    present = [(item, installer.present(item)) for item in tools]
+    plan = {item.name: installer.choose(item) for item, found in present if not found}
+    host_is_ready = all(is_language_host_ready(found) for _, found in present if found)
     with_engine = any(item.name == "pulumi" for item in tools)
     # If substitutes are not allowed, the engine downloads the plugins itself.
     with_plugins = with_engine and substitutes
@@ -45,9 +46,11 @@ def install_tools(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = Tru
 
     steps = [*plan, *then]
     positions = {name: position(steps, index) for index, name in enumerate(steps)}
-    with store.lock(print_waiting) if plan or not python_host.is_ready() else nullcontext():
+    with store.lock(print_waiting) if plan or not host_is_ready else nullcontext():
         installed = [installer.install(item, positions.get(item.name, "")) for item in tools]
-        if with_engine:
+        if any(map(is_engine_built_from_source, installed)):
+            from kube_ha.offline.plugins import python_host  # noqa: PLC0415 - optional package
+
             python_host.ensure()
     rows = [(item.tool.name, item.version, item.source) for item in installed]
     if with_plugins:
@@ -56,7 +59,29 @@ def install_tools(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = Tru
     if plan or not quiet:
         print_table(("tool", "version", "from"), dict.fromkeys(rows), LOG_WIDTH)
     if builds:
-        print_info(f"Go's caches only speed up later builds. To free their disk space: rm -rf {go_build.caches()}")
+        print_info(f"Go's caches only speed up later builds. To free their disk space: rm -rf {cache.go_dir()}")
+
+
+def is_engine_built_from_source(item: Installed) -> bool:
+    """Return whether a tool is a source build of the Pulumi CLI. Such a build has no Python language host."""
+    return item.tool.name == "pulumi" and item.source.startswith(GoModules.source)
+
+
+def is_language_host_ready(item: Installed) -> bool:
+    """Return whether a tool needs no substitute language host, or already has the current version.
+
+    Raises:
+        InstallMethodError: The substitute is needed, but kube-ha-offline is not installed.
+    """
+    if not is_engine_built_from_source(item):
+        return True
+    offline_package.require(
+        f"cannot download pulumi {item.version}: {host_of(item.tool.official_url)} is unreachable, and the cached"
+        " source build needs a substitute language host"
+    )
+    from kube_ha.offline.plugins import python_host  # noqa: PLC0415 - optional package
+
+    return python_host.is_ready()
 
 
 def print_waiting(holder: str) -> None:
@@ -66,7 +91,7 @@ def print_waiting(holder: str) -> None:
 def check_disk_space() -> None:
     cache.root().mkdir(parents=True, exist_ok=True)
     free = shutil.disk_usage(cache.root()).free / GIB
-    if free < BUILD_GIB and not go_build.caches().exists():
+    if free < BUILD_GIB and not cache.go_dir().exists():
         raise InstallMethodError(
             f"building the tools from source needs {BUILD_GIB} GiB in {cache.root()}, but only {free:.1f} GiB"
             " are free. Free some space, or set XDG_CACHE_HOME to a folder on a larger disk"

@@ -15,7 +15,7 @@ DOCKER_HUB: Final = "https://registry-1.docker.io"
 class Match(StrEnum):
     """The rule that decides whether a version found on PATH is acceptable."""
 
-    AT_LEAST = "at least, within the same major version"
+    AT_LEAST = "the same major version and at least"
     ANY = "any version"
     NEVER = "never"
     """PATH is not searched. Machines run only pinned builds, and the host's copy may need a newer C library."""
@@ -81,6 +81,8 @@ class GoModules:
     """Module and path of each source file to copy next to the binaries."""
 
     label = "build from Go modules"
+    source = "built from Go modules"
+    """Prefix of the origin that is stored in the receipt of a built tool."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -9,10 +9,10 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.kubernetes import ebs
-from kube_ha.offline.images import debian_programs, plain_images
-from kube_ha.offline.images.container_images import CERTIFICATES, executable_file
+from kube_ha.offline.images import plain_images
 from kube_ha.toolchain import cloud_artifacts, store
-from kube_ha.toolchain.image import oci
+from kube_ha.toolchain.image import debian_programs, oci
+from kube_ha.toolchain.image.container_images import CERTIFICATES, executable_file
 from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.platforms import host_platform
 from kube_ha.toolchain.progress import print_info

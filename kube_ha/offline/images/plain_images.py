@@ -9,10 +9,10 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
-from kube_ha.offline.images import container_images, debian_programs, netfilter
-from kube_ha.offline.images.container_images import CERTIFICATES
-from kube_ha.toolchain import cache, deb, debian_packages
-from kube_ha.toolchain.image import oci
+from kube_ha.toolchain import cloud_controller, deb, debian_packages
+from kube_ha.toolchain.cloud_images import folder, image_version, short_name
+from kube_ha.toolchain.image import container_images, debian_programs, netfilter, oci
+from kube_ha.toolchain.image.container_images import CERTIFICATES
 from kube_ha.toolchain.image.oci import File, Link
 from kube_ha.toolchain.install import Installer
 
@@ -33,14 +33,25 @@ def build(references: Sequence[str], architecture: str, installer: Installer) ->
     """
     archives = {reference: archive_path(reference, architecture) for reference in references}
     if not all(archive.exists() for archive in archives.values()):
-        with tempfile.TemporaryDirectory() as folder:
-            root = unpack_debian(architecture, Path(folder), installer)
+        with tempfile.TemporaryDirectory() as temporary:
+            root = unpack_debian(architecture, Path(temporary), installer)
             binary = installer.for_machines(architecture)
             for component in container_images.components(
                 root, references, netfilter_content(root), architecture, binary
             ):
                 write(component.image, archives[component.image.reference])
     return archives
+
+
+def build_controller(cloud: str, reference: str, architecture: str, installer: Installer) -> Path:
+    """Return the archive of a cloud controller manager image, building the archive if it is missing."""
+    archive = archive_path(reference, architecture)
+    if not archive.exists():
+        source = installer.for_machines(architecture)(cloud_controller.TOOLS[cloud])
+        with tempfile.TemporaryDirectory() as temporary:
+            root = unpack_debian(architecture, Path(temporary), installer)
+            write(cloud_controller.image(cloud, source, root / CERTIFICATES, architecture), archive)
+    return archive
 
 
 def archive_path(reference: str, architecture: str) -> Path:
@@ -86,16 +97,3 @@ def write(image: oci.Image, archive: Path) -> None:
     temporary = archive.with_suffix(".new")
     oci.write(image, temporary)
     temporary.replace(archive)
-
-
-def folder() -> Path:
-    return cache.root() / "images"
-
-
-def short_name(reference: str) -> str:
-    return reference.rpartition("/")[2].partition(":")[0]
-
-
-def image_version(reference: str) -> str:
-    """Return the image's tag without a leading "v"."""
-    return reference.rpartition(":")[2].removeprefix("v")

@@ -13,8 +13,7 @@ from kube_ha.toolchain.tool import GoModules
 
 MODULES: Final = Path(__file__).parent / "go"
 
-SOURCE: Final = "built from Go modules"
-"""Prefix of the origin that is stored in the receipt of a built tool."""
+SOURCE: Final = GoModules.source
 
 NO_DEBUG_INFORMATION: Final = "-dwarf=false"
 """The linker drops debug information anyway, so the compiler need not write it."""
@@ -28,7 +27,7 @@ MAX_COMPILERS: Final = 4
 
 def caches() -> Path:
     """Return the folder of Go's module and build caches. Deleting it does not affect the user's own Go caches."""
-    return cache.root() / "go"
+    return cache.go_dir()
 
 
 def environment() -> dict[str, str]:

@@ -9,15 +9,27 @@ from types import ModuleType
 from typing import Final
 
 from kube_ha.node.boot.bare_source import bare
-from kube_ha.offline.images import container_images, debian_programs, local_path, netfilter
-from kube_ha.offline.images.container_images import Component
 from kube_ha.places import shipped_path
 from kube_ha.releases import RELEASES
 from kube_ha.toolchain import artifacts, cache, store, versions
 from kube_ha.toolchain.artifacts import Artifact, Artifacts
 from kube_ha.toolchain.cache import MissingToolError
-from kube_ha.toolchain.image import boot, catalogue, debian, image_store, libraries, machine_root, oci, stage
+from kube_ha.toolchain.image import (
+    boot,
+    catalogue,
+    container_images,
+    debian,
+    debian_programs,
+    image_store,
+    libraries,
+    local_path,
+    machine_root,
+    netfilter,
+    oci,
+    stage,
+)
 from kube_ha.toolchain.image.command import ImageError
+from kube_ha.toolchain.image.container_images import Component
 from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.progress import console, print_info
 from kube_ha.toolchain.release_tools import tools_for_release

@@ -6,9 +6,9 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.kubernetes import draining, failover
-from kube_ha.offline.images.container_images import Component
 from kube_ha.toolchain import cache, versions
 from kube_ha.toolchain.artifacts import AGENT_LIBRARIES, Artifact
+from kube_ha.toolchain.image.container_images import Component
 
 BINARIES: Final = "/opt/kube-ha/bin"
 CNI_PLUGINS: Final = "/opt/cni/bin"

@@ -11,7 +11,9 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final, Self
 
-FOLDER_VARIABLE: Final = "KUBE_HA_LEDGER"
+from kube_ha.offline.plugins.random.kinds import LEDGER_VARIABLE
+
+FOLDER_VARIABLE: Final = LEDGER_VARIABLE
 
 
 class LedgerError(Exception):
@@ -31,8 +33,6 @@ class Entry:
 
 @dataclass(frozen=True)
 class Ledger:
-    """The resources of a mock cloud."""
-
     folder: Path
 
     @classmethod
@@ -72,7 +72,6 @@ class Ledger:
         return read_entry(file) if file.exists() else None
 
     def entries(self, kind: str = "") -> Iterator[Entry]:
-        """Yield all resources, or only the resources of type `kind`."""
         for file in sorted(self.folder.glob("*.json")):
             try:
                 resource = read_entry(file)
@@ -82,7 +81,6 @@ class Ledger:
                 yield resource
 
     def require_existing(self, identities: Iterable[str]) -> None:
-        """Raise LedgerError, listing the missing IDs, unless all of these resources exist."""
         known = {resource.identity.lower() for resource in self.entries()}
         missing = sorted({identity for identity in identities if identity.lower() not in known})
         if missing:

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.offline.images import container_images
 from kube_ha.releases import RELEASES
 from kube_ha.toolchain import cache
+from kube_ha.toolchain.image import container_images
 from kube_ha.toolchain.image.command import ImageError
 
 REFERENCES = ["registry.example/kube-proxy:v1", "registry.example/coredns/coredns:v2"]

@@ -10,10 +10,10 @@ from unittest import mock
 
 from pulumi.runtime.mocks import MockCallArgs, MockResourceArgs
 
-from kube_ha.offline.images import cloud_controller, container_images, plain_images
+from kube_ha.offline.images import plain_images
 from kube_ha.settings.stack import Settings
-from kube_ha.toolchain import artifacts, cloud_artifacts, cloud_images, debian_packages, versions
-from kube_ha.toolchain.image import catalogue
+from kube_ha.toolchain import artifacts, cloud_artifacts, cloud_controller, cloud_images, debian_packages, versions
+from kube_ha.toolchain.image import catalogue, container_images
 from tests.support.agent.authorities import generation
 from tests.support.program.recorder import Outputs, Registration, build, of_type
 from tests.support.program.stacks import machine_document, program

@@ -2,8 +2,7 @@
 
 import pytest
 
-from kube_ha.offline.images import cloud_controller
-from kube_ha.toolchain import artifacts, cloud_libraries, debian_packages
+from kube_ha.toolchain import artifacts, cloud_controller, cloud_libraries, debian_packages
 from kube_ha.toolchain.cache import MissingToolError, binary
 
 

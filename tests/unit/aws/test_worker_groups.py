@@ -7,7 +7,7 @@ import pytest
 
 from kube_ha.node.boot import worker, worker_files
 from kube_ha.node.kubernetes import draining, ebs, network_policies, worker_drain
-from kube_ha.offline.images.plain_images import short_name
+from kube_ha.toolchain.cloud_images import short_name
 from tests.support.aws.stacks import Aws, user_data
 from tests.support.aws.worker_groups import BATCH, GENERAL, group, named, registered, stack, template
 from tests.support.program.recorder import Registration

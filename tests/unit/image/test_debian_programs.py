@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.offline.images import debian_programs
+from kube_ha.toolchain.image import debian_programs
 from kube_ha.toolchain.image.command import ImageError
 
 LDD = """\

@@ -6,8 +6,8 @@ import pytest
 
 from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.kubernetes import cloud_controller, kubeadm
-from kube_ha.offline.images.cloud_controller import REPOSITORIES
 from kube_ha.releases import RELEASES, Release
+from kube_ha.toolchain.cloud_controller import REPOSITORIES
 from tests.support.rendering.fixtures import CLOUD, MASTERS, STACKS, document
 
 MASTER = document(Role.MASTER, MASTERS[0]).model_copy(

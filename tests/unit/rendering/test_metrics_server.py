@@ -3,8 +3,8 @@
 import pytest
 
 from kube_ha.node.kubernetes import metrics_server
-from kube_ha.offline.images import container_images
 from kube_ha.toolchain import cloud_images
+from kube_ha.toolchain.image import container_images
 from tests.support.rendering.fixtures import STACKS
 from tests.support.rendering.metrics_server import MASTER, pod
 

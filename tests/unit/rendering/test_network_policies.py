@@ -5,8 +5,8 @@ import pytest
 from kube_ha.node.agent.kubernetes.addons import manifests
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import network_policies
-from kube_ha.offline.images import container_images
 from kube_ha.toolchain import cloud_images
+from kube_ha.toolchain.image import container_images
 from tests.support.rendering.fixtures import STACKS
 
 MASTER = STACKS["production"]

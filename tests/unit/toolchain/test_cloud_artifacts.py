@@ -10,11 +10,11 @@ import pytest
 from kube_ha.components.aws.self_managed import user_data
 from kube_ha.control_plane import downloads
 from kube_ha.node.kubernetes import autoscaler, ebs
-from kube_ha.offline.images import cloud_controller, container_images, plain_images
+from kube_ha.offline.images import plain_images
 from kube_ha.releases import NEWEST, NEWEST_ETCD, RELEASES, Release
-from kube_ha.toolchain import cloud_artifacts, cloud_images, versions
+from kube_ha.toolchain import cloud_artifacts, cloud_controller, cloud_images, versions
 from kube_ha.toolchain.fetcher import Fetcher
-from kube_ha.toolchain.image import catalogue
+from kube_ha.toolchain.image import catalogue, container_images
 from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.platforms import Platform, host_platform

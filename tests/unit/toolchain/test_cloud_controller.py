@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from kube_ha.offline.images import cloud_controller
+from kube_ha.toolchain import cloud_controller
 from kube_ha.toolchain.versions import TOOLS
 
 

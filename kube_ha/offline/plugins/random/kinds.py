@@ -8,7 +8,9 @@ from base64 import b64encode, urlsafe_b64encode
 from uuid import UUID
 
 from kube_ha.offline.plugins.mock_provider import Kind, Properties
-from tests.emulation.providers.ledger import FOLDER_VARIABLE
+
+LEDGER_VARIABLE = "KUBE_HA_LEDGER"
+"""Environment variable that an emulated run sets to the directory of its mock providers' state."""
 
 OLD_TIMESTAMP_MS = 1_577_836_800_000
 """2020-01-01, in milliseconds since the Unix epoch."""
@@ -50,7 +52,7 @@ def make_uuid7(inputs: Properties) -> Properties:
     """Create a version 7 UUID: the time in milliseconds followed by random bits (RFC 9562)."""
     random_bits = int.from_bytes(secrets.token_bytes(10))
     # In an emulated cloud, use an old timestamp so that the program does not wait for newly enabled APIs.
-    now = OLD_TIMESTAMP_MS if FOLDER_VARIABLE in os.environ else time.time_ns() // 1_000_000
+    now = OLD_TIMESTAMP_MS if LEDGER_VARIABLE in os.environ else time.time_ns() // 1_000_000
     uuid = UUID(int=now << 80 | random_bits & ~(0xF << 76) & ~(0b11 << 62) | 7 << 76 | 0b10 << 62)
     return {"id": str(uuid), "result": str(uuid)}
 

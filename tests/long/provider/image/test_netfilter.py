@@ -6,7 +6,8 @@ import subprocess
 
 import pytest
 
-from kube_ha.offline.images import netfilter, plain_images
+from kube_ha.offline.images import plain_images
+from kube_ha.toolchain.image import netfilter
 from kube_ha.toolchain.image.build import base_debian
 from kube_ha.toolchain.image.oci import Link
 

@@ -4,9 +4,9 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.kubernetes import local_storage
-from kube_ha.offline.images import debian_programs
-from kube_ha.offline.images.container_images import Component, executable_file
 from kube_ha.toolchain import cache
+from kube_ha.toolchain.image import debian_programs
+from kube_ha.toolchain.image.container_images import Component, executable_file
 from kube_ha.toolchain.image.oci import Image, Link
 
 PROGRAMS: Final = ("usr/bin/dash", "usr/bin/mkdir", "usr/bin/rm")

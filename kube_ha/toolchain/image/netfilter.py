@@ -3,7 +3,7 @@
 from pathlib import Path
 from typing import Final
 
-from kube_ha.offline.images import debian_programs
+from kube_ha.toolchain.image import debian_programs
 from kube_ha.toolchain.image.oci import File, Link
 
 XTABLES: Final = "usr/sbin/xtables-nft-multi"

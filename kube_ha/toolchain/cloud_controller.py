@@ -4,16 +4,14 @@ The local cloud has no cloud controller manager, so the local machine image does
 """
 
 import sys
-import tempfile
 from pathlib import Path
 from typing import Final
 
-from kube_ha.offline.images import plain_images
-from kube_ha.offline.images.container_images import CERTIFICATES, UNPRIVILEGED, executable_file
-from kube_ha.toolchain import cloud_images
+from kube_ha.toolchain import cloud_images, offline_package
 from kube_ha.toolchain.artifacts import Artifact
 from kube_ha.toolchain.fetcher import UnreachableError
 from kube_ha.toolchain.image import oci
+from kube_ha.toolchain.image.container_images import CERTIFICATES, UNPRIVILEGED, executable_file
 from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.platforms import host_platform
 from kube_ha.toolchain.tool import Tool
@@ -38,12 +36,10 @@ def build(cloud: str, architecture: str = "", installer: Installer | None = None
         archive = cloud_images.pull_official(reference, architecture, installer.fetcher)
     except UnreachableError as error:
         installer.substitutes.permit(f"the image {reference}", error)
-        archive = plain_images.archive_path(reference, architecture)
-        if not archive.exists():
-            source = installer.for_machines(architecture)(TOOLS[cloud])
-            with tempfile.TemporaryDirectory() as folder:
-                root = plain_images.unpack_debian(architecture, Path(folder), installer)
-                plain_images.write(image(cloud, source, root / CERTIFICATES, architecture), archive)
+        offline_package.require(f"cannot download the image {reference}: {error}")
+        from kube_ha.offline.images import plain_images  # noqa: PLC0415 - optional package
+
+        archive = plain_images.build_controller(cloud, reference, architecture, installer)
     return cloud_images.artifact(reference, archive, TOOLS[cloud])
 
 
