@@ -82,7 +82,7 @@ class ControlPlaneArgs(TypedDict):
     region: NotRequired[str]
     """Cloud region, such as eu-west-1. Default: the provider's region."""
     settings: NotRequired[dict[str, Any]]
-    """Other stack file settings, without the `kube-ha:` prefix (docs/settings.md). IDs, ARNs and tags may be Outputs.
+    """Other settings (docs/settings-reference.md), without the `kube-ha:` prefix. IDs, ARNs and tags may be Outputs.
     """
 
 

@@ -1,4 +1,4 @@
-"""The platforms on which kube-ha builds control planes. To add one, see docs/development.md."""
+"""The platforms on which kube-ha builds control planes. To add one, see docs/adding-a-cloud.md."""
 
 from collections.abc import Mapping
 from enum import StrEnum
