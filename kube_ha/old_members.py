@@ -65,7 +65,7 @@ def alias_attributes(cls: type, renames: Renames) -> None:
     for old, new in renames.items():
         setattr(cls, old, AttributeAlias(old, new))
     # The fields of a dataclass or a named tuple are also the keyword arguments of its constructor.
-    fields = getattr(cls, "__dataclass_fields__", None) or getattr(cls, "_fields", ())
+    fields = [*getattr(cls, "__dataclass_fields__", ()), *getattr(cls, "_fields", ())]
     constructor = "__new__" if issubclass(cls, tuple) else "__init__"
     if constructor in vars(cls) and (keywords := {old: new for old, new in renames.items() if new in fields}):
         alias_keywords(cls, constructor, keywords)

@@ -39,7 +39,7 @@ def connect(*, stack: Stack = DEFAULT_STACK, cluster: Cluster = "") -> int:
 def worker(*, zone: str, stack: Stack = DEFAULT_STACK, cluster: Cluster = "") -> int:
     """Print cloud-init user data that joins your own machine as a worker.
 
-    The join token in it is valid for one day.
+    The user data contains a join token. On a local stack, the token is valid for one day.
 
     Parameters
     ----------

@@ -8,7 +8,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Final
 
 from kube_ha.node.agent.base.files import write
-from kube_ha.node.agent.base.reader import ReadError
+from kube_ha.node.agent.base.kubectl import ReadError
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.health import component_metrics
 from kube_ha.node.agent.health.component_checks import PORTS
