@@ -85,7 +85,6 @@ def distributions() -> tuple[str, ...]:
 
 
 def missing_modules(release: str, root: Path = Path("/")) -> tuple[str, ...]:
-    """Return the required kernel modules that are not loaded, built in or installed."""
     configuration = kernel_configuration(release, root)
     indexes = [root / "lib/modules" / release / name for name in ("modules.dep", "modules.builtin")]
     listed = "".join(index.read_text() for index in indexes if index.exists())

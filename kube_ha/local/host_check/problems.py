@@ -105,9 +105,7 @@ def package_problems(facts: Facts) -> Iterator[Problem]:
 
 
 def setting_values(stack_file: str, key: str) -> list[str]:
-    """Return all scalar values of a key in a stack file. This uses a regular expression because no YAML library is
-    installed yet.
-    """
+    """Return all scalar values of a key in a stack file. No YAML library is installed yet, so this uses a regex."""
     text = re.sub(r"(^|\s)#.*", "", stack_file)
     return re.findall(rf"""(?<![\w-]){key}["']?[ \t]*:\s*["']?([\w.-]+)""", text)
 

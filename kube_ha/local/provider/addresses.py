@@ -61,14 +61,11 @@ class Addresses:
 
 
 def port(slot: Slot) -> str:
-    """Return the machine's bridge port, which is named after the last byte of the machine's address."""
     return f"port{int(slot.address) & 0xFF}"
 
 
 def host_interface(network: str) -> str:
-    """Return the host's interface to a network. The name is a hash because interface names are limited to 15
-    characters.
-    """
+    """Return the host's interface to a network. The name is a hash, because the limit is 15 characters."""
     return "kha-" + hashlib.sha256(network.encode()).hexdigest()[:10]
 
 

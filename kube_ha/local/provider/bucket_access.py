@@ -1,5 +1,6 @@
-"""Bucket permissions of a load balancer's agent: its boot files, and the objects that coordinate rolling updates
-(`node/agent/health/rolling.py`).
+"""Bucket permissions of a load balancer's agent.
+
+The agent may access its boot files and the objects that coordinate rolling updates (`node/agent/health/rolling.py`).
 """
 
 import re

@@ -24,7 +24,6 @@ class BucketClient:
         return list(json.loads(self._call("GET", f"{self._path}?prefix={quote(prefix, safe='')}")[0]))
 
     def get(self, key: str) -> tuple[bytes, str]:
-        """Return an object's content and ETag."""
         return self._call("GET", f"{self._path}/{quote(key)}")
 
     def put(self, key: str, content: bytes, headers: Mapping[str, str]) -> str:

@@ -16,13 +16,10 @@ RESERVED_HOSTS = frozenset({0, 1, 255})
 """Last address bytes that machines cannot use: network, router and broadcast."""
 
 WRITTEN_MB = 2 * 1024
-"""Free disk space required for a new volume. Its file grows as etcd writes, and reaches this size only near etcd's
-quota.
-"""
+"""Free disk space required for a new volume. Its file grows to this size only when etcd nears its quota."""
 
 
 def first_conflict(resource: Resource, existing: Sequence[Resource]) -> str | None:
-    """Return the first reason why a resource conflicts with the existing resources, or None."""
     others = [other for other in existing if other.id != resource.id]
     return next((f"{name}: {reason}" for name, reason in find_conflicts(resource, others)), None)
 
@@ -62,7 +59,6 @@ def dependents(resource: Resource, others: Iterable[Resource]) -> list[Resource]
 
 
 def new_memory_mb(groups: Iterable[Resource], existing: Iterable[Resource]) -> int:
-    """Return the memory needed by the machines of `groups` that are not running yet."""
     running = {(o.network, slot.machine) for o in existing for slot in slots_of(o)}
     return sum(
         group.spec.memory_mb

@@ -22,8 +22,9 @@ SOURCE: Final = PACKAGE.resolve().parent
 START_TIMEOUT: Final = 60.0
 """Seconds to wait for the supervisor to start. After a reboot, it must first recreate the machines' networks."""
 REQUEST_TIMEOUT: Final = 180.0
-"""Seconds to wait for a response. Deleting a group waits for its machines, and a PUT waits for the deletion of a
-resource with the same name.
+"""Seconds to wait for a response.
+
+Deleting a group waits for its machines, and a PUT waits for the deletion of a resource with the same name.
 """
 
 
@@ -40,7 +41,6 @@ class UnreachableError(Exception):
 
 
 def root() -> Path:
-    """Return the local cloud's directory: `$KUBE_HA_LOCAL_ROOT`, or `/var/lib/kube-ha/local` by default."""
     return Path(os.environ.get("KUBE_HA_LOCAL_ROOT") or "/var/lib/kube-ha/local")
 
 

@@ -28,9 +28,7 @@ class ConflictError(Exception):
 
 
 class Cloud:
-    """All resources of the local cloud. Thread-safe: records change under one lock, and slow work runs outside the
-    lock.
-    """
+    """All resources of the local cloud. Thread-safe: records change under one lock, and slow work runs outside it."""
 
     def __init__(self, root: Path) -> None:
         self.root = root
@@ -40,9 +38,7 @@ class Cloud:
         self._removing: set[str] = set()
 
     def adopt(self) -> None:
-        """Take over the resources in the saved state. Keep running machines, and recreate missing machines and
-        networks.
-        """
+        """Take over the saved state's resources: keep running machines, and recreate missing machines and networks."""
         for resource in reversed(self.state.removal_order()):
             self.hardware.adopt(resource.spec)
         for cut in self.state.cuts:
@@ -163,11 +159,6 @@ class Cloud:
     # -- machines and faults -------------------------------------------------------------------------------------
 
     def networks_of(self, stack: str) -> list[str]:
-        """Return the names of a stack's networks.
-
-        Raises:
-            MissingError: The stack has no network.
-        """
         with self.lock:
             names = [r.network for r in self.state.of_kind(Kind.NETWORK) if r.owner.stack == stack]
             stacks = sorted({r.owner.stack for r in self.state.resources.values()})
@@ -178,11 +169,6 @@ class Cloud:
         return names
 
     def keeper(self, stack: str, machine: str) -> Keeper:
-        """Return the keeper thread of a machine.
-
-        Raises:
-            MissingError: The stack has no such machine.
-        """
         for name in self.networks_of(stack):
             if keeper := self.hardware.keepers.get((name, machine)):
                 return keeper
@@ -272,11 +258,6 @@ class Cloud:
         raise MissingError(f"stack {stack!r} has no volume {volume!r}")
 
     def bucket(self, stack: str, name: str) -> Bucket:
-        """Return a stack's bucket.
-
-        Raises:
-            MissingError: The stack has no such bucket.
-        """
         networks = self.networks_of(stack)
         with self.lock:
             resources = self.state.of_kind(Kind.BUCKET)

@@ -33,7 +33,6 @@ class ControlApi:
         self._sources = source_fingerprint()
 
     def server(self, path: Path) -> Server:
-        """Return a server on a Unix socket that only root can open."""
         listener = socket.socket(socket.AF_UNIX)
         path.unlink(missing_ok=True)
         listener.bind(str(path))

@@ -29,9 +29,7 @@ class Disk:
         self.console = folder / "console.log"
 
     def prepare(self, image: Path, files: dict[str, str]) -> None:
-        """Recreate the disk from an image. `files` maps paths in the machine, without a leading slash, to their
-        contents.
-        """
+        """Recreate the disk from an image. `files` maps paths in the machine (no leading slash) to contents."""
         self.discard()
         for name in ("upper", "work", "root"):
             (self.folder / name).mkdir(parents=True)
@@ -46,9 +44,7 @@ class Disk:
         self.limit_console()
 
     def limit_console(self) -> None:
-        """Truncate the console log if it is too large. Writers use append mode, so they continue at the start of the
-        file.
-        """
+        """Truncate the console log if it is too large. Writers use append mode, so they continue at the start."""
         if self.console.exists() and self.console.stat().st_size > CONSOLE_LIMIT:
             os.truncate(self.console, 0)
 
@@ -63,7 +59,6 @@ class Disk:
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def last_lines(self, count: int) -> list[str]:
-        """Return the last non-empty lines of the console log, without ANSI codes."""
         if not self.console.exists():
             return []
         with self.console.open("rb") as file:
@@ -86,9 +81,7 @@ def seed_files(slot: Slot, instance: str, gateway: str, user_data: str) -> dict[
 
 
 def copy_container_store(template: Path, target: Path) -> None:
-    """Copy a container store with hard links, to save space. Databases get real copies because containerd writes to
-    them.
-    """
+    """Copy a container store with hard links. Databases get real copies, because containerd writes to them."""
     try:
         run("cp", "-a", "--link", str(template), str(target))
     except CommandError:

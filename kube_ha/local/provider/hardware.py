@@ -1,6 +1,4 @@
-"""Apply resource specs to the host: networks in the kernel, keeper threads for machines, and volumes and buckets on
-disk.
-"""
+"""Apply resource specs to the host: networks in the kernel, keeper threads for machines, volumes and buckets."""
 
 import shutil
 import threading
@@ -243,7 +241,6 @@ class Hardware:
     # -- cuts ----------------------------------------------------------------------------------------------------
 
     def cables(self, name: str, target: str) -> list[Cable]:
-        """Return the links of a zone or a machine. Raise `UnknownTargetError` if the target does not exist."""
         return cables(self.addresses(name), self.slots(name), target)
 
     def cut(self, cut: Cut) -> None:

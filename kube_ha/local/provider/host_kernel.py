@@ -15,8 +15,7 @@ from kube_ha.node.kubernetes.kernel import MODULES
 
 SETTINGS: Final = Path("/proc/sys")
 SAVED: Final = Path("/run/kube-ha/host-kernel.json")
-"""File with the host's original values. All local clouds share it, and a reboot resets both the file and the settings.
-"""
+"""File with the host's original values, shared by all local clouds. A reboot resets the file and the settings."""
 
 CHANGED_BY_KUBELET: Final = (
     "kernel/keys/root_maxbytes",

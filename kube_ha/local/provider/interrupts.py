@@ -28,7 +28,6 @@ class Interrupts:
             signal.signal(number, lambda signal_number, _: self._signals.put(signal_number))
 
     def wait(self, seconds: float) -> bool:
-        """Wait up to `seconds` for a signal, and return whether a signal arrived."""
         try:
             self._signals.get(timeout=seconds)
         except Empty:

@@ -26,7 +26,6 @@ POWERING_OFF = "powering off"
 QUICK_DEATH = 10.0
 """A machine that stops within this many seconds counts as a failed boot."""
 MAX_BACK_OFF = 30.0
-"""Maximum seconds between boot attempts."""
 BOOT_IDLE_SECONDS = 60.0
 """Seconds for which a booting machine that is not ready has idle CPU priority.
 
@@ -36,8 +35,10 @@ host the machine gets normal priority immediately, because a running but starved
 (docs/timeouts.md).
 """
 HEAL_IDLE_SECONDS = 2.0
-"""Seconds for which a machine keeps idle CPU priority after a network cut ends. Reopening its watches and catching up
-its etcd member take 2 s of CPU time, which would delay clients (docs/timeouts.md).
+"""Seconds for which a machine keeps idle CPU priority after a network cut ends.
+
+Reopening its watches and catching up its etcd member take 2 s of CPU time, which would delay clients
+(docs/timeouts.md).
 """
 WATCH_STARTED = 0.1
 """Seconds between checks for the start of cloud-init. After that, the keeper waits for events."""
@@ -164,7 +165,6 @@ class Keeper(threading.Thread):
         self.place.disk.remove()
 
     def run(self) -> None:
-        """Adopt or boot a machine, watch it and clean up after it, until `stop` is called."""
         while not self._stopping:
             try:
                 incarnation = self._adopt() or self._boot()

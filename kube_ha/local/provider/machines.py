@@ -26,8 +26,9 @@ NSPAWN_RUN = Path("/run/systemd/nspawn")
 INIT_TIMEOUT = 20.0
 """Seconds to wait for nspawn to start the machine's init. This takes 0.1 s on an idle host."""
 INIT_IDLE_SECONDS = 4.0
-"""Seconds after which a machine whose init has not started gets normal CPU priority. With idle priority, init would
-never start on a busy host.
+"""Seconds after which a machine whose init has not started gets normal CPU priority.
+
+With idle priority, init would never start on a busy host.
 """
 
 
@@ -147,7 +148,6 @@ def power_off(incarnation: Incarnation, seconds: float) -> None:
 
 
 def kill(incarnation: Incarnation) -> None:
-    """Kill a machine to simulate a power failure."""
     incarnation.init.send(signal.SIGKILL)
     if not incarnation.container.wait(10):
         incarnation.container.send(signal.SIGKILL)

@@ -3,7 +3,7 @@
 host ─ kha-… ─ router ┬ seg0 ─ wan ─ bridge (edge)
                       ├ seg1 ─ wan ─ bridge (first zone) ─ port21 ─ eth0 (a machine)
                       ├ …
-                      └ outside (outside.py)
+                      └ outside (egress.py)
 """
 
 import contextlib
@@ -119,7 +119,6 @@ def hardware_address(slot: Slot) -> str:
 
 
 def unplug(addresses: Addresses, machine: str) -> None:
-    """Remove a machine's namespace and its bridge port."""
     namespace = addresses.machine_namespace(machine)
     if netns.path(namespace).exists():
         # Delete the interface first. A dying process keeps the namespace alive, and the port would remain.

@@ -8,9 +8,7 @@ from kube_ha.local.provider.objects import Bucket, Condition
 from kube_ha.local.provider.web import AnyResponse, Download, HttpError, Request, Response, Route
 
 FindBucket = Callable[..., Bucket]
-"""Function that takes the request and the path parameters before `/objects`. It raises if the caller has no such
-bucket.
-"""
+"""Function that returns a bucket for a request and its path parameters, or raises if the caller has none."""
 Permit = Callable[[Request, Action, str], None]
 """Function that raises if the caller may not perform the action on a key or prefix."""
 
@@ -61,11 +59,6 @@ class ObjectApi:
 
 
 def parse_condition(headers: Mapping[str, str]) -> Condition:
-    """Parse the `If-None-Match` and `If-Match` headers.
-
-    Raises:
-        HttpError: The condition is not supported.
-    """
     absent, etag = headers.get("if-none-match"), headers.get("if-match")
     if absent not in (None, "*"):
         raise HttpError(400, f"unsupported If-None-Match: {absent}: expected *")

@@ -33,8 +33,6 @@ class RetainedError(Exception):
 
 
 class Entry(BaseModel):
-    """An object's metadata."""
-
     model_config = ConfigDict(frozen=True)
 
     key: str
@@ -51,8 +49,6 @@ class Entry(BaseModel):
 
 @dataclass(frozen=True)
 class Condition:
-    """Precondition of a write: the object must be absent, or must have the given ETag."""
-
     absent: bool = False
     etag: str | None = None
 

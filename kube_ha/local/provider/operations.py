@@ -1,4 +1,4 @@
-"""Implements the `kube-ha` commands that inspect local machines, inject faults and delete leftover resources."""
+"""The `kube-ha` commands that inspect local machines, inject faults and delete leftover resources."""
 
 import os
 import shutil

@@ -64,7 +64,6 @@ def backend_exists(backend: str) -> bool:
 
 
 def describe_owner(backend: str) -> str:
-    """Return a readable name for an owner: the clone's directory, the backend's directory or the backend's URL."""
     path = backend_directory(backend)
     return str(path.parent if path and path.name == ".state" else path or backend)
 

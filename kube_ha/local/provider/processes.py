@@ -10,8 +10,9 @@ from pathlib import Path
 from pydantic import BaseModel, ConfigDict
 
 POWER_OFF_SIGNAL = 38
-"""SIGRTMIN+4, which makes systemd as PID 1 shut down cleanly (systemd(1), SIGNALS). It is a number because this module
-is also imported on macOS, which has no SIGRTMIN.
+"""SIGRTMIN+4, which makes systemd as PID 1 shut down cleanly (systemd(1), SIGNALS).
+
+It is a number because this module is also imported on macOS, which has no SIGRTMIN.
 """
 
 
@@ -34,9 +35,7 @@ class Process(BaseModel):
                     signal.pidfd_send_signal(pidfd, number)
 
     def wait(self, seconds: float, wake: int | None = None) -> bool:
-        """Wait until the process exits, `wake` becomes readable or the time runs out. Return whether the process
-        exited.
-        """
+        """Wait until the process exits, `wake` is readable or the time runs out. Return whether it exited."""
         with self._pidfd() as pidfd:
             if pidfd is None:
                 return True
@@ -74,11 +73,6 @@ def stat(pid: int) -> list[str] | None:
 
 
 def process(pid: int) -> Process:
-    """Return the process that currently has this PID.
-
-    Raises:
-        ProcessLookupError: No process has this PID.
-    """
     fields = stat(pid)
     if fields is None:
         raise ProcessLookupError(f"no process {pid}")
@@ -93,7 +87,6 @@ def children(pid: int) -> list[int]:
 
 
 def descendants(pid: int) -> Iterator[int]:
-    """Yield the PIDs of all descendants. For a machine's init, these are all processes of the machine."""
     for child in children(pid):
         yield child
         yield from descendants(child)

@@ -31,7 +31,6 @@ def summary(verb: str, total: int, missing: Mapping[str, str]) -> str:
 def timeout_message(
     verb: str, seconds: float, missing: Mapping[str, str], consoles: Mapping[str, Sequence[str]], cpu_usage: float
 ) -> str:
-    """Return the timeout error, with each machine's status and console lines, and the CPU usage if it was high."""
     parts = [f"{len(missing)} machines are not {verb} after {seconds:.0f} s"]
     if cpu_usage >= HIGH_CPU_USAGE:
         parts.append(

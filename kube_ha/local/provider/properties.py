@@ -21,9 +21,7 @@ UNKNOWN: Final = Unknown()
 
 
 def to_python(value: struct_pb2.Value) -> Any:
-    """Convert a protobuf value, removing secret and output wrappers. Whole numbers become int, and unknown values
-    become UNKNOWN.
-    """
+    """Convert a protobuf value and unwrap secrets and outputs. Whole numbers become int, unknowns UNKNOWN."""
     kind = value.WhichOneof("kind")
     match kind:
         case "struct_value":
@@ -63,7 +61,6 @@ def has_unknown(value: Any) -> bool:
 
 
 def to_struct(properties: Mapping[str, Any], secrets: frozenset[str] = frozenset()) -> struct_pb2.Struct:
-    """Convert properties to protobuf, and mark the properties named in `secrets` as secret."""
     marked = {
         name: {SIGNATURE: SECRET, "value": value} if name in secrets else value for name, value in properties.items()
     }

@@ -71,9 +71,7 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
         return empty_pb2.Empty()
 
     def stop(self) -> None:
-        """Cancel running operations and wait briefly for them to finish or roll back. The supervisor deletes any
-        leftovers.
-        """
+        """Cancel running operations and wait briefly for them to end. The supervisor deletes any leftovers."""
         self._cancelled.set()
         with self._lock:
             self._lock.wait_for(lambda: not self._active_operations, timeout=4)

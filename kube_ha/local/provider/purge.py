@@ -81,7 +81,6 @@ def _remove_from_state(root: Path, stack: str) -> None:
 
 
 def wait_for_supervisor_exit(root: Path, seconds: float) -> bool:
-    """Wait for an idle supervisor to exit, and return whether it exited."""
     deadline = time.monotonic() + seconds
     while os.path.lexists(root / "supervisor.sock") and time.monotonic() < deadline:
         time.sleep(0.1)

@@ -73,9 +73,7 @@ class MachineGroupArgs:
     """Memory limit of each machine, in MiB."""
     slots: pulumi.Input[Sequence[SlotArgs]]
     rolling: pulumi.Input[bool] | None = None
-    """Whether the cloud replaces the machines one at a time after a template change. Use this for machines without an
-    agent.
-    """
+    """Whether the cloud replaces the machines one at a time after a template change. For machines without an agent."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -102,8 +100,6 @@ class BucketArgs:
 
 @dataclass(frozen=True, kw_only=True)
 class BucketObjectArgs:
-    """A file in a bucket."""
-
     bucket: pulumi.Input[str]
     key: pulumi.Input[str]
     source: pulumi.Input[str]
@@ -124,7 +120,6 @@ class ReadinessArgs:
 
 
 def properties(args: object) -> dict[str, object]:
-    """Convert an arguments dataclass to a dictionary, omitting None values."""
     values = {field.name: getattr(args, field.name) for field in fields(args)}  # type: ignore[arg-type]
     return {name: _plain(value) for name, value in values.items() if value is not None}
 
@@ -158,8 +153,6 @@ class LocalResource(pulumi.CustomResource):
 
 
 class Network(LocalResource):
-    """A local network. See `NetworkArgs`."""
-
     computed = ("gateway", "edge_cidr", "zone_cidrs")
 
     name: pulumi.Output[str]
@@ -176,8 +169,6 @@ class Network(LocalResource):
 
 
 class Volume(LocalResource):
-    """A local volume. See `VolumeArgs`."""
-
     computed = ("path",)
 
     name: pulumi.Output[str]
@@ -192,8 +183,6 @@ class Volume(LocalResource):
 
 
 class MachineGroup(LocalResource):
-    """A group of local machines. See `MachineGroupArgs`."""
-
     computed = ("template",)
 
     name: pulumi.Output[str]
@@ -211,8 +200,6 @@ class MachineGroup(LocalResource):
 
 
 class Secret(LocalResource):
-    """A local secret. See `SecretArgs`."""
-
     name: pulumi.Output[str]
     network: pulumi.Output[str]
     value: pulumi.Output[str]
@@ -223,8 +210,6 @@ class Secret(LocalResource):
 
 
 class Bucket(LocalResource):
-    """A local bucket. See `BucketArgs`."""
-
     computed = ("url",)
 
     name: pulumi.Output[str]
@@ -237,8 +222,6 @@ class Bucket(LocalResource):
 
 
 class BucketObject(LocalResource):
-    """An object in a local bucket. See `BucketObjectArgs`."""
-
     computed = ("url",)
 
     bucket: pulumi.Output[str]

@@ -59,12 +59,9 @@ class Kind(StrEnum):
 
 
 class Spec(BaseModel):
-    """Base class of specs: immutable, serialized in camelCase, and with unknown properties rejected."""
-
     model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, populate_by_name=True)
 
     def to_properties(self) -> dict[str, Any]:
-        """Return the properties as JSON values with camelCase keys, for the engine and the control API."""
         return self.model_dump(mode="json", by_alias=True, exclude_none=True)
 
 
@@ -100,8 +97,6 @@ class Slot(Spec):
 
 
 class MachineGroup(Spec):
-    """Machines with the same role, image and template. Each has `memory_mb` MiB of memory."""
-
     name: Name
     network: Name
     role: Name
@@ -110,9 +105,7 @@ class MachineGroup(Spec):
     memory_mb: int = Field(ge=16)
     slots: tuple[Slot, ...] = Field(min_length=1)
     rolling: bool | None = None
-    """Whether the cloud replaces the machines one at a time after a template change. If not, they request it
-    themselves.
-    """
+    """Whether the cloud replaces the machines in turn after a template change. Otherwise they request it."""
 
     @property
     def template(self) -> str:
@@ -162,11 +155,6 @@ SPECS: Final[dict[Kind, type[AnySpec]]] = {
 
 
 def parse(kind: Kind, properties: dict[str, Any]) -> AnySpec:
-    """Validate camelCase `properties` and return the spec.
-
-    Raises:
-        ValidationError: A property is invalid. The error lists all invalid properties.
-    """
     return TypeAdapter[AnySpec](SPECS[kind]).validate_python(properties)
 
 

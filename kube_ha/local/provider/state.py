@@ -47,13 +47,13 @@ class Resource(BaseModel):
     owner: Owner
     spec: AnySpec
     creator: Process | None = None
-    """The provider process that is creating the resource, until it confirms. If it dies first, the resource is deleted.
-    """
+    """The provider process that has yet to confirm the creation. If it dies first, the resource is deleted."""
     backend: str | None = None
     """Backend URL of the owning stack. None for resources created by older versions."""
     unseen_by: str | None = None
-    """Backend URL of the engine that requested the resource, until that engine shows that it recorded the resource. An
-    interrupted engine can lose a confirmed resource. If the same stack and backend request it again, the resource is
+    """Backend URL of the engine that requested the resource, until that engine shows that it recorded it.
+
+    An interrupted engine can lose a confirmed resource. If the same stack and backend request it again, the resource is
     reused.
     """
 
@@ -113,9 +113,7 @@ class State(BaseModel):
         return [resource for resource in self.resources.values() if resource.kind is kind]
 
     def removal_order(self) -> list[Resource]:
-        """Return all resources in a valid deletion order. Control planes come before workers, so that workers skip the
-        drain.
-        """
+        """Return all resources in deletion order. Control planes come first, so that workers skip the drain."""
         return sorted(
             self.resources.values(),
             key=lambda resource: (REMOVAL_ORDER.index(resource.kind), is_rolling(resource.spec)),

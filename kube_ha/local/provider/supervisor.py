@@ -21,13 +21,14 @@ from kube_ha.local.provider.interrupts import Interrupts
 from kube_ha.local.provider.state import State
 
 IDLE_EXIT_SECONDS = 3.0
-"""Seconds without any resource after which the supervisor exits."""
 TICK = 0.5
 LOCK_TIMEOUT = 10.0
 """Seconds to wait for a previous supervisor to exit."""
 INOTIFY_INSTANCES = 1024
-"""Minimum inotify instance limit. Each machine's systemd, containerd and kubelet use several instances, so the kernel's
-default of 128 is enough for only one cluster.
+"""Minimum inotify instance limit.
+
+Each machine's systemd, containerd and kubelet use several instances, so the kernel's default of 128 is enough for only
+one cluster.
 """
 INOTIFY_FILE = Path("/proc/sys/fs/inotify/max_user_instances")
 

@@ -54,11 +54,6 @@ def attach(file: Path, incarnation: Incarnation) -> str:
 
 
 def detach(file: Path) -> None:
-    """Detach a volume from its machine, which must have stopped.
-
-    Raises:
-        VolumeBusyError: The volume is still in use.
-    """
     deadline = time.monotonic() + DETACH_TIMEOUT
     while attached := devices(file):
         for device in attached:

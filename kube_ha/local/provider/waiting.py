@@ -19,7 +19,6 @@ BOOT_TIMEOUT = 120.0
 MAX_QUICK_DEATHS = 3
 """Number of consecutive failed boots after which the wait fails."""
 POLL = 0.25
-"""Seconds between status checks."""
 
 
 class CancelledError(Exception):

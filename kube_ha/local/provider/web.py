@@ -18,8 +18,6 @@ IDLE_TIMEOUT = 60.0
 
 
 class HttpError(Exception):
-    """An error that is sent to the client with an HTTP status."""
-
     def __init__(self, status: int, message: str) -> None:
         super().__init__(message)
         self.status = status
@@ -36,11 +34,6 @@ class Request:
     body: BufferedIOBase
 
     def json(self) -> Any:
-        """Parse the body as JSON.
-
-        Raises:
-            HttpError: The body is not valid JSON.
-        """
         try:
             return json.loads(self.body.read(self.length) or b"null")
         except ValueError as error:

@@ -34,11 +34,6 @@ class KeyWrapper:
         return nonce + AESGCM(self._key()).encrypt(nonce, content, None)
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """Decrypt the result of `wrap`.
-
-        Raises:
-            WrappingError: The data was encrypted with a different key, or is corrupt.
-        """
         try:
             return AESGCM(self._key()).decrypt(wrapped[:NONCE_BYTES], wrapped[NONCE_BYTES:], None)
         except (InvalidTag, ValueError):

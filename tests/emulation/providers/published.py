@@ -39,8 +39,6 @@ class Problem:
 
 @dataclass(frozen=True, kw_only=True)
 class Kind:
-    """A resource type that the mock provider can validate."""
-
     checked_against: str
     """Description of the API specification that is used, for the report of an emulated run."""
     check: Callable[[Properties], Iterable[Problem]]
@@ -56,23 +54,19 @@ class Kind:
     fixed: frozenset[str] = frozenset()
     """Immutable properties. Changing one of them replaces the resource."""
     needs: Callable[[Properties, Config], Iterable[str]] = lambda inputs, config: ()
-    """Function that returns the IDs of required resources that the inputs refer to by something other than a full ID.
-    """
+    """Function that returns the IDs of required resources that the inputs do not refer to by a full ID."""
     guarded: Callable[[Properties], str] = lambda state: ""
     """Function that returns why the resource cannot be deleted, or an empty string if it can."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Package:
-    """The resource types and functions that a mock provider supports."""
-
     name: str
     """Pulumi package name, such as `azure-native`."""
     version: str
     """SDK version to report. The SDK warns if the plugin is older."""
     kinds: Mapping[str, Kind]
     lookups: Mapping[str, Callable[[Properties, Config], Properties]] = field(default_factory=dict)
-    """Provider functions, by token."""
     auto_name: Callable[[str], str]
     """Function that generates a physical name from a logical resource name."""
     refers_to: Callable[[str], str | None]
@@ -172,5 +166,4 @@ class SpecMockProvider(Plugin):
 
 
 def user_properties(properties: Any) -> dict[str, Any]:
-    """Return a resource's properties without the SDK's internal `__` properties."""
     return {name: value for name, value in to_dict(properties).items() if name[:2] != "__"}

@@ -37,7 +37,7 @@ MANIFEST: Final = {
 
 
 class Application:
-    """Deploys the application and observes it as a cluster user would."""
+    """The test application, deployed on construction and observed as a cluster user would."""
 
     def __init__(self, cluster: Cluster, aws: Aws) -> None:
         self.cluster, self.kubectl, self.aws = cluster, cluster.kubectl, aws

@@ -107,8 +107,6 @@ def worker_skip_reason(topology: Topology, processors: int) -> str:
 
 
 class BootedLifecycle(Lifecycle):
-    """Lifecycle test that also checks the running machines between the Pulumi operations."""
-
     def __init__(
         self, engine: Engine, scene: SelfManagedAws, region: Region, topology: Topology, *, test_workers: bool
     ) -> None:
@@ -171,7 +169,6 @@ class BootedLifecycle(Lifecycle):
         )
 
     def check_nodes(self) -> Step:
-        """Wait until all Nodes are Ready, using the stack's admin kubeconfig."""
         started = time.monotonic()
         self.kubeconfig.write_text(self.engine.outputs()["kubeconfig"])
         boot_seconds = self.wait_for_nodes("all Nodes Ready", set())
@@ -342,7 +339,6 @@ class BootedLifecycle(Lifecycle):
         )
 
     def outdated(self) -> list[str]:
-        """Return the instances that do not use their group's current launch template version."""
         groups = self.aws("autoscaling", "describe_auto_scaling_groups")["AutoScalingGroups"]
         return [
             entry["InstanceId"]
@@ -365,7 +361,6 @@ def machine_step(title: str, started: float, summary: str) -> Step:
 
 
 def leftover_ids(aws: Aws) -> Iterator[str]:
-    """Yield the IDs of all instances, volumes and network interfaces that remain in the account."""
     for reservation in aws("ec2", "describe_instances")["Reservations"]:
         yield from (entry["InstanceId"] for entry in reservation["Instances"] if entry["State"]["Name"] != "terminated")
     yield from (entry["VolumeId"] for entry in aws("ec2", "describe_volumes")["Volumes"])

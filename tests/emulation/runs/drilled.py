@@ -1,4 +1,4 @@
-"""Runs and evaluates drills whose machines share the host's CPUs with the emulated cloud."""
+"""Run and evaluate drills whose machines share the host's CPUs with the emulated cloud."""
 
 import sys
 from collections.abc import Callable

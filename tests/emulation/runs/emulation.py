@@ -1,4 +1,4 @@
-"""Runs the AWS emulator as a child process for the duration of an emulated run."""
+"""Run the AWS emulator as a child process for the duration of an emulated run."""
 
 import subprocess
 import sys

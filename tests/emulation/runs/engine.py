@@ -1,4 +1,4 @@
-"""Runs Pulumi operations for an emulated run and reads their results from the event log."""
+"""Run Pulumi operations for an emulated run and read their results from the event log."""
 
 import json
 import time
@@ -21,7 +21,6 @@ class Operation:
     type: str
     name: str
     changed: tuple[str, ...] = ()
-    """Names of the changed properties."""
 
 
 @dataclass(frozen=True)
@@ -70,7 +69,6 @@ class Engine(cli.Engine):
 
 
 def operations(events: Path) -> list[Operation]:
-    """Return the operations in an event log, one for each resource."""
     if not events.exists():
         return []
     parsed = []

@@ -1,4 +1,4 @@
-"""Inspects the emulated AWS account after `up`. It uses the AWS API and does not rely on the Pulumi program."""
+"""Inspect the emulated AWS account after `up`. The checks use the AWS API, not the Pulumi program."""
 
 import json
 from collections.abc import Iterator
@@ -23,7 +23,7 @@ NARROWABLE: Final = (
 
 
 class Inspection:
-    """Checks all resources of a stack. The emulator must contain no other stack."""
+    """Checks of all resources of a stack. The emulator must contain no other stack."""
 
     def __init__(self, aws: Aws, topology: Topology, workers: int = 0) -> None:
         self.aws, self.topology, self.workers = aws, topology, workers

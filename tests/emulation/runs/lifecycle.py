@@ -19,7 +19,7 @@ class Step:
 
 
 class Lifecycle:
-    """Runs the steps in order and stops at the first failure."""
+    """A stack's lifecycle steps, which run in order until the first failure."""
 
     def __init__(self, engine: Engine, scene: Scene) -> None:
         self.engine, self.scene = engine, scene

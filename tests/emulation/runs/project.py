@@ -72,7 +72,6 @@ class Project:
 
 
 def cloud_stack_names() -> list[str]:
-    """Return the names of the stacks that can be emulated, which are all but the local ones."""
     files = (REPOSITORY / "stacks").glob("Pulumi.*.yaml")
     return sorted(path.name.split(".")[1] for path in files if read_stack_config(path).get("kube-ha:cloud") != "local")
 

@@ -21,8 +21,6 @@ NOT_ENFORCED: Final = (
 
 
 class PublishedScene:
-    """Base `Scene` for clouds without an emulator."""
-
     settings: Settings
     changes: Mapping[str, Any]
     kept: tuple[str, ...]

@@ -53,7 +53,6 @@ def render_steps(steps: Sequence[Step]) -> str:
 
 
 def render_diagram(resources: Sequence[Resource]) -> str:
-    """Render components as nested boxes, each with its resources counted by type."""
     children: dict[str, list[Resource]] = defaultdict(list)
     for resource in resources:
         children[resource.get("parent", "")].append(resource)

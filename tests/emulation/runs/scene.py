@@ -1,4 +1,4 @@
-"""Defines `Scene`, the interface that each platform implements for an emulated run."""
+"""`Scene`, the interface that each platform implements for an emulated run."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol

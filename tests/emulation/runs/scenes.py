@@ -1,4 +1,4 @@
-"""Selects the `Scene` for a stack. A cloud's SDK and emulator are imported only when a stack needs them."""
+"""Select the `Scene` for a stack. A cloud's SDK and emulator are imported only when a stack needs them."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -22,11 +22,6 @@ SCENES: Final = {
 
 @contextmanager
 def scene(project: Project, settings: Settings) -> Iterator[Scene]:
-    """Yield the emulated cloud for a stack.
-
-    Raises:
-        RefusedError: The stack's platform cannot be emulated.
-    """
     module = SCENES.get((settings.cloud, settings.control_plane))
     if module is None:
         raise RefusedError(

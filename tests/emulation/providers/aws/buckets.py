@@ -113,7 +113,6 @@ def create_object(aws: Aws, request: Request) -> Created:
 
 
 def body_parameters(source: Path) -> dict[str, Any]:
-    """Return the put_object parameters for a file: the content, or only the path if the file is large."""
     if source.stat().st_size > MAX_UPLOAD_BYTES:
         return {"Body": b"", "Metadata": {"file": str(source.resolve())}}
     return {"Body": source.read_bytes()}

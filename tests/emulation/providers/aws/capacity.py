@@ -1,4 +1,4 @@
-"""Waits for Auto Scaling group capacity and draining, as in the official AWS provider."""
+"""Wait for Auto Scaling group capacity and draining, as in the official AWS provider."""
 
 import re
 from collections.abc import Callable
@@ -14,7 +14,6 @@ UNITS: Final = {"h": 3600, "m": 60, "s": 1}
 
 
 def parse_duration(text: str) -> float:
-    """Parse a Go duration such as `15m`, `1h30m` or `0` into seconds."""
     if not re.fullmatch(r"0|(\d+(\.\d+)?[hms])+", text):
         raise ValueError(f"waitForCapacityTimeout: got {text!r}; accepted: a duration such as 15m, or 0 for no wait")
     return sum(float(number) * UNITS[unit] for number, unit in re.findall(r"([\d.]+)([hms])", text))

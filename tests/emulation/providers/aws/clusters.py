@@ -29,7 +29,6 @@ SERVICE: Final = "eks"
 
 
 def select_inputs(inputs: Properties, input_names: str) -> dict[str, Any]:
-    """Return the inputs named in a space-separated list, without converting their names. Skip unset inputs."""
     return {name: inputs[name] for name in input_names.split() if name in inputs}
 
 

@@ -1,4 +1,4 @@
-"""Builds each instance's metadata from the emulator's records."""
+"""Build each instance's metadata from the emulator's records."""
 
 import json
 import threading
@@ -103,7 +103,6 @@ class InstanceMetadata:
         return {"autoscaling/target-lifecycle-state": "Terminated" if is_terminating else "InService"}
 
     def _credentials(self, instance: Any) -> dict[str, str]:
-        """Return credentials for the instance profile's role, and renew them before they expire."""
         profile = instance.get("IamInstanceProfile")
         if not profile:
             return {}

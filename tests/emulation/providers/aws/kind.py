@@ -1,4 +1,4 @@
-"""Describes a resource type of the mock AWS provider: how to create, find, update and delete it with the AWS API."""
+"""A resource type of the mock AWS provider: how to create, find, update and delete it with the AWS API."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -64,7 +64,6 @@ def update_by_create(create: Create) -> Update:
 @dataclass(frozen=True, kw_only=True)
 class Kind:
     inputs: frozenset[str]
-    """Names of the supported input properties."""
     create: Create
     find: Find = no_op
     delete: Delete = no_op

@@ -1,4 +1,4 @@
-"""Emulates the EC2 instance metadata service, version 2 (IMDSv2): every read needs a token."""
+"""Emulate the EC2 instance metadata service, version 2 (IMDSv2): every read needs a token."""
 
 import secrets
 import socket

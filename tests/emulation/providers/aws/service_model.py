@@ -1,4 +1,4 @@
-"""Validates requests offline against the AWS service models: required parameters, types, lengths, enums and patterns.
+"""Validate requests offline against the AWS service models: required parameters, types, lengths, enums and patterns.
 
 boto3 does not check enums or patterns, and the emulator checks few of them. Both accept `gp9` as a volume type.
 """
@@ -33,7 +33,6 @@ def check(client: Any, operation: str, parameters: dict[str, Any]) -> None:
 
 
 def violations(shape: Any, value: Any, path: str) -> Iterator[str]:
-    """Yield a message for each part of a value that violates an enum or pattern of its shape."""
     match shape.type_name:
         case "structure" if isinstance(value, dict):
             for name, member in shape.members.items():

@@ -1,4 +1,4 @@
-"""Maps a pulumi-azure-native resource type to its create request and body model in the Azure SDK."""
+"""Map a pulumi-azure-native resource type to its create request and body model in the Azure SDK."""
 
 import inspect
 from collections.abc import Mapping

@@ -56,11 +56,6 @@ def kubeconfigs(name: str, host: str) -> dict[str, Any]:
 
 
 def virtual_network(args: Properties, config: Config) -> dict[str, Any]:
-    """Return an existing virtual network with its subnets.
-
-    Raises:
-        ValueError: The network does not exist.
-    """
     network = find_network_resource("VirtualNetwork", args["resourceGroupName"], args["virtualNetworkName"])
     subnets = [
         {"id": entry.identity, "name": entry.identity.rpartition("/")[2], **entry.state}
@@ -75,11 +70,6 @@ def route_table(args: Properties, config: Config) -> dict[str, Any]:
 
 
 def find_network_resource(kind: str, group: str, name: str) -> dict[str, Any]:
-    """Return an existing network resource by name.
-
-    Raises:
-        ValueError: The resource does not exist.
-    """
     id_suffix = f"/resourcegroups/{group}/providers/microsoft.network/{kind}s/{name}".lower()
     for entry in Ledger.from_environment().entries(f"azure-native:network:{kind}"):
         if entry.identity.lower().endswith(id_suffix):

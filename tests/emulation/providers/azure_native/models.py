@@ -1,4 +1,4 @@
-"""Reads Azure SDK models: property names, required and read-only properties, and allowed values."""
+"""Read Azure SDK models: property names, required and read-only properties, and allowed values."""
 
 import datetime
 import sys
@@ -13,8 +13,7 @@ from tests.emulation.providers.azure_native import shapes
 from tests.emulation.providers.azure_native.naming import spellings
 
 PROPERTIES_KEY: Final = "properties"
-"""Key of the object that holds a resource's own properties in the Azure API. pulumi-azure-native usually flattens it.
-"""
+"""Key that holds a resource's own properties in the Azure API. pulumi-azure-native usually flattens it."""
 
 
 @cache
@@ -115,7 +114,6 @@ def is_model(hint: Any) -> bool:
 
 
 def enum_values(hint: Any) -> tuple[str, ...]:
-    """Return the values of the enum in an annotation, or an empty tuple if it has no enum."""
     for argument in typing.get_args(hint):
         if isinstance(argument, type) and issubclass(argument, Enum):
             return tuple(str(member.value) for member in argument)
@@ -139,7 +137,6 @@ def shape_of_name(name: str, package: Any) -> shapes.Shape:
 
 
 def with_constraints(base: shapes.Shape, choices: tuple[str, ...], rules: dict[str, Any]) -> shapes.Shape:
-    """Add a Swagger model's enum values and validation rules to a shape."""
     match base:
         case shapes.Text():
             return shapes.Text(

@@ -1,4 +1,4 @@
-"""Converts Azure's property names to the names that pulumi-azure-native uses."""
+"""Convert Azure's property names to the names that pulumi-azure-native uses."""
 
 import re
 from typing import Final

@@ -28,7 +28,6 @@ def type_of(resource_id: str) -> str:
 
 
 def stable_uuid(*parts: str) -> str:
-    """Return a UUID that is always the same for the same parts, for use as an Entra ID object ID."""
     return str(uuid5(NAMESPACE_URL, "|".join(parts).lower()))
 
 
@@ -47,7 +46,6 @@ def user_assigned(resource_id: str) -> dict[str, Any]:
 
 
 def cluster(resource_id: str, inputs: Properties) -> dict[str, Any]:
-    """Return an AKS cluster's outputs. A private cluster has no public FQDN."""
     host = f"{inputs['dnsPrefix']}-{sha256(resource_id.encode()).hexdigest()[:8]}"
     region = inputs["location"]
     private = inputs.get("apiServerAccessProfile", {}).get("enablePrivateCluster")

@@ -1,4 +1,4 @@
-"""Validates a resource's properties against an Azure SDK model. The functions have no side effects."""
+"""Validate a resource's properties against an Azure SDK model. The functions have no side effects."""
 
 import re
 from collections.abc import Iterator, Mapping

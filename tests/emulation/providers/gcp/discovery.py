@@ -1,4 +1,4 @@
-"""Validates requests offline against the discovery documents in google-api-python-client.
+"""Validate requests offline against the discovery documents in google-api-python-client.
 
 The documents define required and read-only properties, enums, patterns, types and formats. Other rules that appear only
 in description text are not checked.
@@ -48,11 +48,6 @@ def document(name: str) -> Mapping[str, Any]:
 
 
 def method_definition(method: Method) -> Mapping[str, Any]:
-    """Return a method's definition from its discovery document.
-
-    Raises:
-        KeyError: The document does not have the method.
-    """
     *resources, name = method.name.split(".")
     node = document(method.document)
     for resource in resources:

@@ -1,4 +1,4 @@
-"""Builds resource types for the mock Google Cloud provider from an API request, an ID template and outputs."""
+"""Build resource types for the mock Google Cloud provider from an API request, an ID template and outputs."""
 
 import json
 from collections.abc import Callable, Mapping

@@ -41,11 +41,6 @@ def get_project(arguments: Properties, config: Config) -> dict[str, Any]:
 
 
 def get_subnetwork(arguments: Properties, config: Config) -> dict[str, Any]:
-    """Return an existing subnetwork.
-
-    Raises:
-        ValueError: The subnetwork does not exist.
-    """
     identity = "projects/{project}/regions/{region}/subnetworks/{name}".format_map(arguments)
     entry = Ledger.from_environment().find(identity, "gcp:compute/subnetwork:Subnetwork")
     if entry is None:

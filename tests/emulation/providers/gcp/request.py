@@ -1,4 +1,4 @@
-"""Converts a resource's properties, which use Terraform's names, to a Google Cloud API request."""
+"""Convert a resource's properties, which use Terraform's names, to a Google Cloud API request."""
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -39,15 +39,12 @@ class To:
 
 @dataclass(frozen=True, kw_only=True)
 class RequestMapping:
-    """Mapping from a resource type's properties to an API request."""
-
     method: Method
     parameters: Mapping[str, str] = field(default_factory=dict)
     """Template for each URL parameter, such as `projects/{project}/locations/{location}`."""
     mapping: Mapping[str, To] = field(default_factory=dict)
     """Destination of each property, by dotted path without list indexes."""
     provider_only: frozenset[str] = frozenset()
-    """Properties that only the provider uses. They are not sent to the API."""
     within: str = ""
     """Path of the resource in the request body. An empty string means the body itself."""
 

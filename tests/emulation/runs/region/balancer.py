@@ -1,4 +1,4 @@
-"""Emulates a Network Load Balancer with HAProxy, using the target group's health check settings.
+"""Emulate a Network Load Balancer with HAProxy, using the target group's health check settings.
 
 Targets are added and removed through HAProxy's runtime API. A new target must pass its health checks first.
 """

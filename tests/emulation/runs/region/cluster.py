@@ -1,4 +1,4 @@
-"""Observes the Kubernetes cluster in the emulated region, as an administrator inside the region would."""
+"""Observe the Kubernetes cluster in the emulated region, as an administrator inside the region would."""
 
 import http.client
 import json
@@ -26,7 +26,7 @@ UNINITIALIZED: Final = "node.cloudprovider.kubernetes.io/uninitialized"
 
 
 class Cluster:
-    """Queries the Kubernetes API and the machines' agents, which also respond before the API is up."""
+    """Client for the Kubernetes API and for the machines' agents, which respond even before the API is up."""
 
     def __init__(self, region: Region, kubectl: Kubectl) -> None:
         self.region, self.kubectl = region, kubectl

@@ -1,4 +1,4 @@
-"""Provides local substitutes for the machines' internet downloads: the EBS CSI driver, and nftables for workers."""
+"""Provide local substitutes for the machines' internet downloads: the EBS CSI driver, and nftables for workers."""
 
 import tarfile
 import time

@@ -1,4 +1,4 @@
-"""Lists the emulator's AWS resources that affect running machines."""
+"""List the emulator's AWS resources that affect running machines."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -33,7 +33,6 @@ class Instance:
     subnet: IPv4Network
     security_groups: tuple[str, ...]
     checks_source: bool
-    """Whether the source/destination check is enabled."""
     pods: tuple[IPv4Network, ...]
     """CIDR ranges that the VPC's route tables send to the instance."""
     volumes: tuple[Volume, ...]
@@ -54,8 +53,6 @@ class LoadBalancer:
 
 @dataclass(frozen=True)
 class NetworkResources:
-    """Resources that rarely change: security groups, prefix lists, load balancers and DNS names."""
-
     groups: Sequence[Mapping[str, Any]]
     """Security groups in the format of the EC2 API."""
     prefix_lists: Mapping[str, Sequence[str]]
@@ -92,7 +89,6 @@ def instances(aws: Aws) -> list[Instance]:
 
 
 def isolated_subnets(acls: Iterable[Mapping[str, Any]]) -> set[str]:
-    """Return the IDs of the subnets whose network ACL denies all traffic."""
     deny_all = (acl for acl in acls if all(entry["RuleAction"] == "deny" for entry in acl["Entries"]))
     return {association["SubnetId"] for acl in deny_all for association in acl["Associations"]}
 

@@ -28,8 +28,7 @@ PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 0.5, 2.0
 PAUSE_FACTOR: Final = 5
 """Ratio of the pause to the duration of the previous step. Listing many machines uses CPU that the machines need."""
 SHUTDOWN_SECONDS: Final = 30.0
-"""Time that a machine gets to shut down. EC2 allows minutes, but these machines leave the cluster before termination.
-"""
+"""Time that a machine gets to shut down. EC2 allows minutes, but these machines leave the cluster first."""
 
 NETWORK_REFRESH_SECONDS: Final = 10.0
 """Maximum delay before a changed security group rule or a new DNS name takes effect."""
@@ -95,11 +94,6 @@ class Region:
         return not self._closed.is_set()
 
     def check(self) -> None:
-        """Check that the reconcile loop and the services still run.
-
-        Raises:
-            RegionError: The loop or a service has stopped.
-        """
         if self._failure is not None:
             raise RegionError(f"the emulated region stopped: {self._failure}") from self._failure
         self.services.check()
@@ -133,7 +127,6 @@ class Region:
             duration = time.monotonic() - started
 
     def step(self) -> None:
-        """Reconcile the running machines and the network with the emulator's records once."""
         listed = {instance.id: instance for instance in listing.instances(self.aws)}
         for resource_id in set(self.machines) - set(listed):
             self._stop_machine(resource_id)
@@ -208,7 +201,6 @@ class Region:
         threading.Thread(target=downloads.provide, args=(machine, ebs.build(self.image / "root")), daemon=True).start()
 
     def _stop_machine(self, instance_id: str) -> None:
-        """Shut down a machine in the background."""
         machine = self.stopping[instance_id] = self.machines.pop(instance_id)
         threading.Thread(target=machine.power_off, args=(SHUTDOWN_SECONDS,), daemon=True).start()
 

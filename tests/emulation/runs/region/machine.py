@@ -71,18 +71,12 @@ class Machine:
         self.instance, self.disk, self.label = instance, disk, label
         self.started_at = time.monotonic()
         self.attached: dict[str, Attached] = {}
-        """Attached volumes by volume ID."""
         files = {"root/.aws/config": AWS_SETTINGS, CA_FILE: ca_certificate, "etc/netplan/90-default.yaml": NETPLAN}
         self.disk.prepare(image, files)
         self.disk.containerd.mkdir(exist_ok=True)
         self.boot()
 
     def boot(self) -> None:
-        """Start the machine.
-
-        Raises:
-            RegionError: The init process did not start.
-        """
         with self.disk.console.open("ab") as console:
             self.container = subprocess.Popen(
                 [*cgroup_prefix(self.label, MEMORY_MB), *self._nspawn()],

@@ -1,4 +1,4 @@
-"""Emulates a VPC's DNS resolver and DHCP service with dnsmasq."""
+"""Emulate a VPC's DNS resolver and DHCP service with dnsmasq."""
 
 from collections.abc import Iterable, Mapping
 from pathlib import Path
@@ -31,7 +31,6 @@ class Resolver:
         )
 
     def set_records(self, records: Mapping[str, Iterable[str]]) -> None:
-        """Replace all DNS records with the given addresses by name."""
         lines = "".join(f"{address} {name}\n" for name, addresses in sorted(records.items()) for address in addresses)
         if lines != self._hosts_text:
             self._hosts_text = lines

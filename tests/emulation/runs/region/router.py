@@ -17,7 +17,6 @@ DEVICE: Final = "ens5"
 
 class Router:
     def __init__(self, *service_addresses: str) -> None:
-        """Enable forwarding and add the addresses of the region's services."""
         run("sysctl", "-qw", "net.ipv4.ip_forward=1")
         ip(None, ["link set lo up", *(f"address add {address}/32 dev lo" for address in service_addresses)])
         self._routes: dict[str, str] = {}

@@ -1,4 +1,4 @@
-"""Renders security groups as nftables rules for the VPC router. The functions have no side effects.
+"""Render security groups as nftables rules for the VPC router. The functions have no side effects.
 
 A packet needs an egress rule at its source and an ingress rule at its destination. Replies always pass. As in AWS,
 traffic to the DNS resolver, DHCP and the metadata service is not filtered.
@@ -114,7 +114,6 @@ def traffic(permission: Permission) -> str:
 
 
 def source_check_rules(instances: Iterable[Instance]) -> Iterator[str]:
-    """Yield the rules for EC2's source/destination check, for the instances that have it enabled."""
     for instance in instances:
         if instance.checks_source:
             own_addresses = f"{{ {', '.join(instance.addresses)} }}"

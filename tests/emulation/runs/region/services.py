@@ -1,4 +1,4 @@
-"""Supervises the system programs that the emulated region needs, such as dnsmasq and HAProxy."""
+"""Supervise the system programs that the emulated region needs, such as dnsmasq and HAProxy."""
 
 import contextlib
 import subprocess
@@ -29,11 +29,6 @@ class Services:
             process.wait()
 
     def check(self) -> None:
-        """Check that all services still run.
-
-        Raises:
-            RegionError: A service has exited.
-        """
         for name, process in self._running.items():
             if process.poll() is not None:
                 last_lines = "\n".join(self.log(name).read_text(errors="replace").splitlines()[-10:])

@@ -1,4 +1,4 @@
-"""Runs workers in the emulated region in both ways that docs/workers.md describes.
+"""Run workers in the emulated region in both ways that docs/workers.md describes.
 
 A worker either belongs to a group of the stack, or starts from the cloud-init and command that `kube-ha worker` prints.
 """

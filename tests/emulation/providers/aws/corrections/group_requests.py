@@ -14,11 +14,6 @@ from tests.emulation.providers.aws.corrections.patching import add_method, repla
 
 
 def find_managed_instance(request: Any) -> tuple[Any, Any]:
-    """Return the group and the lifecycle record of the instance in a request.
-
-    Raises:
-        ValidationError: The instance is not in a group.
-    """
     instance_id = request._get_param("InstanceId")
     for state in request.autoscaling_backend.describe_auto_scaling_instances([instance_id]):
         return state.auto_scaling_group, state

@@ -83,7 +83,6 @@ def reconcile_all() -> None:
 
 
 def start_reconciler() -> None:
-    """Reconcile all groups in a background thread until the process exits."""
 
     def loop() -> None:
         while True:

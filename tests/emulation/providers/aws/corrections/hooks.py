@@ -48,7 +48,6 @@ def begin_termination(group: Any, state: Any) -> None:
 
 
 def advance_termination(group: Any, state: Any) -> None:
-    """Advance a terminating instance as far as draining and its hooks allow."""
     departure, now = state.departure, time.monotonic()
     if now < departure.drained:
         return

@@ -22,7 +22,6 @@ def start_instance_refresh(self: Any) -> Any:
 
 
 def surge_capacity(group: Any, serving: Sequence[Any]) -> int:
-    """Return 1 while a refresh has outdated instances to replace, and 0 otherwise."""
     return int(getattr(group, "refreshes", False) and bool(outdated(group, serving)))
 
 

@@ -1,4 +1,4 @@
-"""Launches a group's instances from the template version that the group specifies, spread across its zones."""
+"""Launch a group's instances from the template version that the group specifies, spread across its zones."""
 
 import re
 from collections import Counter
@@ -95,7 +95,6 @@ def profile_of(group: Any, reference: Any) -> Any:
 
 
 def emptiest_subnet(group: Any) -> str:
-    """Return the group's subnet with the fewest active instances. The first subnet wins a tie."""
     counts = Counter(
         state.instance.subnet_id for state in group.instance_states if state.lifecycle_state in ACTIVE_STATES
     )

@@ -1,4 +1,4 @@
-"""Links the emulator's instance records to machines that really run.
+"""Link the emulator's instance records to machines that really run.
 
 The process that boots the machines regularly posts their full state to `/moto-api/machines` as `application/json`:
 
@@ -81,7 +81,6 @@ def has_running_machine(instance: Any) -> bool:
 
 
 def finish_terminations() -> None:
-    """Terminate the instances in `shutting-down` whose machines have stopped."""
     for account in list(ec2_backends.values()):
         for backend in list(account.values()):
             for instance in backend.all_instances():

@@ -22,7 +22,6 @@ def replace_method(owner: type, *, is_property: bool = False) -> Callable[[Metho
 
 
 def add_method(owner: type) -> Callable[[Method], Method]:
-    """Add the decorated function to `owner` as a new method."""
 
     def decorate(method: Method) -> Method:
         name = method.__name__

@@ -44,7 +44,6 @@ def deregister(group: Any, instance: str) -> float:
 
 
 def target_groups_of(group: Any) -> list[Any]:
-    """Return an Auto Scaling group's target groups, except any that were already deleted."""
     by_arn = group.autoscaling_backend.elbv2_backend.target_groups
     return [by_arn[arn] for arn in group.target_group_arns if arn in by_arn]
 
