@@ -61,11 +61,6 @@ def create_context(log: Log, paths: Paths) -> Context:
 
 
 def read_document(path: Path) -> Machine:
-    """Read the machine document.
-
-    Raises:
-        SystemExit: The file is missing or invalid.
-    """
     try:
         return Machine.model_validate_json(path.read_bytes())
     except OSError as error:

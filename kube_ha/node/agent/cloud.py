@@ -45,8 +45,6 @@ class Instance:
 
 @dataclass(frozen=True)
 class StoredObject:
-    """An entry in a bucket listing."""
-
     key: str
     size: int
     etag: str

@@ -82,9 +82,7 @@ class Context:
     booted: bool = False
     """Whether all steps have completed once. Until then, an unhealthy component may still be starting."""
     write_rejection: str | None = None
-    """Reason why the API servers reject writes, such as a user's webhook. None if writes succeed or the state is
-    unknown.
-    """
+    """Reason why the API servers reject writes, such as a user's webhook. None if no rejection is known."""
     probe_failure: str | None = None
     """Failure message of the user's probe. If set, load balancers skip this node even if its API server is ready."""
     replacement_reason: str | None = None
@@ -112,9 +110,7 @@ class Step:
         raise NotImplementedError
 
     def tick(self, context: Context) -> str | None:
-        """Return a description of the current problem, or None if healthy. This runs every two seconds and must be
-        cheap.
-        """
+        """Return the current problem, or None if healthy. This runs every two seconds and must be cheap."""
         return None
 
     def leave(self, context: Context) -> None:

@@ -116,11 +116,11 @@ class Writer:
             self._bytes -= len(self._pending.popleft().event)
 
     def _upload(self) -> None:
-        context, packing = self._context, SegmentWriter()
+        context, segment_writer = self._context, SegmentWriter()
         epoch = time.time() + self._clock_offset - time.monotonic()
         for pending in self._pending:
-            packing.add(pending.event, pending.revision, epoch + pending.at)
-        segment, content = packing.finish()
+            segment_writer.add(pending.event, pending.revision, epoch + pending.at)
+        segment, content = segment_writer.finish()
         plan = context.machine.snapshots
         # A conflict means that these revisions are already stored, by an earlier attempt or by another writer.
         with suppress(ConflictError):

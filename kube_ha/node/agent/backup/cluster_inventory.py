@@ -65,7 +65,6 @@ def without_volatile_fields(obj: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def network(kubectl: Kubectl, machine: Machine) -> dict[str, Any]:
-    """Return the CNI configuration that the agent renders for each Node."""
     ranges = {nodes.name(node): nodes.pod_cidr(node) for node in kubectl.items("nodes")}
     return {
         "plugin": {

@@ -132,7 +132,6 @@ def write(kubectl: Kubectl, plan: Revival) -> Iterator[str]:
 
 
 def run_in_batches(kubectl: Kubectl, verb: str, objects: Sequence[Object]) -> Iterator[str]:
-    """Run `kubectl <verb>` on the objects in batches, and yield the error lines."""
     for begin in range(0, len(objects), OBJECTS_PER_COMMAND):
         try:
             kubectl(

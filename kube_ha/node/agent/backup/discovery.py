@@ -31,7 +31,6 @@ def all_definitions(kubectl: Kubectl) -> Iterator[Object]:
 
 
 def without_schemas(definition: Object) -> Object:
-    """Return a CRD's names and versions, without its large schemas."""
     versions = [without(version, "schema") for version in definition["spec"]["versions"]]
     return {"metadata": {"name": definition["metadata"]["name"]}, "spec": {**definition["spec"], "versions": versions}}
 

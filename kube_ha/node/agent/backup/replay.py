@@ -38,9 +38,7 @@ LEASE_SECONDS: Final = 3600
 renews its other leases.
 """
 RENEWAL_SECONDS: Final = 3.0
-"""Lease renewal interval, because an expiry during the replay would add a revision. The shortest Kubernetes TTL is 10
-s.
-"""
+"""Renewal interval. A lease that expired during the replay would add a revision. Kubernetes' shortest TTL is 10 s."""
 
 STOP_SECONDS: Final = 60.0
 START_SECONDS: Final = 60.0
@@ -96,15 +94,12 @@ def replay(
 
 
 class Replayer:
-    """A client that replays recorded writes into an etcd server."""
-
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
         self.revision, self._leases = self._state()
         self._renewed = time.monotonic()
 
     def write(self, revision: int, changes: Sequence[Change]) -> None:
-        """Write the changes of one revision as a single transaction."""
         if revision != self.revision + 1:
             raise ReplayError(
                 f"revision {self.revision + 1} is missing: the change log jumps from {self.revision} to {revision}"

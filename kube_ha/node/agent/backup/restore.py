@@ -41,8 +41,6 @@ STOP_TIMEOUT_SECONDS: Final = 20.0
 
 
 class Orders:
-    """A cached view of the restore order in the object store."""
-
     def __init__(self) -> None:
         self._order: RestoreOrder | None = None
         self._read = float("-inf")
@@ -86,9 +84,7 @@ class MemberRestore:
             context.log("etcd", f"cancelled the restore to generation {order.generation}: {reason}")
 
     def finish(self, context: Context, etcdctl: Etcdctl, generation: int) -> None:
-        """Mark the restore as finished once etcd has quorum on data of `generation`, so that control plane nodes
-        resume.
-        """
+        """Mark the restore as finished once etcd has quorum on `generation`. Control plane nodes then resume."""
         order = self.orders.current(context)
         if order is None or order.finished or order.generation != generation:
             return
@@ -156,9 +152,7 @@ class Restore(Step):
         return f"generation {generation}: {progress.stage()}"
 
     def _resume(self, context: Context, generation: int) -> None:
-        """Start a stopped control plane. Restart a control plane that missed the restore because the store was
-        unreachable.
-        """
+        """Start a stopped control plane, or restart one that missed the restore while the store was unreachable."""
         marker = context.paths.state / "restored-generation"
         served = int(marker.read_text()) if marker.is_file() else 0
         if not _manifests_disabled(context) and served >= generation:

@@ -33,7 +33,6 @@ from kube_ha.node.kubernetes.certificates import parse_ca
 
 ROUND_SECONDS: Final = 10.0
 SCHEDULE_CHECK_SECONDS: Final = 600.0
-"""Interval between checks of whether a restore test is due."""
 
 DRILL_SECONDS: Final = 86400.0
 FIRST_SECONDS: Final = 3600.0
@@ -143,7 +142,6 @@ def check_etcd_version(context: Context, metadata: Metadata) -> None:
 
 
 def compare_with_live(context: Context, name: str, metadata: Metadata) -> Comparison:
-    """Download, verify and restore a snapshot, then compare it with the live cluster."""
     with downloaded_snapshot(context, name, metadata) as path:
         contents = inspect(context.paths.binaries / "etcdutl", path)
         with open_snapshot(control_plane_inputs(context), path, path.parent) as restored:
@@ -192,7 +190,6 @@ def last_proof(context: Context, catalogue: Catalogue) -> Proof | None:
 
 
 def publish(context: Context, proof: Proof) -> None:
-    """Export a test result as metrics, and add a warning if the test failed."""
     context.metrics.set("restore_drill_proven", proof.proven)
     context.metrics.set("restore_drill_timestamp_seconds", proof.time)
     context.metrics.set("restore_drill_seconds", proof.seconds)

@@ -35,7 +35,6 @@ class TookTooLongError(Exception):
 
 
 def timeout_for_size(size: float, minimum: float = BASE_TIMEOUT_SECONDS) -> float:
-    """Return the timeout in seconds for reading or writing `size` bytes."""
     return minimum + size / MIN_BYTES_PER_SECOND
 
 
@@ -84,11 +83,6 @@ def append_checksum(path: Path) -> None:
 
 
 def verify_checksum(path: Path) -> str:
-    """Verify etcd's appended checksum and return the SHA-256 of the whole file.
-
-    Raises:
-        DamagedError: The file is truncated or modified.
-    """
     size = path.stat().st_size
     if size <= DIGEST_BYTES:
         raise DamagedError(f"{path.name} is too small to be a snapshot ({size} bytes)")

@@ -35,8 +35,6 @@ class Objects(Protocol):
 
 
 class Uploads(Objects, Protocol):
-    """The object store methods needed to upload snapshots."""
-
     def put(
         self, key: str, content: bytes, *, if_absent: bool = False, if_match: str | None = None,
         retain_until: float | None = None,
@@ -112,11 +110,6 @@ class SnapshotStore:
 
 
 def add(cloud: Uploads, keys: SnapshotKeys, metadata: Metadata, snapshot: Snapshot, path: Path) -> None:
-    """Upload a verified snapshot.
-
-    Raises:
-        BrokenSnapshotError: The stored size differs from the uploaded size.
-    """
     retain_until = metadata.retain_until or None
     key = keys.database(snapshot.name)
     cloud.upload(key, str(path), retain_until=retain_until)

@@ -21,7 +21,6 @@ DATA_FACTOR: Final = 3
 
 
 def tools(context: Context) -> Tools:
-    """Return this machine's etcd binaries, set to run at the lowest priority."""
     return Tools(context.paths.binaries / "etcd", context.paths.binaries / "etcdutl", EXPENDABLE)
 
 

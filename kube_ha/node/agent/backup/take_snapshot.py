@@ -108,7 +108,6 @@ def _meta_pages(database: Path) -> bytes:
 
 
 def verify_and_upload(context: Context, lock: ClusterLock, path: Path, reason: Reason) -> Snapshot:
-    """Verify a snapshot and upload it. Raises the same errors as `take`."""
     snapshot_store, plan = store(context), context.machine.snapshots
     contents = inspect(context.paths.binaries / "etcdutl", path)
     lock.confirm()
@@ -174,11 +173,6 @@ def generation(context: Context) -> int:
 
 @contextmanager
 def scratch_directory(context: Context, size: float) -> Iterator[Path]:
-    """Yield a temporary directory with room for `size` bytes.
-
-    Raises:
-        StepError: The disk has less free space than `size` plus `RESERVE_BYTES`.
-    """
     base = context.paths.state / "snapshots"
     base.mkdir(parents=True, exist_ok=True)
     free = shutil.disk_usage(base).free

@@ -87,7 +87,6 @@ def restore(etcdutl: Path, snapshot: Path, data: Path, prefix: Sequence[str] = L
 
 
 def write_credentials(kit: ControlPlaneInputs, folder: Path) -> None:
-    """Write the certificates and the authorization policy for both servers and their clients to `folder`."""
     for name, issuer, request in (
         ("etcd", kit.etcd_ca, Request(USER, addresses=(HOST,), server=True, client=True)),
         ("api", kit.kubernetes_ca, Request(USER, addresses=(HOST,), server=True)),
@@ -112,9 +111,7 @@ def read_only_policy() -> dict[str, object]:
 
 
 def etcd_command(kit: ControlPlaneInputs, folder: Path, client: int, peer: int) -> list[str]:
-    """Return the command for a single-member etcd. It skips fsync, so that it does not slow down the live member's
-    disk.
-    """
+    """Return the command for a single-member etcd. It skips fsync to keep the live member's disk fast."""
     ca, certificate, key = folder / "etcd-ca.crt", folder / "etcd.crt", folder / "etcd.key"
     return [
         str(kit.etcd),
@@ -172,16 +169,15 @@ def kubeconfig(folder: Path, port: int) -> Mapping[str, object]:
 
 @contextmanager
 def process(name: str, command: list[str], folder: Path) -> Iterator[subprocess.Popen[bytes]]:
-    """Run a process until the context exits, with its output in a log file in `folder`."""
     with (folder / f"{name}.log").open("wb") as log:
-        started = subprocess.Popen(
+        child = subprocess.Popen(
             [*EXPENDABLE, *command], stdout=log, stderr=log, cwd=folder, env={**os.environ, "GOMAXPROCS": "1"}
         )
     try:
-        yield started
+        yield child
     finally:
-        started.kill()
-        started.wait()
+        child.kill()
+        child.wait()
 
 
 def wait_until_ready(

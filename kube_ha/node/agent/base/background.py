@@ -24,7 +24,6 @@ class Background:
         self._thread = threading.Thread(target=self._forever, name=subject, daemon=True)
 
     def start(self) -> None:
-        """Start the thread, unless it has already been started."""
         if not self._thread.ident:
             self._thread.start()
 

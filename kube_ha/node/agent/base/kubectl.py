@@ -95,7 +95,6 @@ class Kubectl:
         return json.loads(text) if text.strip() else None
 
     def items(self, *arguments: str) -> list[dict[str, Any]]:
-        """Return the items of a kubectl list."""
         return list((self.get(*arguments) or {}).get("items") or ())
 
     def paged(self, path: str, limit: int) -> Iterator[dict[str, Any]]:

@@ -14,7 +14,6 @@ class Log:
         self._last: dict[str, str] = {}
 
     def __call__(self, subject: str, event: str) -> None:
-        """Write `subject: event` on one line, replacing line breaks with spaces."""
         line = f"kube-ha {subject}: {' '.join(event.split())}\n"
         sys.stdout.write(line)
         sys.stdout.flush()

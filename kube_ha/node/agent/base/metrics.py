@@ -23,7 +23,6 @@ class Metrics:
             self._values[key] = self._values.get(key, 0) + 1
 
     def render(self) -> str:
-        """Return all metrics, sorted, in the text exposition format."""
         with self._lock:
             values = sorted(self._values.items())
         lines = []

@@ -1,4 +1,4 @@
-"""Reads metrics from another machine's agent. The response is a few kilobytes, compared with 200 for etcd's metrics."""
+"""Reads another agent's metrics. The response is a few kB, compared with 200 kB for etcd's metrics."""
 
 import urllib.request
 from http.client import HTTPException

@@ -9,7 +9,6 @@ Result = TypeVar("Result")
 
 
 def parallel_map(function: Callable[[Argument], Result], arguments: Sequence[Argument]) -> list[Result]:
-    """Call `function` on all arguments in parallel and return the results in order."""
     with ThreadPoolExecutor(len(arguments) or 1) as pool:
         return list(pool.map(function, arguments))
 

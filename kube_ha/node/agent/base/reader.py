@@ -1,4 +1,4 @@
-"""Released names. New code uses `kube_ha.node.agent.base.kubectl`."""
+"""Aliases kept for compatibility. New code uses `kube_ha.node.agent.base.kubectl`."""
 
 from kube_ha.node.agent.base import kubectl
 from kube_ha.node.agent.base.kubectl import METADATA, TABLE, ReadError, load_admin_certificate

@@ -30,7 +30,6 @@ def serve(context: Context, kind: RequestKind, request: Request, work: Callable[
 
 
 def respond(context: Context, kind: RequestKind, response: Response) -> None:
-    """Store the response and delete the request."""
     keys = SnapshotKeys(context.machine.uid)
     context.cloud.put(keys.response(kind), response.encode())
     context.cloud.delete(keys.request(kind))

@@ -36,8 +36,6 @@ _SECONDS: Final = 2.0
 
 @dataclass(frozen=True)
 class Connection:
-    """An established TCP connection."""
-
     identity: bytes
     """The kernel's socket ID: addresses, ports and a unique cookie."""
     silent_seconds: float
@@ -61,25 +59,16 @@ class Connection:
 
 
 def established(port: int) -> list[Connection]:
-    """Return the outgoing IPv4 connections to a remote `port`.
-
-    Raises:
-        OSError: The kernel query failed.
-    """
+    """Return the outgoing IPv4 connections to a remote `port`."""
     return _list_connections(0, port)
 
 
 def accepted(port: int) -> list[Connection]:
-    """Return the incoming IPv4 connections to a local `port`.
-
-    Raises:
-        OSError: The kernel query failed.
-    """
+    """Return the incoming IPv4 connections to a local `port`."""
     return _list_connections(port, 0)
 
 
 def streams(connections: Iterable[Connection]) -> dict[bytes, Stream]:
-    """Return the send statistics of each connection, by socket ID."""
     return {conn.identity: Stream(conn.peer, conn.sent_segments, conn.round_trip_seconds) for conn in connections}
 
 
@@ -109,11 +98,7 @@ def destroy_all(find: Callable[[], Iterable[Connection]]) -> int | None:
 
 
 def parse_connection(body: bytes) -> Connection:
-    """Parse a `struct inet_diag_msg` that is followed by a `struct tcp_info`.
-
-    Raises:
-        ValueError: The message has no `tcp_info` attribute.
-    """
+    """Parse a `struct inet_diag_msg` that is followed by a `struct tcp_info`."""
     identity = _MESSAGE.unpack_from(body)[4]
     offset = _MESSAGE.size
     while offset + _ATTRIBUTE.size <= len(body):

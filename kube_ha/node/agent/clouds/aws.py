@@ -370,7 +370,6 @@ class Aws(Objects):
 
 
 def version(template: Any) -> str:
-    """Return a launch template's ID and version as one comparable string."""
     return f"{template['LaunchTemplateId']}:{template['Version']}"
 
 

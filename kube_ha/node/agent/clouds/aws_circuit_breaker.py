@@ -19,8 +19,6 @@ class UnresponsiveServiceError(BotoCoreError):  # type: ignore[misc]
 
 
 class CircuitBreaker:
-    """The circuit breaker for one boto3 client."""
-
     def __init__(self) -> None:
         self._since: float | None = None
 

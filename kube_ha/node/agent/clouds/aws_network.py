@@ -32,11 +32,7 @@ def commands(device: str, address: str, subnet: str) -> list[list[str]]:
 
 
 def device_of(mac: str, interfaces: Path = Path("/sys/class/net")) -> str:
-    """Return the name of the interface with this MAC address.
-
-    Raises:
-        CloudError: No interface has the address.
-    """
+    """Return the name of the interface with this MAC address."""
     for interface in sorted(interfaces.iterdir()):
         address = interface / "address"
         if address.is_file() and address.read_text().strip() == mac:
@@ -45,7 +41,6 @@ def device_of(mac: str, interfaces: Path = Path("/sys/class/net")) -> str:
 
 
 def run(command: Sequence[str]) -> None:
-    """Run a command. Raises `CloudError` if it fails."""
     result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=10)
     if result.returncode != 0:
         raise CloudError(f"{' '.join(command)}: {result.stderr.strip()}")

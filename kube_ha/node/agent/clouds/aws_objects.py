@@ -12,9 +12,7 @@ WRITTEN_ONCE: Final = ("/snapshot.db", "/metadata.json")
 
 
 class Objects:
-    """An S3 bucket. `s3` returns a boto3 client, and `transfers` returns a client with a longer timeout for large
-    files.
-    """
+    """An S3 bucket. `s3` and `transfers` return boto3 clients. The second has a longer timeout, for large files."""
 
     def __init__(self, bucket: str, s3: Callable[[], Any], transfers: Callable[[], Any]) -> None:
         self._bucket, self._s3, self._transfers = bucket, s3, transfers

@@ -15,7 +15,6 @@ class PodRoutes:
         self._filters = filters({f"tag:{key}": value for key, value in tags.items()})
 
     def set_route(self, cidr: str, interface: str) -> None:
-        """Route `cidr` to a network interface in every table."""
         # EC2 drops pod traffic unless the source/destination check is disabled.
         self._ec2.modify_network_interface_attribute(NetworkInterfaceId=interface, SourceDestCheck={"Value": False})
         for table in self._tables():

@@ -29,11 +29,11 @@ def claim(objects: Objects, folder: str, instance: str, living: Collection[str],
     """
     names = [f"{role}-{number}" for number in range(1, count + 1)]
     holders = {name: holder(objects, f"{folder}{name}") for name in names}
-    for name, (held_by, _) in holders.items():
-        if held_by == instance:
+    for name, (holder_id, _) in holders.items():
+        if holder_id == instance:
             return name
-    for name, (held_by, etag) in holders.items():
-        if held_by in living:
+    for name, (holder_id, etag) in holders.items():
+        if holder_id in living:
             continue
         content = json.dumps({"instance": instance}).encode()
         try:

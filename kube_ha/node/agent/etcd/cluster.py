@@ -108,7 +108,6 @@ class EtcdCluster:
         )
 
     def start(self, data: Data, static: Static, initial_cluster: str, *, existing: bool) -> None:
-        """Write the configuration and the unit, start etcd, and wait for its write-ahead log."""
         path = self.folders.path(data)
         has_log = self.folders.has_log(data)
         if not has_log:

@@ -68,7 +68,6 @@ def was_downgraded_too_early(context: Context, output: str) -> bool:
 
 
 def client(context: Context, *, own: bool) -> tuple[Etcdctl, list[str]]:
-    """Return an etcdctl client and the members' endpoints. `own` includes the local member."""
     selected = [member for member in context.machine.etcd.members if own or member.name != context.machine.name]
     etcdctl = client_of(context.paths.binaries, Files(context.paths.etcd_configuration))
     return etcdctl, [client_url(member.address) for member in selected]

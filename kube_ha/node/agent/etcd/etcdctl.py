@@ -59,8 +59,6 @@ class AlarmKind(IntEnum):
 
 @dataclass(frozen=True)
 class Alarm:
-    """An alarm for a member, raised by that member or by the leader."""
-
     member_id: int
     """ID of the affected member, or 0 if the leader cannot identify it."""
     kind: AlarmKind
@@ -86,7 +84,6 @@ class Etcdctl:
         return tuple(_member(entry) for entry in response["members"])
 
     def add_learner(self, endpoints: Sequence[str], name: str, peer_url: str) -> tuple[int, MemberList]:
-        """Add a learner, and return its ID and the new member list."""
         response = self._json(endpoints, "member", "add", name, "--learner", f"--peer-urls={peer_url}")
         members = tuple(_member(entry) for entry in response["members"])
         return response["member"]["ID"], MemberList(response["header"]["cluster_id"], members)

@@ -43,7 +43,6 @@ def _alive(host: str) -> bool:
 
 
 def main(binary: str, folder: str) -> None:
-    """Run as the etcd unit's ExecStop command."""
     files = Path(folder)
     endpoint = json.loads((files / "etcd.json").read_text())["advertise-client-urls"]
     etcdctl = Etcdctl(Path(binary), files / "client-ca.crt", files / "client.crt", files / "client.key")

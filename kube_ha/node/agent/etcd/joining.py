@@ -375,8 +375,8 @@ class Joining:
 
     def _may_serve(self, order: RestoreOrder) -> bool:
         """Return whether enough members have restored the snapshot for the new generation to have a quorum."""
-        marked = [restored_by(self.store, self.uid, order, name) is not None for name in order.members]
-        return sum(marked) > len(marked) // 2
+        has_restored = [restored_by(self.store, self.uid, order, name) is not None for name in order.members]
+        return sum(has_restored) > len(has_restored) // 2
 
     def _record(self) -> Record | Unreadable | None:
         try:

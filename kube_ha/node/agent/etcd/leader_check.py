@@ -150,7 +150,6 @@ class Watch:
 
 
 def listen(watch: Watch, server: socket.socket) -> None:
-    """Serve agent checks in a background thread."""
     threading.Thread(target=_serve_checks, args=(watch, server), name="leader-check listener", daemon=True).start()
 
 

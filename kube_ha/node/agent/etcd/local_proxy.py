@@ -1,4 +1,4 @@
-"""Configures and runs the local etcd proxy (HAProxy) on a control plane node."""
+"""Configures and runs the local etcd proxy (HAProxy), which forwards 127.0.0.1:2379 to the healthy etcd members."""
 
 from pathlib import Path
 
@@ -11,8 +11,6 @@ from kube_ha.node.etcd import local_proxy
 
 
 class LocalEtcdProxy(Step):
-    """The step that forwards 127.0.0.1:2379 to the healthy etcd members."""
-
     name = "passthrough"
 
     def applies(self, machine: Machine) -> bool:

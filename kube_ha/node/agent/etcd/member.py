@@ -38,8 +38,6 @@ REVIEW_SECONDS: Final = 30.0
 
 
 class Etcd(Step):
-    """The step that joins, starts, promotes, repairs, defragments and restores the local member."""
-
     name = "etcd"
 
     def __init__(self) -> None:
@@ -191,13 +189,11 @@ def cluster(context: Context) -> EtcdCluster:
 
 
 def stack(context: Context) -> Mapping[str, str] | None:
-    """Return the stack's desired members for `Joining.stack`. Raises `CloudError`."""
     addresses = size.members(context.cloud)
     return None if addresses is None else {name: peer_url(address) for name, address in addresses.items()}
 
 
 def joining(context: Context, consent: Callable[[RestoreOrder], None] = lambda order: None) -> Joining:
-    """Return the join procedure for this machine's member. See `Joining.consent` for `consent`."""
     machine = context.machine
     return Joining(
         uid=machine.uid,

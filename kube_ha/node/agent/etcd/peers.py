@@ -70,5 +70,4 @@ def _close(context: Context, find: Callable[[], Iterable[sock_diag.Connection]])
 
 
 def is_stalled(conn: sock_diag.Connection, seconds: float) -> bool:
-    """Return whether a connection that etcd reads from has received no data for `seconds`."""
     return conn.silent_seconds >= seconds and conn.sent_bytes <= MAX_REQUEST_BYTES

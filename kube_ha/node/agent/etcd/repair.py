@@ -42,7 +42,6 @@ CORRUPTION_PATTERN: Final = re.compile(
 
 
 def find_corruption_error(output: str) -> str | None:
-    """Return the last log line that reports corrupt data, or None."""
     return next(
         (line.strip()[-200:] for line in reversed(output.splitlines()) if CORRUPTION_PATTERN.search(line)), None
     )

@@ -15,8 +15,6 @@ from kube_ha.node.etcd.record import Keys, State
 
 
 class Resizing:
-    """The resize logic that runs on each remaining member."""
-
     def __init__(self) -> None:
         self._settled: Mapping[str, str] | None = None
         """The stack's members when etcd and the cluster record last matched them."""

@@ -126,6 +126,5 @@ def fetch_member_metrics(member: Peer, *, packed: bool = False) -> MetricsSample
 
 
 def fetch_all_metrics(members: Iterable[Peer]) -> dict[str, MetricsSample]:
-    """Return the metrics of the members that respond, by name."""
     samples = {member.name: fetch_member_metrics(member, packed=True) for member in members}
     return {name: sample for name, sample in samples.items() if sample is not None}

@@ -64,7 +64,6 @@ class SlowLink(Step):
 
 
 def create_monitor(context: Context) -> Background:
-    """Return the monitor for this machine: of its own member, or of its link to an external member."""
     if context.machine.carries_member:
         return Background(context, CAUSE.name, Watch(context).once, ROUND_SECONDS)
     return Background(context, CAUSE.name, member_link.Watch(context).once, member_link.ROUND_SECONDS)
@@ -110,5 +109,4 @@ class Watch:
 
 
 def has_fast_link(other: Peer) -> bool:
-    """Return whether another member's agent reports that its link is not slow."""
     return gauge(other.address, CAUSE.gauge) == 0

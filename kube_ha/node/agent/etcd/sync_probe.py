@@ -14,7 +14,6 @@ BLOCK: Final = bytes(4096)
 
 
 def sync_seconds(volume: Path) -> float:
-    """Return the duration of one sync. Raises `OSError` if the volume is not writable."""
     file = os.open(volume / FILE, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         os.pwrite(file, BLOCK, 0)

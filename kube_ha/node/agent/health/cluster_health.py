@@ -21,8 +21,7 @@ FAILURE_THRESHOLD: Final = 2
 """Number of consecutive failed checks before a warning. A pod is briefly missing while it is replaced."""
 
 HANDSHAKES: Final = 4
-"""Connection attempts before the `kubernetes` Service counts as unreachable. One attempt may reach a dead API server.
-"""
+"""Connection attempts before the `kubernetes` Service counts as down. One attempt may reach a dead API server."""
 
 SYSTEM: Final = "namespaces/kube-system"
 DNS, PROXY, APIS = SUBJECTS = ("dns", "kube-proxy", "aggregated-apis")

@@ -99,7 +99,6 @@ class Healing(Step):
 
     @staticmethod
     def _cancel_replacement(context: Context) -> None:
-        """Cancel a pending replacement request, because the machine has recovered."""
         context.warnings.pop("replacement", None)
         if context.replacement_reason is not None:
             context.replacement_reason = None
@@ -107,14 +106,12 @@ class Healing(Step):
 
 
 def etcd_has_quorum(context: Context) -> bool:
-    """Return whether any etcd member reports a healthy quorum."""
     return any(
         responds_ok(metrics_url(member.address, "/health"), timeout=2) for member in context.machine.etcd.members
     )
 
 
 def restart(context: Context, part: Part) -> None:
-    """Restart a component through systemd, or stop it so that the kubelet restarts it."""
     context.metrics.count("remedies_total", {"part": part})
     if (unit := UNITS.get(part)) is not None:
         context.services.restart(unit, wait=False)
@@ -146,7 +143,6 @@ def replacement_blocker(context: Context) -> str | None:
 
 
 def check_disks(context: Context) -> None:
-    """Warn if a disk is nearly full. No data is deleted."""
     full = []
     for path in (context.paths.root, context.paths.etcd_volume):
         if path.is_dir():

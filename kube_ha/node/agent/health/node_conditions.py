@@ -40,7 +40,6 @@ class NodeConditions:
         self._published_at = 0.0
 
     def queue_event(self, context: Context, reason: str, message: str) -> None:
-        """Queue an Event, to be written with the next update of the conditions."""
         context.log("healing", message)
         self._events.append(node_event(context.machine.name, reason, message, datetime.now(UTC)))
 

@@ -19,7 +19,6 @@ from kube_ha.node.boot.machine import Machine
 from kube_ha.node.health import PROBE
 
 ARTIFACT: Final = "probe"
-"""Name of the artifact that contains the script."""
 ENVIRONMENT: Final = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8"}
 MAX_FILE_BYTES: Final = 1024**2
 """File size limit in bytes for the script, including its output, so that it cannot fill the disk."""

@@ -88,7 +88,6 @@ class Rolling:
             context.log.changed("rolling", str(error))
 
     def _reason(self) -> str | None:
-        """Return the reason to replace this machine, or None."""
         instance = self._context.instance
         return TEMPLATE_CHANGED if instance.template != instance.desired_template else self._context.replacement_reason
 
@@ -111,7 +110,6 @@ class Rolling:
         self._registered_at = time.monotonic()
 
     def _release(self) -> None:
-        """Release the lock that the previous instance took for its replacement."""
         lock = self._context.lock
         current, _ = lock.read()
         if current is not None and current.holder == self._context.machine.name and current.purpose == PURPOSE:
@@ -252,12 +250,10 @@ class Rolling:
         return [entry for entry in registrations if entry["machine"] not in removed]
 
     def _members(self) -> list[str] | None:
-        """Return the member names in the cluster record, or None if there is no record."""
         record, _ = read_record(self._context.cloud, self._context.machine.uid)
         return None if record is None else sorted(record.members)
 
     def _is_removed(self) -> bool:
-        """Return whether this machine runs an etcd member that was removed from the stack."""
         machine, stack = self._context.machine, size.read(self._context.cloud)
         return stack is not None and machine.carries_member and stack.is_removed(machine.name)
 

@@ -115,7 +115,6 @@ def flags(program: str, proc: Path) -> dict[str, str] | None:
 
 
 def files(root: Path) -> Iterator[tuple[str, dict[str, str]]]:
-    """Yield each file's path with its owner and mode, and with its SHA-256 if it is a certificate."""
     for path in (path for pattern in AUDITED_PATHS for path in root.glob(pattern)):
         # The file may be replaced during the scan.
         with suppress(FileNotFoundError):
@@ -129,7 +128,6 @@ def files(root: Path) -> Iterator[tuple[str, dict[str, str]]]:
 
 
 def name_or_unknown(owner: Callable[[], str]) -> str:
-    """Return a user or group name, or "?" if the ID has no name on this machine."""
     try:
         return owner()
     except KeyError:
@@ -137,7 +135,6 @@ def name_or_unknown(owner: Callable[[], str]) -> str:
 
 
 def read(path: Path) -> dict[str, Any]:
-    """Return the content of a JSON file, or an empty dict if it does not exist."""
     try:
         content: dict[str, Any] = json.loads(path.read_text())
     except FileNotFoundError:

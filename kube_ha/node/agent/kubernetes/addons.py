@@ -1,6 +1,4 @@
-"""The `addons` step: once the API server responds, set up this machine's Node, its pod network and the cluster's
-add-ons.
-"""
+"""The `addons` step: once the API server responds, set up this machine's Node, its pod network and the add-ons."""
 
 import hashlib
 import json
@@ -143,7 +141,6 @@ class Addons(Step):
         return check_node_ready(context, own_node)
 
     def _install(self, context: Context, kubectl: Kubectl) -> None:
-        """Install the add-ons under a lock, unless they are up to date."""
         token = secret(context, "bootstrap-token", "token")["token"]
         expected_fingerprint = fingerprint(context, token)
         if not should_install(context, kubectl, expected_fingerprint):
@@ -216,7 +213,6 @@ def should_install(context: Context, kubectl: Kubectl, expected_fingerprint: str
 
 
 def install(context: Context, kubectl: Kubectl, token: str, expected_fingerprint: str) -> None:
-    """Run kubeadm's upload and add-on phases, apply kube-ha's objects, then write the marker ConfigMap."""
     # The file contains the bootstrap token, so it is kept in memory and deleted afterwards.
     configuration = context.paths.run / "kubeadm-with-token.yaml"
     write(configuration, kubeadm.render(context.machine, host.detect(context.paths.root), token).encode())
@@ -272,13 +268,11 @@ def register(context: Context) -> str:
 def reregister(context: Context, kubectl: Kubectl) -> str:
     """Delete the previous machine's Node and make the kubelet register again. Return a log message."""
     kubectl("delete", "node", context.machine.name, "--wait=false")
-    # The kubelet registers only at startup.
     context.services.restart(kubelet.UNIT, wait=False)
     return "this machine's Node belonged to the previous machine; deleted the Node and restarted the kubelet"
 
 
 def wait_until_ready(kubectl: Kubectl, name: str) -> None:
-    """Wait until the Node is Ready, or raise `NotYetError`."""
     deadline = time.monotonic() + NODE_SECONDS
     while True:
         node = kubectl.get("node", name)
@@ -306,7 +300,6 @@ def check_node_ready(context: Context, node: nodes.Node) -> str | None:
 
 
 def join_pod_network(context: Context, node: nodes.Node) -> None:
-    """Configure the pod network and its route once the Node has a pod CIDR."""
     if context.machine.kubernetes.pod_network and (cidr := nodes.pod_cidr(node)) is not None:
         configure(context, cidr)
 

@@ -8,9 +8,7 @@ from kube_ha.node.health import API_PORT
 
 
 def not_ready(address: str, authority: Path) -> str | None:
-    """Return the reason why the API server is not ready, or None. `authority` is the path of the Kubernetes CA
-    certificate.
-    """
+    """Return the reason why the API server is not ready, or None. `authority` is the Kubernetes CA certificate."""
     if not authority.is_file():
         return "the CA certificate does not exist yet"
     connection = http.client.HTTPSConnection(

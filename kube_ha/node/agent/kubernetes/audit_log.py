@@ -44,7 +44,6 @@ class AuditLog(Step):
         self.ship(context)
 
     def ship(self, context: Context) -> None:
-        """Upload new log lines, and delete uploaded logs that are older than `audit.MAX_AGE_DAYS`."""
         now, keys = time.time(), Keys(context.machine.uid)
         offsets_file = context.paths.state / "audit-log.json"
         sent: dict[str, int] = json.loads(offsets_file.read_text()) if offsets_file.is_file() else {}

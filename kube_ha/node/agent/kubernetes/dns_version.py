@@ -1,6 +1,4 @@
-"""CoreDNS handling for a Kubernetes downgrade. An older kubeadm refuses to replace a CoreDNS version that it does not
-know.
-"""
+"""CoreDNS handling for a Kubernetes downgrade. kubeadm refuses to replace a CoreDNS version it does not know."""
 
 import json
 from pathlib import Path
@@ -31,9 +29,7 @@ def prepare_downgrade(context: Context, kubectl: Kubectl, configuration: Path) -
 
 
 def is_older(kubeadm_image: str, deployment: dict[str, Any]) -> bool:
-    """Return whether the image is older than the Deployment's image. Return False for a custom tag that is not a
-    version.
-    """
+    """Return whether the image is older than the Deployment's. Return False if a tag is not a version."""
     running = deployment["spec"]["template"]["spec"]["containers"][0]["image"]
     try:
         return parse_version(tag(kubeadm_image)) < parse_version(tag(running))
@@ -42,5 +38,4 @@ def is_older(kubeadm_image: str, deployment: dict[str, Any]) -> bool:
 
 
 def tag(image: str) -> str:
-    """Return an image's tag, such as v1.14.2 for registry.k8s.io/coredns/coredns:v1.14.2."""
     return image.partition("@")[0].rpartition(":")[2]

@@ -22,9 +22,7 @@ from kube_ha.node.kubernetes import cloud_controller
 from kube_ha.node.remedies import Part
 
 ELECTED_COMPONENTS: Final = (Part.CONTROLLER_MANAGER, Part.SCHEDULER, cloud_controller.NAME)
-"""Components that use leader election, which are also the lease names. Not every platform has a cloud controller
-manager.
-"""
+"""Components with leader election, each named like its lease. Some platforms have no cloud controller manager."""
 
 GROUP: Final = "coordination.k8s.io"
 NAMESPACE: Final = "kube-system"
@@ -44,8 +42,6 @@ takes up to 24 s, and a container that crashed repeatedly, as during an API outa
 
 
 class Leaders(PeriodicStep):
-    """Step that runs on every control plane node and prefers the local API server."""
-
     name = "leaders"
     pause_seconds = LOOK_SECONDS
 

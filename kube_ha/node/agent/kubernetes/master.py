@@ -44,7 +44,6 @@ class Blackhole:
         self._due = -math.inf
 
     def ensure(self, context: Context) -> None:
-        """Create the route, unless an earlier attempt succeeded or failed recently."""
         if time.monotonic() < self._due:
             return
         try:
@@ -118,7 +117,6 @@ def restart_running(context: Context) -> None:
 
 
 def start_containerd(context: Context, host_info: Host) -> None:
-    """Configure and start containerd. Restart it if its configuration changed."""
     kubernetes = context.machine.kubernetes
     files = {
         containerd.CONFIGURATION: containerd.render(host_info, images=images.bundled_images(context)),

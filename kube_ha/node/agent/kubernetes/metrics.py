@@ -16,9 +16,7 @@ START: Final = timedelta(seconds=60)
 
 
 def changes(kubectl: Kubectl, machine: Machine) -> Changes:
-    """Return the objects to apply and delete. kube-ha's metrics-server is deleted if it is disabled or the user has
-    their own.
-    """
+    """Return the objects to apply and delete. Delete metrics-server if it is disabled or the user has their own."""
     api_service = kubectl.get("apiservice", metrics_server.API)
     is_managed = api_service is None or metrics_server.is_managed(api_service)
     if is_managed and machine.kubernetes.metrics_server:
@@ -27,9 +25,7 @@ def changes(kubectl: Kubectl, machine: Machine) -> Changes:
 
 
 def reconcile(machine: Machine, kubectl: Kubectl) -> str | None:
-    """Recreate a deleted metrics-server, and register its APIService once it is available. Return a log message or
-    None.
-    """
+    """Recreate a deleted metrics-server, and register its APIService when available. Return a log message or None."""
     if not machine.kubernetes.metrics_server:
         return None
     api_service = kubectl.read(API_SERVICE)

@@ -59,12 +59,10 @@ def ready(node: Node) -> bool:
 
 
 def why_not_ready(node: Node) -> str:
-    """Return the message of the Node's Ready condition."""
     return str(_condition(node).get("message", "the kubelet has not reported its status"))
 
 
 def lacks_network(node: Node) -> bool:
-    """Return whether the kubelet is waiting for a network plugin."""
     return "NetworkPluginNotReady" in why_not_ready(node)
 
 
@@ -93,7 +91,7 @@ def _silent_seconds(node: Node, now: datetime) -> float:
 
 
 def unready_seconds(node: Node, now: datetime) -> float:
-    """Return how long the Node has been NotReady, or 0 if it has never reported."""
+    """Return how long the Node has been NotReady, or 0 if it is Ready or has never reported."""
     condition = _condition(node)
     if not condition or ready(node):
         return 0

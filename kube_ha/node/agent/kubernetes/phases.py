@@ -33,9 +33,7 @@ class KubeadmError(Exception):
 
 
 def files(context: Context, host: Host) -> Mapping[str, str]:
-    """Return the content, by path, of all files that kubeadm and the API server read, except certificates and their
-    keys.
-    """
+    """Return the files that kubeadm and the API server read, by path. Certificates and their keys are excluded."""
     machine = context.machine
     path, patch = kubeadm.VERIFYING_KUBELETS
     return {
@@ -49,9 +47,7 @@ def files(context: Context, host: Host) -> Mapping[str, str]:
 
 
 def fingerprint(context: Context, contents: Mapping[str, str]) -> str:
-    """Return a hash of the phases' inputs: configuration and CAs. Encryption keys are excluded, as only the API server
-    reads them.
-    """
+    """Return a hash of the configuration and the CAs. Omit the encryption keys, which only the API server reads."""
     contents = {path: content for path, content in contents.items() if path != kubeadm.ENCRYPTION_FILE}
     pki = context.paths.root / PKI
     cas = {name: (pki / name).read_text() for name in ("ca.crt", "front-proxy-ca.crt", "etcd/ca.crt", "sa.pub")}
@@ -105,13 +101,11 @@ def trust_every_generation(context: Context) -> None:
 
 
 def kubeadm_init(context: Context, phase: Iterable[str], configuration: Path | None = None) -> None:
-    """Run `kubeadm init phase`, by default with this machine's configuration file."""
     path = configuration or context.paths.root / kubeadm.CONFIGURATION.lstrip("/")
     run_kubeadm(context, "init", "phase", *phase, f"--config={path}")
 
 
 def run_kubeadm(context: Context, *arguments: str) -> str:
-    """Run kubeadm and return its stdout. Raise `KubeadmError` with its stderr on failure."""
     return _run(context, "kubeadm", *arguments)
 
 

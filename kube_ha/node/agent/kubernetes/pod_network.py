@@ -11,7 +11,6 @@ from kube_ha.node.kubernetes import cni
 
 
 def configure(context: Context, node_cidr: str) -> None:
-    """Write the CNI configuration for `node_cidr` and route that range to this machine."""
     pod_cidr = context.machine.kubernetes.pod_cidr
     conflist = context.paths.root / cni.CONFIGURATION.lstrip("/")
     existed = conflist.is_file()

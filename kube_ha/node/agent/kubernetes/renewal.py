@@ -19,8 +19,6 @@ EXIT_TIMEOUT_SECONDS: Final = 2.0
 
 
 class Renewal:
-    """Certificate renewal that is called on every tick and checks once an hour."""
-
     def __init__(self) -> None:
         self._checked = time.monotonic()
         self._restarted = 0.0
@@ -48,8 +46,7 @@ class Renewal:
 
     @staticmethod
     def _rotate_kubelet(context: Context) -> None:
-        # After this phase the kubelet renews its own certificate. The phase restarts the kubelet, so it does not run at
-        # boot.
+        # This phase lets the kubelet renew its own certificate. It restarts the kubelet, so it does not run at boot.
         configuration = context.paths.root / "etc/kubernetes/kubelet.conf"
         rotated = context.paths.root / "var/lib/kubelet/pki/kubelet-client-current.pem"
         if rotated.exists() and rotated.name not in configuration.read_text():

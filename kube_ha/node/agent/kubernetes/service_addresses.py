@@ -1,5 +1,4 @@
-"""The `service-addresses` step: expose LoadBalancer Services on the workers' addresses on platforms without load
-balancers.
+"""The `service-addresses` step: expose LoadBalancer Services on worker addresses if the platform has no load balancer.
 
 kube-proxy on each node serves the addresses in a Service's status. Two Services cannot share a port: the older Service
 gets the port, and the other stays `<pending>`.
@@ -19,9 +18,7 @@ from kube_ha.node.boot.machine import Machine
 Service = Mapping[str, Any]
 
 ADDRESSES_ANNOTATION: Final = "kube-ha/addresses"
-"""Annotation with the addresses that this step last wrote. Other addresses belong to another controller, such as
-MetalLB.
-"""
+"""Annotation with the addresses that this step last wrote. Others belong to another controller, such as MetalLB."""
 RESERVED_PORTS: Final = frozenset({("TCP", port) for port in (22, 10249, 10250, 10256)})
 """Ports that the worker itself uses for SSH, kube-proxy and the kubelet."""
 

@@ -23,7 +23,6 @@ class StopError(Exception):
 
 
 def processes(component: str, proc: Path = Path("/proc")) -> list[int]:
-    """Return the process IDs of a component, normally one."""
     return [int(folder.name) for folder in proc.iterdir() if folder.name.isdigit() and _program(folder) == component]
 
 
@@ -47,12 +46,10 @@ def stop_pods(proc: Path = Path("/proc")) -> None:
 
 
 def pod_processes(proc: Path = Path("/proc")) -> list[int]:
-    """Return the IDs of all processes in the kubelet's pod cgroups."""
     return [int(folder.name) for folder in proc.iterdir() if folder.name.isdigit() and b"/kubepods" in _cgroup(folder)]
 
 
 def wait_for_exit(component: str, seconds: float) -> None:
-    """Wait until the component has exited, or raise `StopError` after `seconds`."""
     deadline = time.monotonic() + seconds
     while processes(component):
         if time.monotonic() > deadline:

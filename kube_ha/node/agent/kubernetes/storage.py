@@ -43,13 +43,11 @@ def offered(machine: Machine) -> list[Document]:
 
 
 def is_installed(kubectl: Kubectl, objects: Iterable[Document]) -> bool:
-    """Return whether the provisioner's Deployment exists."""
     names = [obj["metadata"]["name"] for obj in objects if obj["kind"] == "Deployment"]
     return kubectl.get("deployments", *names, "--namespace=kube-system") is not None
 
 
 def is_in_use(provisioner: str, classes: Iterable[Mapping[str, Any]], volumes: Iterable[Mapping[str, Any]]) -> bool:
-    """Return whether any volume or user-defined StorageClass uses the provisioner."""
     return any(obj["provisioner"] == provisioner for obj in classes) or any(
         provisioner == (obj["spec"].get("csi") or obj["metadata"].get("annotations", {})).get(key)
         for obj in volumes

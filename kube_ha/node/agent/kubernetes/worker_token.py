@@ -57,7 +57,6 @@ def renew(secret_store: SecretWriter, kubectl: Kubectl, now: datetime) -> bool:
 
 
 def stored_token(secret_store: SecretWriter) -> str | None:
-    """Return the token in the secret store, or None if there is none yet."""
     try:
         return secret_store.secret(SECRET).decode()
     except NotFoundError:
@@ -65,5 +64,4 @@ def stored_token(secret_store: SecretWriter) -> str | None:
 
 
 def token_secret(kubectl: Kubectl, token: str) -> dict[str, object] | None:
-    """Return the token's Secret, or None if the API server does not have it."""
     return kubectl.get("secret", bootstrap_token.name(token), f"--namespace={bootstrap_token.NAMESPACE}")

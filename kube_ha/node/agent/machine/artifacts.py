@@ -38,7 +38,6 @@ class ChecksumCache:
         self._entries: dict[str, dict[str, Any]] = json.loads(path.read_text()) if path.is_file() else {}
 
     def matches(self, path: Path, sha256: str) -> bool:
-        """Return whether the file has this SHA-256, hashing it only if it is not cached."""
         if not path.is_file():
             return False
         if self._entries.get(str(path)) == _entry(path, sha256):

@@ -29,8 +29,6 @@ class Front(Protocol):
 
 
 class Haproxy:
-    """HAProxy, which runs its own health checks."""
-
     def __init__(self, context: Context) -> None:
         self._context = context
 
@@ -48,7 +46,6 @@ class Haproxy:
 
 
 def create_proxy(context: Context) -> Front:
-    """Return the proxy that the machine document selects."""
     balancing = context.machine.balancing
     if balancing and balancing.proxy is Proxy.NGINX:
         return Nginx(context, balancing.masters)
@@ -108,9 +105,7 @@ class Balancer(Step):
         return self._front
 
     def _is_standing_by(self, context: Context) -> bool:
-        """Return whether Keepalived has listened long enough to have heard the other load balancer or taken the virtual
-        IP.
-        """
+        """Return whether Keepalived has listened long enough to hear the other load balancer or take the virtual IP."""
         now, sockets = (
             time.monotonic(),
             keepalived.vrrp_sockets((context.paths.root / keepalived.RAW_SOCKETS).read_text()),

@@ -55,7 +55,6 @@ class AgentCheckedProxy(ABC):
         self._background = Background(context, SUBJECT, self.once, ROUND_SECONDS)
 
     def run(self) -> None:
-        """Start the health checks and the proxy. Raises `StepError`."""
         for check in self._checks:
             check.start()
         deadline = time.monotonic() + FIRST_RESULTS_SECONDS
@@ -152,9 +151,7 @@ class AgentCheckedProxy(ABC):
 
 
 def ready(address: str) -> bool | None:
-    """Return whether the API server is ready, or None if connecting fails. Verifying its certificate is left to
-    clients.
-    """
+    """Return whether the API server is ready, or None if connecting fails. Only clients verify its certificate."""
     deadline = time.monotonic() + FRONT.timeout_check / 1000
     try:
         plain = socket.create_connection((address, API_PORT), FRONT.timeout_connect / 1000)

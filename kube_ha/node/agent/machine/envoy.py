@@ -15,8 +15,6 @@ from kube_ha.node.balancers.haproxy import METRICS_PORT, UNIT
 
 
 class Envoy(AgentCheckedProxy):
-    """Envoy, which reloads its backends from an endpoints file without a restart."""
-
     name = "Envoy"
 
     def _start(self, up: Collection[str]) -> None:

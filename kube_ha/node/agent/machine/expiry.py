@@ -14,8 +14,7 @@ PATTERNS: Final = (
     "etc/kube-ha/etcd/*.crt",
     "var/lib/kubelet/pki/kubelet-client-current.pem",
 )
-"""Leaf certificates and CAs. Certificates inside kubeconfigs are omitted, because kubeadm renews them with the leaves.
-"""
+"""Leaf certificates and CAs. Certificates in kubeconfigs are omitted, because kubeadm renews them with the leaves."""
 
 DAY: Final = 86400
 

@@ -23,7 +23,6 @@ class Kernel(Step):
 
 
 def detect(root: Path = Path("/")) -> Host:
-    """Detect this machine's properties from systemd and the kernel."""
     swaps = root / "proc/swaps"
     return Host(
         # systemd creates this file when it runs as a container's init process.
@@ -57,7 +56,6 @@ def prepare(host: Host, log: Log) -> None:
 
 
 def create_user(name: str) -> None:
-    """Create a system user and a group with the same name, unless the user exists."""
     try:
         pwd.getpwnam(name)
     except KeyError:

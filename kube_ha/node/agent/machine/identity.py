@@ -17,7 +17,6 @@ OUTSIDE: Final = "192.0.2.1"
 
 
 def complete(machine: Machine, instance: Instance) -> Machine:
-    """Return the machine document with its empty fields filled in from the instance metadata."""
     return machine.model_copy(
         update={
             "name": machine.name or instance.machine,

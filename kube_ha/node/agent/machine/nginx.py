@@ -23,8 +23,6 @@ MiB.
 
 
 class Nginx(AgentCheckedProxy):
-    """Nginx, which is reloaded to change its backends."""
-
     name = "Nginx"
 
     def _start(self, up: Collection[str]) -> None:
@@ -47,9 +45,7 @@ class Nginx(AgentCheckedProxy):
 
 
 def stop_old_workers(pid_file: Path) -> None:
-    """Stop the oldest workers to make room for one more. Call this before a reload, as the new worker starts with a
-    delay.
-    """
+    """Stop the oldest workers to make room for one more. Call this before a reload, because new workers start late."""
     if not pid_file.is_file():  # Nginx is still starting.
         return
     result = subprocess.run(

@@ -43,12 +43,10 @@ class Packages(Step):
 
 
 def archives(machine: Machine) -> list[Artifact]:
-    """Return the artifacts that are package repositories."""
     return [artifact for artifact in machine.artifacts if artifact.path.startswith(FOLDER)]
 
 
 def mask(unit: Path) -> None:
-    """Mask a systemd unit, so that nothing can start it."""
     if not unit.is_symlink():
         unit.parent.mkdir(parents=True, exist_ok=True)
         unit.symlink_to("/dev/null")
@@ -77,7 +75,6 @@ def install(archive: Path, folder: Path) -> list[str]:
 
 
 def run(*command: str) -> None:
-    """Run a command non-interactively, and raise `StepError` if it fails."""
     environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
     result = subprocess.run(
         command, env=environment, capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS

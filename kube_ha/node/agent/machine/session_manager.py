@@ -30,8 +30,6 @@ REQUEST_TIMEOUT_SECONDS: Final = 30.0
 
 
 class SessionManager(Step):
-    """Step that installs the SSM agent once and starts it whenever it is not running."""
-
     name = "session-manager"
 
     def __init__(self) -> None:
@@ -75,7 +73,6 @@ def ensure_running(context: Context, source: str = SOURCE, key: str = KEY) -> No
 
 
 def fetch(url: str, path: Path) -> None:
-    """Download `url` to `path`. Raises `StepError`."""
     try:
         with urllib.request.urlopen(url, timeout=REQUEST_TIMEOUT_SECONDS) as response, path.open("wb") as file:  # noqa: S310
             shutil.copyfileobj(response, file)
@@ -84,7 +81,6 @@ def fetch(url: str, path: Path) -> None:
 
 
 def verify(package: Path, signature: Path, key: str) -> None:
-    """Raise `StepError` unless the package is signed by `key`."""
     keyring = package.with_name("keyring.gpg")
     keyring.write_bytes(base64.b64decode(key))
     command = ["gpgv", "--keyring", str(keyring), str(signature), str(package)]

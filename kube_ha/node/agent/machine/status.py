@@ -37,8 +37,6 @@ class Status:
 
 
 class Reporter:
-    """Publisher of status changes to the status file, the metrics, the log and the cloud."""
-
     def __init__(self, context: Context) -> None:
         self._context = context
         self._last_status: Status | None = None

@@ -62,7 +62,6 @@ def signatures(device: Path) -> list[str]:
 
 
 def mounted_from(target: Path) -> str | None:
-    """Return the device that is mounted at `target`, or None."""
     for line in Path("/proc/self/mounts").read_text().splitlines():
         device, mount_point, *_ = line.split()
         if mount_point == str(target):
