@@ -122,8 +122,8 @@ class Action(Enum):
     START = "start with the data"
     WAIT = "wait, decide again"
     CREATE_RECORD = "create the record as forming, decide again"
-    FORM = "put this blank disk down, start when all members have"
-    REPLACE = "remove the old self, join as a learner, start, promote"
+    FORM = "register the empty disk, and start when all members have registered"
+    REPLACE = "remove the previous membership, join as a learner, start, promote"
     JOIN = "join as a learner, start, promote"
     REFUSE = "never form a second cluster: wait for a quorum, decide again"
 
