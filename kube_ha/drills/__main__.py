@@ -1,4 +1,4 @@
-"""The released form `python -m kube_ha.drills COMMAND`. It runs the matching `kube-ha` command."""
+"""`python -m kube_ha.drills COMMAND`, kept for compatibility. It runs the matching `kube-ha` command."""
 
 import sys
 from collections.abc import Sequence

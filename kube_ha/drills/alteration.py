@@ -25,8 +25,6 @@ DROP_IN_PATTERN: Final = "/run/systemd/system/*.d/kube-ha-drill.conf"
 
 
 class Balancer(StrEnum):
-    """A load balancer configuration variant."""
-
     OURS = "ours"
     TCP_CHECK = "tcp-check"
     """The health check only tests that the API server's port accepts connections."""
@@ -60,7 +58,6 @@ class Override:
     original_path: str
     """Path of the unit's normal configuration file."""
     content: str
-    """Content of the replacement file."""
 
     @property
     def path(self) -> str:
@@ -87,7 +84,6 @@ def overrides(alteration: Alteration, machine: Machine, read: Callable[[str], st
 
 
 def with_tcp_check(configuration: str) -> str:
-    """Return the HAProxy configuration with a TCP health check instead of the HTTP check."""
     lines = [
         line for line in configuration.splitlines() if not line.strip().startswith(("option httpchk", "http-check"))
     ]
@@ -117,5 +113,4 @@ def drop_in(unit: str, override: Override) -> str:
 
 
 def etcd_servers(machine: Machine) -> str:
-    """Return the client URLs of all etcd members, formatted for --etcd-servers."""
     return ",".join(etcd.client_url(member.address) for member in machine.etcd.members)

@@ -26,8 +26,6 @@ class ApiError(Exception):
 
 
 class Api:
-    """A client for one API server or for the cluster endpoint."""
-
     def __init__(
         self, access: Access, *, host: str | None = None, port: int | None = None, timeout: float = TIMEOUT
     ) -> None:

@@ -46,14 +46,11 @@ REQUIRED_SUCCESSES: Final = 20
 
 @dataclass(frozen=True)
 class Application:
-    """Address and node port of the running application."""
-
     address: str
     port: int
 
 
 NOT_DEPLOYED: Final = Application("", 0)
-"""Placeholder for an application that is not deployed."""
 
 
 def objects(image: str, pods: int) -> list[dict[str, Any]]:
@@ -123,7 +120,6 @@ def deployed(cluster: Cluster, log: Callable[[str], None]) -> Iterator[Applicati
 
 
 def remove(api: Api) -> None:
-    """Delete the application if it exists. Raise ApiError if a request fails."""
     for collection in COLLECTIONS.values():
         try:
             api.call("DELETE", f"{collection}/{NAME}")
@@ -133,7 +129,6 @@ def remove(api: Api) -> None:
 
 
 def health_problems(cluster: Cluster) -> list[str]:
-    """Return descriptions of the unhealthy workers and application pods."""
     workers = cluster.with_role("worker")
     try:
         ready_nodes = ready_node_names(cluster.api.call("GET", "/api/v1/nodes")["items"])

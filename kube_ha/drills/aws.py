@@ -45,7 +45,6 @@ def connect(region: str, cluster: str, config: Path) -> "AwsInjector":
 
 
 def node_names_by_address(api: Api) -> Mapping[str, str]:
-    """Return node names by internal IP address. Raise InjectionError if the request fails."""
     try:
         items = api.call("GET", "/api/v1/nodes")["items"]
     except ApiError as error:

@@ -56,7 +56,6 @@ def cut(ec2: Any, cluster: str, zone: str) -> None:
 
 
 def heal(ec2: Any, cluster: str) -> None:
-    """Restore each subnet's previous network ACL and delete the drill's ACL."""
     for acl in _drill_acls(ec2, cluster):
         for association in acl["Associations"]:
             _attach_acl(ec2, association, tags(acl)[f"{PREVIOUS_ACL_TAG}{association['SubnetId']}"])

@@ -55,7 +55,6 @@ def failed_checks(response: str) -> str:
 
 
 def can_take_over(metrics: str) -> bool:
-    """Return whether the agent's metrics show that a load balancer can take over the virtual IP."""
     return f"kube_ha_{STANDS_BY} 1" in metrics.splitlines()
 
 
@@ -104,7 +103,6 @@ def _is_worker_daemon(pod: Mapping[str, Any], masters: Collection[str]) -> bool:
 
 
 def backed_off_nodes(pods: Sequence[Mapping[str, Any]]) -> list[str]:
-    """Return the nodes where a control plane container has restarted often enough to have a long back-off."""
     node_names = {
         str(pod["spec"]["nodeName"])
         for pod in pods
@@ -174,11 +172,6 @@ class Cluster:
         )
 
     def backed_off_nodes(self) -> list[str]:
-        """Return the control plane nodes where a container has a long restart back-off.
-
-        Raises:
-            InjectionError: The API request failed.
-        """
         try:
             node_names = backed_off_nodes(self.api.call("GET", SYSTEM_PODS)["items"])
         except ApiError as error:

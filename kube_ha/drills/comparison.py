@@ -34,7 +34,6 @@ class Comparison:
 
 
 def ratio(reference: float, kube_ha: float) -> float:
-    """Return `reference / kube_ha` for two durations in seconds, each raised to at least `RESOLUTION`."""
     return max(reference, RESOLUTION) / max(kube_ha, RESOLUTION)
 
 

@@ -71,7 +71,6 @@ def throttle(mount: Path, pid: int, writes: int) -> None:
 
 
 def unthrottle() -> None:
-    """Remove every limit on writes to volumes."""
     limits = [(file, "wiops=max") for file in (UNIFIED_HIERARCHY / PARENT).glob("*/io.max")]
     limits += [(Path(folder) / THROTTLE, "0") for folder, _, files in os.walk(BLKIO_HIERARCHY) if THROTTLE in files]
     for file, unlimited in limits:

@@ -33,7 +33,6 @@ def drain(api: Api, node: str) -> None:
 
 
 def uncordon(api: Api) -> None:
-    """Uncordon the nodes that a drill cordoned. Raise ApiError if a request fails."""
     for node in api.call("GET", "/api/v1/nodes")["items"]:
         if CORDONED in node["metadata"].get("annotations", {}):
             patch = {"metadata": {"annotations": {CORDONED: None}}, "spec": {"unschedulable": None}}

@@ -111,8 +111,6 @@ def _client_results(
 
 @dataclass(frozen=True)
 class Drill:
-    """Runs drills on one cluster."""
-
     stack: str
     cluster: Cluster
     injector: Injector
@@ -120,7 +118,6 @@ class Drill:
     load: Declaration | None
     rng: random.Random
     log: Callable[[str], None]
-    """Callback for progress messages."""
     pace: int = 1
     """Factor by which the probe's request intervals are lengthened."""
 
@@ -156,8 +153,7 @@ class Drill:
                 trace.end = time.monotonic()
                 # Give the last requests time to finish.
                 time.sleep(TIMEOUTS[Connection.NEW])
-                # Heal after the measurement, because the CPU load of healing would affect clients. Skip this if the
-                # last step already healed.
+                # Heal after the measurement, because the CPU load of healing would affect clients.
                 if not isinstance(fault.steps[-1], faults.Heal):
                     self._heal(fault)
             except BaseException:
@@ -170,11 +166,6 @@ class Drill:
         return DrillResult(run, trace, records, run_conditions, time.time(), scenario(self.cluster.machines))
 
     def conditions(self, fault: Fault) -> Conditions:
-        """Return the conditions that a run of this fault would have now.
-
-        Raises:
-            InjectionError: The machines' user data cannot be determined.
-        """
         streams = self._streams(fault, application.NOT_DEPLOYED)
         return conditions(self.stack, self.injector.program(), fault, streams, self.load)
 

@@ -27,8 +27,6 @@ from kube_ha.drills.location import ClusterLocation
 
 @dataclass(frozen=True)
 class DrillSession:
-    """A series of drills on one cluster."""
-
     cluster: Cluster
     alterer: Alterer
     drill: Drill
@@ -73,7 +71,6 @@ class DrillSession:
         return [name for name in possible if valid[name] < times]
 
     def require_supported(self, selected: Sequence[Fault]) -> None:
-        """Raise DrillError unless the cluster supports all of these faults."""
         view = self.cluster.view()
         for fault in selected:
             if reason := self._unsupported_reason(fault, view):
@@ -107,7 +104,6 @@ class DrillSession:
             self.drill.replace(name)
 
     def supported_faults(self, selected: Sequence[Fault]) -> Iterator[Fault]:
-        """Yield the faults that the cluster supports. Log the reason for each skipped fault."""
         view = self.cluster.view()
         for fault in selected:
             if reason := self._unsupported_reason(fault, view):
@@ -116,7 +112,6 @@ class DrillSession:
                 yield fault
 
     def _unsupported_reason(self, fault: Fault, view: View) -> str | None:
-        """Return why the cluster or its injector does not support a fault, or None if it is supported."""
         reasons = (self.drill.injector.unsupported_reason(step) for step in fault.steps if isinstance(step, Inject))
         return faults.unmet_requirement(fault, view) or next((reason for reason in reasons if reason), None)
 

@@ -263,7 +263,6 @@ def select_faults(names: Sequence[str], declared: Mapping[str, Fault]) -> list[F
 
 
 def unmet_requirement(fault: Fault, view: View) -> str | None:
-    """Return why the cluster is too small for a fault, or None if it is large enough."""
     for description, minimum, available in (
         ("control plane nodes", fault.needs.masters, view.with_role("master")),
         ("etcd members", fault.needs.members, view.members),
@@ -312,7 +311,6 @@ def _majority(view: View) -> tuple[str, ...]:
 
 
 def _zone_of_worker(view: View, rng: random.Random) -> tuple[str, ...]:
-    """Choose a zone that has workers and does not contain the clients' entry node."""
     entry_zone = entry_node(view.machines).zone
     candidates = [worker for worker in view.with_role("worker") if worker.zone != entry_zone]
     return (rng.choice(candidates).zone,) if candidates else ()

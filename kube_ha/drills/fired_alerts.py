@@ -35,7 +35,6 @@ def alert_delays(fault_time: float, seen: Iterable[FiredAlert]) -> Mapping[str, 
 
 
 def format_alerts(runs: Sequence[Mapping[str, float]]) -> Iterator[str]:
-    """Yield one line for each alert that fired in any run of a fault."""
     delays: dict[str, list[float]] = defaultdict(list)
     for run in runs:
         for name, seconds in run.items():

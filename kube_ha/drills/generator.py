@@ -39,15 +39,12 @@ def acknowledged_share(lines: Iterable[str], until: float) -> float | None:
 
 
 class Generator:
-    """Sends the requests of a load over persistent connections."""
-
     def __init__(self, access: kubeconfig.Access, declaration: Declaration, output: TextIO) -> None:
         self._access, self._declaration, self._output = access, declaration, output
         self._pool = Pool(access.host, access.port, access.tls())
         self._open: set[asyncio.Task[None]] = set()
 
     async def run(self) -> None:
-        """Send requests until the task is cancelled."""
         begin, sent = time.monotonic(), 0
         stream = requests(self._declaration)
         while True:
@@ -87,7 +84,6 @@ class Generator:
 
 
 async def run(config: Path, declaration: Declaration, output: Path) -> None:
-    """Generate load until standard input closes."""
     with output.open("w", encoding="utf-8", buffering=1) as lines:
         task = asyncio.create_task(Generator(kubeconfig.load(config), declaration, lines).run())
         await asyncio.to_thread(sys.stdin.read)

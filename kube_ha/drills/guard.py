@@ -25,7 +25,6 @@ API_TIMEOUT: Final = 60.0
 
 @contextmanager
 def guarded(place: ClusterLocation, kubeconfig: Path) -> Iterator[None]:
-    """Run the guard process for the duration of the block."""
     inventory_args = [str(place.inventory)] if place.inventory else []
     process = subprocess.Popen(
         [sys.executable, "-m", "kube_ha.drills.guard", str(kubeconfig), place.stack, *inventory_args],

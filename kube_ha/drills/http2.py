@@ -75,7 +75,6 @@ class Session:
             self._open.pop(stream_id, None)
 
     def cancel(self, stream_id: int) -> None:
-        """Cancel one stream without affecting the others."""
         if not self._listener.done():
             try:
                 self._state.reset_stream(stream_id, ErrorCodes.CANCEL)
@@ -100,7 +99,6 @@ class Session:
                     pending.answer.set_exception(StreamClosedError(reason))
 
     async def _read(self) -> bytes:
-        """Read the next data. Send a ping if the connection is idle."""
         reader = self._wire.reader
         try:
             async with asyncio.timeout(READ_IDLE_SECONDS):

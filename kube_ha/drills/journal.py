@@ -9,7 +9,6 @@ from kube_ha.drills.record import Operation, Record
 @dataclass(frozen=True)
 class Durability:
     acknowledged: int
-    """Number of entries that the API acknowledged."""
     lost: Mapping[str, tuple[str, ...]]
     """Acknowledged entries that are missing, by member. Members without missing entries are omitted."""
     hashes: Mapping[str, int]
@@ -17,7 +16,6 @@ class Durability:
 
     @property
     def intact(self) -> bool:
-        """Whether no entry is lost and all members have the same hash."""
         return not self.lost and len(set(self.hashes.values())) <= 1
 
 

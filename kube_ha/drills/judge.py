@@ -92,12 +92,10 @@ def common_label(runs: Sequence[Run], index: int) -> str:
 
 
 def worst_verdict(findings: Sequence[Finding]) -> Verdict:
-    """Return the worst verdict of the findings, or PASSED if there are none."""
     return max((finding.verdict for finding in findings), key=list(Verdict).index, default=Verdict.PASSED)
 
 
 def judge(fault: Fault, runs: Sequence[Run], floor: SloLimits | None) -> list[Finding]:
-    """Return the findings for all runs of a fault."""
     findings: list[Finding] = []
     for number, run in enumerate(runs, 1):
         findings += [
@@ -136,7 +134,6 @@ def is_inconclusive(run: Run) -> bool:
 
 
 def inconclusive_findings(run: Run) -> Iterator[Finding]:
-    """Yield the reasons why a run's outage measurement is inconclusive."""
     if run.baseline_seconds < MIN_BASELINE_SECONDS:
         yield Finding(
             Verdict.VOID,

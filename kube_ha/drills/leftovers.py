@@ -7,11 +7,6 @@ from kube_ha.drills.drain import uncordon
 
 
 def clear(api: Api) -> None:
-    """Uncordon drained nodes, and delete the drill's CRDs and test application if they exist.
-
-    Raises:
-        ApiError: The API rejected a request.
-    """
     uncordon(api)
     delete_crds(api)
     application.remove(api)

@@ -22,8 +22,7 @@ class Event:
 
     start: float
     end: float
-    """End time, or `inf` for a write with an unknown outcome. Never taking effect equals taking effect after all reads.
-    """
+    """End time, or `inf` for a write with an unknown outcome. A write that never happens counts as happening last."""
     value: int | None
     write: bool
 

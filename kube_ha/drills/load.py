@@ -28,7 +28,6 @@ class ObjectTemplate(BaseModel):
     replicas: int = Field(default=1, ge=1)
 
     def fill(self, iteration: object, replica: object) -> dict[str, Any]:
-        """Return the object for one iteration and replica."""
         # Replace only these two placeholders, because a template may contain a script that uses `$`.
         text = json.dumps(self.template).replace("${iteration}", str(iteration)).replace("${replica}", str(replica))
         filled: dict[str, Any] = json.loads(text)
@@ -59,7 +58,6 @@ class Request:
 
 
 def load(path: Path) -> Declaration:
-    """Read a load declaration from a YAML file. Raise DrillError if the file is unreadable or invalid."""
     try:
         return Declaration.model_validate(read_yaml(path))
     except UnreadableError as error:
@@ -69,7 +67,6 @@ def load(path: Path) -> Declaration:
 
 
 def scale(declaration: Declaration, factor: int) -> Declaration:
-    """Return the load with its rate and burst multiplied by `factor`. Raise DrillError if `factor` is below 1."""
     if factor < 1:
         raise DrillError(f"--times {factor}: expected 1 or more.")
     return declaration.model_copy(update={"qps": declaration.qps * factor, "burst": declaration.burst * factor})

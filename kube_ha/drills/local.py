@@ -42,8 +42,6 @@ PATH_VARIABLE: Final = f"PATH={Paths().binaries}:/usr/local/sbin:/usr/local/bin:
 
 
 class LocalInjector:
-    """Fault injector for one stack of the local cloud."""
-
     inside = True
     recovery_seconds = 180.0
 
@@ -131,8 +129,7 @@ class LocalInjector:
         disk.unthrottle()
         with _as_injection_error():
             self._faults.heal()
-        # Visit only affected machines. Entering ten machines loads two cores for 0.3 s, just as a cut-off zone
-        # recovers.
+        # Visit only affected machines. Entering ten machines loads two cores for 0.3 s, just as a zone recovers.
         affected = [
             view for view in views if view.init_pid and (self._affected is None or view.machine in self._affected)
         ]
@@ -146,7 +143,6 @@ class LocalInjector:
             return _run(self._faults.command(machine, "env", PATH_VARIABLE, *command), timeout=timeout)
 
     def _heal_inside(self, view: MachineView) -> None:
-        """Resume paused programs, delete the filler file, and remove the link throttle."""
         programs = "|".join(map(_process_pattern, PROGRAMS))
         try:
             self.run(view.machine, "sh", "-c", f"rm -f {FILLER}; pkill -CONT --exact '{programs}' || true")

@@ -25,7 +25,6 @@ class Inventory(BaseModel):
 
 
 def read_inventory(path: Path) -> Inventory:
-    """Read an inventory file. Raise DrillError, naming the file and the key, if it is unreadable or invalid."""
     try:
         return Inventory.model_validate(read_yaml(path))
     except (OSError, UnreadableError, ValidationError) as error:

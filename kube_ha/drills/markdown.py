@@ -86,7 +86,6 @@ def _run_cells(summary: Summary) -> list[str]:
 
 
 def _summary_lines(summaries: Sequence[Summary]) -> Iterator[str]:
-    """Yield the totals, then the findings grouped by verdict."""
     runs, inconclusive = sum(summary.runs for summary in summaries), sum(summary.inconclusive for summary in summaries)
     lost, acknowledged = sum(summary.lost for summary in summaries), sum(summary.acknowledged for summary in summaries)
     yield f"{runs} valid runs, {inconclusive} inconclusive. {lost} of {acknowledged} acknowledged writes were lost."

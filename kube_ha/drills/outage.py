@@ -50,8 +50,7 @@ class Window:
     p50: float
     p99: float
     slowest: float
-    """Maximum latency of acknowledged requests. Like p50 and p99, it is in seconds from the scheduled send time, or 0.
-    """
+    """Maximum latency of acknowledged requests, or 0. All latencies are seconds from the scheduled send time."""
 
     @property
     def share_failed(self) -> float:
@@ -71,8 +70,6 @@ class Baseline:
 
 @dataclass(frozen=True)
 class StreamResult:
-    """The results of one stream in one drill."""
-
     stream: str
     baseline: Baseline
     windows: tuple[Window, ...]

@@ -26,7 +26,6 @@ class Axis:
         self.start, self.end, self.zero = start, end, zero
 
     def x(self, at: float) -> float:
-        """Return the x coordinate of a time, clamped to the plot."""
         share = (min(max(at, self.start), self.end) - self.start) / (self.end - self.start)
         return round(LEFT + share * (WIDTH - LEFT), 1)
 

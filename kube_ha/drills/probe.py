@@ -30,8 +30,7 @@ LABEL: Final = "kube-ha.dev/drill"
 HEALTH: Final = "/health"
 """The path that the application's clients request."""
 JOURNALS: Final = 4
-"""Number of journal partitions. An API server deletes a labeled set sequentially, so partitions allow parallel cleanup.
-"""
+"""Number of journal partitions. They allow parallel cleanup, because an API server deletes a set sequentially."""
 
 STAGGER_SECONDS: Final = 0.004
 """Offset between streams, so that streams with the same interval do not send at the same moment."""
@@ -98,7 +97,6 @@ def register_name(number: int) -> str:
 
 
 def journal_label(value: int) -> str:
-    """Return the label value of the journal partition for an entry."""
     return f"journal-{value % JOURNALS}"
 
 
@@ -107,8 +105,6 @@ def entry_name(value: int) -> str:
 
 
 class Probe:
-    """Sends the requests of streams and writes their records."""
-
     def __init__(self, access: kubeconfig.Access, output: TextIO) -> None:
         self._tls: ssl.SSLContext = access.tls()
         self._http2_tls = access.tls("h2", "http/1.1")
@@ -136,7 +132,6 @@ class Probe:
         return Pool(stream.host, stream.port, None if stream.via == APPLICATION else self._tls)
 
     async def cancel_pending(self) -> None:
-        """Cancel the pending requests and record them."""
         for task in self._running:
             task.cancel()
         await asyncio.gather(*self._running)

@@ -67,7 +67,6 @@ class Record:
 
     @property
     def stream(self) -> str:
-        """Stream name, as destination/connection/operation."""
         return f"{self.via}/{self.connection}/{self.operation}"
 
     @property
@@ -75,13 +74,11 @@ class Record:
         return self.outcome is Outcome.ACKNOWLEDGED
 
     def line(self) -> str:
-        """Encode the record as one line of a records file."""
         fields = [getattr(self, name) for name in self.__slots__]
         return json.dumps(fields, separators=(",", ":")) + "\n"
 
 
 def parse(line: str) -> Record:
-    """Parse one line of a records file. Raise ValueError if the line is invalid."""
     via, connection, operation, key, value, intended, sent, end, outcome, detail = json.loads(line)
     return Record(
         via, Connection(connection), Operation(operation), key, value, intended, sent, end, Outcome(outcome), detail

@@ -45,7 +45,6 @@ def prepare(api: Api) -> None:
 
 
 def clear(api: Api) -> None:
-    """Delete all registers and journal entries. Raise ApiError on failure."""
     with ThreadPoolExecutor(max_workers=len(PARTS)) as pool:
         list(pool.map(partial(_clear, api), PARTS))
 
@@ -76,7 +75,6 @@ def final_reads(cluster: Cluster) -> Sequence[Record]:
 
 
 def _get_with_retries(api: Api, path: str) -> Any:
-    """Read an object, retrying while the node recovers."""
     deadline = time.monotonic() + READ_SECONDS
     while True:
         try:

@@ -98,7 +98,6 @@ def badge(verdict: Verdict) -> str:
 
 
 def _top_findings(summaries: Sequence[Summary]) -> str:
-    """Render the failed and inconclusive findings, which appear at the top of the page."""
     return "".join(
         f"<p>{badge(finding.verdict)} <a href=#{escape(summary.fault.name)}>{escape(summary.fault.name)}</a>:"
         f" {escape(finding.text)}</p>"
@@ -139,7 +138,6 @@ def _rows(summary: Summary) -> Iterator[str]:
 
 
 def _bar(share: float) -> str:
-    """Render the used fraction of a budget as a bar that is full at 100%."""
     return (
         f'<span class="used {"over" if share > 1 else "within"}" style="--share:{min(share, 1):.0%}">{share:.0%}</span>'
     )
@@ -169,7 +167,6 @@ def _fault(section: FaultSection) -> str:
 
 
 def _clients(summary: Summary) -> str:
-    """Render a collapsed table with the results for each client type after each mark."""
     head = (
         "<details><summary>Results by client type</summary><div class=wide><table><tr><th>Mark</th>"
         "<th class=l>Client</th><th>Failed</th><th>Failed<br>in a row</th>"

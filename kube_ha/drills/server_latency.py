@@ -69,7 +69,6 @@ def served_between(before: Mapping[str, Counts], after: Mapping[str, Counts]) ->
 
 
 def merge_runs(runs: Iterable[Iterable[Served]]) -> tuple[Served, ...]:
-    """Sum the counts of several runs, by verb."""
     requests: Counter[str] = Counter()
     quick: Counter[str] = Counter()
     for verb_counts in (verb_counts for run in runs for verb_counts in run):

@@ -37,7 +37,6 @@ def next_run_directory(output: Path, fault: str) -> Path:
 
 
 def save(result: DrillResult) -> None:
-    """Atomically write a drill result next to its records."""
     file = result.records.parent / RUN_FILE
     temporary = file.with_suffix(".new")
     temporary.write_bytes(_RESULT_ADAPTER.dump_json(result, indent=1))

@@ -59,13 +59,11 @@ class Row:
     kind: MarkKind
     label: str
     last_failure: Spread
-    """Time from the mark to the last failed new request through the endpoint, or to the application for worker faults.
-    """
+    """Time from the mark to the last failed new request to the endpoint, or to the application for worker faults."""
     failing: int
     """Number of runs in which a new request failed."""
     longest_gap: Spread
-    """Longest time between acknowledged writes on new connections, or between application responses for worker faults.
-    """
+    """Longest time between acknowledged writes on new connections. For worker faults, between application responses."""
     failed: tuple[tuple[str, float], ...]
     """Fraction of failed requests over all runs, by client type."""
     clients: tuple[Client, ...]
@@ -171,7 +169,6 @@ def _clients(runs: Sequence[Run], index: int, via: str) -> Iterator[Client]:
 
 
 def _windows(runs: Sequence[Run], index: int, via: str, clients: str) -> list[Window]:
-    """Return the windows after a mark for all clients of one type."""
     return [window for run in runs for window in run.windows_after(index, via, clients)]
 
 

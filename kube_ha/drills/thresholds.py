@@ -28,8 +28,6 @@ MIN_REQUESTS_FOR_P99: Final = 100
 
 @dataclass(frozen=True)
 class SloLimits:
-    """The SLO limits that a run must meet."""
-
     failover_seconds: float
     """Limit for the longest write gap through the endpoint, and for the time to the last failed new request."""
 

@@ -16,7 +16,6 @@ class Response:
     status: int
     body: bytes
     keep_alive: bool
-    """Whether the server allows the connection to be reused."""
 
     def json(self) -> Any:
         return json.loads(self.body)
@@ -74,7 +73,6 @@ class HttpConnection:
         return self.reader.at_eof() or self.writer.is_closing()
 
     def abort(self) -> None:
-        """Close the connection immediately with a reset."""
         self.writer.transport.abort()
 
     async def exchange(self, message: Message) -> Response:
@@ -108,7 +106,6 @@ class Pool:
     idle: list[HttpConnection] = field(default_factory=list)
 
     async def connect(self) -> HttpConnection:
-        """Open a new connection. Raise ConnectError if TCP or TLS fails."""
         try:
             reader, writer = await asyncio.open_connection(self.host, self.port, ssl=self.tls)
         except (OSError, ssl.SSLError, EOFError) as error:
@@ -116,7 +113,6 @@ class Pool:
         return HttpConnection(reader, writer)
 
     async def acquire(self) -> Channel:
-        """Return an open idle connection, or a new connection. Raise ConnectError if TCP or TLS fails."""
         while self.idle:
             connection = self.idle.pop()
             if not connection.closed:
@@ -125,6 +121,5 @@ class Pool:
         return await self.connect()
 
     def release(self, channel: Channel) -> None:
-        """Return a connection to the pool after a successful exchange."""
         if isinstance(channel, HttpConnection):
             self.idle.append(channel)
