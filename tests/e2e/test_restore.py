@@ -9,10 +9,10 @@ from tests.support.machines.stack import Stack
 
 pytestmark = pytest.mark.timeout(900)
 
-ASIDE = str(Paths().etcd_volume / "set-aside")
+SET_ASIDE_DIRECTORY = str(Paths().etcd_volume / "set-aside")
 
 
-def lost(output: str, label: str) -> int:
+def lost_revisions(output: str, label: str) -> int:
     """Return the number of revisions that follows `label` in the output of `make restore`."""
     match = re.search(rf"{label} +(\d+) revisions", output)
     assert match, output
@@ -33,7 +33,7 @@ def test_restore_returns_all_control_plane_nodes_to_the_snapshot(stack: Stack) -
     output = stack.make("restore", f"SNAPSHOT={name}", "YES=1").output
     print(output)
     # Lease renewals add revisions until the control plane stops.
-    assert 0 < lost(dry_run, "lost") <= lost(output.partition("is serving")[2], "discarded")
+    assert 0 < lost_revisions(dry_run, "lost") <= lost_revisions(output.partition("is serving")[2], "discarded")
     for machine in members(stack):
         assert f"{machine}: control plane stopped" in output
     assert "configmap/before" in stack.kubectl("get", "configmaps", "--output=name")
@@ -41,7 +41,7 @@ def test_restore_returns_all_control_plane_nodes_to_the_snapshot(stack: Stack) -
     # The cluster serves as soon as two of the three members are up.
     stack.wait_for_redundancy()
     for machine in members(stack):
-        assert "-1-" in stack.injector.run(machine, "ls", ASIDE), "the old data was not kept"
+        assert "-1-" in stack.injector.run(machine, "ls", SET_ASIDE_DIRECTORY), "the old data was not kept"
     listed = {machine: stack.member_ids(machine) for machine in members(stack)}
     assert len({frozenset(found.items()) for found in listed.values()}) == 1, listed
     stack.kubectl("delete", "configmap", "before")

@@ -22,7 +22,7 @@ from kube_ha.node.agent.kubernetes.master_keys import PKI
 from kube_ha.node.agent.step import Context
 from kube_ha.node.kubernetes.certificates import Request, issue, parse_ca
 from kube_ha.toolchain import cache
-from tests.support.agent.authorities import authority_secret
+from tests.support.agent.cas import ca_secret
 from tests.support.agent.processes import eventually
 
 HOST: Final = "127.0.0.1"
@@ -53,7 +53,7 @@ class ApiServer:
         kubernetes = context.machine.kubernetes.model_copy(update={"endpoint": f"{HOST}:{port}"})
         context.machine = context.machine.model_copy(update={"address": HOST, "kubernetes": kubernetes})
         for path, text in {
-            KUBECONFIG: embedded(self.folder),
+            KUBECONFIG: embedded_credentials(self.folder),
             f"{PKI}/ca.crt": (self.folder / "ca.crt").read_text(),
         }.items():
             (context.paths.root / path).parent.mkdir(parents=True, exist_ok=True)
@@ -67,7 +67,7 @@ def admin_tls(folder: Path) -> ssl.SSLContext:
     return tls
 
 
-def embedded(folder: Path) -> str:
+def embedded_credentials(folder: Path) -> str:
     """Return the administrator's certificate and key as lines of a kubeadm kubeconfig."""
     pair = {part: b64encode((folder / f"admin.{end}").read_bytes()).decode() for part, end in PAIR.items()}
     return "".join(f"    client-{part}-data: {content}\n" for part, content in pair.items())
@@ -82,18 +82,18 @@ def running(folder: Path) -> Iterator[ApiServer]:
         pytest.skip(str(error))
     client, peer, port = free_ports(3)
     url = f"https://{HOST}:{port}"
-    keys(folder)
+    write_keys(folder)
     with ExitStack() as processes:
-        processes.enter_context(process("etcd", etcd(folder, client, peer), folder))
-        server = processes.enter_context(process("api", api(folder, client, port), folder))
+        processes.enter_context(process("etcd", etcd_command(folder, client, peer), folder))
+        server = processes.enter_context(process("api", api_server_command(folder, client, port), folder))
         administrator = {"client-certificate": str(folder / "admin.crt"), "client-key": str(folder / "admin.key")}
         (folder / "kubeconfig").write_text(json.dumps(kubeconfig(folder, url, administrator)))
         kubectl = Kubectl(cache.binary("kubectl"), folder / "kubeconfig", url, tls=lambda: admin_tls(folder))
-        eventually(lambda: answers(server, kubectl), f"the API server answers; see {folder / 'api.log'}")
+        eventually(lambda: is_ready(server, kubectl), f"the API server answers; see {folder / 'api.log'}")
         yield ApiServer(folder, url, kubectl)
 
 
-def answers(server: subprocess.Popen[bytes], kubectl: Kubectl) -> bool:
+def is_ready(server: subprocess.Popen[bytes], kubectl: Kubectl) -> bool:
     """Return whether the API server is ready and has created the `kube-system` namespace."""
     assert server.poll() is None, "the API server ended"
     try:
@@ -103,9 +103,9 @@ def answers(server: subprocess.Popen[bytes], kubectl: Kubectl) -> bool:
         return False
 
 
-def keys(folder: Path) -> None:
+def write_keys(folder: Path) -> None:
     """Write the certificates and the service account key."""
-    issuer = parse_ca(authority_secret("kubernetes"), "kubernetes-ca")
+    issuer = parse_ca(ca_secret("kubernetes"), "kubernetes-ca")
     (folder / "ca.crt").write_bytes(issuer.certificate)
     for name, request in {
         "api": Request("kube-apiserver", addresses=(HOST,), server=True),
@@ -120,7 +120,7 @@ def keys(folder: Path) -> None:
     (folder / "accounts.key").write_bytes(private)
 
 
-def etcd(folder: Path, client: int, peer: int) -> list[str]:
+def etcd_command(folder: Path, client: int, peer: int) -> list[str]:
     """Return the command for a single etcd member without fsync."""
     clients, peers = f"http://{HOST}:{client}", f"http://{HOST}:{peer}"
     return [
@@ -130,7 +130,7 @@ def etcd(folder: Path, client: int, peer: int) -> list[str]:
     ]  # fmt: skip
 
 
-def api(folder: Path, client: int, port: int) -> list[str]:
+def api_server_command(folder: Path, client: int, port: int) -> list[str]:
     """Return the command for an API server with RBAC."""
     return [
         str(cache.binary("kube-apiserver")), f"--etcd-servers=http://{HOST}:{client}",

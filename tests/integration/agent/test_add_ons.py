@@ -36,7 +36,7 @@ def kubectl(api: ApiServer) -> Kubectl:
     return api.kubectl
 
 
-def theirs() -> dict[str, Any]:
+def upstream_api_service() -> dict[str, Any]:
     """Return the APIService of the upstream metrics-server manifest."""
     api_service = metrics_server.api_service()
     return {
@@ -45,17 +45,17 @@ def theirs() -> dict[str, Any]:
     }
 
 
-def there(api: ApiServer) -> bool:
+def is_deployed(api: ApiServer) -> bool:
     return api.kubectl.get("deployment", metrics_server.NAME, SYSTEM) is not None
 
 
-def answers(api: ApiServer) -> str:
+def metrics_service_name(api: ApiServer) -> str:
     """Return the name of the Service that serves `kubectl top`."""
     found = api.kubectl.get("apiservice", metrics_server.API)
     return "" if found is None else str(found["spec"]["service"]["name"])
 
 
-def available(api: ApiServer) -> None:
+def mark_available(api: ApiServer) -> None:
     """Set the status that the Deployment controller would set."""
     status = '{"status": {"replicas": 1, "readyReplicas": 1, "availableReplicas": 1}}'
     api.kubectl(
@@ -68,55 +68,55 @@ def test_metrics_server_is_registered_when_available_and_removed_when_disabled(
 ) -> None:
     apply_objects(api.kubectl, ON)
     assert metrics.reconcile(ON, kubectl) is None
-    assert (there(api), answers(api)) == (True, "")
-    available(api)
+    assert (is_deployed(api), metrics_service_name(api)) == (True, "")
+    mark_available(api)
     assert metrics.reconcile(ON, kubectl) is not None
-    assert answers(api) == metrics_server.NAME
+    assert metrics_service_name(api) == metrics_server.NAME
     assert metrics.is_starting(kubectl, metrics_server.API)
     apply_objects(api.kubectl, OFF)
     assert metrics.reconcile(OFF, kubectl) is None
-    assert (there(api), answers(api)) == (False, "")
+    assert (is_deployed(api), metrics_service_name(api)) == (False, "")
 
 
 def test_user_metrics_server_is_kept_and_the_add_on_is_removed(api: ApiServer, kubectl: Kubectl) -> None:
     apply_objects(api.kubectl, ON)
-    api.kubectl.apply([theirs()])
+    api.kubectl.apply([upstream_api_service()])
     assert not metrics.is_starting(kubectl, metrics_server.API)
     for machine in (ON, OFF):
         apply_objects(api.kubectl, machine)
         assert metrics.reconcile(machine, kubectl) is None
-        assert (there(api), answers(api)) == (False, "metrics-server")
+        assert (is_deployed(api), metrics_service_name(api)) == (False, "metrics-server")
 
 
 @pytest.mark.parametrize(("machine", "made"), [(ON, True), (OFF, False)])
 def test_enabled_add_on_is_installed_when_the_user_removes_their_own(
     api: ApiServer, kubectl: Kubectl, machine: Machine, made: bool
 ) -> None:
-    api.kubectl.apply([theirs()])
+    api.kubectl.apply([upstream_api_service()])
     apply_objects(api.kubectl, machine)
     api.kubectl("delete", "apiservice", metrics_server.API)
     assert (metrics.reconcile(machine, kubectl) is not None) is made
-    assert there(api) is made
+    assert is_deployed(api) is made
 
 
-def classes(api: ApiServer) -> dict[str, str]:
+def storage_classes(api: ApiServer) -> dict[str, str]:
     """Return the provisioner of each StorageClass, by name."""
     found = (api.kubectl.get("storageclasses") or {}).get("items", [])
     return {item["metadata"]["name"]: item["provisioner"] for item in found}
 
 
-def provisions(api: ApiServer) -> bool:
+def has_provisioner(api: ApiServer) -> bool:
     return api.kubectl.get("deployment", local_storage.NAME, SYSTEM) is not None
 
 
 def test_default_storage_class_is_installed_unless_storage_is_disabled(api: ApiServer) -> None:
     apply_objects(api.kubectl, ON)
-    assert (classes(api), provisions(api)) == ({"local-path": local_storage.PROVISIONER}, True)
+    assert (storage_classes(api), has_provisioner(api)) == ({"local-path": local_storage.PROVISIONER}, True)
     api.kubectl("annotate", "storageclass", "local-path", f"{DEFAULT_ANNOTATION}=false", "--overwrite")
     apply_objects(api.kubectl, ON)
     assert not default_class_names((api.kubectl.get("storageclasses") or {})["items"]), "what a user changed stays"
     apply_objects(api.kubectl, WITHOUT_STORAGE)
-    assert (classes(api), provisions(api)) == ({}, False)
+    assert (storage_classes(api), has_provisioner(api)) == ({}, False)
 
 
 @pytest.mark.parametrize(("name", "default"), [("mine", True), ("local-path", False)])
@@ -128,5 +128,5 @@ def test_user_storage_class_is_kept_and_the_add_on_is_not_installed(api: ApiServ
     api.kubectl.apply([own])
     for machine in (ON, WITHOUT_STORAGE):
         apply_objects(api.kubectl, machine)
-        assert (classes(api), provisions(api)) == ({name: "rancher.io/local-path"}, False)
+        assert (storage_classes(api), has_provisioner(api)) == ({name: "rancher.io/local-path"}, False)
     api.kubectl.delete([own])

@@ -34,7 +34,7 @@ def ec2() -> Iterator[Any]:
         yield boto3.client("ec2", region_name="eu-west-1")
 
 
-def network(ec2: Any, tags: dict[str, str]) -> str:
+def create_network(ec2: Any, tags: dict[str, str]) -> str:
     """Create a VPC with a route table and a network interface at `ADDRESS`. Return the interface's ID."""
     vpc = ec2.create_vpc(CidrBlock="10.77.0.0/16")["Vpc"]["VpcId"]
     subnet = ec2.create_subnet(VpcId=vpc, CidrBlock="10.77.0.0/20")["Subnet"]["SubnetId"]
@@ -48,12 +48,12 @@ def tagged(kind: str, tags: dict[str, str]) -> list[dict[str, Any]]:
 
 
 def test_interface_is_found_in_the_cluster_vpc_when_vpcs_overlap(ec2: Any) -> None:
-    others, own, more = (network(ec2, tags) for tags in ({}, OWN, {**OWN, "kube-ha:cluster": "small-aws"}))
+    others, own, more = (create_network(ec2, tags) for tags in ({}, OWN, {**OWN, "kube-ha:cluster": "small-aws"}))
     assert PodRoutes(ec2, OWN).interface_of(ADDRESS) == own not in {others, more}
 
 
 def test_no_interface_is_found_without_a_cluster_vpc(ec2: Any) -> None:
-    network(ec2, {})
+    create_network(ec2, {})
     with pytest.raises(CloudError, match=f"no network interface has the address {ADDRESS}"):
         PodRoutes(ec2, OWN).interface_of(ADDRESS)
 

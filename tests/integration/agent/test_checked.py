@@ -22,8 +22,8 @@ from kube_ha.node.balancers.active_checks import LATE_CONNECTION_SECONDS
 from kube_ha.node.balancers.haproxy import UNIT
 from kube_ha.node.boot.machine import Proxy
 from tests.support.agent.processes import eventually, needs_root
-from tests.support.agent.proxies import Balancer, NginxService, lives
-from tests.support.cli.api_nodes import answering
+from tests.support.agent.proxies import Balancer, NginxService, is_alive
+from tests.support.cli.api_nodes import running_api_nodes
 
 only_envoy = pytest.mark.parametrize("balancer", [Proxy.ENVOY], indirect=True)
 only_nginx = pytest.mark.parametrize("balancer", [Proxy.NGINX], indirect=True)
@@ -31,7 +31,7 @@ only_nginx = pytest.mark.parametrize("balancer", [Proxy.NGINX], indirect=True)
 
 @pytest.fixture(params=[Proxy.NGINX, Proxy.ENVOY])
 def balancer(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Balancer]:
-    with answering(tmp_path) as nodes, ExitStack() as stack:
+    with running_api_nodes(tmp_path) as nodes, ExitStack() as stack:
         yield Balancer(request.param, nodes, stack, monkeypatch)
 
 
@@ -42,13 +42,13 @@ def test_only_connections_to_an_unready_node_are_closed(balancer, monkeypatch):
     before = balancer.connections(6)
     balancer.nodes.running["master-2"].ready = False
     balancer.leads_to("master-1", "master-3")
-    assert lives(before["master-2"]), "a node may finish its requests"
+    assert is_alive(before["master-2"]), "a node may finish its requests"
     monkeypatch.setattr(active_checks, "FINISH_MILLISECONDS", 0)
-    eventually(lambda: not lives(before["master-2"]), "its connection ends")
-    assert lives(before["master-1"]) and lives(before["master-3"])
+    eventually(lambda: not is_alive(before["master-2"]), "its connection ends")
+    assert is_alive(before["master-1"]) and is_alive(before["master-3"])
     balancer.nodes.running["master-2"].ready = True
     balancer.leads_to("master-1", "master-2", "master-3")
-    assert lives(before["master-1"]), "through two changes"
+    assert is_alive(before["master-1"]), "through two changes"
     if isinstance(balancer.service, NginxService):
         assert balancer.service.reloads == 2
 
@@ -65,7 +65,7 @@ def test_the_metrics_show_which_nodes_are_up_and_their_connections(balancer, mon
 
     def open_connections():
         """Count the connections to each node. Nginx reloads in the background, so master-2 may have some."""
-        names = [name for name, connection in balancer.opened if lives(connection)]
+        names = [name for name, connection in balancer.opened if is_alive(connection)]
         return [names.count(node) for node in balancer.nodes.running]
 
     assert measured("server_up") == [1, 0, 1]
@@ -82,7 +82,7 @@ def test_all_nodes_are_used_and_connections_stay_open_when_none_is_ready(balance
     connections = balancer.connections(6)
     assert set(connections) == {"master-1", "master-2", "master-3"}
     time.sleep(0.3)
-    assert all(lives(connection) for connection in connections.values())
+    assert all(is_alive(connection) for connection in connections.values())
 
 
 def test_node_without_an_etcd_leader_is_removed_immediately(
@@ -125,7 +125,7 @@ def test_number_of_nginx_workers_is_limited(balancer: Balancer, monkeypatch: pyt
         balancer.nodes.running["master-2"].ready = ready
         balancer.leads_to(*(name for name in balancer.nodes.running if ready or name != "master-2"))
         kept.append(balancer.connections(6))
-    assert [lives(connections["master-1"]) for connections in kept] == [False, False, True, True]
+    assert [is_alive(connections["master-1"]) for connections in kept] == [False, False, True, True]
 
 
 def admin(balancer: Balancer, method: str, path: str) -> tuple[int, str]:
@@ -157,7 +157,7 @@ def test_node_that_is_removed_again_soon_keeps_its_connections(balancer: Balance
     kept = balancer.connections(6)["master-2"]
     node.ready = False
     balancer.leads_to("master-1", "master-3")
-    assert lives(kept)
+    assert is_alive(kept)
 
 
 @only_envoy
@@ -173,7 +173,7 @@ def test_refused_connection_is_retried_on_another_node(balancer: Balancer, monke
 def test_agent_restart_keeps_connections_open(balancer: Balancer) -> None:
     kept = balancer.connections(6)["master-1"]
     create_proxy(balancer.context).run()
-    assert lives(kept)
+    assert is_alive(kept)
 
 
 @only_envoy

@@ -75,7 +75,7 @@ def context(tmp_path: Path, api: ApiServer, service: socket.socket, monkeypatch:
     return result
 
 
-def concerns(step: ClusterHealth, context: Context) -> dict[str, str]:
+def check_warnings(step: ClusterHealth, context: Context) -> dict[str, str]:
     """Return the warnings after enough checks to reach the failure threshold."""
     for _ in range(FAILURE_THRESHOLD):
         step.look(context)
@@ -85,7 +85,7 @@ def concerns(step: ClusterHealth, context: Context) -> dict[str, str]:
 def test_broken_components_are_reported_and_deleted_objects_are_recreated(
     api: ApiServer, context: Context, service: socket.socket
 ) -> None:
-    said = partial(concerns, ClusterHealth(), context)
+    said = partial(check_warnings, ClusterHealth(), context)
 
     # In an empty cluster all objects are created, but no pod runs.
     assert set(said()) == {"dns", "kube-proxy"}
@@ -97,7 +97,7 @@ def test_broken_components_are_reported_and_deleted_objects_are_recreated(
 
     # The pods run.
     api.kubectl("create", "--filename=-", stdin=json.dumps(proxy_pod()))
-    state(api, {"conditions": [{"type": "Ready", "status": "True"}]})
+    set_proxy_status(api, {"conditions": [{"type": "Ready", "status": "True"}]})
     api.kubectl.apply([endpoints()])
     assert said() == {}
 
@@ -105,10 +105,10 @@ def test_broken_components_are_reported_and_deleted_objects_are_recreated(
     waiting = {"reason": "ImagePullBackOff", "message": "Back-off pulling image"}
     container = {"name": "p", "image": "i", "imageID": "", "ready": False, "restartCount": 0}
     stuck = [{"type": "Ready", "status": "False"}]
-    state(api, {"conditions": stuck, "containerStatuses": [{**container, "state": {"waiting": waiting}}]})
+    set_proxy_status(api, {"conditions": stuck, "containerStatuses": [{**container, "state": {"waiting": waiting}}]})
     assert "Services are unreachable from master-1" in said()["kube-proxy"]
     assert "proxy-1: ImagePullBackOff: Back-off pulling image" in said()["kube-proxy"]
-    state(api, {"conditions": [{"type": "Ready", "status": "True"}]})
+    set_proxy_status(api, {"conditions": [{"type": "Ready", "status": "True"}]})
 
     # The Service of an aggregated API is missing, which the API server reports.
     api.kubectl.apply([dead_api()])
@@ -160,7 +160,7 @@ def test_object_flood_is_reported_while_it_grows_even_if_other_reads_fail(
     subject: str, api: ApiServer, context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     limit = cluster_health.LIMITS[subject]
-    *allowed, last = [one_of(limit.kind, f"flood{number}") for number in range(3)]
+    *allowed, last = [object_of_kind(limit.kind, f"flood{number}") for number in range(3)]
     api.kubectl.apply(allowed)
     most = len(local_kubectl(context).read_items(limit.path))
     monkeypatch.setattr(cluster_health, "LIMITS", {subject: limit._replace(most=most)})
@@ -181,7 +181,7 @@ def test_object_flood_is_reported_while_it_grows_even_if_other_reads_fail(
     assert not said(), "it has stopped growing"
 
 
-def one_of(kind: str, name: str) -> dict[str, Any]:
+def object_of_kind(kind: str, name: str) -> dict[str, Any]:
     if kind == "Namespace":
         return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name}}
     if kind == "Event":
@@ -203,7 +203,7 @@ def test_problem_is_reported_within_15_seconds() -> None:
 def test_kube_proxy_is_optional_with_a_custom_pod_network(api: ApiServer, context: Context) -> None:
     api.kubectl("delete", "daemonset", "kube-proxy", SYSTEM, "--ignore-not-found")
     context.machine = with_kubernetes(context.machine, pod_network=False)
-    assert "kube-proxy" not in concerns(ClusterHealth(), context)
+    assert "kube-proxy" not in check_warnings(ClusterHealth(), context)
     assert api.kubectl.get("daemonset", "kube-proxy", SYSTEM) is None
 
 
@@ -232,7 +232,7 @@ def test_unreachable_api_server_is_not_treated_as_an_empty_cluster(
 ) -> None:
     monkeypatch.setattr(cluster_health, "local_kubectl", local_kubectl)
     (tmp_path / "etc/kubernetes/super-admin.conf").unlink()
-    assert not concerns(ClusterHealth(), context).keys() & set(SUBJECTS)
+    assert not check_warnings(ClusterHealth(), context).keys() & set(SUBJECTS)
 
 
 def test_leaving_machine_removes_its_pods_from_their_services(api: ApiServer, context: Context) -> None:
@@ -249,7 +249,7 @@ def test_leaving_machine_removes_its_pods_from_their_services(api: ApiServer, co
     assert ready == {"there": False, "elsewhere": True}
 
 
-def state(api: ApiServer, status: dict[str, Any]) -> None:
+def set_proxy_status(api: ApiServer, status: dict[str, Any]) -> None:
     """Patch the status of the kube-proxy pod."""
     api.kubectl("patch", "pod", "proxy-1", SYSTEM, "--subresource=status", f"--patch={json.dumps({'status': status})}")
 

@@ -30,7 +30,7 @@ class Scheduler(Quiet):
 
 @pytest.fixture
 def port(tmp_path: Path, open_things: ExitStack) -> int:
-    api_server.keys(tmp_path)
+    api_server.write_keys(tmp_path)
     tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=str(tmp_path / "ca.crt"))
     tls.load_cert_chain(tmp_path / "api.crt", tmp_path / "api.key")
     tls.verify_mode = ssl.CERT_OPTIONAL
@@ -45,7 +45,7 @@ def test_metrics_proxy_uses_the_admin_certificate_and_reports_errors(
     context.paths.run.mkdir(parents=True, exist_ok=True)
     kubeconfig = context.paths.root / KUBECONFIG
     kubeconfig.parent.mkdir(parents=True)
-    kubeconfig.write_text(api_server.embedded(tmp_path))
+    kubeconfig.write_text(api_server.embedded_credentials(tmp_path))
     monkeypatch.setitem(component_metrics.PORTS, Part.SCHEDULER, port)
     monkeypatch.setitem(component_metrics.PORTS, Part.CONTROLLER_MANAGER, 9)
     server = serve(context, Reporter(context), 0)

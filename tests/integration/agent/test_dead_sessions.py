@@ -16,13 +16,13 @@ from kube_ha.node.health import FRONT as TIMINGS
 from tests.support.agent.front import Front
 from tests.support.agent.processes import eventually
 from tests.support.agent.script_clock import ScriptClock
-from tests.support.agent.servers import Greeter, checked_at, lives
+from tests.support.agent.servers import Greeter, is_alive, start_readiness_server
 
 FRONT = "127.77.7.9"
 MASTERS = tuple(Peer(name=f"m{i}", zone="z", address=f"127.77.7.{i}") for i in (1, 2, 3))
 
 
-def ask_anew(_: int) -> str:
+def connect_and_identify(_: int) -> str:
     """Return the address of the node that serves a new connection, or "" if the connection closes first."""
     with socket.create_connection((FRONT, API_PORT), timeout=2) as connection:
         return connection.recv(100).decode()
@@ -40,12 +40,12 @@ def test_unresponsive_node_gets_no_new_connections_and_loses_existing_ones(
     with ThreadPoolExecutor(max_workers=50) as pool:
         answers = []
         for number in range(100):
-            answers.append(pool.submit(ask_anew, number))
+            answers.append(pool.submit(connect_and_identify, number))
             time.sleep(0.005)
         assert {answer.result() for answer in answers} == {peer.address for peer in MASTERS[1:]}
     assert kept[addresses.index(MASTERS[0].address)].recv(100) == b"", "the connection is closed"
     others = [connection for connection, address in zip(kept, addresses, strict=True) if address != MASTERS[0].address]
-    assert all(lives(connection) for connection in others)
+    assert all(is_alive(connection) for connection in others)
 
 
 def test_connections_to_down_nodes_are_closed_only_after_other_nodes_recover(
@@ -69,13 +69,13 @@ def test_connections_to_down_nodes_are_closed_only_after_other_nodes_recover(
     meanwhile = connect()
     clock.advance(10_000)
     assert set(before) == set(meanwhile) == {peer.address for peer in MASTERS}
-    assert all(lives(connection) for connection in (*before.values(), *meanwhile.values()))
+    assert all(is_alive(connection) for connection in (*before.values(), *meanwhile.values()))
     for peer in MASTERS[:2]:
         front.tell(f"set server masters/{peer.name} agent up")
         clock.advance(RETURN_MILLISECONDS // 2)
     clock.advance(RETURN_MILLISECONDS)
     for connections in (before, meanwhile):
-        assert [lives(connections[peer.address]) for peer in MASTERS] == [True, True, False]
+        assert [is_alive(connections[peer.address]) for peer in MASTERS] == [True, True, False]
 
 
 def answered_by(connection: http.client.HTTPConnection) -> str | None:
@@ -91,7 +91,7 @@ def answered_by(connection: http.client.HTTPConnection) -> str | None:
 def test_unready_node_drains_for_a_second_unless_etcd_has_no_leader(
     tmp_path: Path, open_things: ExitStack, leaderless: bool
 ) -> None:
-    servers = [checked_at(peer.address, API_PORT, open_things) for peer in MASTERS]
+    servers = [start_readiness_server(peer.address, API_PORT, open_things) for peer in MASTERS]
     clock = ScriptClock(tmp_path)
     front = Front(MASTERS, FRONT, tmp_path, open_things, asks=True, clock=clock)
     eventually(lambda: len(front.up()) == len(MASTERS), "all are up")

@@ -41,7 +41,7 @@ def context(tmp_path: Path, api: ApiServer, monkeypatch: pytest.MonkeyPatch) -> 
     clear(api)
     # The controller manager would create this ServiceAccount.
     api.kubectl.apply([{"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}}])
-    api.kubectl.apply([item for name in sorted(ALL) for item in placed(name)])
+    api.kubectl.apply([item for name in sorted(ALL) for item in node_objects(name)])
     ready = {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}
     api.kubectl("patch", "node", "master-1", "--subresource=status", f"--patch={json.dumps(ready)}")
     yield result
@@ -52,7 +52,7 @@ def clear(api: ApiServer) -> None:
     api.kubectl("delete", KINDS, "--all", "--grace-period=0", "--force")
 
 
-def placed(name: str) -> Iterator[dict[str, Any]]:
+def node_objects(name: str) -> Iterator[dict[str, Any]]:
     """Yield a Node, a Pod and a VolumeAttachment."""
     metadata = {"name": name, "labels": {CONTROL_PLANE: ""} if name.startswith("master") else {}}
     yield {"apiVersion": "v1", "kind": "Node", "metadata": metadata, "spec": {"providerID": f"aws:///z/i-{name}"}}
@@ -66,7 +66,7 @@ def placed(name: str) -> Iterator[dict[str, Any]]:
     }
 
 
-def there(api: ApiServer) -> dict[str, set[str]]:
+def names_by_kind(api: ApiServer) -> dict[str, set[str]]:
     found = (api.kubectl.get(KINDS) or {"items": []})["items"]
     return {
         kind: {item["metadata"]["name"] for item in found if item["kind"] == kind}
@@ -74,32 +74,32 @@ def there(api: ApiServer) -> dict[str, set[str]]:
     }
 
 
-def look(context: Context, *ended: str) -> None:
+def run_cleanup(context: Context, *ended: str) -> None:
     context.cloud.ended = frozenset(ended)
     EndedWorkers().look(context)
 
 
 def test_terminated_worker_is_deleted_with_its_pods_and_attachments(context: Context, api: ApiServer) -> None:
-    look(context, "i-another")
-    assert there(api) == dict.fromkeys(("Node", "Pod", "VolumeAttachment"), ALL)
-    look(context, "i-ip-1")
-    assert there(api) == dict.fromkeys(("Node", "Pod", "VolumeAttachment"), ALL - {"ip-1"})
+    run_cleanup(context, "i-another")
+    assert names_by_kind(api) == dict.fromkeys(("Node", "Pod", "VolumeAttachment"), ALL)
+    run_cleanup(context, "i-ip-1")
+    assert names_by_kind(api) == dict.fromkeys(("Node", "Pod", "VolumeAttachment"), ALL - {"ip-1"})
 
 
 def test_pods_and_attachments_are_deleted_if_the_node_is_already_gone(context: Context, api: ApiServer) -> None:
     api.kubectl("delete", "node", "ip-1")
-    look(context, "i-ip-1")
-    assert there(api) == dict.fromkeys(("Node", "Pod", "VolumeAttachment"), ALL - {"ip-1"})
+    run_cleanup(context, "i-ip-1")
+    assert names_by_kind(api) == dict.fromkeys(("Node", "Pod", "VolumeAttachment"), ALL - {"ip-1"})
 
 
 def test_replaced_control_plane_node_keeps_its_node_and_pods(context: Context, api: ApiServer) -> None:
-    look(context, "i-master-1")
-    found = there(api)
+    run_cleanup(context, "i-master-1")
+    found = names_by_kind(api)
     assert found["Node"] == found["Pod"] == ALL
     assert found["VolumeAttachment"] == ALL - {"master-1"}, "the volume is attached to the successor"
 
 
 def test_only_one_control_plane_node_cleans_up(context: Context, api: ApiServer) -> None:
     context.machine = context.machine.model_copy(update={"name": "master-2"})
-    look(context, "i-ip-1")
-    assert there(api)["Node"] == ALL
+    run_cleanup(context, "i-ip-1")
+    assert names_by_kind(api)["Node"] == ALL

@@ -13,7 +13,7 @@ from kube_ha.node.boot.machine import Peer
 from kube_ha.node.health import LEADER_PORT
 from tests.support.agent.fixtures import idle_member
 from tests.support.agent.front import Front
-from tests.support.agent.leader_check import LED, NO_LEADER, NONE, Asked, clock, states
+from tests.support.agent.leader_check import LED, NO_LEADER, NONE, FakeMemberCheck, clock, states
 from tests.support.agent.processes import eventually
 
 __all__ = ["clock"]
@@ -52,7 +52,7 @@ def test_haproxy_removes_a_node_that_reports_down_and_keeps_one_without_a_report
     for peer in masters:
         # A fake API server port that leaves connections in its listen queue.
         open_things.enter_context(socket.create_server((peer.address, 6443)))
-    watch = Watch(idle_member(tmp_path), Asked(LED, NO_LEADER, NO_LEADER, LED), [Asked(NONE)])
+    watch = Watch(idle_member(tmp_path), FakeMemberCheck(LED, NO_LEADER, NO_LEADER, LED), [FakeMemberCheck(NONE)])
     listen(watch, open_things.enter_context(socket.create_server((masters[0].address, LEADER_PORT))))
     up = Front(masters, "127.77.6.9", tmp_path, open_things).up
     states(watch, clock, 0)

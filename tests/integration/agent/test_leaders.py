@@ -36,7 +36,7 @@ def context(tmp_path: Path) -> Context:
     return only_master(tmp_path)
 
 
-class Api:
+class FakeApi:
     """Fake kubectl, with leases that the test controls."""
 
     def __init__(self) -> None:
@@ -79,7 +79,7 @@ GOOD, STALE, DOWN = "renewed", "not renewed", "no API server answers"
 def test_only_a_lease_that_is_not_renewed_causes_a_warning(
     context: Context, monkeypatch: pytest.MonkeyPatch, looks: list[str], refusal: str | None, warning: str | None
 ) -> None:
-    api, step = Api(), Leaders()
+    api, step = FakeApi(), Leaders()
     monkeypatch.setattr(leaders, "local_kubectl", lambda *_: api)
     monkeypatch.setattr(leaders, "endpoint_kubectl", lambda *_: api)
     work = Background(context, step.name, lambda: step.look(context), LOOK_SECONDS)

@@ -27,13 +27,13 @@ def test_networkd_removes_an_address_that_is_not_in_its_configuration(network: d
 
 @pytest.mark.parametrize("event", ["after a tick", "without its route, after a tick"])
 def test_agent_restores_a_missing_address_or_route(network: dict[str, list[str]], event: str) -> None:
-    assert ours(network[event]) == ours(network["taken"])
+    assert reserved_entries(network[event]) == reserved_entries(network["taken"])
 
 
 @pytest.mark.parametrize("event", ["reload", "reconfigure", "restart"])
 def test_networkd_keeps_the_configured_address(network: dict[str, list[str]], event: str) -> None:
-    assert ours(network[event]) == ours(network["taken"])
+    assert reserved_entries(network[event]) == reserved_entries(network["taken"])
 
 
-def ours(entries: list[str]) -> list[str]:
+def reserved_entries(entries: list[str]) -> list[str]:
     return [entry for entry in entries if RESERVED.rstrip("/") in entry]

@@ -18,13 +18,13 @@ from kube_ha.node.kubernetes.certificates import KeyPair, Request, issue, parse_
 from kube_ha.node.kubernetes.kubeadm import API_VERSION
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.toolchain import cache
-from tests.support.agent.authorities import generation
+from tests.support.agent.cas import generate_ca
 from tests.support.agent.fixtures import World
 
 STEPS = [AuthoritySettings()]
 for _ in range(3):
     STEPS.append(STEPS[-1].next_step)
-GENERATIONS = {number: generation("etcd-peer-ca") for number in (1, 2)}
+GENERATIONS = {number: generate_ca("etcd-peer-ca") for number in (1, 2)}
 LEAF = Request("m", names=("m",), server=True, client=True)
 
 

@@ -13,7 +13,7 @@ from kube_ha.node.agent.machine.status import Reporter, serve
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Peer
 
-SOME = 10
+HEARTBEATS = 10
 
 
 def test_peer_link_state_is_read_from_the_peer_agent(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -36,12 +36,12 @@ def test_round_trip_time_is_read_from_the_kernel(open_things: ExitStack) -> None
     reader = open_things.enter_context(socket.create_connection(("127.0.0.1", port), source_address=("127.0.0.9", 0)))
     writer = open_things.enter_context(listener.accept()[0])
     (before,) = sock_diag.streams(sock_diag.accepted(port)).values()
-    for _ in range(SOME):
+    for _ in range(HEARTBEATS):
         writer.sendall(b"heartbeat")
         reader.recv(100)
     (after,) = sock_diag.streams(sock_diag.accepted(port)).values()
     assert after.peer == "127.0.0.9"
-    assert after.segments == before.segments + SOME
+    assert after.segments == before.segments + HEARTBEATS
     output = subprocess.run(["ss", "-tinH", f"sport = :{port}"], capture_output=True, text=True, check=True).stdout
     (milliseconds,) = re.findall(r"\brtt:([\d.]+)/", output)
     assert after.round_trip_seconds == pytest.approx(float(milliseconds) / 1000)

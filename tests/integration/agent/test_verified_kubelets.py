@@ -20,7 +20,7 @@ from kube_ha.node.agent.kubernetes.verified_kubelets import (
 )
 from kube_ha.node.agent.step import Context
 from kube_ha.node.kubernetes.certificates import KeyPair, Request, issue, parse_ca
-from tests.support.agent.authorities import authority_secret
+from tests.support.agent.cas import ca_secret
 from tests.support.agent.fixtures import idle_member
 from tests.support.agent.nodes import node
 
@@ -66,7 +66,7 @@ def test_unreachable_cloud_does_not_change_verification(context: Context, monkey
 @pytest.fixture
 def port(tmp_path: Path) -> Iterator[int]:
     """The port on which the fake kubelets of `HOSTS` listen, except "silent"."""
-    own, others = (parse_ca(authority_secret(name), name) for name in ("kubernetes", "another"))
+    own, others = (parse_ca(ca_secret(name), name) for name in ("kubernetes", "another"))
     (tmp_path / PKI).mkdir(parents=True)
     (tmp_path / PKI / "ca.crt").write_bytes(own.certificate)
     with socket.create_server((HOSTS["signed"], 0)) as first:

@@ -19,7 +19,7 @@ from tests.support.program.recorder import Registration, inputs_of, plane
 from tests.support.program.stacks import settings_of
 
 PAIR = {"client-certificate": "crt", "client-key": "key"}
-CHAIN = """
+NGINX_CONFIG = """
 events {{ }}
 http {{
   access_log off;
@@ -67,7 +67,7 @@ def front(api: api_server.ApiServer, tmp_path: Path) -> Iterator[str]:
         pytest.skip("nginx is not installed")
     (port,) = free_ports(1)
     configuration = tmp_path / "nginx.conf"
-    configuration.write_text(CHAIN.format(port=port, folder=api.folder, behind=api.url))
+    configuration.write_text(NGINX_CONFIG.format(port=port, folder=api.folder, behind=api.url))
     process = subprocess.Popen([nginx, "-g", f"daemon off; pid {tmp_path}/pid;", "-c", configuration])
     with ExitStack() as stack:
         stack.callback(process.wait)
@@ -75,7 +75,9 @@ def front(api: api_server.ApiServer, tmp_path: Path) -> Iterator[str]:
         yield f"https://{api_server.HOST}:{port}"
 
 
-def asks(api: api_server.ApiServer, url: str, user: dict[str, str], *words: str) -> subprocess.CompletedProcess[str]:
+def run_kubectl(
+    api: api_server.ApiServer, url: str, user: dict[str, str], *words: str
+) -> subprocess.CompletedProcess[str]:
     file = api.folder / "front.kubeconfig"
     file.write_text(json.dumps(api_server.kubeconfig(api.folder, url, user)))
     command = [cache.binary("kubectl"), f"--kubeconfig={file}", *words]
@@ -89,8 +91,8 @@ def test_tokens_work_through_the_proxy_but_client_certificates_do_not(api: api_s
     )
     token = {"token": api.kubectl("create", "token", "pipeline", "--namespace=default").strip()}
     words = ("get", "serviceaccounts", "--namespace=default", "--output=name")
-    eventually(lambda: "pipeline" in asks(api, front, token, *words).stdout, "the token is accepted")
+    eventually(lambda: "pipeline" in run_kubectl(api, front, token, *words).stdout, "the token is accepted")
     administrator = {name: str(api.folder / f"admin.{end}") for name, end in PAIR.items()}
-    assert asks(api, api.url, administrator, *words).returncode == 0
-    refused = asks(api, front, administrator, *words)
+    assert run_kubectl(api, api.url, administrator, *words).returncode == 0
+    refused = run_kubectl(api, front, administrator, *words)
     assert "system:anonymous" in refused.stderr

@@ -14,7 +14,7 @@ from kube_ha.components.aws.self_managed.user_data import AUTOSCALER
 from kube_ha.node.agent.machine import packages
 from kube_ha.node.boot.cloud_init import LIMIT_BYTES
 from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
-from tests.support.aws.stacks import MADE, NAMES, built, documents, machine_documents, of, register, user_data
+from tests.support.aws.stacks import ARTIFACTS, NAMES, built, documents, machine_documents, of, register, user_data
 from tests.support.cli.joining import ANSWERS, KUBECONFIG
 from tests.support.program.stacks import settings_of
 
@@ -80,7 +80,7 @@ def test_every_artifact_of_a_machine_is_uploaded_to_the_bucket(stack: str) -> No
         wanted = {file["key"] for file in machine["artifacts"]}
         assert wanted <= uploaded
         names = {file["name"] for file in machine["artifacts"]}
-        assert {file.name for file in MADE if machine["role"] in file.roles} - {AUTOSCALER} == names
+        assert {file.name for file in ARTIFACTS if machine["role"] in file.roles} - {AUTOSCALER} == names
 
 
 def test_autoscaler_image_is_mirrored_only_when_enabled() -> None:

@@ -7,7 +7,7 @@ import pytest
 from kube_ha.components.azure import needs, prices
 from kube_ha.components.azure.managed.availability_settings import AVAILABILITY_SETTINGS
 from kube_ha.components.azure.regions import REGIONS
-from tests.support.azure.stacks import NAMES, ask, asked, inputs
+from tests.support.azure.stacks import NAMES, example_resources, inputs, record_resources
 from tests.support.program.stacks import settings_of, workers
 
 WITH_WORKERS = workers("2", "Standard_D8ads_v6")
@@ -16,7 +16,7 @@ WITH_WORKERS = workers("2", "Standard_D8ads_v6")
 @pytest.mark.parametrize("grown", [False, True])
 @pytest.mark.parametrize(("stack", "said"), [*((stack, {}) for stack in NAMES), ("prod-aks", WITH_WORKERS)])
 def test_requirements_match_the_registered_resources(stack: str, said: dict[str, Any], grown: bool) -> None:
-    found = ask(stack, **said)
+    found = record_resources(stack, **said)
     (cluster,) = inputs(found, "containerservice:ManagedCluster").values()
     pools = [*cluster["agentPoolProfiles"], *inputs(found, "containerservice:AgentPool").values()]
     size = "maxCount" if grown else "minCount"
@@ -38,7 +38,7 @@ def test_requirements_match_the_registered_resources(stack: str, said: dict[str,
 
 @pytest.mark.parametrize("stack", NAMES)
 def test_required_resource_providers_match_the_registered_resources(stack: str) -> None:
-    found = {item.identity.rpartition("/providers/")[2].split("/")[0] for item in asked(stack)}
+    found = {item.identity.rpartition("/providers/")[2].split("/")[0] for item in example_resources(stack)}
     namespaces = {name for name in found if name.startswith("Microsoft.")} - {"Microsoft.Authorization"}
     # AKS creates the nodes, so the stack registers no compute resource.
     assert set(needs.namespaces(AVAILABILITY_SETTINGS[settings_of(stack).scenario])) == namespaces | {

@@ -19,22 +19,22 @@ from kube_ha.load_balancers.front import Front
 from kube_ha.node.agent.backup.throwaway import free_ports
 from kube_ha.node.health import API_PORT
 from kube_ha.node.kubernetes.certificates import Request, parse_ca
-from tests.support.agent.authorities import authority_secret
+from tests.support.agent.cas import ca_secret
 from tests.support.agent.processes import eventually
-from tests.support.cli.api_nodes import Node, Nodes, answering
+from tests.support.cli.api_nodes import Node, Nodes, running_api_nodes
 
-STARTS = {
+START_COMMANDS = {
     "haproxy": ("haproxy", "-db", "-f"),
     "nginx": ("nginx", "-g", "daemon off;", "-c"),
     "envoy": (str(Path(sys.executable).with_name("envoy")), "--use-dynamic-base-id", "--log-level", "error", "-c"),
 }
-ASKING = ("haproxy", "envoy")
+WITH_READINESS_CHECKS = ("haproxy", "envoy")
 """Load balancers that check the readiness of nodes."""
 
 
 @pytest.fixture
 def nodes(tmp_path: Path) -> Iterator[Nodes]:
-    with answering(tmp_path) as running_nodes:
+    with running_api_nodes(tmp_path) as running_nodes:
         yield running_nodes
 
 
@@ -44,11 +44,11 @@ def stack() -> Iterator[ExitStack]:
         yield processes
 
 
-def balanced(kind: str, nodes: Nodes, stack: ExitStack, written: str = "", instead: str = "") -> int:
+def start_balancer(kind: str, nodes: Nodes, stack: ExitStack, written: str = "", instead: str = "") -> int:
     """Start a load balancer that runs until `stack` closes, and return its port. `instead` replaces the text `written`
     in the generated configuration.
     """
-    program, *options = STARTS[kind]
+    program, *options = START_COMMANDS[kind]
     binary = shutil.which(program, path=f"/usr/sbin:/usr/bin:{Path(sys.executable).parent}")
     if binary is None:
         pytest.skip(f"{program} is not installed")
@@ -70,7 +70,7 @@ def listens(port: int) -> bool:
     return False
 
 
-def found(port: int, nodes: Nodes, idle: float = 0.2) -> dict[str, str]:
+def run_check(port: int, nodes: Nodes, idle: float = 0.2) -> dict[str, str]:
     """Return the kind of each finding, keyed by its text."""
     text = nodes.kubeconfig(port)
     return {
@@ -79,31 +79,31 @@ def found(port: int, nodes: Nodes, idle: float = 0.2) -> dict[str, str]:
 
 
 def problems(port: int, nodes: Nodes, idle: float = 0.2) -> list[str]:
-    return [text for text, kind in found(port, nodes, idle).items() if kind is Kind.PROBLEM]
+    return [text for text, kind in run_check(port, nodes, idle).items() if kind is Kind.PROBLEM]
 
 
-@pytest.mark.parametrize("kind", STARTS)
+@pytest.mark.parametrize("kind", START_COMMANDS)
 def test_generated_configuration_passes_the_check(kind: str, nodes: Nodes, stack: ExitStack) -> None:
-    findings = found(balanced(kind, nodes, stack), nodes)
+    findings = run_check(start_balancer(kind, nodes, stack), nodes)
     assert Kind.PROBLEM not in findings.values(), findings
     # Each Envoy thread has its own round robin.
     assert not any("received no connections" in text for text in findings)
 
 
-@pytest.mark.parametrize("kind", STARTS)
+@pytest.mark.parametrize("kind", START_COMMANDS)
 def test_unready_node_gets_connections_only_without_readiness_checks(
     kind: str, nodes: Nodes, stack: ExitStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(balancer_check, "DETECTION_SECONDS", 2.5)
-    port = balanced(kind, nodes, stack)
+    port = start_balancer(kind, nodes, stack)
     nodes.running["master-2"].ready = False
     expected = ["master-2 is not ready but receives connections. Configure an HTTPS health check on /readyz"]
-    assert problems(port, nodes) == ([] if kind in ASKING else expected)
+    assert problems(port, nodes) == ([] if kind in WITH_READINESS_CHECKS else expected)
 
 
-@pytest.mark.parametrize("kind", ASKING)
+@pytest.mark.parametrize("kind", WITH_READINESS_CHECKS)
 def test_connections_to_a_node_are_closed_when_it_becomes_unready(kind: str, nodes: Nodes, stack: ExitStack) -> None:
-    port = balanced(kind, nodes, stack)
+    port = start_balancer(kind, nodes, stack)
     time.sleep(1)  # Envoy and HAProxy have marked all nodes ready by then.
     tls = ssl.create_default_context(cadata=nodes.issuer.certificate.decode())
     front = balancer_check.Endpoint("127.0.0.1", port, tls)
@@ -128,9 +128,9 @@ def test_connections_to_a_node_are_closed_when_it_becomes_unready(kind: str, nod
 
 
 def test_load_balancer_that_terminates_tls_is_a_problem(nodes: Nodes, stack: ExitStack) -> None:
-    other = parse_ca(authority_secret("another"), "another")
+    other = parse_ca(ca_secret("another"), "another")
     request = Request("balancer", addresses=("127.0.0.1",), server=True)
-    (problem,) = problems(serving(nodes.tls("other", request, other), stack), nodes)
+    (problem,) = problems(start_tls_server(nodes.tls("other", request, other), stack), nodes)
     assert "does not present the API server's certificate" in problem
     assert problem.endswith("Configure it to forward TCP unchanged (layer 4)")
 
@@ -138,11 +138,11 @@ def test_load_balancer_that_terminates_tls_is_a_problem(nodes: Nodes, stack: Exi
 def test_load_balancer_that_drops_the_client_certificate_is_a_problem(nodes: Nodes, stack: ExitStack) -> None:
     tls = nodes.tls("same", Request("balancer", addresses=("127.0.0.1",), server=True))
     tls.verify_mode = ssl.CERT_NONE
-    (problem,) = problems(serving(tls, stack), nodes)
+    (problem,) = problems(start_tls_server(tls, stack), nodes)
     assert "does not pass the administrator's client certificate through (HTTP 403)" in problem
 
 
-def serving(tls: ssl.SSLContext, stack: ExitStack) -> int:
+def start_tls_server(tls: ssl.SSLContext, stack: ExitStack) -> int:
     """Start a server that terminates TLS itself, and return its port."""
     return stack.enter_context(Node(("127.0.0.1", 0), tls).serving()).server_port
 
@@ -151,6 +151,6 @@ def test_unreachable_load_balancer_and_short_idle_timeout_are_problems(nodes: No
     (closed_port,) = free_ports(1)
     (problem,) = problems(closed_port, nodes)
     assert "no API server responds through" in problem
-    port = balanced("haproxy", nodes, stack, "timeout client 1h", "timeout client 500ms")
+    port = start_balancer("haproxy", nodes, stack, "timeout client 1h", "timeout client 500ms")
     (problem,) = problems(port, nodes, idle=1.0)
     assert problem.startswith("a connection was closed after 1 s of idle time. Raise the load balancer's idle timeout")

@@ -18,7 +18,7 @@ def test_unknown_stack_error_lists_the_available_stacks(tmp_path: Path) -> None:
         Engine("lokal", tmp_path)
 
 
-def engine_that_says(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Engine:
+def failing_engine(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Engine:
     (tmp_path / "stacks").mkdir()
     (tmp_path / "stacks/Pulumi.prod-gke.yaml").touch()
     pulumi = tmp_path / "pulumi"
@@ -29,14 +29,14 @@ def engine_that_says(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
 
 
 def test_reading_an_undeployed_stack_does_not_create_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    engine = engine_that_says("no stack named 'prod-gke' found", tmp_path, monkeypatch)
+    engine = failing_engine("no stack named 'prod-gke' found", tmp_path, monkeypatch)
     with pytest.raises(EngineError, match="stack prod-gke is not deployed"):
         object_store.open_storage(engine)
     assert (tmp_path / "calls").read_text().splitlines() == ["stack export --stack prod-gke --non-interactive"]
 
 
 def test_backend_error_is_not_treated_as_an_undeployed_stack(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    engine = engine_that_says("could not list bucket", tmp_path, monkeypatch)
+    engine = failing_engine("could not list bucket", tmp_path, monkeypatch)
     with pytest.raises(EngineError, match="could not list bucket"):
         engine.resources()
 
@@ -44,7 +44,7 @@ def test_backend_error_is_not_treated_as_an_undeployed_stack(tmp_path: Path, mon
 def test_failed_run_raises_engine_error_and_sigint_raises_interrupt(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    engine = engine_that_says("cancelled", tmp_path, monkeypatch)
+    engine = failing_engine("cancelled", tmp_path, monkeypatch)
     with pytest.raises(EngineError, match="pulumi up --stack prod-gke failed with exit code 255"):
         engine.run("up")
     pulumi = tmp_path / "pulumi"
@@ -56,7 +56,7 @@ def test_failed_run_raises_engine_error_and_sigint_raises_interrupt(
 def test_state_is_exported_again_only_after_a_modifying_command(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    engine = engine_that_says("", tmp_path, monkeypatch)
+    engine = failing_engine("", tmp_path, monkeypatch)
     answer = '{"deployment": {"resources": [{"type": "a"}]}}'
     (tmp_path / "pulumi").write_text(f"#!/bin/sh\necho \"$1 $2\" >>'{tmp_path}/calls'\necho '{answer}'\n")
     for change in (

@@ -13,19 +13,19 @@ import pytest
 from kube_ha import waiting
 from kube_ha.cli import interrupted
 from kube_ha.cli.refused import RefusedError
-from tests.support.cli.engines import LOCAL, resource
+from tests.support.cli.engines import LOCAL_RESOURCES, resource
 from tests.support.toolchain.language_host import PULUMI, Project
 
 
-def lock(backend: Path, stack: str, **content: object) -> None:
+def write_lock(backend: Path, stack: str, **content: object) -> None:
     folder = backend / ".pulumi/locks/organization/kube-ha" / stack
     folder.mkdir(parents=True, exist_ok=True)
     (folder / f"{len(list(folder.iterdir()))}.json").write_text(json.dumps(content))
 
 
 def test_locks_of_other_stacks_are_not_read(tmp_path: Path) -> None:
-    lock(tmp_path, "local", pid=1)
-    lock(tmp_path, "local-critical", pid=2)
+    write_lock(tmp_path, "local", pid=1)
+    write_lock(tmp_path, "local-critical", pid=2)
     assert interrupted.read_locks(tmp_path, "local") == [{"pid": 1}]
     assert interrupted.read_locks(tmp_path / "absent", "local") == []
 
@@ -45,14 +45,14 @@ def test_lock_is_stale_only_if_its_process_on_this_host_has_exited() -> None:
 
 def test_lock_of_a_running_process_is_not_released(tmp_path: Path) -> None:
     engine = SimpleNamespace(stack="local", env={"PULUMI_BACKEND_URL": f"file://{tmp_path}"})
-    lock(tmp_path, "local", pid=os.getpid(), hostname="another")
+    write_lock(tmp_path, "local", pid=os.getpid(), hostname="another")
     interrupted.release_lock(engine)
-    lock(tmp_path, "local", pid=os.getpid(), hostname=socket.gethostname())
+    write_lock(tmp_path, "local", pid=os.getpid(), hostname=socket.gethostname())
     with pytest.raises(RefusedError, match=rf"stack local is locked by process {os.getpid()}\. Wait for"):
         interrupted.release_lock(engine)
 
 
-class Interrupted:
+class InterruptedEngine:
     """Fake engine with pending operations. It records the commands that it receives."""
 
     def __init__(self, *operations: tuple[str, dict[str, Any]]) -> None:
@@ -72,15 +72,15 @@ class Interrupted:
     ("operations", "expected"),
     [
         ([], []),
-        ([("creating", LOCAL[5])], ["refresh", "--clear-pending-creates"]),
-        ([("updating", LOCAL[5])], []),
-        ([("creating", LOCAL[5]), ("creating", resource("aws:ec2/vpc:Vpc", "network"))], []),
+        ([("creating", LOCAL_RESOURCES[5])], ["refresh", "--clear-pending-creates"]),
+        ([("updating", LOCAL_RESOURCES[5])], []),
+        ([("creating", LOCAL_RESOURCES[5]), ("creating", resource("aws:ec2/vpc:Vpc", "network"))], []),
     ],
 )
 def test_pending_creates_are_cleared_only_if_the_cloud_rolls_them_back(
     operations: list[tuple[str, dict[str, Any]]], expected: list[str]
 ) -> None:
-    engine = Interrupted(*operations)
+    engine = InterruptedEngine(*operations)
     interrupted.clear_pending_creates(engine)
     assert engine.commands == expected
 

@@ -15,7 +15,7 @@ LINUX_ONLY = {
     "signal": ("SIGRTMIN", "pidfd_send_signal"),
     "socket": ("AF_NETLINK", "AF_PACKET"),
 }
-WITHOUT = f"""
+IMPORT_WITHOUT_LINUX_NAMES = f"""
 import importlib, sys
 for module, names in {LINUX_ONLY}.items():
     for name in names:
@@ -26,7 +26,7 @@ importlib.import_module(sys.argv[1])
 
 @pytest.mark.parametrize("module", ["kube_ha.cli.__main__", "kube_ha.toolchain.__main__", "kube_ha.program"])
 def test_module_imports_without_linux_only_names(module: str) -> None:
-    command = [sys.executable, "-c", WITHOUT, module]
+    command = [sys.executable, "-c", IMPORT_WITHOUT_LINUX_NAMES, module]
     result = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stderr
 

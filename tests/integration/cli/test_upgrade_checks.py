@@ -12,7 +12,7 @@ from kube_ha.cli.kubectl import Kubectl
 from kube_ha.releases import NEWEST
 from tests.support import api_server
 
-HOOK: Final = {
+WEBHOOK: Final = {
     "apiVersion": "admissionregistration.k8s.io/v1",
     "kind": "ValidatingWebhookConfiguration",
     "metadata": {"name": "guard"},
@@ -28,7 +28,7 @@ HOOK: Final = {
         for policy in ("Fail", "Ignore")
     ],
 }
-SERVING: Final = {
+READY_ENDPOINTS: Final = {
     "apiVersion": "discovery.k8s.io/v1",
     "kind": "EndpointSlice",
     "metadata": {"name": "guard", "labels": {"kubernetes.io/service-name": "guard"}},
@@ -49,7 +49,7 @@ def problems(kubectl: Kubectl) -> list[str]:
     return [finding.text for finding in findings if finding.kind is Kind.PROBLEM]
 
 
-def make(kubectl: Kubectl, manifest: dict[str, Any], status: dict[str, Any]) -> None:
+def create_with_status(kubectl: Kubectl, manifest: dict[str, Any], status: dict[str, Any]) -> None:
     kubectl.create(manifest)
     name = f"{manifest['kind']}/{manifest['metadata']['name']}"
     kubectl.run("patch", name, "--subresource=status", "--type=merge", f"--patch={json.dumps({'status': status})}")
@@ -60,18 +60,20 @@ def test_webhooks_nodes_and_budgets_that_block_an_upgrade_are_reported(kubectl: 
     kubectl.run("get", "--raw=/api/v1/componentstatuses")
     assert problems(kubectl) == []
 
-    kubectl.create(HOOK)
+    kubectl.create(WEBHOOK)
     assert [problem.partition(" rejects")[0] for problem in problems(kubectl)] == ["webhook fail.example.test"]
     assert "Start its pods, or delete ValidatingWebhookConfiguration guard" in problems(kubectl)[0]
-    kubectl.create(SERVING)
+    kubectl.create(READY_ENDPOINTS)
     assert problems(kubectl) == []
 
     not_ready = {"conditions": [{"type": "Ready", "status": "Unknown", "message": "Kubelet stopped posting"}]}
     version = {"nodeInfo": node_info("v1.33.1")}
-    make(kubectl, {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-1"}}, {**not_ready, **version})
+    create_with_status(
+        kubectl, {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-1"}}, {**not_ready, **version}
+    )
     budget = {"selector": {"matchLabels": {"app": "web"}}, "minAvailable": 2}
     metadata = {"name": "web", "namespace": "default"}
-    make(
+    create_with_status(
         kubectl,
         {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata, "spec": budget},
         {"currentHealthy": 2, "desiredHealthy": 2, "expectedPods": 2, "disruptionsAllowed": 0},

@@ -32,7 +32,7 @@ FAULT = Fault.model_validate(
 )
 
 
-class Web(BaseHTTPRequestHandler):
+class FakePod(BaseHTTPRequestHandler):
     """Fake pod behind a node port."""
 
     protocol_version = "HTTP/1.1"
@@ -63,17 +63,17 @@ def drill(drill: Drill, api: FakeApi, monkeypatch: pytest.MonkeyPatch) -> Iterat
         api.objects[f"{application.PODS}/{pod['metadata']['name']}:{application.PORT}/proxy{HEALTH}"] = {}
     dns = {"containers": [{"image": "dns"}]}
     api.objects[application.COREDNS_DEPLOYMENT] = {"spec": {"template": {"spec": dns}}}
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Web)
+    server = ThreadingHTTPServer(("127.0.0.1", 0), FakePod)
     api.node_port = server.server_port
-    monkeypatch.setattr(drill.injector, "cut", lambda *_: setattr(Web, "cut", True))
-    monkeypatch.setattr(drill.injector, "heal", lambda: setattr(Web, "cut", False))
+    monkeypatch.setattr(drill.injector, "cut", lambda *_: setattr(FakePod, "cut", True))
+    monkeypatch.setattr(drill.injector, "heal", lambda: setattr(FakePod, "cut", False))
     Thread(target=server.serve_forever, daemon=True).start()
     yield drill
     server.shutdown()
     server.server_close()
 
 
-def left(api: FakeApi) -> list[str]:
+def remaining_objects(api: FakeApi) -> list[str]:
     return [path for path in api.objects if path.endswith(f"/{application.NAME}")]
 
 
@@ -84,7 +84,7 @@ def test_worker_fault_is_judged_by_the_application_clients(
         hold_cut(drill, tmp_path, f"application/{connection}/read", monkeypatch)
     result = drill.run(FAULT, tmp_path)
     run = result.run
-    assert left(api) == []
+    assert remaining_objects(api) == []
     (cut, _) = summarize(FAULT, [run], slo_limits("development")).rows
     begin, end = run.marks
     assert HELD_SECONDS < cut.last_failure.high < end.at - begin.at
@@ -104,7 +104,7 @@ def test_application_that_does_not_start_is_reported_and_removed(
     del api.objects[f"{application.PODS}/pod-2:{application.PORT}/proxy{HEALTH}"]
     with pytest.raises(UnhealthyError, match="1 of 2 application pods respond"):
         drill.run(FAULT, tmp_path)
-    assert left(api) == []
+    assert remaining_objects(api) == []
 
 
 def test_worker_that_is_not_ready_is_a_health_problem(drill: Drill, api: FakeApi) -> None:

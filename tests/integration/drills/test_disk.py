@@ -26,7 +26,7 @@ def volume(tmp_path: Path) -> Iterator[Path]:
     subprocess.run(["umount", str(mount)], check=True)
 
 
-def again(mount: Path) -> None:
+def remount(mount: Path) -> None:
     subprocess.run(["umount", str(mount)], check=True)
     subprocess.run(["mount", "-o", "loop", str(mount.parent / "volume"), str(mount)], check=True)
 
@@ -44,7 +44,7 @@ def test_power_failure_loses_only_unsynced_writes(volume: Path) -> None:
     disk.lose_unsynced(volume)
     with pytest.raises(OSError, match="Input/output"):
         (volume / "later").write_text("x")
-    again(volume)
+    remount(volume)
     assert (volume / "synced").read_text() == "x"
     assert not (volume / "written").exists()
 

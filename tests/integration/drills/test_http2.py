@@ -68,7 +68,7 @@ async def serving(server: Server, api: FakeApi, protocol: str = "h2") -> AsyncIt
     listening.close()
 
 
-async def ask(pool: SharedPool) -> str:
+async def get_body(pool: SharedPool) -> str:
     answer = await (await pool.acquire()).exchange(GET)
     assert answer.status == 200
     return answer.body.decode()
@@ -79,7 +79,7 @@ def test_concurrent_requests_share_one_connection(api: FakeApi) -> None:
 
     async def client() -> list[str]:
         async with serving(server, api) as pool:
-            return await asyncio.gather(*(ask(pool) for _ in range(50)))
+            return await asyncio.gather(*(get_body(pool) for _ in range(50)))
 
     assert asyncio.run(client()) == ["/thing"] * 50
     assert server.connections == 1
@@ -91,22 +91,22 @@ def test_goaway_completes_the_request_and_the_next_one_reconnects(api: FakeApi) 
     async def client() -> None:
         async with serving(server, api) as pool:
             server.leave = True
-            assert await ask(pool) == "/thing"
+            assert await get_body(pool) == "/thing"
             server.leave = False
-            assert await ask(pool) == "/thing"
+            assert await get_body(pool) == "/thing"
 
     asyncio.run(client())
     assert server.connections == 2
 
 
-def gone(change: Callable[[Server], None], api: FakeApi) -> None:
+def assert_stream_closes(change: Callable[[Server], None], api: FakeApi) -> None:
     async def client() -> None:
         server = Server()
         async with serving(server, api) as pool:
-            assert await ask(pool) == "/thing"
+            assert await get_body(pool) == "/thing"
             change(server)
             with pytest.raises(StreamClosedError):
-                await asyncio.wait_for(ask(pool), 5)
+                await asyncio.wait_for(get_body(pool), 5)
 
     asyncio.run(client())
 
@@ -114,11 +114,11 @@ def gone(change: Callable[[Server], None], api: FakeApi) -> None:
 def test_silent_connection_is_closed(api: FakeApi, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(http2, "READ_IDLE_SECONDS", 0.2)
     monkeypatch.setattr(http2, "PING_SECONDS", 0.1)
-    gone(lambda server: setattr(server, "silent", True), api)
+    assert_stream_closes(lambda server: setattr(server, "silent", True), api)
 
 
 def test_reset_stream_raises_stream_closed(api: FakeApi) -> None:
-    gone(lambda server: setattr(server, "reset", True), api)
+    assert_stream_closes(lambda server: setattr(server, "reset", True), api)
 
 
 def test_aborted_request_leaves_the_connection_usable(api: FakeApi) -> None:
@@ -130,7 +130,7 @@ def test_aborted_request_leaves_the_connection_usable(api: FakeApi) -> None:
             assert isinstance(stream, Stream)
             stream.session.begin(GET)
             stream.abort()
-            assert await ask(pool) == "/thing"
+            assert await get_body(pool) == "/thing"
 
     asyncio.run(client())
     assert server.connections == 1

@@ -32,7 +32,7 @@ def with_timeout(plan, seconds):
     return replace(plan, streams=tuple(replace(stream, timeout=seconds) for stream in plan.streams))
 
 
-def probed(plan: probe.Plan, api: FakeApi, mode: str, count: int = 30) -> list[record.Record]:
+def run_probe(plan: probe.Plan, api: FakeApi, mode: str, count: int = 30) -> list[record.Record]:
     """Run the probe, switch the API to `mode`, and return at least `count` records from after the switch."""
     with run_child("kube_ha.drills.probe", probe.encode(plan)):
         await_records(plan, 8, 0.0)
@@ -56,7 +56,7 @@ def test_plan_survives_encoding_and_decoding(plan: probe.Plan) -> None:
 
 
 def test_every_stream_is_recorded_and_acknowledged(plan: probe.Plan, api: FakeApi) -> None:
-    records = probed(plan, api, "serve", 90)
+    records = run_probe(plan, api, "serve", 90)
     assert {entry.stream for entry in records} == {
         f"{stream.via}/{stream.connection}/{stream.operation}" for stream in plan.streams
     }
@@ -64,7 +64,7 @@ def test_every_stream_is_recorded_and_acknowledged(plan: probe.Plan, api: FakeAp
 
 
 def test_reads_return_values_and_acknowledged_creates_exist(plan: probe.Plan, api: FakeApi) -> None:
-    records = probed(plan, api, "serve")
+    records = run_probe(plan, api, "serve")
     assert any(entry.value for entry in records if entry.operation is Operation.READ)
     created = {entry.key for entry in records if entry.operation is Operation.CREATE and entry.acknowledged}
     assert created
@@ -72,7 +72,7 @@ def test_reads_return_values_and_acknowledged_creates_exist(plan: probe.Plan, ap
 
 
 def test_requests_stay_on_schedule_while_the_api_hangs(plan: probe.Plan, api: FakeApi) -> None:
-    records = probed(with_timeout(plan, None), api, "hang", 60)
+    records = run_probe(with_timeout(plan, None), api, "hang", 60)
     new = sorted(entry.intended for entry in records if entry.stream == "endpoint/new/create")
     assert new[-1] - new[0] > probe.TIMEOUTS[Connection.NEW]
     assert all(abs(later - earlier - 0.25) < 1e-6 for earlier, later in pairwise(new))
@@ -82,7 +82,7 @@ def test_requests_stay_on_schedule_while_the_api_hangs(plan: probe.Plan, api: Fa
 
 
 def test_refused_request_is_recorded_as_not_sent(plan: probe.Plan, api: FakeApi) -> None:
-    records = probed(plan, api, "refuse")
+    records = run_probe(plan, api, "refuse")
     new = [
         entry
         for entry in records
@@ -95,7 +95,7 @@ def test_refused_request_is_recorded_as_not_sent(plan: probe.Plan, api: FakeApi)
 
 @pytest.mark.parametrize("mode", ["close", "unavailable"])
 def test_write_without_a_definite_response_has_an_unknown_outcome(plan: probe.Plan, api: FakeApi, mode: str) -> None:
-    records = probed(plan, api, mode)
+    records = run_probe(plan, api, mode)
     writes = [entry for entry in records if entry.operation is Operation.WRITE]
     assert writes
     assert {entry.outcome for entry in writes} == {Outcome.UNKNOWN}

@@ -12,7 +12,7 @@ from tests.emulation.providers.ledger import FOLDER_VARIABLE, Ledger
 from tests.emulation.runs import environment
 from tests.emulation.runs.engine import Engine
 from tests.emulation.runs.gke import CLUSTER, PROJECT
-from tests.support.rehearsal import previewing
+from tests.support.emulation import previewing
 
 
 @pytest.mark.timeout(300)
@@ -27,7 +27,7 @@ def test_preview_refuses_a_misspelled_enum_value(tmp_path: Path) -> None:
     assert "got 'REGULER'; accepted: UNSPECIFIED, RAPID, REGULAR, STABLE, EXTENDED" in output
 
 
-def guarded() -> list[dict[str, Any]]:
+def protected_cluster_state() -> list[dict[str, Any]]:
     """Return a Pulumi state that has only a cluster with deletion protection."""
     urn = "urn:pulumi:small-gke::kube-ha::"
     stack = {"urn": f"{urn}pulumi:pulumi:Stack::kube-ha-small-gke", "type": "pulumi:pulumi:Stack", "custom": False}
@@ -61,7 +61,7 @@ def test_cluster_can_be_destroyed_after_deletion_protection_is_disabled(tmp_path
         previewing.project(tmp_path, "small-gke"), {"GOOGLE_PROJECT": PROJECT, FOLDER_VARIABLE: str(folder)}
     )
     Ledger(folder).add("c", CLUSTER, {})
-    state = {"version": 3, "deployment": {"manifest": {}, "resources": guarded()}}
+    state = {"version": 3, "deployment": {"manifest": {}, "resources": protected_cluster_state()}}
     engine.read("stack", "import", typed=json.dumps(state))
     refused = engine.operate("destroy", "--skip-preview")
     assert "deletionProtection is true" in refused.output, refused.output

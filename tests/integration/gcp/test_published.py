@@ -15,7 +15,7 @@ from kube_ha.control_plane.managed import CLIENT_RANGES
 from kube_ha.control_plane.tagging import MAX_TAGS
 from kube_ha.settings.stack import Settings
 from tests.emulation.providers.gcp.package import KINDS
-from tests.support.gcp.stacks import NAMES, ask, named
+from tests.support.gcp.stacks import NAMES, record_resources, with_name
 from tests.support.program.stacks import settings_of, varied, workers
 
 TAGS = {f"cost-centre_{number}".ljust(63, "x"): "7" * 63 for number in range(MAX_TAGS)}
@@ -35,7 +35,7 @@ STACKS: Mapping[str, tuple[str, Settings]] = {
 }
 """Map from a test ID to the stack name and settings."""
 
-SPELT = {
+PERMISSION_WORDS = {
     "cloudresourcemanager": "resourcemanager",
     "generateServiceIdentity": "enable",
     "insert": "create",
@@ -47,12 +47,12 @@ SPELT = {
 @cache
 def asked(stack: str) -> list[tuple[str, str, dict[str, Any]]]:
     """Return the type, name and inputs of each Google Cloud resource."""
-    return ask(*STACKS[stack])
+    return record_resources(*STACKS[stack])
 
 
-def wrong(stack: str) -> Iterator[str]:
+def validation_errors(stack: str) -> Iterator[str]:
     for kind, name, inputs in asked(stack):
-        for problem in KINDS[kind].check(named(kind, name, inputs)):
+        for problem in KINDS[kind].check(with_name(kind, name, inputs)):
             yield f"{kind} {name}: {problem.path}: {problem.reason}"
 
 
@@ -64,12 +64,12 @@ def permission(kind: str) -> str:
     # Creating a node pool counts as an update of its cluster.
     if collection == "nodePools":
         collection, verb = "clusters", "update"
-    return ".".join(SPELT.get(word, word) for word in (found[1], collection, verb))
+    return ".".join(PERMISSION_WORDS.get(word, word) for word in (found[1], collection, verb))
 
 
 @pytest.mark.parametrize("stack", STACKS)
 def test_resource_properties_match_the_discovery_documents(stack: str) -> None:
-    assert not "\n".join(wrong(stack))
+    assert not "\n".join(validation_errors(stack))
 
 
 def test_required_deployer_roles_allow_creating_every_resource() -> None:

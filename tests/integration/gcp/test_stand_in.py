@@ -13,17 +13,17 @@ from tests.emulation.providers.gcp.discovery import Method
 from tests.emulation.providers.gcp.package import KINDS, refers_to
 from tests.emulation.providers.gcp.request import RequestMapping, To, by_name
 from tests.emulation.providers.published import Problem
-from tests.support.gcp.stacks import asked, named
+from tests.support.gcp.stacks import example_resources, with_name
 
 CLUSTER = "gcp:container/cluster:Cluster"
 
 
 def resources(stack: str) -> Iterator[tuple[str, str, dict[str, Any]]]:
     """Return the type, name and inputs of each resource. The inputs include the generated name."""
-    return ((kind, name, named(kind, name, inputs)) for kind, name, inputs in asked(stack))
+    return ((kind, name, with_name(kind, name, inputs)) for kind, name, inputs in example_resources(stack))
 
 
-def flagship() -> dict[str, Any]:
+def production_cluster() -> dict[str, Any]:
     """Return the inputs of the prod-gke cluster."""
     (inputs,) = (inputs for kind, _, inputs in resources("prod-gke") if kind == CLUSTER)
     return inputs
@@ -33,9 +33,9 @@ def problems(kind: str, inputs: dict[str, Any]) -> list[Problem]:
     return list(KINDS[kind].check(inputs))
 
 
-def cluster(**changes: Any) -> list[str]:
+def cluster_errors(**changes: Any) -> list[str]:
     """Return the validation errors of the prod-gke cluster after the given changes."""
-    inputs = flagship()
+    inputs = production_cluster()
     for path, value in changes.items():
         node: Any = inputs
         *above, last = path.split("__")
@@ -134,15 +134,15 @@ def test_a_property_that_does_not_exist_is_refused() -> None:
     ],
 )
 def test_validation_errors_use_pulumi_property_names(changes: dict[str, Any], says: str) -> None:
-    (message,) = cluster(**changes)
+    (message,) = cluster_errors(**changes)
     assert says in message
 
 
 def test_error_path_of_a_maintenance_exclusion_contains_its_name() -> None:
-    found = flagship()["maintenancePolicy"]
+    found = production_cluster()["maintenancePolicy"]
     exclusions = found["maintenanceExclusions"]
     exclusions[0]["exclusionOptions"]["scope"] = "NOTHING"
-    (message,) = cluster(maintenancePolicy__maintenanceExclusions=exclusions)
+    (message,) = cluster_errors(maintenancePolicy__maintenanceExclusions=exclusions)
     assert "maintenanceExclusions.minor-upgrades-by-hand.maintenanceExclusionOptions.scope: got 'NOTHING'" in message
 
 

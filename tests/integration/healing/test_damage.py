@@ -15,7 +15,17 @@ from kube_ha.node.agent.etcd.member import cluster
 from kube_ha.node.etcd.etcd import UNIT, client_url, metrics_url
 from tests.support.agent.processes import eventually
 from tests.support.healing.case import case
-from tests.support.healing.damage import MARKER, _frequent_checks, alter, compared, database, fill, mark, rebuilt, small
+from tests.support.healing.damage import (
+    MARKER,
+    _frequent_checks,
+    alter_marker,
+    assert_rebuilt,
+    compact_and_check_replaced,
+    database,
+    fill,
+    small,
+    write_marker,
+)
 from tests.support.healing.machines import Machines
 
 __all__ = ["_frequent_checks", "small"]
@@ -26,13 +36,13 @@ pytestmark = pytest.mark.timeout(240)
 def test_member_with_an_altered_value_is_detected_and_rebuilt(three: Machines) -> None:
     name = three.follower()
     before = three.listed(name)[name]
-    mark(three, name)
+    write_marker(three, name)
     with case(
         three, "three voters, one value differs", "compaction compares hashes", "CORRUPT alarm, rebuilt, cleared"
     ):
-        alter(database(three, name))
-        eventually(lambda: compared(three, name, before), "the member has a new ID")
-        rebuilt(three, name, before)
+        alter_marker(database(three, name))
+        eventually(lambda: compact_and_check_replaced(three, name, before), "the member has a new ID")
+        assert_rebuilt(three, name, before)
     assert not cluster(three.machines[name]).etcdctl.alarms((client_url(three.machines[name].machine.address),))
     assert three.value("marker", by=name) == MARKER.decode()
 
@@ -44,7 +54,7 @@ def test_member_with_an_unreadable_database_is_rebuilt(three: Machines) -> None:
         three.die(name)
         database(three, name).write_bytes(os.urandom(1024**2))
         three.boot(name)
-        rebuilt(three, name, before)
+        assert_rebuilt(three, name, before)
 
 
 def test_corruption_without_an_identified_member_is_left_to_the_operator(three: Machines) -> None:

@@ -18,7 +18,7 @@ from kube_ha.node.etcd.etcd import UNIT, client_url
 from kube_ha.node.etcd.record import State
 from tests.support.agent.processes import eventually
 from tests.support.healing.case import case
-from tests.support.healing.machines import SLOW, Machines
+from tests.support.healing.machines import HEAL_TIMEOUT_SECONDS, Machines
 
 pytestmark = pytest.mark.timeout(240)
 
@@ -158,7 +158,7 @@ def test_lock_held_by_a_crashed_machine_does_not_block_repairs(three: Machines) 
     with case(three, "three voters", "one dies holding the lock, is back; a disk is lost", "three voters"):
         three.die("member-2")
         dead = three.machine("member-2")
-        dead.lock.acquire("repair", SLOW * 2)
+        dead.lock.acquire("repair", HEAL_TIMEOUT_SECONDS * 2)
         three.boot("member-2")
         three.lose_disk("member-3")
         three.heal()
@@ -238,7 +238,7 @@ def test_member_with_a_blank_disk_waits_for_the_object_store(three: Machines) ->
         three.die("member-3")
         three.wipe("member-3")
         cloud = three.cloud
-        with patch.object(three, "cloud", lambda instance: unreadable(cloud(instance))):
+        with patch.object(three, "cloud", lambda instance: without_bucket(cloud(instance))):
             three.boot("member-3")
         three.await_said("member-3", "cannot be read")
         three.machines["member-3"].cloud.down = False  # type: ignore[attr-defined]
@@ -277,14 +277,14 @@ def test_five_members_survive_two_simultaneous_disk_losses(five: Machines) -> No
         five.wipe("member-2")
         five.wipe("member-5")
         five.boot("member-2", "member-5")
-        five.heal(SLOW * 2)
+        five.heal(HEAL_TIMEOUT_SECONDS * 2)
     assert {name for name, member_id in five.listed("member-1").items() if member_id != before[name]} == {
         "member-2",
         "member-5",
     }
 
 
-def unreadable(cloud: Any) -> Any:
+def without_bucket(cloud: Any) -> Any:
     """Make the bucket unreachable but keep secrets readable."""
     secrets = cloud.secrets
     cloud.secret = lambda name: secrets[name]

@@ -15,7 +15,7 @@ from kube_ha.node.agent.etcd.member import cluster
 from kube_ha.node.etcd import local_proxy
 from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.health import ETCD_PROXY
-from tests.support.agent.front import start_passthrough
+from tests.support.agent.front import start_local_proxy
 from tests.support.agent.processes import eventually
 from tests.support.healing.machines import Machines
 
@@ -28,7 +28,7 @@ OWN = "member-3"
 def endpoint(three: Machines, tmp_path: Path) -> Iterator[str]:
     """Yield the URL of a local etcd proxy that prefers `OWN`."""
     with ExitStack() as stack:
-        yield f"https://127.0.0.1:{start_passthrough(three.machines[OWN].machine, tmp_path, stack)}"
+        yield f"https://127.0.0.1:{start_local_proxy(three.machines[OWN].machine, tmp_path, stack)}"
 
 
 def test_proxy_sends_no_clients_to_a_learner_until_it_is_promoted(

@@ -37,7 +37,7 @@ def resize(machines: Machines, members: int) -> tuple[str, ...]:
     return tuple(addresses)
 
 
-def end(machines: Machines, *names: str) -> list[str]:
+def terminate(machines: Machines, *names: str) -> list[str]:
     """Start terminating the machines at once. Return a list to which each name is added when that member has left."""
     left: list[str] = []
     for name in names:
@@ -73,7 +73,7 @@ def test_scaling_from_three_members_to_one_and_back(machines: Machines) -> None:
     before = machines.listed("member-1")
     with case(machines, "three voters", "the stack keeps one, both others end at once", "one voter"):
         kept = resize(machines, 1)
-        left = end(machines, *others)
+        left = terminate(machines, *others)
         eventually(lambda: len(left) == len(others), "both have left")
         machines.die(*others)
         eventually(lambda: machines.whole(kept), "one voter")

@@ -9,13 +9,13 @@ import pytest
 from kube_ha.drills.api import ApiError
 from kube_ha.node.health import LOAD_BALANCER
 from tests.support.agent.processes import eventually
-from tests.support.cli.api_nodes import answering
+from tests.support.cli.api_nodes import running_api_nodes
 from tests.support.machines.application_balancer import balancing
 from tests.support.machines.steady_writer import api
 
 
 def test_mock_drops_client_certificates_and_uses_the_aws_health_check_interval(tmp_path: Path) -> None:
-    with answering(tmp_path) as nodes, balancing(nodes.peers, nodes.port) as front:
+    with running_api_nodes(tmp_path) as nodes, balancing(nodes.peers, nodes.port) as front:
         client = api(front.kubeconfig(json.loads(nodes.kubeconfig(front.port))["users"][0]["user"]))
         with pytest.raises(ApiError, match=": 403"):
             client.call("GET", "/version", timeout=10)

@@ -13,10 +13,10 @@ from tests.support.machines import steady_writer
 from tests.support.machines.steady_writer import Writer
 
 PAUSE = 0.001
-SOME = 20
+WRITE_COUNT = 20
 
 
-class Cluster:
+class FakeApi:
     """A fake `Api` that can reject or drop writes."""
 
     def __init__(self) -> None:
@@ -42,17 +42,17 @@ class Cluster:
 
 
 @pytest.fixture
-def cluster(monkeypatch: pytest.MonkeyPatch) -> Cluster:
-    fake = Cluster()
+def cluster(monkeypatch: pytest.MonkeyPatch) -> FakeApi:
+    fake = FakeApi()
     monkeypatch.setattr(steady_writer, "api", lambda access: fake)
     return fake
 
 
 @contextmanager
-def writing(cluster: Cluster) -> Iterator[Writer]:
+def writing(cluster: FakeApi) -> Iterator[Writer]:
     """Yield a writer after some successful writes."""
     with Writer(Path("kubeconfig"), PAUSE) as writer:
-        cluster.wait_for_writes(SOME)
+        cluster.wait_for_writes(WRITE_COUNT)
         yield writer
 
 
@@ -60,7 +60,7 @@ def test_writer_passes_when_every_write_is_stored(cluster):
     with writing(cluster) as writer:
         writer.await_service()
     writer.assert_none_lost(cluster.objects)
-    assert len(writer.acknowledged) >= SOME + steady_writer.IN_A_ROW - 1
+    assert len(writer.acknowledged) >= WRITE_COUNT + steady_writer.IN_A_ROW - 1
     assert writer.failed == []
 
 
@@ -78,22 +78,22 @@ def test_lost_write_is_detected(cluster):
         cluster.drops_writes = True
         cluster.wait_for_writes(2)
         cluster.drops_writes = False
-        cluster.wait_for_writes(SOME)
+        cluster.wait_for_writes(WRITE_COUNT)
     with pytest.raises(AssertionError, match="acknowledged writes are lost"):
         writer.assert_none_lost(cluster.objects)
 
 
-def test_writer_switches_to_a_new_kubeconfig(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_writer_switches_to_a_new_kubeconfig(cluster: FakeApi, monkeypatch: pytest.MonkeyPatch) -> None:
     with writing(cluster) as writer:
-        another = Cluster()
+        another = FakeApi()
         monkeypatch.setattr(steady_writer, "api", lambda access: another)
         writer.use_kubeconfig(Path("another"))
-        another.wait_for_writes(SOME)
+        another.wait_for_writes(WRITE_COUNT)
     assert another.objects
 
 
-def test_write_fails_when_its_retry_fails(cluster: Cluster) -> None:
+def test_write_fails_when_its_retry_fails(cluster: FakeApi) -> None:
     cluster.rejects_writes = True
     with Writer(Path("kubeconfig"), PAUSE, retries=1) as writer:
-        cluster.wait_for_writes(SOME)
+        cluster.wait_for_writes(WRITE_COUNT)
     assert len(writer.failed) == len(writer.retried) == cluster.request_count / 2

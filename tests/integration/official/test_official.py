@@ -7,8 +7,8 @@ import pytest
 
 from tests.emulation.providers.gcp.package import KINDS
 from tests.integration.gcp import test_published as gcp
-from tests.support.aws.published.asked import ask
-from tests.support.official.provider import INSTALLER, Official
+from tests.support.aws.published.recorded_resources import record_resources
+from tests.support.official.provider import INSTALLER, OfficialProvider
 from tests.support.program.stacks import settings_of
 
 pytestmark = [
@@ -22,11 +22,11 @@ BETA = "gcp:projects/serviceIdentity:ServiceIdentity"
 
 
 def test_aws_provider_accepts_every_resource_and_refuses_invalid_inputs(tmp_path: Path) -> None:
-    official = Official("aws", tmp_path)
+    official = OfficialProvider("aws", tmp_path)
     resources = [
         (resource.token, resource.name, resource.inputs)
         for stack in PRODUCTION
-        for resource in ask(stack, settings_of(stack))
+        for resource in record_resources(stack, settings_of(stack))
     ]
     assert official.refusals(resources) == []
     kind, name, inputs = next(resource for resource in resources if resource[0].endswith(":SecurityGroup"))
@@ -43,4 +43,4 @@ def test_google_provider_accepts_every_resource(tmp_path: Path) -> None:
         for kind, name, inputs in gcp.asked(stack)
         if kind != BETA
     ]
-    assert Official("google", tmp_path).refusals(resources) == []
+    assert OfficialProvider("google", tmp_path).refusals(resources) == []

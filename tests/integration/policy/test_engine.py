@@ -8,11 +8,11 @@ import pytest
 
 from kube_ha.policy import drift
 from tests.support.policy.broken import TABLE
-from tests.support.policy.careless import ADVISED_BY, REFUSED_BY
 from tests.support.policy.echo import Echo, serving
 from tests.support.policy.engine import Engine
 from tests.support.policy.engine_fixtures import engine, provider
 from tests.support.policy.good import GOOD
+from tests.support.policy.minimal_clusters import ADVISORY_VIOLATIONS, MANDATORY_VIOLATIONS
 from tests.support.policy.programs import Program, Ref, changed
 
 __all__ = ["engine", "provider"]
@@ -48,12 +48,12 @@ def test_noncompliant_program_fails_preview(engine: Engine) -> None:
 
 
 def test_third_party_managed_clusters_violate_the_expected_rules(engine: Engine) -> None:
-    clusters = {key: resource for build in REFUSED_BY for key, resource in distinct(build()).items()}
+    clusters = {key: resource for build in MANDATORY_VIOLATIONS for key, resource in distinct(build()).items()}
     result = engine.preview(clusters)
-    for build, refused in REFUSED_BY.items():
+    for build, refused in MANDATORY_VIOLATIONS.items():
         (kind,) = (resource.type for resource in build().values() if resource.name == "cluster")
         assert result.rules(kind=kind) == refused, result.output
-        assert all(f"{rule}: " in result.output for rule in ADVISED_BY[build]), result.output
+        assert all(f"{rule}: " in result.output for rule in ADVISORY_VIOLATIONS[build]), result.output
     assert result.status != 0
 
 

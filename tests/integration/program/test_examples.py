@@ -4,14 +4,14 @@ import json
 import subprocess
 import sys
 
-from tests.support.program.examples import ROOT, OwnProgram, by_type
+from tests.support.program.examples import ROOT, UserProgram, by_type
 
 UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 """Pulumi's sentinel for a value that is unknown during a preview."""
 
 
 def test_first_preview_passes_the_policies_and_downloads_nothing(tmp_path):
-    program, cache = OwnProgram(tmp_path, "python"), tmp_path / "cache"
+    program, cache = UserProgram(tmp_path, "python"), tmp_path / "cache"
     steps = program.preview(*program.policies, env={"XDG_CACHE_HOME": str(cache)})
 
     created = [step["newState"] for step in steps if step["newState"]["type"].startswith("aws:")]

@@ -5,7 +5,7 @@ import subprocess
 import sys
 import time
 
-ENDS = """
+SCRIPT = """
 from kube_ha.local.provider.interrupts import Interrupts
 interrupts = Interrupts()
 print("ready", flush=True)
@@ -18,7 +18,7 @@ RUNS = 20
 
 def test_overlapping_signals_cause_a_clean_exit() -> None:
     for _ in range(RUNS):
-        with subprocess.Popen([sys.executable, "-c", ENDS], stdout=subprocess.PIPE, text=True) as process:
+        with subprocess.Popen([sys.executable, "-c", SCRIPT], stdout=subprocess.PIPE, text=True) as process:
             assert process.stdout
             assert process.stdout.readline() == "ready\n"
             deadline = time.monotonic() + 10

@@ -15,7 +15,7 @@ from kube_ha.places import PACKAGE
 HOST = "import subprocess, sys; subprocess.Popen(sys.argv[1:])"
 """Script that starts a plugin and exits before the plugin can see its parent."""
 PORT_SECONDS = 30
-ENDS_SECONDS = 10
+EXIT_SECONDS = 10
 
 
 @pytest.fixture
@@ -56,5 +56,5 @@ def test_orphaned_plugin_runs_until_its_engine_exits(engine: socket.socket) -> N
         time.sleep(2 * lifetime.POLL_SECONDS)
         assert not select.select([host.stdout], [], [], 0)[0], "it ended, and its engine is there"
         engine.close()
-        assert select.select([host.stdout], [], [], ENDS_SECONDS)[0], "it outlives its engine"
+        assert select.select([host.stdout], [], [], EXIT_SECONDS)[0], "it outlives its engine"
         assert not host.stdout.read()

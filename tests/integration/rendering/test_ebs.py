@@ -8,7 +8,7 @@ from kube_ha.node.boot.machine import Role
 from kube_ha.node.kubernetes import ebs
 from kube_ha.offline.images.ebs import DRIVER, PACKAGES, TOOL
 from kube_ha.toolchain import cache
-from tests.support.rendering.fixtures import MASTERS, Judge, document
+from tests.support.rendering.fixtures import MASTERS, Validator, document
 
 MASTER = document(Role.MASTER, MASTERS[0]).model_copy(update={"cloud": "aws", "zone": "eu-west-1a"})
 PODS = {
@@ -19,7 +19,7 @@ CONTAINERS = [container for pod in PODS.values() for container in pod["container
 
 
 @pytest.mark.parametrize("container", CONTAINERS, ids=lambda one: "-".join([*one["args"][:1], one["name"]])[:30])
-def test_container_binary_accepts_its_flags(container: dict[str, Any], accepted: Judge) -> None:
+def test_container_binary_accepts_its_flags(container: dict[str, Any], accepted: Validator) -> None:
     name = next((one for one in PACKAGES if f"/{one}:" in container["image"]), "")
     program = cache.folder(TOOL) / name
     if not program.exists():

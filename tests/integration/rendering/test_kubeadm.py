@@ -12,7 +12,7 @@ import pytest
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import kubeadm
 from kube_ha.node.kubernetes.kubelet import Host
-from tests.support.rendering.fixtures import LOCAL, STACKS, Judge, Tool, with_kubernetes
+from tests.support.rendering.fixtures import LOCAL, STACKS, Tool, Validator, with_kubernetes
 
 HOSTS = [
     Host(container=container, cgroup_v1=cgroup_v1, swap=swap)
@@ -23,7 +23,7 @@ HOSTS = [
 @pytest.mark.parametrize("scenario", STACKS)
 @pytest.mark.parametrize("host", HOSTS, ids=str)
 def test_kubeadm_accepts_the_configuration_for_every_host_type(
-    scenario: str, host: Host, accepted: Judge, tool: Tool
+    scenario: str, host: Host, accepted: Validator, tool: Tool
 ) -> None:
     configuration = kubeadm.render(STACKS[scenario], host, "abcdef.0123456789abcdef")
     accepted(configuration, tool("kubeadm"), "config", "validate", "--config", "{}")

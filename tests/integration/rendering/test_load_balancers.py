@@ -7,25 +7,25 @@ from pathlib import Path
 
 from jsonschema import Draft7Validator
 
-from tests.support.rendering.fixtures import Judge, Tool
-from tests.support.rendering.load_balancers import written
+from tests.support.rendering.fixtures import Tool, Validator
+from tests.support.rendering.load_balancers import render_default
 
 F5_MODULE = "github.com/F5Networks/k8s-bigip-ctlr/v2@v2.20.2"
 """F5's Kubernetes controller, which contains the AS3 schema."""
 F5_SUM = "h1:QyEs7el2INrys40wwF5jIW5+q5uBa7rNsNEsUtroRvw="
 
 
-def test_haproxy_accepts_its_configuration(accepted: Judge, tool: Tool) -> None:
-    accepted(written("haproxy"), tool("haproxy"), "-c", "-f", "{}")
+def test_haproxy_accepts_its_configuration(accepted: Validator, tool: Tool) -> None:
+    accepted(render_default("haproxy"), tool("haproxy"), "-c", "-f", "{}")
 
 
-def test_nginx_accepts_its_configuration(accepted: Judge, tool: Tool) -> None:
-    accepted(written("nginx"), tool("nginx"), "-t", "-c", "{}")
+def test_nginx_accepts_its_configuration(accepted: Validator, tool: Tool) -> None:
+    accepted(render_default("nginx"), tool("nginx"), "-t", "-c", "{}")
 
 
-def test_envoy_accepts_its_configuration(accepted: Judge) -> None:
+def test_envoy_accepts_its_configuration(accepted: Validator) -> None:
     envoy = Path(sys.executable).with_name("envoy")
-    accepted(written("envoy"), str(envoy), "--mode", "validate", "--config-path", "{}", name="envoy.yaml")
+    accepted(render_default("envoy"), str(envoy), "--mode", "validate", "--config-path", "{}", name="envoy.yaml")
 
 
 def test_f5_declaration_matches_the_as3_schema(tool: Tool) -> None:
@@ -34,7 +34,7 @@ def test_f5_declaration_matches_the_as3_schema(tool: Tool) -> None:
     assert module["Sum"] == F5_SUM
     (schema,) = Path(module["Dir"], "schemas").glob("as3-schema-*.json")
     validator = Draft7Validator(json.loads(schema.read_text()))
-    declaration = json.loads(written("f5"))
+    declaration = json.loads(render_default("f5"))
     assert [error.message for error in validator.iter_errors(declaration)] == []
     declaration["kube_ha_local"]["kubernetes"]["ready"]["interval"] = "often"
     assert not validator.is_valid(declaration)

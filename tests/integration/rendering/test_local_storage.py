@@ -8,7 +8,7 @@ import pytest
 from kube_ha.node.kubernetes import local_storage
 from kube_ha.node.kubernetes.storage_class import default_class_names
 from kube_ha.toolchain import add_ons
-from tests.support.rendering.fixtures import Judge, Tool
+from tests.support.rendering.fixtures import Tool, Validator
 
 
 def test_provisioner_version_matches_the_built_version() -> None:
@@ -29,7 +29,7 @@ def test_provisioner_image_is_never_pulled() -> None:
     }
 
 
-def test_provisioner_accepts_its_flags(tool: Tool, accepted: Judge) -> None:
+def test_provisioner_accepts_its_flags(tool: Tool, accepted: Validator) -> None:
     (container,) = local_storage.deployment()["spec"]["template"]["spec"]["containers"]
     command, *flags = container["args"]
     help_text = accepted("", tool("local-path-provisioner"), command, "--help").stdout

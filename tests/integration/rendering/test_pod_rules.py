@@ -13,7 +13,7 @@ table ip kube-proxy {
   chain machine { type nat hook output priority -100; ip daddr 10.96.0.1 dnat to 10.77.0.1; }
 }
 """
-WORLD = """
+NETWORK_SCRIPT = """
 set -eu
 unshare --net sleep 60 & POD=$!
 unshare --net sleep 60 & OUTSIDE=$!
@@ -47,7 +47,7 @@ done
 def reached(folder: Path, rules: str) -> set[str]:
     """Return "<source> <address>" for each connection that succeeds under the rules."""
     (folder / "rules.nft").write_text(rules)
-    return set(in_namespaces("bash", "-c", WORLD, "-", sys.executable, folder / "rules.nft"))
+    return set(in_namespaces("bash", "-c", NETWORK_SCRIPT, "-", sys.executable, folder / "rules.nft"))
 
 
 def test_pods_reach_external_hosts_but_not_instance_metadata(tmp_path: Path) -> None:

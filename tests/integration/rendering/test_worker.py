@@ -15,22 +15,22 @@ from kube_ha.node.boot.machine import Artifact
 from kube_ha.node.kubernetes import cni, containerd, failover, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
 from tests.support.agent.processes import needs_root
-from tests.support.rendering.fixtures import CLOUD, LOCAL, Judge, Tool, program
+from tests.support.rendering.fixtures import CLOUD, LOCAL, Tool, Validator, program
 from tests.support.rendering.worker import TOKEN, files
 
 
 @pytest.mark.parametrize("host", [LOCAL, CLOUD], ids=str)
-def test_kubeadm_accepts_the_join_configuration(host: Host, accepted: Judge, tool: Tool) -> None:
+def test_kubeadm_accepts_the_join_configuration(host: Host, accepted: Validator, tool: Tool) -> None:
     accepted(files(host)[worker.JOIN], tool("kubeadm"), "config", "validate", "--config", "{}")
 
 
 @pytest.mark.parametrize("host", [LOCAL, CLOUD], ids=str)
-def test_prepare_script_is_valid_shell(host: Host, accepted: Judge) -> None:
+def test_prepare_script_is_valid_shell(host: Host, accepted: Validator) -> None:
     accepted(files(host)[worker.PREPARE], "sh", "-n", "{}")
 
 
 @pytest.mark.parametrize("unit", [containerd.UNIT, kubelet.UNIT, worker.PREPARE_UNIT, worker.JOIN_UNIT, failover.UNIT])
-def test_systemd_accepts_the_units(unit: str, accepted: Judge, tool: Tool) -> None:
+def test_systemd_accepts_the_units(unit: str, accepted: Validator, tool: Tool) -> None:
     # The unit's executables exist only on workers.
     text = re.sub(r"(?m)^(ExecStart=)\S+", r"\1/bin/true", files()[f"/etc/systemd/system/{unit}"])
     accepted(text, tool("systemd-analyze"), "verify", "--recursive-errors=no", "{}", name=unit)
@@ -48,7 +48,9 @@ kubeadm join phase preflight --config {{}} 2>&1 | grep -c FileAvailable || true
 
 @needs_root
 @pytest.mark.parametrize("cleaned", [False, True])
-def test_kubeadm_can_retry_after_a_partial_join(tmp_path: Path, accepted: Judge, tool: Tool, *, cleaned: bool) -> None:
+def test_kubeadm_can_retry_after_a_partial_join(
+    tmp_path: Path, accepted: Validator, tool: Tool, *, cleaned: bool
+) -> None:
     """kubeadm writes these files before it waits for the Node. If the wait fails, the files block every retry."""
     program(tmp_path / "systemctl", 'echo "$*" >> "$0.asked"')
     rendered = files()
@@ -63,12 +65,12 @@ def test_kubeadm_can_retry_after_a_partial_join(tmp_path: Path, accepted: Judge,
 ON_AWS: dict[str, Any] = {"token": "", "cloud": "aws", "secret": "kube-ha/0123/worker-token"}
 
 
-def test_aws_worker_reads_the_join_token_from_secrets_manager(tmp_path: Path, accepted: Judge, tool: Tool) -> None:
+def test_aws_worker_reads_the_join_token_from_secrets_manager(tmp_path: Path, accepted: Validator, tool: Tool) -> None:
     rendered = files(**ON_AWS)
     assert worker.JOIN not in rendered
     assert f"ExecStartPre={worker.COMPLETE}\n" in rendered[f"/etc/systemd/system/{worker.JOIN_UNIT}"]
     fake_commands = {
-        "aws": f'[ "$*" = "{ASKED}" ] && [ "$AWS_DEFAULT_REGION" = eu-west-1 ] && echo {TOKEN}',
+        "aws": f'[ "$*" = "{READ_ARGUMENTS}" ] && [ "$AWS_DEFAULT_REGION" = eu-west-1 ] && echo {TOKEN}',
         "cloud-init": "case $2 in region) echo eu-west-1;; availability_zone) echo eu-west-1a;; *) echo i-0abc;; esac",
     }
     for name, answer in fake_commands.items():
@@ -86,7 +88,7 @@ def test_aws_worker_reads_the_join_token_from_secrets_manager(tmp_path: Path, ac
     assert (flags["cloud-provider"], flags["provider-id"]) == ("external", "aws:///eu-west-1a/i-0abc")
 
 
-ASKED = (
+READ_ARGUMENTS = (
     "secretsmanager get-secret-value --secret-id kube-ha/0123/worker-token --query SecretString --output text"
     " --cli-connect-timeout 2 --cli-read-timeout 10"
 )
@@ -110,7 +112,7 @@ def bucket(tmp_path: Path) -> Path:
     return folder
 
 
-def obtain(folder: Path, artifact: Artifact, **changes: Any) -> None:
+def run_download_script(folder: Path, artifact: Artifact, **changes: Any) -> None:
     wanted = artifact.model_copy(update={"path": str(folder / "bin" / artifact.path)})
     rendered = files(**ON_AWS, bucket="stack", files=(wanted,), **changes)
     command = ["timeout", "2", "sh", "-c", rendered[worker_files.OBTAIN]]
@@ -119,11 +121,11 @@ def obtain(folder: Path, artifact: Artifact, **changes: Any) -> None:
 
 @pytest.mark.usefixtures("bucket")
 def test_missing_file_is_downloaded_with_retries_and_only_once(tmp_path: Path) -> None:
-    obtain(tmp_path, KUBELET)
+    run_download_script(tmp_path, KUBELET)
     installed = tmp_path / "bin" / "kubelet"
     assert (installed.read_bytes(), installed.stat().st_mode & 0o777) == (FILE, 0o755)
     (tmp_path / "aws").write_text("#!/bin/sh\nexit 1\n")
-    obtain(tmp_path, KUBELET)
+    run_download_script(tmp_path, KUBELET)
 
 
 @pytest.mark.usefixtures("bucket")
@@ -136,15 +138,15 @@ def test_binaries_replaced_by_a_custom_cni_plugin_survive_a_reboot(
 ) -> None:
     monkeypatch.setattr(cni, "BINARIES", str(tmp_path / "bin/cni"))
     artifact, installed = KUBELET.model_copy(update={"path": path}), tmp_path / "bin" / path
-    obtain(tmp_path, artifact, pod_cidr=pod_cidr)
+    run_download_script(tmp_path, artifact, pod_cidr=pod_cidr)
     assert installed.read_bytes() == FILE
     installed.write_bytes(b"Calico's")
-    obtain(tmp_path, artifact, pod_cidr=pod_cidr)
+    run_download_script(tmp_path, artifact, pod_cidr=pod_cidr)
     assert installed.read_bytes() == (b"Calico's" if stays else FILE)
 
 
 def test_file_with_a_wrong_checksum_is_not_installed(tmp_path: Path, bucket: Path) -> None:
     (bucket / KUBELET.key).write_bytes(b"another")
     with pytest.raises(subprocess.CalledProcessError):
-        obtain(tmp_path, KUBELET)
+        run_download_script(tmp_path, KUBELET)
     assert not (tmp_path / "bin" / "kubelet").exists()

@@ -19,7 +19,7 @@ from tests.support.restore.machines import UID, Restorable
 pytestmark = pytest.mark.timeout(240)
 
 
-def said(capsys: pytest.CaptureFixture[str]) -> str:
+def read_output(capsys: pytest.CaptureFixture[str]) -> str:
     out, err = capsys.readouterr()
     return " ".join((out + err).split())
 
@@ -31,20 +31,20 @@ def test_data_loss_matches_the_dry_run(machines: Restorable, capsys: pytest.Capt
         machines.put(f"after-{number}")
     capsys.readouterr()
     assert machines.restore(dry_run=True) == 0
-    predicted = re.search(r"lost (\d+) revisions", words := said(capsys))
+    predicted = re.search(r"lost (\d+) revisions", words := read_output(capsys))
     assert predicted is not None, words
     assert "nothing was changed" in words
     assert snapshot.name in words
     with pytest.raises(CloudError):
         machines.store.get(Keys(UID).restore)
     assert machines.restore(yes=True) == 0
-    lost = re.search(r"discarded (\d+) revisions\. The members keep the old data", words := said(capsys))
+    lost = re.search(r"discarded (\d+) revisions\. The members keep the old data", words := read_output(capsys))
     assert lost is not None, words
     assert lost[1] == predicted[1] == "5"
     machines.heal()
     machines.put("after the restore")
     assert machines.restore(dry_run=True) == 0
-    assert "lost 1 revisions" in said(capsys), "revisions are raised by a restore, and nobody wrote those"
+    assert "lost 1 revisions" in read_output(capsys), "revisions are raised by a restore, and nobody wrote those"
     assert machines.value("k") == "before"
     assert machines.etcdctl("member-1", "get", "--prefix", "after-", "--keys-only") == ""
 
@@ -75,7 +75,7 @@ def test_restore_of_a_corrupt_snapshot_fails_without_affecting_the_cluster(
     content = machines.content(snapshot)
     machines.damage(snapshot, content[:5000] + b"?" + content[5001:])
     assert machines.restore(yes=True) == 1
-    assert "Nothing was stopped and no data was lost" in said(capsys)
+    assert "Nothing was stopped and no data was lost" in read_output(capsys)
     machines.heal()
     assert machines.value("k") == "v"
     assert machines.restore(dry_run=True) == 0, "a withdrawn order must not block the next restore"

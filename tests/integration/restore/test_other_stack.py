@@ -66,22 +66,22 @@ def test_file_encrypted_with_an_unknown_key_is_refused_before_any_change(
     machines.etcdctl("member-1", "del", "/registry/minions/gone")
     machines.snapshot()
     fetch(machines.memory, None, file)
-    keep_key(machines, bytes(32))
+    store_encryption_key(machines, bytes(32))
     for dry_run in (True, False):
         with pytest.raises(RefusedError, match="a key that this stack does not have"):
             machines.restore(source=file, dry_run=dry_run, yes=True)
     assert not machines.store.list(Keys(UID).restore)
-    keep_key(machines, BOX_KEY)
+    store_encryption_key(machines, BOX_KEY)
     capsys.readouterr()
     assert machines.restore(source=file, dry_run=True) == 0
     stderr = capsys.readouterr().err
     assert "the stack's key decrypts the snapshot's Secrets" in stderr
     assert "Nodes: old-worker\n" in stderr
-    keep_key(machines, bytes(32), key1=BOX_KEY, key2=bytes(32))
+    store_encryption_key(machines, bytes(32), key1=BOX_KEY, key2=bytes(32))
     assert machines.restore(source=file, dry_run=True) == 0, "the file is from before a rotation"
 
 
-def keep_key(machines: Restorable, key: bytes, **every: bytes) -> None:
+def store_encryption_key(machines: Restorable, key: bytes, **every: bytes) -> None:
     """Store recovery keys with this encryption key and, after a rotation, the keys of all generations."""
     generations = {name: base64.b64encode(value).decode() for name, value in {"key": key, **every}.items()}
     recovery_keys = {**KEYS, "encryption-at-rest": generations}

@@ -24,12 +24,12 @@ from kube_ha.node.etcd.changes import (
 from kube_ha.node.etcd.etcd import Files
 from kube_ha.node.etcd.protobuf import field
 from tests.support.agent.processes import eventually
-from tests.support.snapshots.change_log import KEYS, TOOLS, Kept, kept, quick
+from tests.support.snapshots.change_log import KEYS, TOOLS, ChangeLog, kept, quick
 
 __all__ = ["kept", "quick"]
 
 
-def test_replayed_database_has_the_same_hash_as_etcd(kept: Kept) -> None:
+def test_replayed_database_has_the_same_hash_as_etcd(kept: ChangeLog) -> None:
     kept.etcdctl("put", "/registry/a", "before")
     snapshot = kept.world.snapshot()
     with kept.written_by("member-1"):
@@ -46,7 +46,7 @@ def test_replayed_database_has_the_same_hash_as_etcd(kept: Kept) -> None:
     assert end == middle + 2
 
 
-def test_next_member_uploads_when_the_first_cannot(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_next_member_uploads_when_the_first_cannot(kept: ChangeLog, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", 2.0)
     monkeypatch.setattr(change_writer, "STAGGER_FRACTION", 0.9)
     snapshot = kept.world.snapshot()
@@ -68,7 +68,7 @@ def test_next_member_uploads_when_the_first_cannot(kept: Kept, monkeypatch: pyte
     assert hash_of(TOOLS, kept.replayed(snapshot, end), end)[0] == kept.live_hash(end)
 
 
-def test_leaving_member_uploads_its_pending_changes(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_leaving_member_uploads_its_pending_changes(kept: ChangeLog, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", 600.0)
     snapshot = kept.world.snapshot()
     with kept.written_by("member-1"):
@@ -78,7 +78,7 @@ def test_leaving_member_uploads_its_pending_changes(kept: Kept, monkeypatch: pyt
     assert last_reachable_revision(kept.segments(), snapshot.revision) == kept.revision()
 
 
-def test_snapshot_between_two_writers_leaves_no_gap_in_the_change_log(kept: Kept) -> None:
+def test_snapshot_between_two_writers_leaves_no_gap_in_the_change_log(kept: ChangeLog) -> None:
     first = kept.world.snapshot()
     with kept.written_by("member-1"):
         kept.etcdctl("put", "/registry/a", "kept")
@@ -89,7 +89,7 @@ def test_snapshot_between_two_writers_leaves_no_gap_in_the_change_log(kept: Kept
         kept.await_kept(first, kept.revision())
 
 
-def test_overlapping_segments_are_replayed_once(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_overlapping_segments_are_replayed_once(kept: ChangeLog, monkeypatch: pytest.MonkeyPatch) -> None:
     snapshot = kept.world.snapshot()
     # Both writers start at the snapshot, as if they had listed segments before either had uploaded one.
     monkeypatch.setattr(step, "last_reachable_revision", lambda _, covered: covered)
@@ -111,7 +111,7 @@ def test_overlapping_segments_are_replayed_once(kept: Kept, monkeypatch: pytest.
     assert hash_of(TOOLS, kept.replayed(snapshot, end), end)[0] == kept.live_hash(end)
 
 
-def test_gap_is_reported_and_closed_by_a_new_snapshot(kept: Kept) -> None:
+def test_gap_is_reported_and_closed_by_a_new_snapshot(kept: ChangeLog) -> None:
     snapshot = kept.world.snapshot()
     for number in range(5):
         kept.etcdctl("put", "/registry/a", str(number))
@@ -133,7 +133,7 @@ def test_gap_is_reported_and_closed_by_a_new_snapshot(kept: Kept) -> None:
     assert hash_of(TOOLS, kept.replayed(newest, end), end)[0] == kept.live_hash(end)
 
 
-def test_replay_fails_on_a_missing_revision(kept: Kept) -> None:
+def test_replay_fails_on_a_missing_revision(kept: ChangeLog) -> None:
     snapshot = kept.world.snapshot()
     base = kept.fetched(snapshot)
     late = Change(snapshot.revision + 2, b"/registry/a", b"x")
@@ -141,7 +141,7 @@ def test_replay_fails_on_a_missing_revision(kept: Kept) -> None:
         replay(TOOLS, base, snapshot.revision, [late], kept.folder / "result.db")
 
 
-def test_expired_segments_are_deleted_unless_locked(kept: Kept) -> None:
+def test_expired_segments_are_deleted_unless_locked(kept: ChangeLog) -> None:
     context = kept.world.context("member-1")
     now, retention = int(time.time()), int(retention_seconds(context.machine.snapshots))
     old, locked, young = (
@@ -155,7 +155,7 @@ def test_expired_segments_are_deleted_unless_locked(kept: Kept) -> None:
     assert kept.segments() == [locked, young]
 
 
-def test_change_log_verification_detects_altered_changes(kept: Kept) -> None:
+def test_change_log_verification_detects_altered_changes(kept: ChangeLog) -> None:
     kept.etcdctl("put", "/registry/a", "0")
     first, context = kept.world.snapshot(), kept.world.context("member-1")
     with kept.written_by("member-1"):
@@ -183,7 +183,7 @@ def test_change_log_verification_detects_altered_changes(kept: Kept) -> None:
     assert "does not reproduce" in str(verify_change_log(context, third.name))
 
 
-def test_slow_watch_reader_uses_bounded_memory(kept: Kept) -> None:
+def test_slow_watch_reader_uses_bounded_memory(kept: ChangeLog) -> None:
     context, size, count = kept.world.context("member-1"), 1024**2, 30
     files = Files(context.paths.etcd_configuration)
     with connected(context.machine.address, files) as read, connected(context.machine.address, files) as written:

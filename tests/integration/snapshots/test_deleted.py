@@ -45,7 +45,7 @@ def answers(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 def test_crds_are_listed_in_pages(kubectl: Kubectl, answers: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(discovery, "CRDS_PER_PAGE", 2)
     old, needed = deleted.read(kubectl, Request(id="r", namespace="default", object="carts.example.com/first"))
-    assert [item["spec"]["versions"][0]["schema"] for item in needed] == [shop.ANYTHING]
+    assert [item["spec"]["versions"][0]["schema"] for item in needed] == [shop.OPEN_SCHEMA]
     assert object_recovery.plan(old + needed, deleted.live_objects(kubectl, old + needed), []).objects == []
     assert max(output.count('"storedVersions"') for output in answers) == 2
 

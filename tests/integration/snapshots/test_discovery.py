@@ -8,7 +8,7 @@ from kube_ha.node.agent.backup.discovery import resources
 from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError
 
 
-def failing(folder: Path, words: str) -> Kubectl:
+def failing_kubectl(folder: Path, words: str) -> Kubectl:
     (program := folder / "kubectl").write_text(f"#!/bin/sh\necho secrets; echo 'error: {words}' >&2; exit 1\n")
     program.chmod(0o700)
     return Kubectl(program, folder / "kubeconfig", "https://127.0.0.1")
@@ -16,6 +16,6 @@ def failing(folder: Path, words: str) -> Kubectl:
 
 def test_discovery_ignores_only_unavailable_aggregated_apis(tmp_path: Path) -> None:
     stale = "unable to retrieve the complete list of server APIs: metrics.k8s.io/v1beta1: stale GroupVersion discovery"
-    assert resources(failing(tmp_path, stale)) == ["secrets"]
+    assert resources(failing_kubectl(tmp_path, stale)) == ["secrets"]
     with pytest.raises(KubectlError, match="connection refused"):
-        resources(failing(tmp_path, "connection refused"))
+        resources(failing_kubectl(tmp_path, "connection refused"))

@@ -16,14 +16,14 @@ from kube_ha.node.agent.backup.throwaway import ControlPlaneInputs
 from kube_ha.node.agent.base.kubectl import KubectlError
 from kube_ha.node.etcd.snapshots import Request
 from kube_ha.node.kubernetes import encryption
-from tests.support.snapshots.live_cluster import KEYS, Live, flipped, live, stored
+from tests.support.snapshots.live_cluster import KEYS, LiveCluster, flip_bit, live, stored
 
 __all__ = ["live", "stored"]
 
 pytestmark = pytest.mark.timeout(400)
 
 
-def test_drill_verifies_a_valid_snapshot_and_cleans_up(live: Live) -> None:
+def test_drill_verifies_a_valid_snapshot_and_cleans_up(live: LiveCluster) -> None:
     proof = live.proof(live.filled)
     assert proof.proven, proof.message
     assert "changed after the snapshot" in proof.message
@@ -36,21 +36,23 @@ def test_drill_verifies_a_valid_snapshot_and_cleans_up(live: Live) -> None:
 
 
 @pytest.mark.parametrize(
-    "damage", [lambda content: content[:-5000], flipped, lambda _: b""], ids=["truncated", "bit flipped", "empty"]
+    "damage", [lambda content: content[:-5000], flip_bit, lambda _: b""], ids=["truncated", "bit flipped", "empty"]
 )
-def test_drill_detects_a_corrupt_snapshot(live: Live, damage: Callable[[bytes], bytes]) -> None:
+def test_drill_detects_a_corrupt_snapshot(live: LiveCluster, damage: Callable[[bytes], bytes]) -> None:
     proof = live.proof(live.damaged(live.filled, damage))
     assert not proof.proven
     assert "sha256" in proof.message
 
 
-def test_drill_detects_a_snapshot_of_another_cluster(live: Live) -> None:
+def test_drill_detects_a_snapshot_of_another_cluster(live: LiveCluster) -> None:
     proof = live.proof(live.empty)
     assert not proof.proven
     assert "from another cluster" in proof.message
 
 
-def test_drill_detects_a_lost_encryption_key(live: Live, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_drill_detects_a_lost_encryption_key(
+    live: LiveCluster, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
     other = tmp_path / "encryption.json"
     other.write_text(json.dumps(encryption.render({"key1": base64.b64encode(os.urandom(32)).decode()})))
     inputs = ControlPlaneInputs(**{**live.kit.__dict__, "encryption": other})
@@ -60,7 +62,7 @@ def test_drill_detects_a_lost_encryption_key(live: Live, monkeypatch: pytest.Mon
     assert "secrets" in proof.message
 
 
-def test_encryption_key_of_a_snapshot_is_verified_without_an_api_server(live: Live, tmp_path: Path) -> None:
+def test_encryption_key_of_a_snapshot_is_verified_without_an_api_server(live: LiveCluster, tmp_path: Path) -> None:
     snapshot = tmp_path / "snapshot.db"
     snapshot.write_bytes(live.context.cloud.get(KEYS.database(live.filled))[0])
     secret = summarize(snapshot).secret
@@ -72,7 +74,7 @@ def test_encryption_key_of_a_snapshot_is_verified_without_an_api_server(live: Li
     assert not secretbox.verify_key(bytes(32), box)
 
 
-def test_temporary_api_server_is_read_only(live: Live, tmp_path: Path) -> None:
+def test_temporary_api_server_is_read_only(live: LiveCluster, tmp_path: Path) -> None:
     snapshot = tmp_path / "snapshot.db"
     snapshot.write_bytes(live.context.cloud.get(KEYS.database(live.filled))[0])
     with throwaway.open_snapshot(live.kit, snapshot, tmp_path) as restored:
@@ -81,10 +83,10 @@ def test_temporary_api_server_is_read_only(live: Live, tmp_path: Path) -> None:
             restored("create", "configmap", "mine")
 
 
-def test_corrupt_newest_snapshot_raises_a_warning(live: Live) -> None:
+def test_corrupt_newest_snapshot_raises_a_warning(live: LiveCluster) -> None:
     cloud = live.context.cloud
     content = cloud.get(KEYS.database(live.filled))[0]
-    cloud.put(KEYS.database(live.filled), flipped(content))
+    cloud.put(KEYS.database(live.filled), flip_bit(content))
     live.proof(live.filled)
     assert "failed its restore test" in live.context.warnings["proof"]
     assert "kube_ha_restore_drill_proven 0" in live.context.metrics.render()
@@ -93,7 +95,7 @@ def test_corrupt_newest_snapshot_raises_a_warning(live: Live) -> None:
     assert "proof" not in live.context.warnings
 
 
-def test_undelete_restores_missing_objects_and_keeps_existing_ones(live: Live) -> None:
+def test_undelete_restores_missing_objects_and_keeps_existing_ones(live: LiveCluster) -> None:
     for resource in ("secret/login", "configmap/settings"):
         live.kubectl("delete", resource)
     live.kubectl("create", "configmap", "settings", "--from-literal=k=mine")
@@ -118,6 +120,6 @@ def test_undelete_restores_missing_objects_and_keeps_existing_ones(live: Live) -
         ({"namespace": "never-there"}, "namespace never-there: not found in "),
     ],
 )
-def test_invalid_undelete_request_returns_an_error(live: Live, asked: dict[str, str], words: str) -> None:
+def test_invalid_undelete_request_returns_an_error(live: LiveCluster, asked: dict[str, str], words: str) -> None:
     response = undelete.handle_request(live.context, Request(id="r", snapshot=live.filled, **asked))
     assert words in str(response.error)

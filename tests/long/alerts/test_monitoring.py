@@ -6,8 +6,8 @@ from contextlib import ExitStack
 import pytest
 
 from kube_ha.drills import fired_alerts
-from tests.support.machines import lasting_faults
-from tests.support.machines.monitoring import ask, monitored
+from tests.support.machines import persistent_faults
+from tests.support.machines.monitoring import monitored, query_prometheus
 from tests.support.machines.stack import Stack, eventually
 
 __all__ = ["monitored"]
@@ -28,7 +28,7 @@ def test_alerts_fire_for_persistent_faults(monitored: Stack) -> None:
         return seconds.keys() == started_at.keys()
 
     with ExitStack() as faults:
-        for names, fault in lasting_faults.FAULTS.items():
+        for names, fault in persistent_faults.FAULTS.items():
             assert not fired_alerts.firing(monitored.name) & set(names)
             faults.enter_context(fault(monitored))
             started_at |= dict.fromkeys(names, time.monotonic())
@@ -36,5 +36,5 @@ def test_alerts_fire_for_persistent_faults(monitored: Stack) -> None:
         eventually(all_fired, lambda: (started_at.keys() - seconds.keys(), monitored.problems()), 2300)
         # The alert for the three-day window is pending for an hour, so it is not checked.
         assert {"1h", "6h", "1d"} <= {
-            alert["labels"].get("window") for alert in ask("alerts") if alert["state"] == "firing"
+            alert["labels"].get("window") for alert in query_prometheus("alerts") if alert["state"] == "firing"
         }

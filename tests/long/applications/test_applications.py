@@ -11,7 +11,7 @@ import pytest
 
 from kube_ha.local.provider.client import Client
 from tests.support.machines import clone, pods
-from tests.support.machines.drilling import RUNS, declared, drill
+from tests.support.machines.drilling import RUNS, builtin_fault, drill
 from tests.support.machines.fixtures import BringUp
 from tests.support.machines.stack import Stack, eventually
 from tests.support.snapshots import shop
@@ -22,8 +22,8 @@ WORKER: Final = "worker-general-1"
 ANSWER_SECONDS: Final = 180
 """Timeout for a busy host. The tests print the actual time."""
 LABELS: Final = {"app": "web"}
-KEEPER: Final = "keeper-0"
-REMEMBERS: Final = """\
+STATEFUL_POD: Final = "keeper-0"
+LOG_STARTS_SCRIPT: Final = """\
 import time
 with open("/data/log", "a+") as log:
     log.write("started\\n")
@@ -42,29 +42,29 @@ def stack(bring_up: BringUp) -> Iterator[Stack]:
 def test_applications_survive_the_loss_and_replacement_of_their_worker(stack: Stack) -> None:
     assert " Ready " in stack.kubectl("get", "node", WORKER), "make up ended before the worker was Ready"
     deploy(stack)
-    seconds = {"deployed": answers_after(stack)}
-    seconds["its data"] = starts_after(stack, 1)
-    seconds["kubectl top"] = measured_after(stack)
+    seconds = {"deployed": wait_for_response(stack)}
+    seconds["its data"] = wait_for_starts(stack, 1)
+    seconds["kubectl top"] = wait_for_metrics(stack)
 
     Client().send_order(stack.name, WORKER, "kill")
-    eventually(lambda: not answers(stack), lambda: "the worker is still running", 30)
-    seconds["killed"] = answers_after(stack)
-    starts_after(stack, 2)
+    eventually(lambda: not responds(stack), lambda: "the worker is still running", 30)
+    seconds["killed"] = wait_for_response(stack)
+    wait_for_starts(stack, 2)
     assert stack.machines()[WORKER].incarnation == 2
 
     stack.kubectl("delete", "node", WORKER)
     eventually(lambda: " Ready " in stack.kubectl("get", "node", WORKER), lambda: stack.console(WORKER)[-4000:], 120)
-    answers_after(stack)
+    wait_for_response(stack)
 
     before = pod(stack)
     clone.declare(stack.clone, stack.declaration, labels="{disk: fast}")
     seconds["up that replaces it"] = stack.up().seconds
-    seconds["replaced"] = answers_after(stack)
+    seconds["replaced"] = wait_for_response(stack)
     assert stack.machines()[WORKER].incarnation == 3
     assert stack.kubectl("get", "nodes", "--selector=disk=fast", "--output=name").strip() == f"node/{WORKER}"
     assert pod(stack) != before, "its pod was not evicted"
-    starts_after(stack, 3)
-    assert measured_after(stack) < ANSWER_SECONDS
+    wait_for_starts(stack, 3)
+    assert wait_for_metrics(stack) < ANSWER_SECONDS
     print("; ".join(f"{step}: {taken:.1f} s" for step, taken in seconds.items()))
 
 
@@ -73,14 +73,14 @@ def test_undelete_restores_a_namespace_with_its_service_address_and_data(stack: 
     stack.kubectl("create", "namespace", "shop")
     stack.apply(shop.CARTS)
     deploy(stack, "shop", port=81)
-    answers_after(stack, scope)
-    starts_after(stack, 1, scope)
+    wait_for_response(stack, scope)
+    wait_for_starts(stack, 1, scope)
     stack.apply(shop.cart("shop"))
     stack.kubectl("create", "quota", "few", "--hard=services=5,persistentvolumeclaims=5", scope)
     stack.kubectl("patch", "serviceaccount", "default", '--patch={"imagePullSecrets": [{"name": "registry"}]}', scope)
-    volume = stack.kubectl("get", "pvc", f"data-{KEEPER}", "--output=jsonpath={.spec.volumeName}", scope)
+    volume = stack.kubectl("get", "pvc", f"data-{STATEFUL_POD}", "--output=jsonpath={.spec.volumeName}", scope)
     stack.kubectl("patch", "pv", volume, '--patch={"spec": {"persistentVolumeReclaimPolicy": "Retain"}}')
-    measured_after(stack)
+    wait_for_metrics(stack)
 
     def content() -> str:
         kinds = "deployments,statefulsets,services,pvc,carts,secrets,serviceaccounts,quota"
@@ -92,8 +92,8 @@ def test_undelete_restores_a_namespace_with_its_service_address_and_data(stack: 
         before = content()
         stack.kubectl("delete", "namespace", "shop", "--wait=false")
         result = stack.make("undelete", "NAMESPACE=shop", "YES=1")
-        print(f"{result.output}responds {result.seconds + answers_after(stack, scope):.0f} s after `undelete`")
-        starts_after(stack, run + 2, scope)
+        print(f"{result.output}responds {result.seconds + wait_for_response(stack, scope):.0f} s after `undelete`")
+        wait_for_starts(stack, run + 2, scope)
         assert content() == before
     stack.kubectl("delete", "namespace", "shop", "--wait=false")
 
@@ -102,7 +102,7 @@ def test_application_keeps_serving_when_a_worker_is_drained_or_killed(stack: Sta
     clone.declare(stack.clone, replace(stack.declaration, workers=2), labels="{disk: fast}")
     stack.up()
     for name in ("worker-drain", "worker-kill"):
-        new, kept = drill(stack, declared(name), tmp_path).windows_after(0, "application", "new", "kept")
+        new, kept = drill(stack, builtin_fault(name), tmp_path).windows_after(0, "application", "new", "kept")
         print(f"{name}: {new.failed} of {new.requests} new and {kept.failed} of {kept.requests} other requests failed")
         assert new.failed < new.requests
 
@@ -116,7 +116,7 @@ def test_control_plane_node_can_request_the_replacement_of_a_worker(stack: Stack
 
 def deploy(stack: Stack, namespace: str = "default", port: int = 80) -> None:
     """Deploy a web server with a Service, and the stateful application. Every machine already has the image."""
-    spec = {**pods.running("-m", "http.server", "8080"), "terminationGracePeriodSeconds": 5}
+    spec = {**pods.python_spec("-m", "http.server", "8080"), "terminationGracePeriodSeconds": 5}
     template = {"metadata": {"labels": LABELS}, "spec": spec}
     objects = [
         {
@@ -139,14 +139,14 @@ def deploy(stack: Stack, namespace: str = "default", port: int = 80) -> None:
     stack.apply(
         *(
             {**manifest, "metadata": {**manifest["metadata"], "namespace": namespace}}
-            for manifest in (*objects, keeper())
+            for manifest in (*objects, stateful_set())
         )
     )
 
 
-def keeper() -> dict[str, Any]:
+def stateful_set() -> dict[str, Any]:
     """Return a StatefulSet that logs its starts to a volume of the default StorageClass, as a non-root user."""
-    spec = pods.running("-c", REMEMBERS)
+    spec = pods.python_spec("-c", LOG_STARTS_SCRIPT)
     spec["containers"][0]["volumeMounts"].append({"name": "data", "mountPath": "/data"})
     labels = {"app": "keeper"}
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
@@ -166,18 +166,18 @@ def keeper() -> dict[str, Any]:
     }
 
 
-def starts_after(stack: Stack, count: int, *scope: str) -> float:
+def wait_for_starts(stack: Stack, count: int, *scope: str) -> float:
     """Return the seconds until the volume has at least `count` starts. A deleted Node may add one start."""
     start = time.monotonic()
     eventually(
-        lambda: stack.kubectl("logs", KEEPER, *scope).split().count("started") >= count,
+        lambda: stack.kubectl("logs", STATEFUL_POD, *scope).split().count("started") >= count,
         lambda: stack.kubectl("describe", "pods,pvc", "--selector=app=keeper", *scope),
         ANSWER_SECONDS,
     )
     return time.monotonic() - start
 
 
-def measured_after(stack: Stack) -> float:
+def wait_for_metrics(stack: Stack) -> float:
     """Return the seconds until `kubectl top` shows the usage of every Node."""
     start = time.monotonic()
 
@@ -193,7 +193,7 @@ def pod(stack: Stack) -> str:
     return stack.kubectl("get", "pods", "--selector=app=web", "--output=name").strip()
 
 
-def answers(stack: Stack, *scope: str) -> bool:
+def responds(stack: Stack, *scope: str) -> bool:
     """Return whether the workstation gets a page from the Service's load balancer address."""
     output_option = "--output=jsonpath={.status.loadBalancer.ingress[0].ip}:{.spec.ports[0].port}"
     address = stack.kubectl("get", "service", "web", output_option, *scope)
@@ -206,10 +206,10 @@ def answers(stack: Stack, *scope: str) -> bool:
         return False
 
 
-def answers_after(stack: Stack, *scope: str) -> float:
+def wait_for_response(stack: Stack, *scope: str) -> float:
     """Return the seconds until the web server responds."""
     start = time.monotonic()
     eventually(
-        lambda: answers(stack, *scope), lambda: stack.kubectl("get", "pods,nodes", "--output=wide"), ANSWER_SECONDS
+        lambda: responds(stack, *scope), lambda: stack.kubectl("get", "pods,nodes", "--output=wide"), ANSWER_SECONDS
     )
     return time.monotonic() - start

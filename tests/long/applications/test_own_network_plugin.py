@@ -25,7 +25,7 @@ NAME: Final = "small-plugin"
 SECONDS: Final = 180
 FOLDERS: Final = {"binaries": "/opt/cni/bin", "configuration": "/etc/cni/net.d"}
 
-INSTALLS: Final = """\
+INSTALL_SCRIPT: Final = """\
 import json, os, pathlib, shutil, ssl, subprocess, time, urllib.request
 
 account = pathlib.Path("/var/run/secrets/kubernetes.io/serviceaccount")
@@ -58,7 +58,7 @@ pathlib.Path("/configuration/new").write_text(json.dumps(conflist))
 os.rename("/configuration/new", "/configuration/05-small.conflist")
 time.sleep(86400)
 """
-ANSWERS: Final = """\
+SERVER_SCRIPT: Final = """\
 import socket
 server = socket.create_server(("", 8080))
 while True:
@@ -66,7 +66,7 @@ while True:
     with connection:
         connection.sendall(client.encode())
 """
-ASKS: Final = "import socket, sys; print(socket.create_connection((sys.argv[1], 8080), 3).recv(64).decode())"
+CLIENT_SCRIPT: Final = "import socket, sys; print(socket.create_connection((sys.argv[1], 8080), 3).recv(64).decode())"
 
 
 @pytest.fixture(scope="module")
@@ -95,7 +95,7 @@ def test_nodes_wait_for_a_network_plugin_and_then_pods_reach_each_other(stack: S
     eventually(lambda: all(nodes.ready(get(stack, "node", name)) for name in NODES), state, SECONDS)
 
     for name in NODES:
-        stack.kubectl("run", name, "--image=overridden", f"--overrides={json.dumps(pods.python(name, ANSWERS))}")
+        stack.kubectl("run", name, "--image=overridden", f"--overrides={json.dumps(pods.python(name, SERVER_SCRIPT))}")
     eventually(lambda: reaches(stack, MASTER, WORKER) and reaches(stack, WORKER, MASTER), state, SECONDS)
 
     stack.wait_for_redundancy()
@@ -106,7 +106,7 @@ def test_nodes_wait_for_a_network_plugin_and_then_pods_reach_each_other(stack: S
 
 def plugin() -> list[dict[str, Any]]:
     """Return the plugin's DaemonSet, service account and RBAC objects."""
-    pod = pods.running("-c", INSTALLS)
+    pod = pods.python_spec("-c", INSTALL_SCRIPT)
     pod |= {"hostNetwork": True, "serviceAccountName": NAME, "tolerations": [{"operator": "Exists"}]}
     (container,) = pod["containers"]
     container["securityContext"] = {"runAsUser": 0, "capabilities": {"add": ["NET_ADMIN"]}}
@@ -128,4 +128,4 @@ def get(stack: Stack, kind: str, name: str) -> Any:
 def reaches(stack: Stack, client: str, server: str) -> bool:
     """Return whether `client` reaches `server`, and `server` sees the client's pod address."""
     source, target = (str(get(stack, "pod", name)["status"]["podIP"]) for name in (client, server))
-    return stack.kubectl("exec", client, "--", "/usr/bin/python3", "-c", ASKS, target).strip() == source
+    return stack.kubectl("exec", client, "--", "/usr/bin/python3", "-c", CLIENT_SCRIPT, target).strip() == source

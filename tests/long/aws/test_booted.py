@@ -17,7 +17,7 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root"
 STEPS = "create, nodes, replacement, netplan apply, worker, up again, change, roll, group, refresh, destroy, gone"
 
 
-def remains() -> set[str]:
+def host_leftovers() -> set[str]:
     """Return the namespaces, cgroups, mounts and directories that an emulated region could leave on this host."""
     loops = subprocess.run(["losetup", "--list", "--noheadings"], capture_output=True, text=True, check=True).stdout
     mounts = Path("/proc/self/mounts").read_text()
@@ -31,7 +31,7 @@ def remains() -> set[str]:
 
 @pytest.mark.timeout(1500)
 def test_aws_stack_lifecycle_with_booted_machines(tmp_path: Path) -> None:
-    before = remains()
+    before = host_leftovers()
     command = [
         sys.executable,
         "-m",
@@ -45,4 +45,4 @@ def test_aws_stack_lifecycle_with_booted_machines(tmp_path: Path) -> None:
     assert result.returncode == 0, result.stdout + result.stderr
     titles = [line.split("  ")[0] for line in result.stdout.splitlines()]
     assert ", ".join(title for title in titles if title in STEPS.split(", ")) == STEPS
-    assert remains() <= before
+    assert host_leftovers() <= before

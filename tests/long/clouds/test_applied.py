@@ -11,8 +11,8 @@ import pytest
 from kube_ha.settings.stack import Settings
 from tests.emulation.providers.aws.kinds import KINDS
 from tests.emulation.runs.emulation import emulator
-from tests.support.aws.published.asked import ARNS, EC2, Asked, Listening, ask
-from tests.support.official.provider import INSTALLER, Official
+from tests.support.aws.published.recorded_resources import ARNS, EC2, RecordedResource, RecordingAws, record_resources
+from tests.support.official.provider import INSTALLER, OfficialProvider
 from tests.support.official.terraform import block, type_of
 from tests.support.program.stacks import settings_of
 
@@ -26,7 +26,7 @@ SERVICES = (
 )  # fmt: skip
 NOT_EMULATED = ("cloudwatch:Dashboard", "cloudwatch:MetricAlarm", "s3:BucketMetric")
 """Resource types that the emulator cannot create for this provider, because it lacks a protocol or a request."""
-NAMED = {
+REFERENCED_TYPES = {
     "autoscaling_group_name": "aws_autoscaling_group",
     "bucket": "aws_s3_bucket",
     "role": "aws_iam_role",
@@ -41,10 +41,10 @@ ZONE = "Z1"
 class References:
     """Replaces the IDs from the Pulumi mocks with Terraform references, because the emulator assigns other IDs."""
 
-    def __init__(self, settings: Settings, requested: Iterable[Asked], types: Mapping[str, Any]) -> None:
+    def __init__(self, settings: Settings, requested: Iterable[RecordedResource], types: Mapping[str, Any]) -> None:
         self.names: dict[tuple[str, str], str] = {}
         self.unique: dict[str, str] = {}
-        cloud = Listening(settings.region)
+        cloud = RecordingAws(settings.region)
         for resource in requested:
             kind = type_of(resource.token, types)
             address = f"{kind}.{label(resource)}"
@@ -63,7 +63,7 @@ class References:
         """Replace the IDs in a value of the resource `owner`, which must not refer to itself."""
         match value:
             case str():
-                named_reference = self.names.get((NAMED.get(key, key), value), "")
+                named_reference = self.names.get((REFERENCED_TYPES.get(key, key), value), "")
                 if named_reference and f"{{{owner}." not in named_reference:
                     return named_reference
                 for identity, reference in self.unique.items():
@@ -76,7 +76,7 @@ class References:
         return value
 
 
-def label(resource: Asked) -> str:
+def label(resource: RecordedResource) -> str:
     return "r-" + re.sub(r"[^\w-]", "-", resource.name)
 
 
@@ -86,8 +86,8 @@ def test_official_provider_applies_dev_aws(tmp_path: Path, monkeypatch: pytest.M
     monkeypatch.setenv("HTTPS_PROXY", "http://127.0.0.1:9")
     monkeypatch.setenv("NO_PROXY", "127.0.0.1")
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
-    official, settings = Official("aws", tmp_path), settings_of("dev-aws")
-    requested = [resource for resource in ask("dev-aws", settings) if resource.type not in NOT_EMULATED]
+    official, settings = OfficialProvider("aws", tmp_path), settings_of("dev-aws")
+    requested = [resource for resource in record_resources("dev-aws", settings) if resource.type not in NOT_EMULATED]
     references = References(settings, requested, official.types)
     resources: dict[str, dict[str, Any]] = {}
     for resource in requested:

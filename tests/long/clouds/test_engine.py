@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.rehearsal.artifacts import made
+from tests.support.emulation.artifacts import made
 
 __all__ = ["made"]
 
 REPOSITORY = Path(__file__).parents[3]
-REHEARSAL = (sys.executable, "-m", "tests.emulation.runs")
+EMULATED_RUN = (sys.executable, "-m", "tests.emulation.runs")
 STACKS = ("dev-aws", "small-aws", "prod-aws")
 
 
@@ -20,7 +20,7 @@ STACKS = ("dev-aws", "small-aws", "prod-aws")
 @pytest.mark.parametrize("stack", STACKS)
 def test_stack_lifecycle_on_the_emulator(stack: str, tmp_path: Path) -> None:
     result = subprocess.run(
-        [*REHEARSAL, "run", "--stack", stack, "--report", str(tmp_path / "page.html")],
+        [*EMULATED_RUN, "run", "--stack", stack, "--report", str(tmp_path / "page.html")],
         cwd=REPOSITORY, capture_output=True, text=True, check=False,
     )  # fmt: skip
     assert result.returncode == 0, result.stdout + result.stderr

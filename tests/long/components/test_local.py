@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from kube_ha.toolchain.cache import binary
-from tests.support.program.examples import OwnProgram
+from tests.support.program.examples import UserProgram
 
 pytestmark = [pytest.mark.timeout(1500), pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
 
@@ -26,7 +26,7 @@ LocalControlPlane(
 
 @pytest.fixture
 def program(tmp_path):
-    program = OwnProgram(tmp_path, "python")
+    program = UserProgram(tmp_path, "python")
     program.write(PROGRAM)
     # An installed package puts this provider on PATH.
     project = program.folder / "Pulumi.yaml"

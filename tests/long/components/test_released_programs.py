@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from tests.support.program.examples import ROOT, OwnProgram
+from tests.support.program.examples import ROOT, UserProgram
 
 RELEASE = "da19e69"
 PROGRAM = """
@@ -35,7 +35,7 @@ def program(tmp_path, aws):
     (old := tmp_path / "old").mkdir()
     archive = subprocess.run(["git", "archive", RELEASE], cwd=ROOT, capture_output=True, check=True).stdout
     subprocess.run(["tar", "--extract", "--directory", old], input=archive, check=True)
-    program = OwnProgram(tmp_path, "python", aws)
+    program = UserProgram(tmp_path, "python", aws)
     program.write(PROGRAM)
     program.pulumi(
         "config", "set-all", "--plaintext", "own=yes", "--plaintext", "role=arn:aws:iam::222222222222:role/x"

@@ -26,7 +26,7 @@ def stack(clone: Path) -> Iterator[Stack]:
     new_stack.make("snapshot")
     yield new_stack
     new_stack.down()
-    assert leftovers.settled(new_stack, ROOT) == []
+    assert leftovers.find_after_wait(new_stack, ROOT) == []
 
 
 @pytest.fixture
@@ -63,15 +63,15 @@ def test_destroyed_stack_is_restored_into_another_stack(stack: Stack, successor:
     print(successor.make("restore", f"FROM={tmp_path}/snapshot.db", "YES=1").output)
     assert secret(successor) == value
     reviewed = successor.run(
-        "sh", "-c", f"""echo '{review(token)}' | {kubectl(successor)} create -f - -o json"""
+        "sh", "-c", f"""echo '{token_review(token)}' | {kubectl(successor)} create -f - -o json"""
     ).output
     assert json.loads(reviewed)["status"].get("authenticated"), "the old stack's token is rejected"
     address = successor.machines()["master-1"].address
-    eventually(lambda: address in proxied(successor), lambda: proxied(successor), ADDONS_SECONDS)
+    eventually(lambda: address in kube_proxy_config(successor), lambda: kube_proxy_config(successor), ADDONS_SECONDS)
     successor.wait_for_redundancy()
 
 
-def review(token: str) -> str:
+def token_review(token: str) -> str:
     """Return a TokenReview as JSON."""
     kind = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview"}
     return json.dumps({**kind, "spec": {"token": token}})
@@ -82,6 +82,6 @@ def kubectl(stack: Stack) -> str:
     return f"kubectl --kubeconfig={stack.kubeconfig}"
 
 
-def proxied(stack: Stack) -> str:
+def kube_proxy_config(stack: Stack) -> str:
     """Return the kube-proxy configuration, which contains the API server's address."""
     return stack.kubectl("get", "configmap", "kube-proxy", "--namespace=kube-system", "--output=jsonpath={.data}")

@@ -9,7 +9,7 @@ from kube_ha.drills.fault import Cut, Fault, Heal, TargetSelector
 from kube_ha.node.agent.etcd.cluster import responds_ok
 from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.health import API_PORT, shutdown_delay_seconds
-from tests.support.machines.drilling import declared, drill, failover
+from tests.support.machines.drilling import builtin_fault, drill, failover
 from tests.support.machines.stack import Stack
 
 pytestmark = pytest.mark.timeout(900)
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.timeout(900)
 @pytest.mark.parametrize("name", ["master-kill", "balancer-kill"])
 def test_service_resumes_and_only_the_killed_machine_is_replaced(stack, tmp_path, name):
     before = {machine: view.incarnation for machine, view in stack.machines().items()}
-    run = failover(stack, declared(name), tmp_path)
+    run = failover(stack, builtin_fault(name), tmp_path)
     after = {machine: view.incarnation for machine, view in stack.machines().items()}
     assert after == {machine: count + (machine in run.targets) for machine, count in before.items()}
 

@@ -9,7 +9,7 @@ import pytest
 from kube_ha.node.kubernetes.api_failover import PORT
 from tests.support.machines import pods, service_clients
 from tests.support.machines.stack import Stack, eventually
-from tests.support.machines.steady_writer import Writer, collected
+from tests.support.machines.steady_writer import Writer, delete_written
 
 pytestmark = pytest.mark.timeout(900)
 
@@ -17,7 +17,7 @@ ADDRESS = "10.96.0.1"
 BEFORE_SECONDS = 5
 AFTER_SECONDS = 50
 """Longer than the 45 s after which a client closes a silent connection by itself."""
-SILENCES = ("TimeoutError", "silent")
+TIMEOUT_PROBLEMS = ("TimeoutError", "silent")
 
 
 @pytest.mark.parametrize("fault", ["cut", "kill"])
@@ -42,14 +42,16 @@ def test_clients_in_pods_fail_over_to_the_other_control_plane_nodes(stack: Stack
         requests = json.loads(stack.kubectl("logs", "clients"))
     finally:
         stack.kubectl("delete", "pod", "clients", "--grace-period=0", "--force")
-        collected(stack)
-    impact = service_clients.felt(requests, fault_time)
+        delete_written(stack)
+    impact = service_clients.impact_seconds(requests, fault_time)
     longest = max(duration for client in ("new", "kept") for _, duration, _ in requests[client])
     print(f"{fault}, in a pod: {longest:.1f} s for one request; until the last affected request: {impact}")
     print(
         f"{fault}, through the balancer: {writer.longest_gap:.1f} s without an acknowledged write;"
         f" {len(writer.failed)} failed, {len(writer.acknowledged)} acknowledged"
     )
-    timeouts = [problem for client in ("kept", "idle") for _, _, problem in requests[client] if problem in SILENCES]
+    timeouts = [
+        problem for client in ("kept", "idle") for _, _, problem in requests[client] if problem in TIMEOUT_PROBLEMS
+    ]
     assert timeouts == [], "a connection to the lost node was left to time out"
     assert [problem for _, _, problem in requests["new"] if problem] == [], "a new connection did not fail over"

@@ -38,10 +38,10 @@ def stack(clone: Path) -> Iterator[Stack]:
     yield new_stack
     new_stack.down()
     settings.write_text(before)
-    assert leftovers.settled(new_stack, ROOT) == []
+    assert leftovers.find_after_wait(new_stack, ROOT) == []
 
 
-def as_account(stack: Stack, folder: Path, number: int) -> Path:
+def service_account_kubeconfig(stack: Stack, folder: Path, number: int) -> Path:
     """Write a kubeconfig with a fresh service account token, like one that a kubelet has just renewed."""
     document = yaml.safe_load(stack.kubeconfig.read_text())
     document["users"][0]["user"] = {"token": stack.kubectl("create", "token", "default").strip()}
@@ -56,7 +56,7 @@ def keys_in_etcd(stack: Stack) -> set[str]:
     return {base64.b64decode(entry["value"]).split(b":")[4].decode() for entry in response["kvs"]}
 
 
-def word(stack: Stack) -> str:
+def secret_value(stack: Stack) -> str:
     return stack.kubectl("get", "secret", "kept", "--output=jsonpath={.data.word}")
 
 
@@ -66,7 +66,7 @@ def test_three_steps_rotate_both_keys_and_an_older_snapshot_still_restores(stack
     (tmp_path / "legacy.json").write_text(json.dumps(LEGACY))
     stack.kubectl("create", f"--filename={tmp_path}/legacy.json")
     snapshot = stack.make("snapshot").output.split()[-1]
-    first = as_account(stack, tmp_path, 0)
+    first = service_account_kubeconfig(stack, tmp_path, 0)
     found = [keys_in_etcd(stack)]
     with Writer(first, objects=SECRETS) as writer:
         for number in range(1, 4):
@@ -75,10 +75,10 @@ def test_three_steps_rotate_both_keys_and_an_older_snapshot_still_restores(stack
                 assert ("valid until" if number == 2 else "default/legacy") in refused
             result = stack.make("rotate-keys", "YES=1", "NOW=1")
             print(f"{result.output}\nstep {number}: {result.seconds:.0f} s, {len(writer.acknowledged)} written")
-            writer.use_kubeconfig(as_account(stack, tmp_path, number))
+            writer.use_kubeconfig(service_account_kubeconfig(stack, tmp_path, number))
             stack.wait_for_redundancy()
             found.append(keys_in_etcd(stack))
-            assert word(stack) == "b3Blbg=="
+            assert secret_value(stack) == "b3Blbg=="
     print(f"{len(writer.failed)} failed, longest gap {writer.longest_gap:.1f} s: {sorted(set(writer.failed))}")
     assert found == [{"key1"}, {"key1"}, {"key2"}, {"key2"}]
     outages = 1 + sum(later - earlier > OUTAGE_SECONDS for earlier, later in pairwise(writer.failed_at))
@@ -88,6 +88,6 @@ def test_three_steps_rotate_both_keys_and_an_older_snapshot_still_restores(stack
     assert "Unauthorized" in stack.run("kubectl", f"--kubeconfig={first}", "get", "secrets", fails=True).output
     print(stack.make("prove", f"SNAPSHOT={snapshot}").output)
     print(stack.make("restore", f"SNAPSHOT={snapshot}", "YES=1").output)
-    assert word(stack) == "b3Blbg=="
+    assert secret_value(stack) == "b3Blbg=="
     assert keys_in_etcd(stack) >= {"key1"}
     stack.wait_for_redundancy()

@@ -24,10 +24,10 @@ def stack(clone: Path) -> Iterator[Stack]:
     yield new_stack
     new_stack.down()
     settings.write_text(before)
-    assert leftovers.settled(new_stack, ROOT) == []
+    assert leftovers.find_after_wait(new_stack, ROOT) == []
 
 
-def answers(stack: Stack, kubeconfig: Path, *, fails: bool = False) -> str:
+def get_version(stack: Stack, kubeconfig: Path, *, fails: bool = False) -> str:
     """Return the output of a request for `/version` with this kubeconfig."""
     return stack.run("kubectl", f"--kubeconfig={kubeconfig}", "get", "--raw=/version", fails=fails).output
 
@@ -41,8 +41,8 @@ def test_three_steps_rotate_every_ca_without_data_loss(stack: Stack, tmp_path: P
         print(stack.make("rotate-authorities", "YES=1").output)
         stack.wait_for_redundancy()
         assert stack.kubectl("get", "secret", "kept", "--output=jsonpath={.data.word}") == "b3Blbg=="
-    assert "unknown authority" in answers(stack, kubeconfigs[0], fails=True), "it trusts only the old CA"
-    assert "Unauthorized" in answers(stack, kubeconfigs[1], fails=True), "the old CA signed it"
-    assert "gitVersion" in answers(stack, kubeconfigs[2])
+    assert "unknown authority" in get_version(stack, kubeconfigs[0], fails=True), "it trusts only the old CA"
+    assert "Unauthorized" in get_version(stack, kubeconfigs[1], fails=True), "the old CA signed it"
+    assert "gitVersion" in get_version(stack, kubeconfigs[2])
     bundle = stack.kubectl("get", "configmap", "kube-root-ca.crt", "--output=jsonpath={.data}")
     assert bundle.count("BEGIN CERTIFICATE") == 1, "pods still trust the old CA"

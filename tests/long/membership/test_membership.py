@@ -8,7 +8,7 @@ import pytest
 
 from kube_ha.drills.injector import InjectionError
 from kube_ha.node.agent.step import Paths
-from tests.support.machines.agent_log import await_row, chosen
+from tests.support.machines.agent_log import await_row, current_rows
 from tests.support.machines.stack import Stack, eventually
 
 pytestmark = pytest.mark.timeout(900)
@@ -28,19 +28,21 @@ def followers(stack: Stack) -> list[str]:
 
 
 @contextmanager
-def kept(stack: Stack) -> Iterator[None]:
+def data_preserved(stack: Stack) -> Iterator[None]:
     """Create a ConfigMap, and assert on exit that every member still has it."""
     stack.kubectl("create", "configmap", "kept")
     try:
         yield
         stack.wait_for_redundancy()
         for machine in (member.name for member in stack.cluster.view().members):
-            eventually(partial(holds, stack, machine), partial("{} does not have it".format, machine), SERVING_SECONDS)
+            eventually(
+                partial(has_key, stack, machine), partial("{} does not have it".format, machine), SERVING_SECONDS
+            )
     finally:
         stack.kubectl("delete", "configmap", "kept")
 
 
-def holds(stack: Stack, machine: str) -> bool:
+def has_key(stack: Stack, machine: str) -> bool:
     """Return whether the member has the key in its local database."""
     try:
         return KEY in stack.etcdctl(machine, "get", KEY, "--keys-only", "--consistency=s")
@@ -51,10 +53,10 @@ def holds(stack: Stack, machine: str) -> bool:
 def test_row_4_machine_with_its_data_keeps_its_member_id(stack: Stack) -> None:
     machine = followers(stack)[0]
     before = stack.member_ids(machine)
-    with kept(stack):
-        replaced(stack, machine, stack.injector.kill)
+    with data_preserved(stack):
+        replace_machine(stack, machine, stack.injector.kill)
         await_row(stack, machine, 4)
-    assert chosen(stack, machine) == [4]
+    assert current_rows(stack, machine) == [4]
     assert stack.member_ids(machine) == before
 
 
@@ -62,12 +64,12 @@ def test_row_4_machine_with_its_data_keeps_its_member_id(stack: Stack) -> None:
 def test_row_7_wiped_machine_joins_as_a_learner_with_a_new_id(stack: Stack, partitioned: bool) -> None:
     machine, other = followers(stack)
     before = stack.member_ids(other)
-    with kept(stack):
+    with data_preserved(stack):
         if partitioned:
             stack.injector.cut(machine, "silent")
-        replaced(stack, machine, stack.injector.wipe)
+        replace_machine(stack, machine, stack.injector.wipe)
         if partitioned:
-            assert not chosen(stack, machine)
+            assert not current_rows(stack, machine)
             stack.injector.heal()
         await_row(stack, machine, 7)
     after = stack.member_ids(other)
@@ -80,13 +82,15 @@ def test_row_7_wiped_machine_joins_as_a_learner_with_a_new_id(stack: Stack, part
 def test_rows_3_and_8_removed_member_sets_its_data_aside_and_rejoins(stack: Stack) -> None:
     machine, other = followers(stack)
     before = stack.member_ids(other)
-    with kept(stack):
+    with data_preserved(stack):
         stack.injector.cut(machine, "link")
-        eventually(partial(removed, stack, other, before[machine]), partial(stack.member_ids, other), SERVING_SECONDS)
+        eventually(
+            partial(try_remove, stack, other, before[machine]), partial(stack.member_ids, other), SERVING_SECONDS
+        )
         stack.injector.heal()
         await_row(stack, machine, 8)
     # Other rows may appear in between, because the quorum can be unreachable just after the link returns.
-    assert [row for row in chosen(stack, machine) if row in {3, 8}][-2:] == [3, 8]
+    assert [row for row in current_rows(stack, machine) if row in {3, 8}][-2:] == [3, 8]
     aside = stack.injector.run(machine, "ls", str(Paths().etcd_volume / "set-aside"))
     assert before[machine] in aside
     assert stack.member_ids(other)[machine] != before[machine]
@@ -95,25 +99,25 @@ def test_rows_3_and_8_removed_member_sets_its_data_aside_and_rejoins(stack: Stac
 def test_row_9_empty_disk_without_quorum_never_forms_a_second_cluster(stack: Stack) -> None:
     machine = followers(stack)[0]
     view = stack.cluster.view()
-    with kept(stack):
+    with data_preserved(stack):
         for zone in {member.zone for member in view.members} - {view.machine_named(machine).zone}:
             stack.injector.cut(zone, "link")
-        replaced(stack, machine, stack.injector.wipe)
+        replace_machine(stack, machine, stack.injector.wipe)
         await_row(stack, machine, 9)
-        assert set(chosen(stack, machine)) == {9}
+        assert set(current_rows(stack, machine)) == {9}
         assert "member" not in stack.injector.run(machine, "find", str(Paths().etcd_volume))
         stack.injector.heal()
         await_row(stack, machine, 7)
 
 
-def removed(stack: Stack, asked: str, identity: str) -> bool:
+def try_remove(stack: Stack, asked: str, identity: str) -> bool:
     """Try to remove a member. Return whether it is gone. etcd refuses until the others have been connected for 5 s."""
     with suppress(InjectionError):
         stack.etcdctl(asked, "member", "remove", identity)
     return identity not in stack.member_ids(asked).values()
 
 
-def replaced(stack: Stack, machine: str, end: Callable[[str], None]) -> None:
+def replace_machine(stack: Stack, machine: str, end: Callable[[str], None]) -> None:
     """Stop a machine with `end` and wait until its replacement boots."""
     before = stack.machines()[machine].incarnation
     end(machine)

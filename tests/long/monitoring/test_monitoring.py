@@ -7,9 +7,9 @@ import pytest
 from kube_ha.monitoring.alerts import INFO, NOTICE
 from kube_ha.monitoring.dashboards import dashboards
 from kube_ha.node.boot.machine import Proxy
-from tests.support.machines import lasting_faults
+from tests.support.machines import persistent_faults
 from tests.support.machines.drilling import RUNS
-from tests.support.machines.monitoring import ask, monitored
+from tests.support.machines.monitoring import monitored, query_prometheus
 from tests.support.machines.stack import Stack, eventually
 from tests.support.program.stacks import settings_of
 
@@ -30,22 +30,22 @@ def test_every_panel_has_data_and_no_alert_fires(monitored: Stack) -> None:
     }
 
     def empty() -> list[tuple[str, str, str]]:
-        return [key for key, query in queries.items() if not ask("query", query=query)]
+        return [key for key, query in queries.items() if not query_prometheus("query", query=query)]
 
     eventually(lambda: not empty(), empty, DATA_SECONDS)
-    assert [target["labels"] for target in ask("query", query="up == 0")] == []
-    actionable = [alert for alert in ask("alerts") if alert["labels"]["severity"] != INFO]
+    assert [target["labels"] for target in query_prometheus("query", query="up == 0")] == []
+    actionable = [alert for alert in query_prometheus("alerts") if alert["labels"]["severity"] != INFO]
     assert [alert["labels"] for alert in actionable if alert["state"] == "firing"] == []
 
 
 def test_alert_names_the_cluster_problem(monitored: Stack) -> None:
     def alert_subjects() -> set[str]:
-        return {alert["labels"]["subject"] for alert in ask("alerts") if alert["name"] == NOTICE.name}
+        return {alert["labels"]["subject"] for alert in query_prometheus("alerts") if alert["name"] == NOTICE.name}
 
     faults = {
-        "aggregated-apis": lasting_faults.dead_api,
-        "dns": lasting_faults.no_dns,
-        "leaders": lasting_faults.webhook_without_server,
+        "aggregated-apis": persistent_faults.unavailable_api_service,
+        "dns": persistent_faults.no_dns,
+        "leaders": persistent_faults.webhook_without_server,
     }
     seconds: dict[str, list[float]] = {subject: [] for subject in faults}
     for subject, fault in [*faults.items()] * RUNS:

@@ -19,13 +19,13 @@ from tests.support.machines.steady_writer import writing
 
 pytestmark = pytest.mark.timeout(1800)
 
-STARTS: Final = {"haproxy": ("haproxy", "-db", "-f"), "envoy": ("envoy", "--log-level", "error", "-c")}
+COMMANDS: Final = {"haproxy": ("haproxy", "-db", "-f"), "envoy": ("envoy", "--log-level", "error", "-c")}
 
 
 @contextmanager
 def balancing(stack: Stack, kind: str) -> Iterator[None]:
     """Run the load balancer during the block."""
-    program, *options = STARTS[kind]
+    program, *options = COMMANDS[kind]
     binary = shutil.which(program, path=f"/usr/sbin:/usr/bin:{Path(sys.executable).parent}")
     if binary is None:
         pytest.skip(f"{program} is not installed")
@@ -40,7 +40,7 @@ def balancing(stack: Stack, kind: str) -> Iterator[None]:
         process.wait()
 
 
-def ways(stack: Stack) -> str:
+def routes(stack: Stack) -> str:
     """Return this host's routes to the stack's network."""
     command = ("ip", "route", "show", stack.declaration.cidr, "dev", host_interface(stack.name))
     return subprocess.run(command, capture_output=True, text=True, check=False).stdout
@@ -56,7 +56,7 @@ def stack(clone: Path) -> Iterator[Stack]:
     up = new_stack.start("make", "up", f"STACK={new_stack.name}")
     try:
         # Until the route to the stack's network exists, the node addresses may belong to other hosts.
-        eventually(lambda: bool(ways(new_stack)), up.poll, UP_SECONDS)
+        eventually(lambda: bool(routes(new_stack)), up.poll, UP_SECONDS)
         with balancing(new_stack, "haproxy"):
             output, _ = up.communicate(timeout=UP_SECONDS)
             assert up.returncode == 0, output
@@ -66,7 +66,7 @@ def stack(clone: Path) -> Iterator[Stack]:
         new_stack.down()
 
 
-@pytest.mark.parametrize("kind", STARTS)
+@pytest.mark.parametrize("kind", COMMANDS)
 def test_load_balancer_removes_a_killed_node(stack: Stack, kind: str) -> None:
     with balancing(stack, kind):
         stack.wait_for_redundancy()

@@ -6,10 +6,10 @@ import pytest
 
 from tests.emulation.runs import environment
 from tests.emulation.runs.project import Project, cloud_stack_names
-from tests.support.machines.clone import Declared
+from tests.support.emulation.previewing import preview
+from tests.support.machines.clone import StackDeclaration
 from tests.support.machines.stack import Stack
 from tests.support.program.stacks import NAMES
-from tests.support.rehearsal.previewing import preview
 
 
 @pytest.mark.parametrize("stack", cloud_stack_names())
@@ -23,6 +23,6 @@ def test_a_cloud_stack_passes_on_mock_providers(stack, tmp_path):
 
 @pytest.mark.parametrize("stack", sorted(set(NAMES) - set(cloud_stack_names())))
 def test_a_local_stack_passes(stack, clone):
-    output = Stack(Declared(stack, scenario="", cidr=""), clone).make("preview").output
+    output = Stack(StackDeclaration(stack, scenario="", cidr=""), clone).make("preview").output
     assert "Policy Packs run:" in output
     assert "mandatory" not in output

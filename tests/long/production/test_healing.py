@@ -10,9 +10,9 @@ from tests.support.machines.stack import Stack, eventually
 
 pytestmark = pytest.mark.timeout(900)
 
-TOLD_SECONDS = 120
+REPORT_SECONDS = 120
 """The agent checks every 30 s, and reports when an API server is reachable."""
-MENDED_SECONDS = GRACE_SECONDS[Part.KUBELET] + 2 * TOLD_SECONDS
+REPAIR_SECONDS = GRACE_SECONDS[Part.KUBELET] + 2 * REPORT_SECONDS
 
 
 def problem(stack: Stack, node: str) -> Any:
@@ -37,13 +37,13 @@ def test_hung_kubelet_is_restarted_and_reported_on_the_node(stack: Stack) -> Non
         return condition["status"] == status and text in condition["message"]
 
     # The condition may still show a fault from an earlier test.
-    eventually(lambda: has_condition("False", ""), current_condition, MENDED_SECONDS)
+    eventually(lambda: has_condition("False", ""), current_condition, REPAIR_SECONDS)
     before = restarts(stack, "master-2")
     stack.injector.run("master-2", "pkill", "--signal=STOP", "--exact", "kubelet")
-    eventually(lambda: has_condition("True", "kubelet: not responding"), current_condition, TOLD_SECONDS)
-    eventually(lambda: has_condition("False", ""), current_condition, MENDED_SECONDS)
+    eventually(lambda: has_condition("True", "kubelet: not responding"), current_condition, REPORT_SECONDS)
+    eventually(lambda: has_condition("False", ""), current_condition, REPAIR_SECONDS)
 
     def has_event() -> bool:
         return any("kubelet: not responding" in event for event in restarts(stack, "master-2") - before)
 
-    eventually(has_event, lambda: restarts(stack, "master-2"), TOLD_SECONDS)
+    eventually(has_event, lambda: restarts(stack, "master-2"), REPORT_SECONDS)

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from kube_ha.node.kubernetes import network_policies
-from tests.long.production.test_nodes import greedy
+from tests.long.production.test_nodes import pod_with_small_volume
 from tests.support.machines.stack import Stack, eventually
 
 pytestmark = pytest.mark.timeout(900)
@@ -45,7 +45,7 @@ def pods(stack: Stack) -> Iterator[dict[str, str]]:
             ("far-friend", nodes[1], SLEEP),
         ):
             labels = f"--labels=friend={'yes' if 'friend' in name else 'no'}"
-            overrides = json.dumps({"spec": greedy(node, program)})
+            overrides = json.dumps({"spec": pod_with_small_volume(node, program)})
             stack.kubectl("run", name, NAMESPACE, labels, "--image=none", "--overrides", overrides)
         stack.kubectl("wait", "pods", "--all", NAMESPACE, "--for=condition=Ready", f"--timeout={READY_SECONDS}s")
         items = json.loads(stack.kubectl("get", "pods", NAMESPACE, "--output=json"))["items"]

@@ -14,13 +14,13 @@ READY_SECONDS = 120
 DNS = ("--namespace=kube-system", "--selector=k8s-app=kube-dns", "--output=json")
 
 
-def dns(stack: Stack) -> list[dict[str, Any]]:
+def dns_pods(stack: Stack) -> list[dict[str, Any]]:
     """Return the CoreDNS pods."""
     pods: list[dict[str, Any]] = json.loads(stack.kubectl("get", "pods", *DNS))["items"]
     return pods
 
 
-def ready(pods: list[dict[str, Any]]) -> int:
+def count_ready(pods: list[dict[str, Any]]) -> int:
     """Return the number of ready pods."""
     conditions = [condition for pod in pods for condition in pod["status"].get("conditions", ())]
     return sum(condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions)
@@ -29,7 +29,9 @@ def ready(pods: list[dict[str, Any]]) -> int:
 def test_pod_that_exceeds_its_storage_limit_is_evicted(stack: Stack) -> None:
     node = stack.kubectl("get", "nodes", "--output=name").split()[0].removeprefix("node/")
     write = "import time; open('/data/a', 'wb').write(bytes(20_000_000)); time.sleep(600)"
-    stack.kubectl("run", "greedy", "--image=none", "--overrides", json.dumps({"spec": greedy(node, write)}))
+    stack.kubectl(
+        "run", "greedy", "--image=none", "--overrides", json.dumps({"spec": pod_with_small_volume(node, write)})
+    )
     try:
         reason = ("get", "pod", "greedy", "--output=jsonpath={.status.reason}")
         eventually(lambda: stack.kubectl(*reason) == "Evicted", lambda: stack.kubectl("describe", "pod", "greedy"), 180)
@@ -37,7 +39,7 @@ def test_pod_that_exceeds_its_storage_limit_is_evicted(stack: Stack) -> None:
         stack.kubectl("delete", "pod", "greedy", "--grace-period=0", "--force")
 
 
-def greedy(node: str, program: str) -> dict[str, Any]:
+def pod_with_small_volume(node: str, program: str) -> dict[str, Any]:
     """Return a pod spec with a 10 MB volume. The pod runs the machine's Python, so no image is pulled."""
     folders = ("usr", "lib", "lib64")
     mounts = [{"name": name, "mountPath": f"/{name}", "readOnly": True} for name in folders]
@@ -56,8 +58,10 @@ def greedy(node: str, program: str) -> dict[str, Any]:
 
 
 def test_draining_two_nodes_keeps_one_dns_pod_and_the_api_available(stack: Stack) -> None:
-    eventually(lambda: len(dns(stack)) == ready(dns(stack)) == 2, lambda: dns(stack), READY_SECONDS)
-    nodes = [pod["spec"]["nodeName"] for pod in dns(stack)]
+    eventually(
+        lambda: len(dns_pods(stack)) == count_ready(dns_pods(stack)) == 2, lambda: dns_pods(stack), READY_SECONDS
+    )
+    nodes = [pod["spec"]["nodeName"] for pod in dns_pods(stack)]
     assert len(set(nodes)) == 2
     all_nodes = stack.kubectl("get", "nodes", "--output=name").replace("node/", "").split()
     others = [node for node in all_nodes if node not in nodes]
@@ -68,7 +72,7 @@ def test_draining_two_nodes_keeps_one_dns_pod_and_the_api_available(stack: Stack
         drain = stack.start("kubectl", config, "drain", node, "--ignore-daemonsets", limit)
         while drain.poll() is None:
             # Each check reads through the endpoint, so an API outage fails the test.
-            ready_counts.append(ready(dns(stack)))
+            ready_counts.append(count_ready(dns_pods(stack)))
             time.sleep(0.2)
         return drain.returncode, drain.communicate()[0]
 
@@ -88,4 +92,4 @@ def test_draining_two_nodes_keeps_one_dns_pod_and_the_api_available(stack: Stack
         stack.kubectl("delete", "configmap", "drained")
     finally:
         stack.kubectl("uncordon", *all_nodes)
-    eventually(lambda: ready(dns(stack)) == 2, lambda: dns(stack), READY_SECONDS)
+    eventually(lambda: count_ready(dns_pods(stack)) == 2, lambda: dns_pods(stack), READY_SECONDS)

@@ -22,12 +22,12 @@ ROUTE_SECONDS = 60
 
 
 def test_worker_joins_resolves_services_and_leaves_no_route_behind(stack: Stack) -> None:
-    with worker.joined(stack, worker.printed(stack)) as name:
+    with worker.joined(stack, worker.printed_user_data(stack)) as name:
         eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
         cidr = stack.kubectl("get", "node", name, "--output=jsonpath={.spec.podCIDR}")
         address = stack.machines()[name].address
         eventually(lambda: routes(stack).get(cidr) == address, lambda: routes(stack), ROUTE_SECONDS)
-        stack.kubectl("run", "asking", "--image=none", "--overrides", json.dumps(pods.python(name, ASK)))
+        stack.kubectl("run", "asking", "--image=none", "--overrides", json.dumps(pods.python(name, CLIENT_SCRIPT)))
         try:
             eventually(
                 lambda: "ok" in stack.kubectl("logs", "asking", "--ignore-errors"),
@@ -45,7 +45,7 @@ def test_worker_joins_resolves_services_and_leaves_no_route_behind(stack: Stack)
 
 def test_killed_worker_rejoins_under_the_same_name(stack: Stack) -> None:
     """The first attempts to join are refused, because the previous machine's Node is still Ready."""
-    with worker.joined(stack, worker.printed(stack)) as name:
+    with worker.joined(stack, worker.printed_user_data(stack)) as name:
         eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
         Client().send_order(stack.name, name, "kill")
         eventually(lambda: stack.machines()[name].incarnation == 2, lambda: stack.machines()[name], READY_SECONDS)
@@ -85,7 +85,7 @@ def routes(stack: Stack) -> dict[str, str]:
 
 
 # The script uses the full Service name. CoreDNS and the API server both run on other machines.
-ASK = """\
+CLIENT_SCRIPT = """\
 import ssl, sys, urllib.request
 url = "https://kubernetes.default.svc.cluster.local/livez"
 context = ssl.create_default_context(cafile="/var/run/secrets/kubernetes.io/serviceaccount/ca.crt")

@@ -81,10 +81,10 @@ def test_cluster_runs_pods_and_down_restores_the_host(guest):
     kubectl(guest, "wait", "--for=condition=Ready", "node/master-1", f"node/{WORKER}", "--timeout=600s")
     assert guest.as_user("find . -user root").output == ""
 
-    run_pod(guest, "web", pods.running("-m", "http.server", "8080"))
+    run_pod(guest, "web", pods.python_spec("-m", "http.server", "8080"))
     kubectl(guest, "expose", "pod/web", "--port=80", "--target-port=8080")
     address = kubectl(guest, "get", "service/web", "--output=jsonpath={.spec.clusterIP}")
-    run_pod(guest, "client", pods.running("-c", CLIENT, f"http://{address}/"))
+    run_pod(guest, "client", pods.python_spec("-c", CLIENT, f"http://{address}/"))
     kubectl(guest, "wait", "--for=jsonpath={.status.phase}=Succeeded", "pod/client", "--timeout=1200s")
     assert kubectl(guest, "logs", "client").split()[-4:] == ["status", "200", "limit", str(128 << 20)]
 

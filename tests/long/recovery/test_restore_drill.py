@@ -13,7 +13,7 @@ from tests.support.machines.stack import Stack, eventually
 
 pytestmark = pytest.mark.timeout(900)
 
-SAID_SECONDS = 90.0
+REPORT_SECONDS = 90.0
 """Timeout for a result to appear. Agents update their status every two seconds."""
 
 
@@ -23,19 +23,19 @@ def test_restore_test_passes_a_good_snapshot_and_fails_a_damaged_one(stack: Stac
     output = stack.make("prove", f"SNAPSHOT={name}").output
     print(output)
     assert f"{name}: restore test passed" in output
-    eventually(lambda: "1" in proven(stack), lambda: proven(stack), SAID_SECONDS)
+    eventually(lambda: "1" in gauge_values(stack), lambda: gauge_values(stack), REPORT_SECONDS)
     with damaged(stack, name):
         output = stack.make("prove", f"SNAPSHOT={name}", fails=True).output
         print(output)
         assert f"{name}: restore test FAILED" in output
         assert "sha256 is" in output
-        eventually(lambda: "0" in proven(stack), lambda: proven(stack), SAID_SECONDS)
-        eventually(lambda: "failed its restore test" in messages(stack), lambda: messages(stack), SAID_SECONDS)
+        eventually(lambda: "0" in gauge_values(stack), lambda: gauge_values(stack), REPORT_SECONDS)
+        eventually(lambda: "failed its restore test" in messages(stack), lambda: messages(stack), REPORT_SECONDS)
         assert "FAILED" in stack.make("snapshots").output
     assert f"{name}: restore test passed" in stack.make("prove", f"SNAPSHOT={name}").output
 
 
-def proven(stack: Stack) -> set[str]:
+def gauge_values(stack: Stack) -> set[str]:
     """Return the values of the restore test gauge on the control plane nodes."""
     gauge = "kube_ha_restore_drill_proven "
     values: set[str] = set()

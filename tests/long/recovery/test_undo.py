@@ -12,7 +12,7 @@ from kube_ha.drills.api import Api
 from tests.support.machines import bucket
 from tests.support.machines.drilling import RUNS
 from tests.support.machines.stack import Stack, eventually
-from tests.support.machines.steady_writer import CONFIG_MAPS, Writer, collected
+from tests.support.machines.steady_writer import CONFIG_MAPS, Writer, delete_written
 
 pytestmark = pytest.mark.timeout(900)
 
@@ -37,7 +37,7 @@ def test_writes_reach_the_bucket_when_the_uploading_member_fails(stack: Stack, f
             elif fault == "zone cut off":
                 stack.injector.cut(stack.machines()[UPLOADER].zone, "silent")
             else:
-                faults.enter_context(bucket.out_of_reach(stack, UPLOADER))
+                faults.enter_context(bucket.unreachable(stack, UPLOADER))
             time.sleep(7)
             writer.await_service()
         stored = [item["metadata"] for item in Api(kubeconfig.load(stack.kubeconfig)).call("GET", CONFIG_MAPS)["items"]]
@@ -48,7 +48,7 @@ def test_writes_reach_the_bucket_when_the_uploading_member_fails(stack: Stack, f
         last = revisions[writer.acknowledged[-1]]
         eventually(lambda: any(item.last >= last for item, _ in bucket.uploads(stack)), stack.machines, 300)
         uploads = bucket.uploads(stack)
-    collected(stack)
+    delete_written(stack)
     lag = max(
         min((at for item, at in uploads if item.first <= revisions[name] <= item.last), default=float("inf"))
         - epoch
@@ -71,7 +71,7 @@ def test_losing_all_disks_under_load_loses_only_the_last_writes(stack: Stack, ru
     assert writer.failed, "the cluster kept serving"
     restored = stack.make("restore", "YES=1")
     stack.wait_for_redundancy()
-    stored = collected(stack)
+    stored = delete_written(stack)
     lost = [when for name, when in zip(writer.acknowledged, writer.acknowledged_at, strict=True) if name not in stored]
     seconds = writer.acknowledged_at[-1] - min(lost, default=writer.acknowledged_at[-1])
     print(

@@ -19,7 +19,7 @@ from kube_ha.node.etcd.snapshots import SnapshotKeys
 from kube_ha.toolchain.cache import binary
 from tests.support.agent.processes import eventually
 from tests.support.healing import machines as healing
-from tests.support.healing.kv import Kv
+from tests.support.healing.kv import EtcdClient
 from tests.support.healing.writer import Writer
 from tests.support.restore.machines import UID, Restorable
 
@@ -48,7 +48,7 @@ def fill(machines: Restorable, objects: int) -> None:
         client.fill("/registry/configmaps/filling/", objects, os.urandom(OBJECT_BYTES))
 
 
-def alone(machines: Restorable, name: str) -> float:
+def etcdutl_seconds(machines: Restorable, name: str) -> float:
     """Return the seconds that etcdutl needs to restore the same snapshot."""
     file, target = machines.folder / "alone.db", machines.folder / "alone"
     machines.store.download(SnapshotKeys(UID).database(name), str(file))
@@ -67,8 +67,8 @@ def test_restore_takes_little_longer_than_etcdutl(
 ) -> None:
     fill(machines, objects)
     snapshot = machines.snapshot()
-    etcdutl_time = alone(machines, snapshot.name)
-    client = Kv(machines.machines["member-1"], machines.members[0].address)
+    etcdutl_time = etcdutl_seconds(machines, snapshot.name)
+    client = EtcdClient(machines.machines["member-1"], machines.members[0].address)
     before = machines.record().cluster_id
     start = time.monotonic()
     restore_thread = threading.Thread(target=machines.restore, kwargs={"yes": True})

@@ -14,12 +14,12 @@ from tests.support.machines.upgrading import (
     OLDER,
     UP_SECONDS,
     control_plane_is_new,
-    found,
-    go,
-    of,
-    running,
+    running_versions,
     stack,
     under_load,
+    upgrade_to,
+    versions_of,
+    wait_for_machine,
 )
 
 __all__ = ["stack"]
@@ -29,12 +29,14 @@ pytestmark = pytest.mark.timeout(3600)
 
 @pytest.mark.parametrize("run", range(RUNS))
 def test_kubernetes_minor_version_is_upgraded_and_downgraded(stack: Stack, run: int) -> None:
-    for release in (OLDER, NEWEST) if running(stack) == of(NEWEST) else (NEWEST, OLDER):
+    for release in (OLDER, NEWEST) if running_versions(stack) == versions_of(NEWEST) else (NEWEST, OLDER):
         with under_load(stack, f"to {release.kubernetes}"), ThreadPoolExecutor() as pool:
-            upgrade = pool.submit(go, stack, release)
-            found(stack, "master", lambda machine, upgrade=upgrade: upgrade.done() or machine.phase == "leaving")
+            upgrade = pool.submit(upgrade_to, stack, release)
+            wait_for_machine(
+                stack, "master", lambda machine, upgrade=upgrade: upgrade.done() or machine.phase == "leaving"
+            )
             start = time.monotonic()
-            found(stack, "master", lambda _, upgrade=upgrade: upgrade.done() or control_plane_is_new(stack))
+            wait_for_machine(stack, "master", lambda _, upgrade=upgrade: upgrade.done() or control_plane_is_new(stack))
             print(f"control plane nodes, from the first that leaves: {time.monotonic() - start:.0f} s")
             upgrade.result()
         by_age = [machine.role for machine in sorted(stack.machines().values(), key=lambda machine: machine.up_since)]
@@ -42,7 +44,7 @@ def test_kubernetes_minor_version_is_upgraded_and_downgraded(stack: Stack, run: 
 
 
 def test_plain_pulumi_up_runs_the_upgrade_checks_and_a_restore_test(stack: Stack) -> None:
-    other = OLDER if running(stack) == of(NEWEST) else NEWEST
+    other = OLDER if running_versions(stack) == versions_of(NEWEST) else NEWEST
     stack.kubectl("create", "poddisruptionbudget", CLIENT, f"--selector=app={CLIENT}", "--min-available=1")
     stack.pulumi("config", "set", "kube-ha:kubernetesVersion", other.kubernetes)
     refused = stack.pulumi("up", "--yes", "--skip-preview", fails=True).output
@@ -53,4 +55,4 @@ def test_plain_pulumi_up_runs_the_upgrade_checks_and_a_restore_test(stack: Stack
     with under_load(stack, f"plain pulumi up to {other.kubernetes}"):
         output = stack.run("pulumi", "up", "--yes", "--stack", stack.name, timeout=UP_SECONDS).output
         assert "restore test passed" in output
-        go(stack, other)
+        upgrade_to(stack, other)

@@ -18,12 +18,12 @@ from tests.support.machines.stack import Stack, eventually
 from tests.support.machines.upgrading import (
     OLDER,
     UP_SECONDS,
-    boots,
     control_plane_is_new,
-    found,
-    go,
+    is_booting_new_version,
     stack,
     under_load,
+    upgrade_to,
+    wait_for_machine,
 )
 
 __all__ = ["stack"]
@@ -37,13 +37,13 @@ def test_crashing_version_stops_the_rolling_update_and_can_be_rolled_back(stack:
     """A second machine dies during the upgrade, so its replacement also gets the crashing version."""
 
     def crash_api_server(name: str) -> None:
-        found(stack, "master", lambda machine: machine.machine == name and boots(machine))
+        wait_for_machine(stack, "master", lambda machine: machine.machine == name and is_booting_new_version(machine))
         eventually(lambda: stack.injector.run(name, "systemd-run", "sh", "-c", CRASH) is not None, stack.machines, 30)
 
     with under_load(stack, "a target that does not start, and back"):
         upgrade = stack.start("make", "upgrade", f"STACK={stack.name}", f"TO={NEWEST.kubernetes}")
         try:
-            crash_api_server(found(stack, "master", lambda machine: machine.phase == "leaving"))
+            crash_api_server(wait_for_machine(stack, "master", lambda machine: machine.phase == "leaving"))
             time.sleep(45)
             waiting = [
                 name for name, machine in stack.machines().items() if machine.role == "master" and is_outdated(machine)
@@ -55,7 +55,7 @@ def test_crashing_version_stops_the_rolling_update_and_can_be_rolled_back(stack:
             os.killpg(upgrade.pid, signal.SIGINT)
             said, _ = upgrade.communicate(timeout=120)
         assert f"To roll back, run `kube-ha upgrade --stack {stack.name} --to {OLDER.kubernetes}`" in said
-        go(stack, OLDER)
+        upgrade_to(stack, OLDER)
 
 
 def test_upgrade_survives_a_killed_machine_in_every_step(stack: Stack) -> None:
@@ -67,21 +67,26 @@ def test_upgrade_survives_a_killed_machine_in_every_step(stack: Stack) -> None:
     steps = {
         "it tests the snapshot": ("master", is_testing_restore),
         "it leaves": ("master", lambda machine: machine.phase == "leaving"),
-        "it starts the new version": ("master", lambda machine: boots(machine) and machine.phase == "kubernetes"),
+        "it starts the new version": (
+            "master",
+            lambda machine: is_booting_new_version(machine) and machine.phase == "kubernetes",
+        ),
         "add-ons follow": ("master", lambda _: control_plane_is_new(stack)),
-        "it joins with the new version": ("worker", boots),
+        "it joins with the new version": ("worker", is_booting_new_version),
     }
     with under_load(stack, "a machine killed in every step"), ThreadPoolExecutor() as pool:
-        upgrade = pool.submit(go, stack, NEWEST)
+        upgrade = pool.submit(upgrade_to, stack, NEWEST)
         for step, (role, condition) in steps.items():
-            name = found(stack, role, lambda machine, condition=condition: upgrade.done() or condition(machine))
+            name = wait_for_machine(
+                stack, role, lambda machine, condition=condition: upgrade.done() or condition(machine)
+            )
             assert not upgrade.done(), f"it ended before {step}: {upgrade.exception()}"
             stack.injector.kill(name)
             print(f"{name} was killed while {step}")
         upgrade.result()
 
 
-def etcds(stack: Stack) -> set[str]:
+def etcd_versions(stack: Stack) -> set[str]:
     """Return the versions of the etcd members."""
     statuses = [
         json.loads(stack.etcdctl(machine.name, "endpoint", "status", "--write-out=json"))
@@ -95,4 +100,4 @@ def test_etcd_minor_version_is_downgraded_and_upgraded(stack: Stack) -> None:
         with under_load(stack, f"etcd {version}"):
             stack.pulumi("config", "set", "--path", "kube-ha:etcd.version", version)
             stack.make("up", timeout=UP_SECONDS)
-        assert etcds(stack) == {ETCD[version]}
+        assert etcd_versions(stack) == {ETCD[version]}

@@ -21,7 +21,7 @@ SILENT = SERVERS[2]
 CLIENTS = 16
 """Enough clients that each server gets some, except once in 2,000 runs."""
 
-WORLD = f"""
+NETWORK_SETUP = f"""
 ip link set lo up
 ip link add {cni.BRIDGE} type veth peer name eth0 netns POD
 ip link add ens5 type veth peer name eth0 netns OUTSIDE
@@ -104,7 +104,7 @@ def clients(number: int = CLIENTS) -> list[socket.socket]:
     return found
 
 
-def said(found: list[socket.socket], seconds: float = 5) -> list[str]:
+def receive_all(found: list[socket.socket], seconds: float = 5) -> list[str]:
     """Return what each client receives within `seconds`."""
     until, received = time.monotonic() + seconds, dict.fromkeys(found, "nothing")
     while waiting := [client for client, data in received.items() if data == "nothing"]:
@@ -125,7 +125,7 @@ def main() -> None:
     own = Path("/proc/self/ns/net").readlink()
     eventually(lambda: all(Path(f"/proc/{item.pid}/ns/net").readlink() != own for item in spaces), "own networks")
     pod, outside = spaces
-    for line in WORLD.replace("POD", str(pod.pid)).replace("OUTSIDE", str(outside.pid)).strip().splitlines():
+    for line in NETWORK_SETUP.replace("POD", str(pod.pid)).replace("OUTSIDE", str(outside.pid)).strip().splitlines():
         run(line)
     Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
     run("nft --file -", cni.rules("10.244.0.0/16", "10.96.0.0/16") + KUBE_PROXY)
@@ -138,9 +138,9 @@ def main() -> None:
 
     with inside(pod.pid):
         kept = clients()
-    before = said(kept)
+    before = receive_all(kept)
     failover.look()
-    result["while all answer"] = {"clients of": sorted(set(before)), "changed": changed()}
+    result["while all answer"] = {"clients of": sorted(set(before)), "changed": failover_active()}
 
     with inside(outside.pid):
         run("nft --file -", CUT)
@@ -151,18 +151,18 @@ def main() -> None:
         failover.look()
     with inside(pod.pid):
         begun += clients()
-    result["begun"] = sorted(set(said(begun)))
-    listening = said(kept, 2)
+    result["begun"] = sorted(set(receive_all(begun)))
+    listening = receive_all(kept, 2)
     result["listening"] = sorted({(server == SILENT[0], data) for server, data in zip(before, listening, strict=True)})
     for item in kept:
         with suppress(ConnectionError):
             item.send(b"?")
-    answers = said(kept)
+    answers = receive_all(kept)
     result["asking"] = sorted({answer for server, answer in zip(before, answers, strict=True) if server != SILENT[0]})
 
     failover.look()
-    result["while one is gone"] = changed()
-    eventually(lambda: not changed(), "the rules are gone")
+    result["while one is gone"] = failover_active()
+    eventually(lambda: not failover_active(), "the rules are gone")
     result["without the program"] = "as before"
     server.kill()
     assert server.stdout
@@ -172,7 +172,7 @@ def main() -> None:
     print(json.dumps(result))
 
 
-def changed() -> bool:
+def failover_active() -> bool:
     """Return whether the failover rules override kube-proxy's rules."""
     with suppress(subprocess.CalledProcessError):
         table = subprocess.run(

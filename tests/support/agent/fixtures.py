@@ -24,7 +24,7 @@ from kube_ha.node.etcd.record import Keys, Record
 from kube_ha.node.etcd.snapshots import Reason, Snapshot
 from kube_ha.node.kubernetes.certificates import KeyPair, parse_ca
 from kube_ha.toolchain import cache
-from tests.support.agent.authorities import authority_secret
+from tests.support.agent.cas import ca_secret
 from tests.support.agent.memory_cloud import SOMEWHERE, MemoryCloud
 from tests.support.agent.processes import Processes, eventually
 
@@ -66,7 +66,7 @@ class World:
     def __init__(self, folder: Path, count: int = 3) -> None:
         self.folder = folder
         self.objects: dict[str, tuple[bytes, str]] = {}
-        self.secrets = {name: authority_secret(name) for name in ("etcd-client-ca", "etcd-peer-ca")}
+        self.secrets = {name: ca_secret(name) for name in ("etcd-client-ca", "etcd-peer-ca")}
         network = f"127.{random.randint(1, 250)}.{random.randint(1, 250)}"  # noqa: S311 tests may run side by side
         numbers = range(1, count + 1)
         self.members = tuple(Peer(name=f"member-{i}", zone=f"zone-{i}", address=f"{network}.{i}") for i in numbers)
@@ -183,4 +183,4 @@ def open_things() -> Iterator[ExitStack]:
 
 @pytest.fixture(scope="session")
 def issuer() -> KeyPair:
-    return parse_ca(authority_secret("ca"), "ca")
+    return parse_ca(ca_secret("ca"), "ca")

@@ -15,7 +15,7 @@ from kube_ha.node.balancers import haproxy
 from kube_ha.node.boot.machine import Machine, Peer, Role
 from kube_ha.node.etcd import local_proxy
 from tests.support.agent.script_clock import ScriptClock
-from tests.support.rendering.fixtures import BALANCERS, document, scripted
+from tests.support.rendering.fixtures import BALANCERS, document, with_lua_script
 
 
 def start(configuration: str, folder: Path, stack: ExitStack, clock: ScriptClock | None = None) -> None:
@@ -31,12 +31,12 @@ def start(configuration: str, folder: Path, stack: ExitStack, clock: ScriptClock
     stack.callback(process.terminate)
 
 
-def start_passthrough(machine: Machine, folder: Path, stack: ExitStack, clock: ScriptClock | None = None) -> int:
+def start_local_proxy(machine: Machine, folder: Path, stack: ExitStack, clock: ScriptClock | None = None) -> int:
     """Start the machine's local etcd proxy and return its port. Its admin socket is `admin.sock` in `folder`."""
     (port,) = free_ports(1)
     text = local_proxy.render(machine).replace(local_proxy.SOCKET, str(folder / "admin.sock"))
     text = text.replace("127.0.0.1:2379", f"127.0.0.1:{port}")
-    start(scripted(text, folder, local_proxy.BACKEND), folder, stack, clock)
+    start(with_lua_script(text, folder, local_proxy.BACKEND), folder, stack, clock)
     return port
 
 
@@ -66,7 +66,7 @@ class Front:
             assert original in text
             text = text.replace(original, replacement)
         kept = [line for line in text.splitlines() if asks or ("httpchk" not in line and "http-check" not in line)]
-        start(scripted("\n".join(kept) + "\n", folder), folder, stack, clock)
+        start(with_lua_script("\n".join(kept) + "\n", folder), folder, stack, clock)
 
     def tell(self, command: str) -> None:
         """Send a command to HAProxy's admin socket."""

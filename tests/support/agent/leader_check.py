@@ -11,7 +11,7 @@ from kube_ha.node.agent.etcd.leader_check import LeaderStatus, MemberCheck, Watc
 LED, NO_LEADER, NONE = LeaderStatus.LED, LeaderStatus.NO_LEADER, LeaderStatus.NONE
 
 
-class Asked(MemberCheck):
+class FakeMemberCheck(MemberCheck):
     """Fake member check that returns the given statuses in order, and then repeats the last."""
 
     def __init__(self, *answers: LeaderStatus) -> None:

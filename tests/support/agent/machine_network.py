@@ -45,7 +45,7 @@ def start(line: str) -> subprocess.Popen[bytes]:
         return subprocess.Popen(line.split(), stdout=log, stderr=log)
 
 
-def settled() -> None:
+def wait_until_configured() -> None:
     """Wait until networkd has configured the link."""
     for _ in range(100):
         answer = subprocess.run(["networkctl", "--json=short", "status", "ens5"], capture_output=True, check=False)
@@ -75,7 +75,7 @@ def boot() -> subprocess.Popen[bytes]:
     run("ip link set cable up")
     start("dbus-daemon --system --nofork --nopidfile")
     service = start("/lib/systemd/systemd-networkd")
-    settled()
+    wait_until_configured()
     return service
 
 
@@ -89,7 +89,7 @@ def main() -> None:
     context.cloud.take_address(RESERVED)
     result["taken"] = network()
     run("networkctl reconfigure ens5")
-    settled()
+    wait_until_configured()
     result["reconfigured, not told"] = network()
     Identity().tick(context)
     result["after a tick"] = network()
@@ -97,12 +97,12 @@ def main() -> None:
     networkd.keep_static_addresses(Path("/"), Log(console=None))
     for command in ("reload", "reconfigure ens5"):
         run(f"networkctl {command}")
-        settled()
+        wait_until_configured()
         result[command.split()[0]] = network()
     service.terminate()
     service.wait()
     start("/lib/systemd/systemd-networkd")
-    settled()
+    wait_until_configured()
     result["restart"] = network()
 
     run("ip route delete default metric 50")

@@ -30,7 +30,7 @@ from tests.support.rendering.fixtures import BALANCERS, document
 MODULE = Path("/usr/lib/nginx/modules/ngx_stream_module.so")
 
 
-class UntilTheEnd(Background):
+class ScopedBackground(Background):
     """Background task that stops with its test. Otherwise it would check the nodes of the next test."""
 
     over: threading.Event
@@ -126,7 +126,7 @@ class Balancer:
         monkeypatch.setattr(checked_proxy, "FRONT", patient)
         monkeypatch.setattr(checked_proxy, "FIRST_RESULTS_SECONDS", HANG_SECONDS)
         over = threading.Event()
-        monkeypatch.setattr(checked_proxy, "Background", type("OfThisTest", (UntilTheEnd,), {"over": over}))
+        monkeypatch.setattr(checked_proxy, "Background", type("OfThisTest", (ScopedBackground,), {"over": over}))
         stack.callback(over.set)
         machine = document(Role.BALANCER, BALANCERS[0])
         assert machine.balancing is not None
@@ -171,7 +171,7 @@ class Balancer:
         return found
 
 
-def lives(connection: ssl.SSLSocket) -> bool:
+def is_alive(connection: ssl.SSLSocket) -> bool:
     """Return whether a request over the connection gets a response."""
     try:
         connection.sendall(b"GET /version HTTP/1.1\r\nHost: kubernetes\r\n\r\n")

@@ -12,7 +12,7 @@ from tests.support.agent.memory_cloud import MemoryCloud
 MEMBERS = tuple(Peer(name=f"master-{i}", zone=f"zone-{i}", address=f"10.0.{i}.21") for i in (1, 2, 3))
 
 
-class Recorded(Step):
+class RecordingStep(Step):
     """A step that records its calls, with an error and a message that the test controls."""
 
     def __init__(self, name: str, calls: list[str]) -> None:

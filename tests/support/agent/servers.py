@@ -40,7 +40,7 @@ class Greeter:
                 return
 
 
-def lives(connection: socket.socket) -> bool:
+def is_alive(connection: socket.socket) -> bool:
     """Return whether the connection stays open for 0.2 s."""
     connection.settimeout(0.2)
     try:
@@ -73,7 +73,7 @@ def serving(server: ThreadingHTTPServer, stack: ExitStack) -> ThreadingHTTPServe
     return server
 
 
-def checked_at(address: str, port: int, stack: ExitStack) -> ThreadingHTTPServer:
+def start_readiness_server(address: str, port: int, stack: ExitStack) -> ThreadingHTTPServer:
     """Start a server that is ready until the test changes its `status`."""
     server = ThreadingHTTPServer((address, port), Readiness)
     server.status = 200

@@ -9,7 +9,7 @@ SUBNETS = {zone: f"subnet-{zone[-1]}" for zone in ZONES}
 RANGES = {"subnet-a": "172.20.0.0/24", "subnet-b": "172.20.1.0/24", "subnet-c": "172.20.2.0/27"}
 
 
-class Existing(Aws):
+class AwsWithExistingVpc(Aws):
     """An AWS account with an existing VPC. `changed` overrides attributes of its subnets."""
 
     def __init__(self, **changed: object) -> None:

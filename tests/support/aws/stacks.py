@@ -14,7 +14,7 @@ from kube_ha.offline.images import plain_images
 from kube_ha.settings.stack import Settings
 from kube_ha.toolchain import artifacts, cloud_artifacts, cloud_controller, cloud_images, debian_packages, versions
 from kube_ha.toolchain.image import catalogue, container_images
-from tests.support.agent.authorities import generation
+from tests.support.agent.cas import generate_ca
 from tests.support.program.recorder import Outputs, Registration, build, of_type
 from tests.support.program.stacks import machine_document, program
 
@@ -54,13 +54,13 @@ IMAGES = [
         *map(plain_images.short_name, (*container_images.ADD_ONS, *cloud_images.NEVER_BUILT)),
     )
 ]
-MADE = (*BINARIES, *PLUGINS, *IMAGES, PACKAGES, CONTROLLER)
+ARTIFACTS = (*BINARIES, *PLUGINS, *IMAGES, PACKAGES, CONTROLLER)
 """Fake artifacts with the real number and names, so that the size of user data is realistic."""
 
-CERTIFICATE, _ = generation("kubernetes")
+CERTIFICATE, _ = generate_ca("kubernetes")
 
 
-def everywhere(asked: dict[str, Any]) -> dict[str, Any]:
+def offered_everywhere(asked: dict[str, Any]) -> dict[str, Any]:
     """Return offerings of every requested instance type in every requested zone."""
     given = {item["name"]: item["values"] for item in asked["filters"]}
     offers = [(name, zone) for name in given["instance-type"] for zone in given["location"]]
@@ -81,7 +81,7 @@ class Aws(Outputs):
                 "memorySize": memory_mib,
                 "supportedArchitectures": [architecture],
             },
-            "aws:ec2/getInstanceTypeOfferings:getInstanceTypeOfferings": everywhere,
+            "aws:ec2/getInstanceTypeOfferings:getInstanceTypeOfferings": offered_everywhere,
             "aws:index/getCallerIdentity:getCallerIdentity": {"accountId": ACCOUNT},
             "aws:index/getPartition:getPartition": {"partition": "aws"},
             "aws:ssm/getParameter:getParameter": {"value": "ami-newest"},
@@ -115,7 +115,7 @@ def register(
     stack: str, settings: Settings | None, *, preview: bool = False, aws: Aws | None = None
 ) -> list[Registration]:
     """Return the resources that a stack registers with these settings."""
-    with mock.patch.object(cloud_artifacts, "provide", return_value=(*MADE, LIBRARIES)):
+    with mock.patch.object(cloud_artifacts, "provide", return_value=(*ARTIFACTS, LIBRARIES)):
         return build(lambda: program(stack, settings), stack, preview=preview, mocks=aws or Aws())
 
 

@@ -19,13 +19,13 @@ HIGHLY_AVAILABLE: Final = ("small-aks", "prod-aks")
 
 
 @cache
-def covered() -> Mapping[str, Kind]:
+def supported_types() -> Mapping[str, Kind]:
     """Return the resource types of the mock provider. Loading the Azure SDKs takes a second or more."""
     return package("0").kinds
 
 
 @dataclass(frozen=True)
-class Asked:
+class RecordedResource:
     """A resource as the Azure provider receives it."""
 
     type: str
@@ -38,16 +38,16 @@ class Azure(Outputs):
     """Pulumi mocks for Azure that record every resource."""
 
     def __init__(self) -> None:
-        self.asked: list[Asked] = []
+        self.asked: list[RecordedResource] = []
 
     def new_resource(self, args: MockResourceArgs) -> tuple[str, dict[str, Any]]:
-        kind = covered().get(args.typ)
+        kind = supported_types().get(args.typ)
         if kind is None:
             return super().new_resource(args)
         given = dict(args.inputs)
         self_named = {kind.named: given.get(kind.named, f"{args.name}1a2b3c4d")} if kind.named else {}
         identity = kind.identify({**given, **self_named}, {})
-        self.asked.append(Asked(args.typ.removeprefix("azure-native:"), args.name, given, identity))
+        self.asked.append(RecordedResource(args.typ.removeprefix("azure-native:"), args.name, given, identity))
         return identity, {**given, **kind.outputs(identity, {**given, **self_named}, {})}
 
     def call(self, args: MockCallArgs) -> Any:
@@ -63,7 +63,7 @@ def register(
     return build(lambda: program(stack, settings), stack, preview=preview, mocks=cloud or Azure())
 
 
-def ask(stack: str, **changes: Any) -> list[Asked]:
+def record_resources(stack: str, **changes: Any) -> list[RecordedResource]:
     """Return the Azure resources of a stack with these changes to its settings."""
     cloud = Azure()
     register(stack, settings_of(stack, **changes), cloud=cloud)
@@ -71,9 +71,9 @@ def ask(stack: str, **changes: Any) -> list[Asked]:
 
 
 @cache
-def asked(stack: str) -> list[Asked]:
+def example_resources(stack: str) -> list[RecordedResource]:
     """Return the Azure resources of an example stack."""
-    return ask(stack)
+    return record_resources(stack)
 
 
 @cache
@@ -84,14 +84,16 @@ def built(stack: str) -> list[Registration]:
 
 def of(stack: str, kind: str) -> dict[str, dict[str, Any]]:
     """Return the inputs of the resources of a type, such as `network:Subnet`, by name."""
-    return inputs(asked(stack), kind)
+    return inputs(example_resources(stack), kind)
 
 
-def inputs(found: list[Asked], kind: str) -> dict[str, dict[str, Any]]:
+def inputs(found: list[RecordedResource], kind: str) -> dict[str, dict[str, Any]]:
     return {resource.name: resource.inputs for resource in found if resource.type == kind}
 
 
 def cluster(stack: str, **changes: Any) -> dict[str, Any]:
     """Return the inputs of the managed cluster."""
-    (only,) = inputs(ask(stack, **changes) if changes else asked(stack), "containerservice:ManagedCluster").values()
+    (only,) = inputs(
+        record_resources(stack, **changes) if changes else example_resources(stack), "containerservice:ManagedCluster"
+    ).values()
     return only

@@ -14,10 +14,10 @@ from typing import Any, Self
 from kube_ha.node.agent.backup.throwaway import free_ports
 from kube_ha.node.boot.machine import Peer
 from kube_ha.node.kubernetes.certificates import KeyPair, Request, issue, parse_ca
-from tests.support.agent.authorities import authority_secret
+from tests.support.agent.cas import ca_secret
 
 
-class Answers(BaseHTTPRequestHandler):
+class ApiHandler(BaseHTTPRequestHandler):
     """Request handler that serves /readyz and requires a client certificate for all other paths."""
 
     protocol_version = "HTTP/1.1"
@@ -43,7 +43,7 @@ class Node(ThreadingHTTPServer):
     ready = True
 
     def __init__(self, address: tuple[str, int], tls: ssl.SSLContext) -> None:
-        super().__init__(address, Answers)
+        super().__init__(address, ApiHandler)
         # Defer the handshake, so that a silent client does not block other clients.
         self.socket = tls.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
 
@@ -100,10 +100,10 @@ class Nodes:
 
 
 @contextmanager
-def answering(folder: Path, count: int = 3) -> Iterator[Nodes]:
+def running_api_nodes(folder: Path, count: int = 3) -> Iterator[Nodes]:
     """Run `count` fake API servers until the context exits."""
     (port,) = free_ports(1)
-    nodes = Nodes(folder, parse_ca(authority_secret("kubernetes"), "kubernetes-ca"), port)
+    nodes = Nodes(folder, parse_ca(ca_secret("kubernetes"), "kubernetes-ca"), port)
     with ExitStack() as stack:
         for number in range(1, count + 1):
             name, address = f"master-{number}", f"127.0.77.{number}"

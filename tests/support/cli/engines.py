@@ -12,12 +12,12 @@ def resource(kind: str, name: str, /, *, protect: bool = False, kept: bool = Fal
     return {**identity, "protect": protect, "retainOnDelete": kept, "outputs": outputs}
 
 
-def said(found: Iterable[Finding], kind: Kind) -> list[str]:
+def finding_texts(found: Iterable[Finding], kind: Kind) -> list[str]:
     """Return the texts of the findings of one kind."""
     return [finding.text for finding in found if finding.kind is kind]
 
 
-LOCAL = [
+LOCAL_RESOURCES = [
     resource("pulumi:pulumi:Stack", "kube-ha-local"),
     resource("kube-ha:local:ControlPlane", "local"),
     resource("tls:index/privateKey:PrivateKey", "etcd-peer-ca", protect=True),
@@ -28,7 +28,7 @@ LOCAL = [
 ]
 
 
-class Up:
+class DeployedEngine:
     """Fake engine for a deployed stack. It records the commands that it receives."""
 
     repository = Path()

@@ -8,7 +8,7 @@ from google.auth.exceptions import DefaultCredentialsError
 
 from tests.emulation.providers.aws.connection import LOOPBACK
 
-NOWHERE = f"{LOOPBACK}9"
+CLOSED_ENDPOINT = f"{LOOPBACK}9"
 
 
 @pytest.fixture(autouse=True)
@@ -16,7 +16,7 @@ def no_account(monkeypatch: pytest.MonkeyPatch) -> None:
     """Hide the user's credentials, and disable the instance metadata service and the real AWS endpoints."""
     for name in ("AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_SESSION_TOKEN", "AWS_ROLE_ARN", "AWS_REGION"):
         monkeypatch.delenv(name, raising=False)
-    monkeypatch.setenv("AWS_ENDPOINT_URL", NOWHERE)
+    monkeypatch.setenv("AWS_ENDPOINT_URL", CLOSED_ENDPOINT)
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
     monkeypatch.setenv("AWS_CONFIG_FILE", "/dev/null")
     monkeypatch.setenv("AWS_SHARED_CREDENTIALS_FILE", "/dev/null")

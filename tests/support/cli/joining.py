@@ -5,14 +5,14 @@ from base64 import b64encode
 from typing import Any
 
 from kube_ha.node.kubernetes.kubelet import REGION_LABEL, ZONE_LABEL
-from tests.support.agent.authorities import generation
+from tests.support.agent.cas import generate_ca
 
 KUBECONFIG = {
     "clusters": [
         {
             "cluster": {
                 "server": "https://prod.elb.eu-west-1.amazonaws.com:6443",
-                "certificate-authority-data": b64encode(generation("kubernetes")[0].encode()).decode(),
+                "certificate-authority-data": b64encode(generate_ca("kubernetes")[0].encode()).decode(),
             }
         }
     ]

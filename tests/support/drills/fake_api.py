@@ -15,7 +15,7 @@ import yaml
 
 from kube_ha.drills import crds
 from kube_ha.node.kubernetes.certificates import Request, issue, parse_ca
-from tests.support.agent.authorities import authority_secret
+from tests.support.agent.cas import ca_secret
 
 
 class FakeApi:
@@ -127,7 +127,7 @@ class FakeApi:
         return (200, self.objects[path]) if path in self.objects else (404, {})
 
     def _credentials(self) -> ssl.SSLContext:
-        ca = parse_ca(authority_secret("ca"), "ca")
+        ca = parse_ca(ca_secret("ca"), "ca")
         (self.folder / "ca.crt").write_bytes(ca.certificate)
         for name in ("server", "client"):
             pair = issue(ca, Request(name, addresses=("127.0.0.1",), server=True, client=True))

@@ -53,7 +53,7 @@ def register(
         return build(lambda: program(stack, settings), stack, preview=preview, mocks=cloud or Gcp())
 
 
-def ask(stack: str, settings: Settings) -> list[tuple[str, str, dict[str, Any]]]:
+def record_resources(stack: str, settings: Settings) -> list[tuple[str, str, dict[str, Any]]]:
     """Return the type, name and inputs of each Google Cloud resource of a stack with these settings."""
     cloud = Gcp()
     register(stack, settings, cloud=cloud)
@@ -61,12 +61,12 @@ def ask(stack: str, settings: Settings) -> list[tuple[str, str, dict[str, Any]]]
 
 
 @cache
-def asked(stack: str) -> list[tuple[str, str, dict[str, Any]]]:
+def example_resources(stack: str) -> list[tuple[str, str, dict[str, Any]]]:
     """Return the Google Cloud resources of an example stack."""
-    return ask(stack, settings_of(stack))
+    return record_resources(stack, settings_of(stack))
 
 
-def named(kind: str, name: str, inputs: dict[str, Any]) -> dict[str, Any]:
+def with_name(kind: str, name: str, inputs: dict[str, Any]) -> dict[str, Any]:
     """Return a copy of the inputs with a name added, as the mock provider would add it."""
     return deepcopy({"name": name, **inputs} if KINDS[kind].named else inputs)
 

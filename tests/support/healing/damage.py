@@ -35,7 +35,7 @@ def database(machines: Machines, name: str) -> Path:
     return machines.data(name) / "member/snap/db"
 
 
-def mark(machines: Machines, name: str) -> None:
+def write_marker(machines: Machines, name: str) -> None:
     """Write the marker, then enough other keys that later commits do not rewrite the marker's page from memory."""
     with machines.client(name) as client:
         assert client.put("marker", MARKER, timeout=10)
@@ -44,7 +44,7 @@ def mark(machines: Machines, name: str) -> None:
     time.sleep(1)
 
 
-def alter(path: Path) -> None:
+def alter_marker(path: Path) -> None:
     """Overwrite the marker in the database file. No bbolt checksum covers values."""
     content = path.read_bytes()
     assert MARKER in content
@@ -56,7 +56,7 @@ def alter(path: Path) -> None:
             offset = content.find(MARKER, offset + 1)
 
 
-def compared(machines: Machines, name: str, before: int) -> bool:
+def compact_and_check_replaced(machines: Machines, name: str, before: int) -> bool:
     """Compact, as API servers do every five minutes. Return whether the member's ID is no longer `before`."""
     try:
         machines.etcdctl(machines.leader(), "compact", str(machines.status(name).revision))
@@ -66,7 +66,7 @@ def compared(machines: Machines, name: str, before: int) -> bool:
         return False
 
 
-def rebuilt(machines: Machines, name: str, before: int) -> None:
+def assert_rebuilt(machines: Machines, name: str, before: int) -> None:
     machines.heal()
     assert machines.listed(machines.leader())[name] != before
     assert list((machines.volume(name) / "set-aside").iterdir())

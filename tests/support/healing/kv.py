@@ -22,7 +22,7 @@ class Acknowledged:
     revision: int
 
 
-class Kv:
+class EtcdClient:
     """A client for one member. It uses the client certificate of the machine in `context`."""
 
     def __init__(self, context: Context, address: str) -> None:

@@ -21,10 +21,10 @@ from kube_ha.node.etcd.etcd import UNIT, client_url, metrics_url
 from kube_ha.waiting import wait_until
 from tests.support.agent.fixtures import World
 from tests.support.agent.processes import eventually
-from tests.support.healing.kv import Kv
+from tests.support.healing.kv import EtcdClient
 
 TICK_SECONDS = 0.3
-SLOW = 90.0
+HEAL_TIMEOUT_SECONDS = 90.0
 """Timeout in seconds for self-healing on a busy host."""
 
 
@@ -102,8 +102,8 @@ class Machines(World):
         self.wipe(name)
         self.boot(name)
 
-    def client(self, name: str = "member-1") -> closing[Kv]:
-        return closing(Kv(self.machines[name], self.machines[name].machine.address))
+    def client(self, name: str = "member-1") -> closing[EtcdClient]:
+        return closing(EtcdClient(self.machines[name], self.machines[name].machine.address))
 
     def await_said(self, name: str, words: str) -> None:
         eventually(lambda: words in self.agents[name].said, f"{name} reports {words!r}")
@@ -164,7 +164,7 @@ class Machines(World):
         """Return whether etcd's WAL is on disk. A running process survives its deletion."""
         return Folders(self.volume(name)).data(self.machines[name].machine.uid) is not None
 
-    def heal(self, seconds: float = SLOW) -> None:
+    def heal(self, seconds: float = HEAL_TIMEOUT_SECONDS) -> None:
         """Wait until the cluster has repaired itself."""
         assert wait_until(self.whole, seconds, 0.1), f"not healthy within {seconds:g} s: {self.words()}"
 

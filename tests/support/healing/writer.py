@@ -4,7 +4,7 @@ import itertools
 import threading
 import time
 
-from tests.support.healing.kv import Acknowledged, Kv
+from tests.support.healing.kv import Acknowledged, EtcdClient
 from tests.support.healing.machines import Machines
 
 NUMBERS = itertools.count()
@@ -20,7 +20,7 @@ class Writer:
         self.times: list[float] = []
         """Monotonic time of each acknowledged write."""
         self._pause = pause_seconds
-        self._clients = [Kv(machines.machines[member.name], member.address) for member in machines.members]
+        self._clients = [EtcdClient(machines.machines[member.name], member.address) for member in machines.members]
         self._ended = False
         self._thread = threading.Thread(target=self._write, daemon=True)
         self._thread.start()

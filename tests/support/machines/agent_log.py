@@ -21,11 +21,11 @@ def rows(printed: str) -> list[int]:
     return [int(row) for row, _ in groupby(ROW.findall(printed))]
 
 
-def chosen(stack: Stack, machine: str) -> list[int]:
+def current_rows(stack: Stack, machine: str) -> list[int]:
     """Return the membership rows that the machine's current incarnation chose."""
     return rows(incarnations(stack, machine)[-1])
 
 
 def await_row(stack: Stack, machine: str, row: int) -> None:
     """Wait until the machine's current incarnation has chosen the membership row."""
-    eventually(lambda: row in chosen(stack, machine), lambda: stack.console(machine)[-3000:], DECISION_SECONDS)
+    eventually(lambda: row in current_rows(stack, machine), lambda: stack.console(machine)[-3000:], DECISION_SECONDS)

@@ -24,7 +24,7 @@ from kube_ha.node.boot.machine import Peer
 from kube_ha.node.health import LOAD_BALANCER
 from kube_ha.node.kubernetes.certificates import Request, issue, parse_ca
 from tests.support import api_server
-from tests.support.agent.authorities import authority_secret
+from tests.support.agent.cas import ca_secret
 from tests.support.agent.processes import eventually
 
 HOST: Final = "127.0.0.1"
@@ -35,7 +35,7 @@ almost another interval.
 
 
 @dataclass(frozen=True)
-class Front:
+class MockBalancer:
     """A running mock load balancer."""
 
     folder: Path
@@ -55,7 +55,7 @@ class Front:
             return []
 
 
-def render(front: Front, nodes: Sequence[Peer], port: int) -> str:
+def render(front: MockBalancer, nodes: Sequence[Peer], port: int) -> str:
     """Return the HAProxy configuration."""
     check = health_check(probes_agents=False)
     return f"""\
@@ -82,16 +82,16 @@ backend {haproxy.BACKEND}
 
 
 @contextmanager
-def balancing(nodes: Sequence[Peer], port: int) -> Iterator[Front]:
+def balancing(nodes: Sequence[Peer], port: int) -> Iterator[MockBalancer]:
     """Run the mock in front of the API servers at `port` of the nodes. Yield once all nodes pass the health check."""
     binary = shutil.which("haproxy", path="/usr/sbin:/usr/bin")
     if binary is None:
         pytest.skip("haproxy is not installed")
-    team = parse_ca(authority_secret("team"), "team")
+    team = parse_ca(ca_secret("team"), "team")
     pair = issue(team, Request("api", addresses=(HOST,), server=True))
     # pytest's temporary directory may be too long for a socket path.
     with tempfile.TemporaryDirectory() as folder:
-        front = Front(Path(folder), free_ports(1)[0])
+        front = MockBalancer(Path(folder), free_ports(1)[0])
         (front.folder / "ca.crt").write_bytes(team.certificate)
         (front.folder / "front.pem").write_bytes(pair.certificate + pair.key)
         (front.folder / "front.cfg").write_text(render(front, nodes, port))

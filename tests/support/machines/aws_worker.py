@@ -20,12 +20,12 @@ SECRET: Final = "kube-ha/0123/worker-token"  # noqa: S105 - the name of the secr
 BUCKET: Final = "stack"
 HEAD: Final = "#cloud-config\n"
 
-SHELF: Final = "/srv/bucket"
+BUCKET_DIRECTORY: Final = "/srv/bucket"
 """Directory on the machine that mocks the S3 bucket."""
-CLEAR: Final = f"""\
-mkdir --parents {SHELF}
-cp {catalogue.BINARIES}/* {SHELF}
-for plugin in {catalogue.CNI_PLUGINS}/*; do cp "$plugin" "{SHELF}/cni-${{plugin##*/}}"; done
+MOVE_BINARIES_SCRIPT: Final = f"""\
+mkdir --parents {BUCKET_DIRECTORY}
+cp {catalogue.BINARIES}/* {BUCKET_DIRECTORY}
+for plugin in {catalogue.CNI_PLUGINS}/*; do cp "$plugin" "{BUCKET_DIRECTORY}/cni-${{plugin##*/}}"; done
 rm --recursive {catalogue.BINARIES} {catalogue.CNI_PLUGINS}
 """
 
@@ -35,7 +35,7 @@ AWS: Final = f"""\
 [ "$AWS_DEFAULT_REGION" = eu-west-1 ] || exit 1
 case "$1 $2" in
   "secretsmanager get-secret-value") [ "$4" = {SECRET} ] && echo "$TOKEN";;
-  "s3 cp") cp "{SHELF}/$(basename "${{8#s3://{BUCKET}/artifacts/}}")" "$9";;
+  "s3 cp") cp "{BUCKET_DIRECTORY}/$(basename "${{8#s3://{BUCKET}/artifacts/}}")" "$9";;
 esac
 """
 CLOUD_INIT: Final = f"""\
@@ -46,7 +46,7 @@ case "$2" in region) echo eu-west-1;; availability_zone) echo eu-west-1a;; insta
 
 def user_data(stack: Stack) -> str:
     """Return the user data that `make worker` would print on AWS, built from its output for the local stack."""
-    printed: dict[str, Any] = json.loads(worker.printed(stack).removeprefix(HEAD))
+    printed: dict[str, Any] = json.loads(worker.printed_user_data(stack).removeprefix(HEAD))
     join_config = json.loads(next(file["content"] for file in printed["write_files"] if file["path"] == JOIN))
     discovery = join_config["discovery"]["bootstrapToken"]
     (labels,) = (flag["value"] for flag in join_config["nodeRegistration"]["kubeletExtraArgs"])
@@ -71,7 +71,7 @@ def user_data(stack: Stack) -> str:
         {"path": f"/usr/local/sbin/{name}", "permissions": "0755", "content": content}
         for name, content in mocks.items()
     ]
-    config["runcmd"].insert(0, ["sh", "-euc", CLEAR])
+    config["runcmd"].insert(0, ["sh", "-euc", MOVE_BINARIES_SCRIPT])
     return HEAD + json.dumps(config)
 
 

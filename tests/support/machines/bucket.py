@@ -9,7 +9,7 @@ from kube_ha.local.provider.client import Client
 from kube_ha.node.etcd.changes import Segment
 from tests.support.machines.stack import Stack
 
-SILENCE = "table ip bucket { chain out { type filter hook output priority 0; ip daddr 169.254.169.254 drop; }; }"
+DROP_RULES = "table ip bucket { chain out { type filter hook output priority 0; ip daddr 169.254.169.254 drop; }; }"
 
 
 def uploads(stack: Stack) -> list[tuple[Segment, float]]:
@@ -23,9 +23,9 @@ def uploads(stack: Stack) -> list[tuple[Segment, float]]:
 
 
 @contextmanager
-def out_of_reach(stack: Stack, machine: str) -> Iterator[None]:
+def unreachable(stack: Stack, machine: str) -> Iterator[None]:
     """Drop the machine's packets to the local cloud's API during the block."""
-    stack.injector.run(machine, "nft", SILENCE)
+    stack.injector.run(machine, "nft", DROP_RULES)
     try:
         yield
     finally:

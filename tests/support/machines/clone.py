@@ -11,7 +11,7 @@ NOT_CLONED: Final = (".git", ".venv", ".state", "*_cache", "__pycache__", ".hypo
 
 
 @dataclass(frozen=True)
-class Declared:
+class StackDeclaration:
     """The settings of one stack in the clone."""
 
     name: str
@@ -20,12 +20,12 @@ class Declared:
     workers: int = 0
 
 
-PRODUCTION: Final = Declared("acceptance", "production", "10.196.0.0/16")
-CRITICAL: Final = Declared("acceptance-critical", "critical", "10.197.0.0/16")
-DEVELOPMENT: Final = Declared("acceptance-development", "development", "10.198.0.0/16")
-SUCCESSOR: Final = Declared("acceptance-successor", "development", "10.199.0.0/16")
+PRODUCTION: Final = StackDeclaration("acceptance", "production", "10.196.0.0/16")
+CRITICAL: Final = StackDeclaration("acceptance-critical", "critical", "10.197.0.0/16")
+DEVELOPMENT: Final = StackDeclaration("acceptance-development", "development", "10.198.0.0/16")
+SUCCESSOR: Final = StackDeclaration("acceptance-successor", "development", "10.199.0.0/16")
 """The stack into which a snapshot of another cluster is restored."""
-WORKERS: Final = Declared("acceptance-workers", "development", "10.200.0.0/16", workers=1)
+WORKERS: Final = StackDeclaration("acceptance-workers", "development", "10.200.0.0/16", workers=1)
 """The stack that runs applications."""
 ALL: Final = (PRODUCTION, CRITICAL, DEVELOPMENT, SUCCESSOR, WORKERS)
 
@@ -38,7 +38,7 @@ def make(folder: Path) -> None:
         declare(folder, stack)
 
 
-def declare(folder: Path, stack: Declared, labels: str = "{}") -> None:
+def declare(folder: Path, stack: StackDeclaration, labels: str = "{}") -> None:
     """Write a stack's settings file. `labels` are the node labels of its workers."""
     workers = f"[{{name: general, count: {stack.workers}, labels: {labels}}}]" if stack.workers else "[]"
     (folder / f"stacks/Pulumi.{stack.name}.yaml").write_text(

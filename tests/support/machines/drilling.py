@@ -21,7 +21,7 @@ RUNS: Final = int(os.environ.get("RUNS", "1"))
 PACE: Final = 5
 """The same as `make drill PACE=5`. At the full rate, the probe can saturate two slow cores, and machines cannot boot.
 """
-PROMISED: Final = ("endpoint/new/create", "endpoint/new/read", "endpoint/kept/write", "endpoint/kept/read")
+TARGET_STREAMS: Final = ("endpoint/new/create", "endpoint/new/read", "endpoint/kept/write", "endpoint/kept/read")
 """The probe streams that have a target: endpoint clients with a one-second timeout, on new and reused connections."""
 
 
@@ -39,7 +39,7 @@ class HealsAfterService(LocalInjector):
             super().heal()
 
 
-class LateSuccessors(HealsAfterService):
+class DelaysReplacements(HealsAfterService):
     """Also partitions a killed machine, so that service has to resume without its replacement."""
 
     def kill(self, machine: str) -> None:
@@ -57,7 +57,7 @@ def drill(
     runner = Drill(stack.name, stack.cluster, injector, stack.kubeconfig, None, rng, lambda _: None, pace)
     before = stack.member_ids(stack.leader())
     result = runner.run(fault, store.next_run_directory(folder, fault.name))
-    told(fault, result)
+    print_result(fault, result)
     stack.wait_for_redundancy()
     assert stack.member_ids(stack.leader()) == before, "a member came back with another ID"
     run = result.run
@@ -72,15 +72,15 @@ def drill(
 
 def failover(stack: Stack, fault: Fault, folder: Path) -> Run:
     """Run a drill of kills, and also assert that service resumes before the machines are replaced."""
-    return drill(stack, fault.model_copy(update={"steps": (*fault.steps, Heal(do="heal"))}), folder, LateSuccessors)
+    return drill(stack, fault.model_copy(update={"steps": (*fault.steps, Heal(do="heal"))}), folder, DelaysReplacements)
 
 
-def declared(name: str) -> Fault:
+def builtin_fault(name: str) -> Fault:
     """Return the built-in drill fault with this name."""
     return faults.load()[name]
 
 
-def told(fault: Fault, drilled: DrillResult) -> None:
+def print_result(fault: Fault, drilled: DrillResult) -> None:
     """Print the client-visible impact and the target."""
     run, target = drilled.run, TARGETS[MarkKind.FAULT]
     print(
@@ -88,7 +88,7 @@ def told(fault: Fault, drilled: DrillResult) -> None:
         f" {run.taken:.0%} of the CPU was in use before"
     )
     for impact in run.felt:
-        if impact.stream in PROMISED:
+        if impact.stream in TARGET_STREAMS:
             for mark, window in zip(run.marks, impact.windows, strict=True):
                 print(
                     f"  {mark.label:32} {impact.stream:20} last failure {window.last_failure:5.2f} s,"

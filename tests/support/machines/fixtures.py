@@ -11,15 +11,15 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.machines import account, leftovers
 from tests.support.machines import clone as clones
-from tests.support.machines.clone import Declared
+from tests.support.machines import diagnostics, leftovers
+from tests.support.machines.clone import StackDeclaration
 from tests.support.machines.stack import Stack
 
 ROOT = Path("/var/lib/kube-ha/acceptance")
 """State directory of the local cloud. Like a user's, it should be on the same file system as the toolchain cache."""
 
-BringUp = Callable[[Declared], AbstractContextManager[Stack]]
+BringUp = Callable[[StackDeclaration], AbstractContextManager[Stack]]
 
 CLONE = pytest.StashKey[Path]()
 """Path of the clone while the clone exists."""
@@ -32,7 +32,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
     if report.failed and (clone := item.config.stash.get(CLONE, None)) is not None:
         # The test's timeout may expire here, but the test has already failed.
         with suppress(Exception, pytest.fail.Exception):
-            report.sections.append(("machines", account.collected(clone)))
+            report.sections.append(("machines", diagnostics.collect(clone)))
     return report
 
 
@@ -71,7 +71,7 @@ def bring_up(clone: Path) -> BringUp:
     """Return a context manager that runs `make up`, then `make down`, and asserts that nothing is left on the host."""
 
     @contextmanager
-    def brought_up(declared: Declared) -> Iterator[Stack]:
+    def brought_up(declared: StackDeclaration) -> Iterator[Stack]:
         stack = Stack(declared, clone)
         try:
             # Destroy the stack even if `up` fails, or its machines would slow down all later tests.
@@ -79,6 +79,6 @@ def bring_up(clone: Path) -> BringUp:
             yield stack
         finally:
             stack.down()
-        assert leftovers.settled(stack, ROOT) == []
+        assert leftovers.find_after_wait(stack, ROOT) == []
 
     return brought_up

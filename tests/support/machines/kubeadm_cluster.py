@@ -63,13 +63,13 @@ def user_data() -> str:
         labels={}, host=kind,
     )  # fmt: skip
     config = json.loads(worker.render(common).removeprefix("#cloud-config\n"))
-    files = {"/etc/by-hand.yaml": documents(kind), "/etc/systemd/system/etcd.service": ETCD, "/root/init": INIT}
+    files = {"/etc/by-hand.yaml": kubeadm_config(kind), "/etc/systemd/system/etcd.service": ETCD, "/root/init": INIT}
     config["write_files"] += [{"path": path, "permissions": "0755", "content": text} for path, text in files.items()]
     config["runcmd"] = [["/root/init"]]
     return "#cloud-config\n" + json.dumps(config)
 
 
-def documents(kind: kubelet.Host) -> str:
+def kubeadm_config(kind: kubelet.Host) -> str:
     """Return the kubeadm configuration."""
     node = {"criSocket": kubelet.CONTAINERD_SOCKET, "imagePullPolicy": "IfNotPresent"}
     settings = {"cgroupDriver": "cgroupfs", "failCgroupV1": False, "failSwapOn": False}
@@ -92,7 +92,7 @@ def documents(kind: kubelet.Host) -> str:
     return "---\n".join(json.dumps(document) + "\n" for document in configs)
 
 
-class ByHand:
+class KubeadmCluster:
     """Administrator access to the kubeadm cluster."""
 
     def __init__(self) -> None:
@@ -123,7 +123,7 @@ class ByHand:
 
 
 @contextmanager
-def running() -> Iterator[ByHand]:
+def running() -> Iterator[KubeadmCluster]:
     """Run the cluster during the block."""
     client = Client()
 
@@ -137,7 +137,7 @@ def running() -> Iterator[ByHand]:
             "MachineGroup", network=NAME, role="worker", image=str(artifacts.load().image), userData=user_data(),
             memoryMb=2048, slots=[{"machine": NAME, "zone": "zone-a", "address": ADDRESS}],
         )  # fmt: skip
-        cluster = ByHand()
+        cluster = KubeadmCluster()
         eventually(lambda: cluster.run("ls", "/run/initialised") != "", lambda: console(client), UP_SECONDS)
         yield cluster
     finally:

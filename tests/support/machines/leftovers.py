@@ -10,28 +10,32 @@ from kube_ha.local.provider import cgroups, netns
 from tests.support.machines.stack import Stack
 
 
-def of(stack: Stack, root: Path) -> list[str]:
+def find(stack: Stack, root: Path) -> list[str]:
     """List everything on the host that belongs to the stack or to the local cloud at `root`."""
     return [
         *(f"process {process}" for process in processes(stack, root)),
         *(f"mount {line}" for line in Path("/proc/self/mounts").read_text().splitlines() if str(root) in line),
-        *(f"namespace {name}" for name in netns.names(label(stack))),
-        *(f"cgroup {name}" for name in cgroups.names(label(stack))),
-        *(f"loop device {line}" for line in said("losetup", "--list", "--noheadings") if str(root) in line),
-        *(f"route {line}" for line in said("ip", "route", "show", "table", "all") if addresses(stack) in line),
-        *(f"address {line}" for line in said("ip", "-oneline", "address") if addresses(stack) in line),
-        *(f"rule {line}" for line in said("nft", "list", "ruleset") if addresses(stack) in line),
-        *(f"nspawn {path}" for path in Path("/run/systemd/nspawn").rglob(f"{label(stack)}*")),
+        *(f"namespace {name}" for name in netns.names(name_prefix(stack))),
+        *(f"cgroup {name}" for name in cgroups.names(name_prefix(stack))),
+        *(f"loop device {line}" for line in output_lines("losetup", "--list", "--noheadings") if str(root) in line),
+        *(
+            f"route {line}"
+            for line in output_lines("ip", "route", "show", "table", "all")
+            if address_prefix(stack) in line
+        ),
+        *(f"address {line}" for line in output_lines("ip", "-oneline", "address") if address_prefix(stack) in line),
+        *(f"rule {line}" for line in output_lines("nft", "list", "ruleset") if address_prefix(stack) in line),
+        *(f"nspawn {path}" for path in Path("/run/systemd/nspawn").rglob(f"{name_prefix(stack)}*")),
         *(f"file {path}" for path in [root] if path.exists()),
     ]
 
 
-def label(stack: Stack) -> str:
+def name_prefix(stack: Stack) -> str:
     """Return the name prefix of the stack's machines and namespaces."""
     return f"kha-{stack.name}."
 
 
-def addresses(stack: Stack) -> str:
+def address_prefix(stack: Stack) -> str:
     """Return the prefix of the stack's IP addresses."""
     return stack.declaration.cidr.partition(".0.0/")[0] + "."
 
@@ -42,7 +46,7 @@ def processes(stack: Stack, root: Path) -> Iterator[str]:
         if not folder.name.isdigit() or int(folder.name) == os.getpid():
             continue
         try:
-            inside = label(stack) in (folder / "cgroup").read_text()
+            inside = name_prefix(stack) in (folder / "cgroup").read_text()
             command_line = (folder / "cmdline").read_bytes().replace(b"\0", b" ").decode(errors="replace").strip()
             variables = (folder / "environ").read_bytes().decode(errors="replace").split("\0")
         except OSError:
@@ -50,18 +54,18 @@ def processes(stack: Stack, root: Path) -> Iterator[str]:
         serves = f"KUBE_HA_LOCAL_ROOT={root}" in variables and (
             "local.provider" in command_line or "pulumi" in command_line
         )
-        if inside or serves or label(stack) in command_line:
+        if inside or serves or name_prefix(stack) in command_line:
             yield f"{folder.name} {command_line}"
 
 
-def said(*command: str) -> list[str]:
+def output_lines(*command: str) -> list[str]:
     """Run a command, and return the lines of its output."""
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout.splitlines()
 
 
-def settled(stack: Stack, root: Path) -> list[str]:
+def find_after_wait(stack: Stack, root: Path) -> list[str]:
     """Return the leftovers after up to a minute. An orphaned Pulumi plugin exits a few seconds after its engine."""
     deadline = time.monotonic() + 60
-    while (left := of(stack, root)) and time.monotonic() < deadline:
+    while (left := find(stack, root)) and time.monotonic() < deadline:
         time.sleep(1)
     return left

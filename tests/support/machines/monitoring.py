@@ -21,7 +21,7 @@ START_SECONDS = 600
 def monitored(stack: Stack) -> Iterator[Stack]:
     process = stack.start("make", "--no-print-directory", "monitor", f"STACK={stack.name}")
     try:
-        eventually(lambda: ask("query", query="up") != [], process.poll, START_SECONDS)
+        eventually(lambda: query_prometheus("query", query="up") != [], process.poll, START_SECONDS)
         yield stack
     finally:
         os.killpg(process.pid, signal.SIGINT)
@@ -29,7 +29,7 @@ def monitored(stack: Stack) -> Iterator[Stack]:
     assert "closed" in output, output
 
 
-def ask(what: str, **parameters: str) -> Any:
+def query_prometheus(what: str, **parameters: str) -> Any:
     """Return the data from an endpoint of the Prometheus API."""
     url = f"http://127.0.0.1:{PORT}/api/v1/{what}?{urllib.parse.urlencode(parameters)}"
     with urllib.request.urlopen(url, timeout=10) as response:

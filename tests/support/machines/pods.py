@@ -8,10 +8,10 @@ FOLDERS: Final = ("usr", "lib", "lib64")
 def python(node: str, program: str, *arguments: str) -> dict[str, Any]:
     """Return the `kubectl run --overrides` value for a pod on `node`, which may be a control plane node."""
     placed = {"nodeName": node, "restartPolicy": "OnFailure", "tolerations": [{"operator": "Exists"}]}
-    return {"spec": {**placed, **running("-c", program, *arguments)}}
+    return {"spec": {**placed, **python_spec("-c", program, *arguments)}}
 
 
-def running(*arguments: str) -> dict[str, Any]:
+def python_spec(*arguments: str) -> dict[str, Any]:
     """Return the containers and volumes of a pod that runs Python with these arguments."""
     return {
         "containers": [

@@ -21,17 +21,17 @@ KEPT_SECONDS = 60.0
 """Timeout on a reused connection. It is longer than the 45 s that client-go needs to detect a silent connection."""
 
 
-Said = dict[str, list[tuple[float, float, str]]]
+Requests = dict[str, list[tuple[float, float, str]]]
 
 
-def felt(requests: Said, since: float) -> dict[str, float]:
+def impact_seconds(requests: Requests, since: float) -> dict[str, float]:
     """Return for each client the seconds from the fault to the end of its last failed or slow request."""
     return {
         client: max(
             (
                 start + duration - since
                 for start, duration, problem in client_requests
-                if problem or harmed(client, duration)
+                if problem or is_slow(client, duration)
             ),
             default=0,
         )
@@ -39,7 +39,7 @@ def felt(requests: Said, since: float) -> dict[str, float]:
     }
 
 
-def harmed(client: str, took: float) -> bool:
+def is_slow(client: str, took: float) -> bool:
     """Return whether a successful request was slow enough for the client to notice."""
     return client != "idle" and took > NOTICED_SECONDS
 
@@ -51,7 +51,7 @@ def connect(address: str, port: int, timeout: float) -> http.client.HTTPSConnect
     return http.client.HTTPSConnection(address, port, timeout=timeout, context=context)
 
 
-def ask(connection: http.client.HTTPSConnection) -> str:
+def request_livez(connection: http.client.HTTPSConnection) -> str:
     """Request `/livez`, and return the error, or an empty string on success."""
     try:
         connection.request("GET", "/livez")
@@ -68,7 +68,7 @@ def new(address: str, port: int, until: float, requests: list[tuple[float, float
 
     def send(start: float) -> None:
         connection = connect(address, port, NEW_SECONDS)
-        problem = ask(connection)
+        problem = request_livez(connection)
         connection.close()
         requests.append((start, time.time() - start, problem))
 
@@ -85,7 +85,7 @@ def kept(address: str, port: int, until: float, requests: list[tuple[float, floa
     """Send all requests on one connection, and reconnect only after an error."""
     connection = connect(address, port, KEPT_SECONDS)
     while (start := time.time()) < until:
-        problem = ask(connection)
+        problem = request_livez(connection)
         requests.append((start, time.time() - start, problem))
         time.sleep(PERIOD_SECONDS)
 
@@ -93,7 +93,7 @@ def kept(address: str, port: int, until: float, requests: list[tuple[float, floa
 def idle(address: str, port: int, until: float, requests: list[tuple[float, float, str]]) -> None:
     """Keep an idle connection like a watch does, with a TCP keepalive probe after 30 s."""
     connection = connect(address, port, KEPT_SECONDS)
-    problem, start = ask(connection), time.time()
+    problem, start = request_livez(connection), time.time()
     if connection.sock is not None:
         for option, value in ((socket.TCP_KEEPIDLE, 30), (socket.TCP_KEEPINTVL, 15), (socket.TCP_KEEPCNT, 1)):
             connection.sock.setsockopt(socket.IPPROTO_TCP, option, value)
@@ -111,7 +111,7 @@ def idle(address: str, port: int, until: float, requests: list[tuple[float, floa
 
 def main(address: str, port: int, seconds: float) -> None:
     """Run all clients for `seconds`, and print their requests."""
-    requests: Said = {"new": [], "kept": [], "idle": []}
+    requests: Requests = {"new": [], "kept": [], "idle": []}
     until = time.time() + seconds
     clients = [(new, "new"), *[(kept, "kept"), (idle, "idle")] * KEPT]
     threads = [threading.Thread(target=run, args=(address, port, until, requests[name])) for run, name in clients]

@@ -20,17 +20,17 @@ from kube_ha.node.agent.step import Paths
 from kube_ha.node.etcd.etcd import Files, client_url
 from kube_ha.toolchain import environment
 from kube_ha.toolchain.cache import binary
-from tests.support.machines.clone import Declared
+from tests.support.machines.clone import StackDeclaration
 
 UP_SECONDS: Final = 900.0
 """Timeout against a hang. Tests that measure the time have their own limits."""
-WHOLE_SECONDS: Final = 300.0
+REDUNDANCY_SECONDS: Final = 300.0
 """Longer than the three minutes after which the cluster lock of a dead holder expires."""
 VIEW_SECONDS: Final = 60.0
 
 
 @dataclass(frozen=True)
-class Ran:
+class CommandResult:
     """The result of a finished command."""
 
     status: int
@@ -42,9 +42,9 @@ class Ran:
 class Stack:
     """One stack of the clone."""
 
-    declaration: Declared
+    declaration: StackDeclaration
     clone: Path
-    ups: list[Ran] = field(default_factory=list)
+    ups: list[CommandResult] = field(default_factory=list)
     """The result of each `make up`, in order."""
 
     @property
@@ -73,7 +73,7 @@ class Stack:
             start_new_session=True,
         )
 
-    def run(self, *command: str, fails: bool = False, timeout: float = 120) -> Ran:
+    def run(self, *command: str, fails: bool = False, timeout: float = 120) -> CommandResult:
         """Run a command, and assert that it fails or succeeds as expected."""
         started = time.monotonic()
         process = self.start(*command)
@@ -83,25 +83,25 @@ class Stack:
             os.killpg(process.pid, signal.SIGKILL)
             output, _ = process.communicate()
             raise AssertionError(f"{' '.join(command)} did not end in {timeout:g} s:\n{output}") from None
-        result = Ran(process.returncode, output, time.monotonic() - started)
+        result = CommandResult(process.returncode, output, time.monotonic() - started)
         assert (result.status != 0) == fails, f"{' '.join(command)} ended with {result.status}:\n{output}"
         return result
 
-    def make(self, target: str, *words: str, fails: bool = False, timeout: float = UP_SECONDS) -> Ran:
+    def make(self, target: str, *words: str, fails: bool = False, timeout: float = UP_SECONDS) -> CommandResult:
         """Run `make <target> STACK=<name>`."""
         command = ("make", "--no-print-directory", target, f"STACK={self.name}", *words)
         return self.run(*command, fails=fails, timeout=timeout)
 
-    def up(self) -> Ran:
+    def up(self) -> CommandResult:
         """Run `make up`, which returns when the stack is healthy."""
         result = self.make("up")
         self.ups.append(result)
         return result
 
-    def down(self) -> Ran:
+    def down(self) -> CommandResult:
         return self.make("down")
 
-    def pulumi(self, *words: str, fails: bool = False) -> Ran:
+    def pulumi(self, *words: str, fails: bool = False) -> CommandResult:
         """Run a pulumi command on the stack."""
         command = (str(binary("pulumi")), *words, "--stack", self.name, "--non-interactive", "--color", "never")
         return self.run(*command, fails=fails, timeout=300)
@@ -137,7 +137,7 @@ class Stack:
         ]
         return [*unready, *self.cluster.redundancy_problems()]
 
-    def wait_for_redundancy(self, seconds: float = WHOLE_SECONDS) -> None:
+    def wait_for_redundancy(self, seconds: float = REDUNDANCY_SECONDS) -> None:
         """Wait until all machines are ready and the cluster has full redundancy."""
         eventually(lambda: not self.problems(), self.problems, seconds)
 
@@ -207,12 +207,14 @@ def eventually(holds: Callable[[], bool], otherwise: Callable[[], Any], seconds:
     On timeout, the assertion message contains the result of the second callable.
     """
     until = time.monotonic() + seconds
-    while (result := _look(holds)) is not True:
-        assert time.monotonic() < until, f"timed out after {seconds:g} s: {_look(otherwise)}; last result: {result!r}"
+    while (result := _result_or_error(holds)) is not True:
+        assert time.monotonic() < until, (
+            f"timed out after {seconds:g} s: {_result_or_error(otherwise)}; last result: {result!r}"
+        )
         time.sleep(0.5)
 
 
-def _look(ask: Callable[[], Any]) -> Any:
+def _result_or_error(ask: Callable[[], Any]) -> Any:
     try:
         return ask()
     except Exception as error:

@@ -120,13 +120,13 @@ def writing(stack: Stack, access: Path | None = None, pause: float = 0.1, *, ret
     except BaseException:
         # The next test writes objects of the same names.
         with suppress(AssertionError, ApiError):
-            collected(stack)
+            delete_written(stack)
         raise
     print(f"{len(writer.acknowledged)} written, {len(writer.failed)} failed, longest gap {writer.longest_gap:.2f} s")
-    writer.assert_none_lost(collected(stack))
+    writer.assert_none_lost(delete_written(stack))
 
 
-def collected(stack: Stack) -> set[str]:
+def delete_written(stack: Stack) -> set[str]:
     """Delete the writer's ConfigMaps, and return their names."""
     listed = stack.kubectl("get", "configmaps", f"--selector={LABEL}", "--output=name").split()
     collection = f"{CONFIG_MAPS}?labelSelector={LABEL.replace('=', '%3D')}"

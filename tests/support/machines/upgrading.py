@@ -24,7 +24,7 @@ OLDER: Final = next(release for release in RELEASES if release.minor != NEWEST.m
 UP_SECONDS: Final = 2400.0
 """Timeout for `up`. Without access to downloads, the other version is built from source first."""
 ADDONS_SECONDS: Final = 180.0
-CALM_SECONDS: Final = 15.0
+BASELINE_SECONDS: Final = 15.0
 CLIENT: Final = "pod-client"
 
 
@@ -49,13 +49,13 @@ def deploy_client(stack: Stack) -> None:
     stack.kubectl("create", "configmap", CLIENT)
     stack.kubectl("create", "rolebinding", CLIENT, "--clusterrole=edit", "--serviceaccount=default:default")
     labels, program = {"app": CLIENT}, Path(__file__).with_name("pod_client.py").read_text()
-    template = {"metadata": {"labels": labels}, "spec": pods.running("-c", program)}
+    template = {"metadata": {"labels": labels}, "spec": pods.python_spec("-c", program)}
     spec = {"selector": {"matchLabels": labels}, "template": template}
     stack.apply({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": CLIENT}, "spec": spec})
-    eventually(lambda: bool(in_pods(stack)), lambda: stack.kubectl("describe", "pods"), ADDONS_SECONDS)
+    eventually(lambda: bool(pod_write_counts(stack)), lambda: stack.kubectl("describe", "pods"), ADDONS_SECONDS)
 
 
-def in_pods(stack: Stack) -> Counter[str]:
+def pod_write_counts(stack: Stack) -> Counter[str]:
     """Return the write counters, summed over all client pods so far."""
     data = json.loads(stack.kubectl("get", "configmap", CLIENT, "--output=json")).get("data", {})
     return sum((Counter(json.loads(counters)) for counters in data.values()), Counter())
@@ -68,12 +68,12 @@ def under_load(stack: Stack, what: str) -> Iterator[None]:
     budgets = ("get", "poddisruptionbudgets", "--all-namespaces", "--output=jsonpath={..disruptionsAllowed}")
     eventually(lambda: "0" not in stack.kubectl(*budgets).split(), lambda: stack.kubectl(*budgets[:3]), ADDONS_SECONDS)
     with writing(stack, pause=0.2, retries=1) as writer:
-        time.sleep(CALM_SECONDS)
-        baseline_count, before, start = len(writer.durations), in_pods(stack), time.monotonic()
+        time.sleep(BASELINE_SECONDS)
+        baseline_count, before, start = len(writer.durations), pod_write_counts(stack), time.monotonic()
         yield
         seconds = time.monotonic() - start
         stack.wait_for_redundancy()
-    pod = in_pods(stack) - before
+    pod = pod_write_counts(stack) - before
     p99 = [
         1000 * statistics.quantiles(durations, n=100, method="inclusive")[-1]
         for durations in (writer.durations[:baseline_count], writer.durations[baseline_count:])
@@ -84,13 +84,13 @@ def under_load(stack: Stack, what: str) -> Iterator[None]:
         f" {len(writer.failed)} failed {writer.failed[-1:]}, gap {writer.longest_gap:.2f} s,"
         f" p99 {p99[0]:.0f} ms before and {p99[1]:.0f} ms meanwhile; in the pod {dict(pod)}"
     )
-    written = in_pods(stack)["written"]
-    eventually(lambda: in_pods(stack)["written"] > written, lambda: in_pods(stack), ADDONS_SECONDS)
+    written = pod_write_counts(stack)["written"]
+    eventually(lambda: pod_write_counts(stack)["written"] > written, lambda: pod_write_counts(stack), ADDONS_SECONDS)
     events = stack.kubectl("get", "events", "--namespace=kube-system", "--field-selector=reason=Pulling")
     assert "Pulling" not in events, "a machine lacked the image of an add-on"
 
 
-def running(stack: Stack) -> set[str]:
+def running_versions(stack: Stack) -> set[str]:
     """Return the versions of the kubelets, kube-proxy and CoreDNS."""
     nodes = stack.kubectl("get", "nodes", "--output=jsonpath={.items[*].status.nodeInfo.kubeletVersion}").split()
     addons = ("daemonset/kube-proxy", "deployment/coredns")
@@ -99,16 +99,16 @@ def running(stack: Stack) -> set[str]:
     return {*nodes, *(name.rpartition(":")[2] for name in images)}
 
 
-def of(release: Release) -> set[str]:
+def versions_of(release: Release) -> set[str]:
     return {f"v{release.kubernetes}", f"v{release.coredns}"}
 
 
-def go(stack: Stack, to: Release) -> None:
+def upgrade_to(stack: Stack, to: Release) -> None:
     stack.make("upgrade", f"TO={to.kubernetes}", timeout=UP_SECONDS)
-    eventually(lambda: running(stack) == of(to), lambda: running(stack), ADDONS_SECONDS)
+    eventually(lambda: running_versions(stack) == versions_of(to), lambda: running_versions(stack), ADDONS_SECONDS)
 
 
-def found(stack: Stack, role: str, holds: Callable[[MachineView], object]) -> str:
+def wait_for_machine(stack: Stack, role: str, holds: Callable[[MachineView], object]) -> str:
     """Wait until a machine of the role meets the condition, and return its name."""
     names: list[str] = []
 
@@ -120,7 +120,7 @@ def found(stack: Stack, role: str, holds: Callable[[MachineView], object]) -> st
     return names[0]
 
 
-def boots(one: MachineView) -> bool:
+def is_booting_new_version(one: MachineView) -> bool:
     return bool(one.init_pid and one.started) and not is_outdated(one) and not one.ready
 
 

@@ -26,7 +26,7 @@ def joined(stack: Stack, user_data: str) -> Iterator[str]:
         stack.kubectl("delete", "node", NAME, "--ignore-not-found")
 
 
-def printed(stack: Stack) -> str:
+def printed_user_data(stack: Stack) -> str:
     """Return the user data that `make worker` prints."""
     output = stack.make("worker", f"ZONE={ZONE}").output
     return output[output.index("#cloud-config") :]

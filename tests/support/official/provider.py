@@ -18,7 +18,7 @@ PACKAGES = {"opentofu": "1.11.5", "terraform-provider-aws": "6.46.0", "terraform
 """Versions of the conda-forge packages."""
 INSTALLER = "micromamba"
 
-Asked = tuple[str, str, Mapping[str, Any]]
+Resource = tuple[str, str, Mapping[str, Any]]
 """Type, name and inputs of a resource."""
 
 
@@ -40,7 +40,7 @@ def installed() -> Path:
     return folder
 
 
-class Official:
+class OfficialProvider:
     """An official provider. Without settings it has no credentials and only validates."""
 
     def __init__(self, name: str, folder: Path) -> None:
@@ -50,7 +50,7 @@ class Official:
         found = json.loads(self.run("providers", "schema", "-json"))["provider_schemas"][self.source]
         self.types: Mapping[str, Schema] = found["resource_schemas"]
 
-    def refusals(self, asked: Iterable[Asked]) -> list[str]:
+    def refusals(self, asked: Iterable[Resource]) -> list[str]:
         """Return the provider's validation errors for these resources."""
         resources: dict[str, dict[str, Any]] = {}
         refused = []

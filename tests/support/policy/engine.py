@@ -28,7 +28,7 @@ class Violation:
 
 
 @dataclass(frozen=True)
-class Ran:
+class EngineResult:
     """Result of a pulumi command."""
 
     status: int
@@ -66,7 +66,7 @@ class Engine:
             "REPLAYED": str(self.folder / "program.json"),
         }
 
-    def pulumi(self, *arguments: str, cwd: Path | None = None, **environment: str) -> Ran:
+    def pulumi(self, *arguments: str, cwd: Path | None = None, **environment: str) -> EngineResult:
         result = subprocess.run(
             ["pulumi", "--non-interactive", "--color", "never", *arguments],
             cwd=cwd or self.folder,
@@ -81,7 +81,7 @@ class Engine:
             timeout=TIMEOUT_SECONDS,
         )
         output = result.stdout + result.stderr
-        return Ran(result.returncode, output, [Violation(*match) for match in VIOLATION.findall(output)])
+        return EngineResult(result.returncode, output, [Violation(*match) for match in VIOLATION.findall(output)])
 
     def write(self, program: Program) -> None:
         """Write the program to the file that replay.py reads."""
@@ -97,14 +97,14 @@ class Engine:
         }
         (self.folder / "program.json").write_text(json.dumps(resources))
 
-    def preview(self, program: Program, *arguments: str, **environment: str) -> Ran:
+    def preview(self, program: Program, *arguments: str, **environment: str) -> EngineResult:
         """Run `pulumi preview` with the policy pack."""
         return self.run("preview", program, *arguments, **environment)
 
-    def up(self, program: Program, *arguments: str, **environment: str) -> Ran:
+    def up(self, program: Program, *arguments: str, **environment: str) -> EngineResult:
         """Run `pulumi up` with the policy pack."""
         return self.run("up", program, "--yes", "--skip-preview", *arguments, **environment)
 
-    def run(self, verb: str, program: Program, *arguments: str, **environment: Any) -> Ran:
+    def run(self, verb: str, program: Program, *arguments: str, **environment: Any) -> EngineResult:
         self.write(program)
         return self.pulumi(verb, "--policy-pack", str(REPOSITORY / "policy"), *arguments, **environment)

@@ -7,8 +7,8 @@ from typing import Any
 
 import pulumi
 
-written: dict[str, Any] = json.loads(Path(os.environ["REPLAYED"]).read_text())
-made: dict[str, Any] = {}
+specs: dict[str, Any] = json.loads(Path(os.environ["REPLAYED"]).read_text())
+created: dict[str, Any] = {}
 
 
 class Component(pulumi.ComponentResource):
@@ -21,13 +21,13 @@ class Component(pulumi.ComponentResource):
 
 def resource(key: str) -> Any:
     """Return the resource with this key, and create it on first use."""
-    if key not in made:
-        spec = written[key]
+    if key not in created:
+        spec = specs[key]
         parent = resource(spec["parent"]) if spec["parent"] else None
         options = pulumi.ResourceOptions(parent=parent, protect=spec["protect"])
         resource_class = Component if spec["type"].startswith("kube-ha:") else pulumi.CustomResource
-        made[key] = resource_class(spec["type"], spec["name"], resolved(spec["properties"]), options)
-    return made[key]
+        created[key] = resource_class(spec["type"], spec["name"], resolved(spec["properties"]), options)
+    return created[key]
 
 
 def resolved(value: Any) -> Any:
@@ -37,5 +37,5 @@ def resolved(value: Any) -> Any:
     return [resolved(item) for item in value] if isinstance(value, list) else value
 
 
-for resource_key in written:
+for resource_key in specs:
     resource(resource_key)

@@ -10,7 +10,7 @@ from kube_ha.toolchain import artifacts
 
 
 @contextmanager
-def pretend(folder: Path) -> Iterator[None]:
+def fake_artifacts(folder: Path) -> Iterator[None]:
     """Patch the toolchain to return an empty image and empty agent libraries."""
     image, libraries = folder / "image", folder / "agent-libraries.tar"
     for layer in ("root", "containerd"):

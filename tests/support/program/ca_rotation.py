@@ -16,7 +16,7 @@ def step(number: int) -> AuthoritySettings:
     return settings
 
 
-class Named(Outputs):
+class NamedCertificates(Outputs):
     """Mocks that return the resource's name as each PEM output."""
 
     def new_resource(self, args: Any) -> tuple[str, dict[str, Any]]:

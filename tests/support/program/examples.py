@@ -17,49 +17,51 @@ from tests.emulation.providers.ledger import FOLDER_VARIABLE
 from tests.emulation.runs import environment
 
 ROOT = Path(__file__).resolve().parents[3]
-NOT_OURS = shutil.ignore_patterns("*.pyc.*", "node_modules", "sdks")
-BROUGHT = {"yaml": "pulumi-language-yaml"}
+IGNORED_FILES = shutil.ignore_patterns("*.pyc.*", "node_modules", "sdks")
+HOSTS_WITHOUT_SDK = {"yaml": "pulumi-language-yaml"}
 """Language host of each example that needs no generated SDK."""
-BUILT = {"typescript": "pulumi-language-nodejs", "go": "pulumi-language-go"}
+HOSTS_WITH_SDK = {"typescript": "pulumi-language-nodejs", "go": "pulumi-language-go"}
 """Language host of each example whose SDK `pulumi install` generates."""
 
 
 def host(language: str, into: Path) -> Path:
     """Return the directory of the language host. Official Pulumi releases include all language hosts."""
     try:
-        if language in BROUGHT:
-            return binary(BROUGHT[language]).parent
+        if language in HOSTS_WITHOUT_SDK:
+            return binary(HOSTS_WITHOUT_SDK[language]).parent
         if language == "typescript" and shutil.which("npm") is None:
             pytest.skip("no npm on PATH")
-        if official := shutil.which(BUILT[language]):
+        if official := shutil.which(HOSTS_WITH_SDK[language]):
             return Path(official).parent
         if (go := shutil.which("go")) is None:
             pytest.skip("no Go on PATH")
         into.mkdir()
-        method = GoModules(module="pulumi", packages={BUILT[language]: "./languages"}, tags="osusergo,grpcnotrace")
+        method = GoModules(
+            module="pulumi", packages={HOSTS_WITH_SDK[language]: "./languages"}, tags="osusergo,grpcnotrace"
+        )
         go_build.obtain(method, into, Path(go), host_platform())
     except (MissingToolError, InstallMethodError) as error:
         pytest.skip(str(error))
     return into
 
 
-class OwnProgram:
+class UserProgram:
     """Copy of an example as a user would have it, with kube_ha importable and a stack named `prod`."""
 
     def __init__(self, top, example, cloud=None):
         self.top, self.folder = top, top / "examples" / example
-        shutil.copytree(ROOT / "examples" / example, self.folder, ignore=NOT_OURS)
+        shutil.copytree(ROOT / "examples" / example, self.folder, ignore=IGNORED_FILES)
         for part in ("package", "kube_ha", "policy", "tests/emulation"):
-            shutil.copytree(ROOT / part, top / part, ignore=NOT_OURS)
+            shutil.copytree(ROOT / part, top / part, ignore=IGNORED_FILES)
         shutil.copy(ROOT / "requirements.lock", top)
         for place in (top, self.folder):
             (place / ".venv").symlink_to(sys.prefix)
         environment.install_mock_providers(top / "home", top / "tests/emulation/providers")
         variables = {FOLDER_VARIABLE: str(top / "ledger"), "PYTHONPATH": str(top), "CI": "true", **(cloud or {})}
         self.env = environment.full_environment(top / "home", top / "state", variables)
-        if example in (*BROUGHT, *BUILT):
+        if example in (*HOSTS_WITHOUT_SDK, *HOSTS_WITH_SDK):
             self.env["PATH"] = f"{host(example, top / 'host')}:{self.env['PATH']}"
-        if example in BUILT:
+        if example in HOSTS_WITH_SDK:
             # The package's virtual environment already exists. `pulumi install` must not create or change it.
             (top / "package/requirements.txt").unlink()
             self.pulumi("install", env={"PULUMI_PYTHON_CMD": "true"})

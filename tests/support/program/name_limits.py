@@ -1,7 +1,7 @@
 """The clouds' limits on resource names."""
 
 LETTERS = r"[A-Za-z][A-Za-z0-9-]*"
-TAKEN = {
+NAME_LIMITS = {
     # Source: the API references of Elastic Load Balancing, IAM, EKS, AWS Backup and Amazon S3.
     "aws:lb/loadBalancer:LoadBalancer": (32, r"(?!internal-)[A-Za-z0-9][A-Za-z0-9-]*"),
     "aws:lb/targetGroup:TargetGroup": (32, LETTERS),
@@ -34,7 +34,7 @@ TAKEN = {
     "gcp:pubsub/topic:Topic": (255, r"(?!goog)[A-Za-z][\w.~+%-]+"),
 }
 """Maximum length and pattern of the name, by resource type."""
-GIVEN = {
+EXPLICIT_NAME_LIMITS = {
     "azure-native:containerservice:ManagedCluster": ("dnsPrefix", 54, r"[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?"),
     "azure-native:monitor:ActionGroup": ("groupShortName", 12, r".+"),
     "gcp:serviceaccount/account:Account": ("accountId", 30, r"[a-z]([-a-z0-9]*[a-z0-9])"),

@@ -15,7 +15,7 @@ from pulumi.runtime.mocks import MockMonitor, MockResourceArgs, Mocks, set_mocks
 from pulumi.runtime.proto import resource_pb2, source_pb2
 from pulumi.runtime.rpc import _special_secret_sig, _special_sig_key
 
-from tests.support.agent.authorities import authority_secret, public_key
+from tests.support.agent.cas import ca_secret, public_key
 
 KNOWN_ONLY_AFTER_CREATION = {
     "random:index/randomId:RandomId": {"hex": "0123456789abcdef"},
@@ -23,7 +23,7 @@ KNOWN_ONLY_AFTER_CREATION = {
     "random:index/randomPassword:RandomPassword": {"result": "abcdef"},
     "tls:index/privateKey:PrivateKey": {"privateKeyPem": "PRIVATE", "publicKeyPem": public_key()},
     # This certificate must be real, because workers receive the hash of its public key.
-    "tls:index/selfSignedCert:SelfSignedCert": {"certPem": json.loads(authority_secret("test"))["certificate"]},
+    "tls:index/selfSignedCert:SelfSignedCert": {"certPem": json.loads(ca_secret("test"))["certificate"]},
     "tls:index/certRequest:CertRequest": {"certRequestPem": "REQUEST"},
     "tls:index/locallySignedCert:LocallySignedCert": {"certPem": "CERTIFICATE"},
     "local:index:MachineGroup": {"template": "f" * 64},

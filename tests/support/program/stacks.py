@@ -20,7 +20,7 @@ STACKS = sorted((ROOT / "stacks").glob("Pulumi.*.yaml"))
 NAMES = tuple(path.name.removeprefix("Pulumi.").removesuffix(".yaml") for path in STACKS)
 
 
-def as_engine_hands_it(config: dict[str, Any]) -> dict[str, str]:
+def as_engine_config(config: dict[str, Any]) -> dict[str, str]:
     """Return the configuration as the engine passes it, with non-string values encoded as JSON."""
     return {key: value if isinstance(value, str) else json.dumps(value) for key, value in config.items()}
 
@@ -32,7 +32,7 @@ def config_of(stack: str) -> dict[str, Any]:
 def settings_of(stack: str, **changes: Any) -> Settings:
     """Return the settings of `stacks/Pulumi.<stack>.yaml`, with `changes` applied."""
     config = config_of(stack)
-    return load(as_engine_hands_it({**config, **{f"kube-ha:{name}": value for name, value in changes.items()}}))
+    return load(as_engine_config({**config, **{f"kube-ha:{name}": value for name, value in changes.items()}}))
 
 
 def varied(stack: str, **changes: Any) -> tuple[str, Settings]:
@@ -64,7 +64,7 @@ def workers(zone: str, *types: str) -> dict[str, Any]:
 def entry_point(stack: str) -> Any:
     """Run `__main__.py` with the stack's file, as the engine does, and return the stack's outputs."""
     with mock.patch.object(pulumi, "get_root_directory", return_value=str(ROOT)):
-        pulumi.runtime.set_all_config(as_engine_hands_it(config_of(stack)))
+        pulumi.runtime.set_all_config(as_engine_config(config_of(stack)))
         try:
             runpy.run_path(str(ROOT / "__main__.py"))
         finally:

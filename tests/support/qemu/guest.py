@@ -9,7 +9,7 @@ import time
 from contextlib import contextmanager
 
 from kube_ha.waiting import wait_until
-from tests.support.machines.stack import Ran
+from tests.support.machines.stack import CommandResult
 from tests.support.qemu import image
 
 BOOT_SECONDS = 900
@@ -43,7 +43,7 @@ class Guest:
         while not (status := self.call("guest-exec-status", pid=pid))["exited"]:
             time.sleep(1)
         output = base64.b64decode(status.get("out-data", "")).decode(errors="replace")
-        result = Ran(status.get("exitcode", -1), output, time.monotonic() - started)
+        result = CommandResult(status.get("exitcode", -1), output, time.monotonic() - started)
         assert (result.status != 0) == fails, f"{script}\nended with {result.status}:\n{output}"
         return result
 

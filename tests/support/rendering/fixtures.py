@@ -29,7 +29,7 @@ CLOUD = Host(container=False, cgroup_v1=False, swap=False)
 BALANCING = Balancing(virtual_address="10.77.0.10/24", masters=MASTERS, balancers=BALANCERS)
 
 
-Judge = Callable[..., subprocess.CompletedProcess[str]]
+Validator = Callable[..., subprocess.CompletedProcess[str]]
 Tool = Callable[[str], str]
 
 
@@ -90,7 +90,7 @@ STACKS = {
 """A control plane node of each scenario."""
 
 
-def scripted(configuration: str, folder: Path, backend: str = haproxy.BACKEND) -> str:
+def with_lua_script(configuration: str, folder: Path, backend: str = haproxy.BACKEND) -> str:
     """Write the Lua script to `folder` and return the configuration with that path."""
     script = folder / "dead-sessions.lua"
     waits = {} if backend == haproxy.BACKEND else {"connecting": 0, "finishing": 0}
@@ -121,7 +121,7 @@ def tool(tmp_path: Path) -> Tool:
         try:
             return str(cache.binary(name))
         except cache.MissingToolError as error:
-            path = shutil.which(name) or (machines_cloud_init(tmp_path) if name == "cloud-init" else None)
+            path = shutil.which(name) or (cloud_init_from_image(tmp_path) if name == "cloud-init" else None)
             if path is None:
                 pytest.skip(str(error))
             return path
@@ -129,7 +129,7 @@ def tool(tmp_path: Path) -> Tool:
     return find
 
 
-def machines_cloud_init(folder: Path) -> str | None:
+def cloud_init_from_image(folder: Path) -> str | None:
     """Return a wrapper for cloud-init in the machine image. Needs root. Installing cloud-init on the host would run it
     at boot.
     """
@@ -146,7 +146,7 @@ def machines_cloud_init(folder: Path) -> str | None:
 
 
 @pytest.fixture
-def accepted(tmp_path: Path) -> Judge:
+def accepted(tmp_path: Path) -> Validator:
     """Return a function that runs a validation command on the given content and asserts that it succeeds."""
 
     def judge(content: str, *command: str, name: str = "file") -> subprocess.CompletedProcess[str]:

@@ -11,7 +11,7 @@ from tests.support.program.stacks import settings_of
 ADDRESS = "192.0.2.10"
 
 
-def own(endpoint: str = ADDRESS, **said: Any) -> Settings:
+def external_settings(endpoint: str = ADDRESS, **said: Any) -> Settings:
     return settings_of("local", loadBalancer={"endpoint": endpoint}, **said)
 
 
@@ -21,5 +21,5 @@ def text(settings: Settings, kind: str, address: str = "") -> str:
     return balancer.KINDS[kind](replace(frontend, nodes=nodes))
 
 
-def written(kind: str, **said: Any) -> str:
-    return text(own(**said), kind)
+def render_default(kind: str, **said: Any) -> str:
+    return text(external_settings(**said), kind)

@@ -10,7 +10,7 @@ from tests.support.rendering.fixtures import CLOUD
 TOKEN = "abcdef.0123456789abcdef"  # noqa: S105 not a real token
 
 
-def described(host: Host = CLOUD, **own: Any) -> worker.Worker:
+def make_worker(host: Host = CLOUD, **own: Any) -> worker.Worker:
     zone = {"topology.kubernetes.io/region": "local", "topology.kubernetes.io/zone": "zone-a"}
     fields = {"token": TOKEN, "pod_cidr": "10.244.0.0/16", "labels": zone, **own}
     return worker.Worker(
@@ -23,7 +23,7 @@ def described(host: Host = CLOUD, **own: Any) -> worker.Worker:
 
 
 def config(host: Host = CLOUD, **own: Any) -> dict[str, Any]:
-    return json.loads(worker.render(described(host, **own)).removeprefix("#cloud-config\n"))
+    return json.loads(worker.render(make_worker(host, **own)).removeprefix("#cloud-config\n"))
 
 
 def files(host: Host = CLOUD, **own: Any) -> dict[str, str]:

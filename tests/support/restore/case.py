@@ -10,7 +10,7 @@ from tests.support.healing.table import TABLE, Row
 from tests.support.healing.writer import Writer
 from tests.support.restore.machines import Restorable
 
-SOME = 5
+MIN_WRITES = 5
 """Minimum number of writes before and after the snapshot."""
 
 
@@ -21,10 +21,10 @@ def restoring(machines: Restorable, start: str, action: str, end: str) -> Iterat
     """
     writer, old = Writer(machines), machines.record().cluster_id
     try:
-        eventually(lambda: len(writer.acknowledged) >= SOME, "writes before the snapshot")
+        eventually(lambda: len(writer.acknowledged) >= MIN_WRITES, "writes before the snapshot")
         snapshot = machines.snapshot()
         before = len(writer.acknowledged)
-        eventually(lambda: len(writer.acknowledged) >= before + SOME, "writes after the snapshot")
+        eventually(lambda: len(writer.acknowledged) >= before + MIN_WRITES, "writes after the snapshot")
         started = time.monotonic()
         yield snapshot
         seconds = time.monotonic() - started

@@ -54,7 +54,9 @@ def cut_power(machines: Restorable, names: set[str], step: str, monkeypatch: pyt
     return off
 
 
-def survives(machines: Restorable, names: set[str], step: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def assert_restore_survives_crash(
+    machines: Restorable, names: set[str], step: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     machines.put("k", "before")
     who = "all lose" if len(names) > 1 else "one loses"
     with restoring(machines, "three voters", f"restore; {who} power before: {step}", "done with them") as snapshot:

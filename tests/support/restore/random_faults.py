@@ -21,7 +21,7 @@ from kube_ha.node.etcd.record import RestoreOrder
 from kube_ha.node.etcd.snapshots import Snapshot
 from tests.support.healing.kv import Acknowledged
 from tests.support.healing.writer import Writer
-from tests.support.restore.rough import Rough
+from tests.support.restore.faulty_machines import FaultyMachines
 
 PAUSE_SECONDS = 0.02
 
@@ -51,7 +51,7 @@ class History:
 
 @dataclass
 class Run:
-    machines: Rough
+    machines: FaultyMachines
     draw: random.Random
     taken: list[tuple[Snapshot, int]] = field(default_factory=list)
     """Snapshots, each with the ID of its cluster."""
@@ -146,7 +146,7 @@ def main(seed: int, seconds: float) -> None:
     restore.ORDER_SECONDS = 0.3  # type: ignore[misc]
     logging.getLogger("grpc").setLevel(logging.CRITICAL)
     with tempfile.TemporaryDirectory(prefix="kha-random-") as folder:
-        machines = Rough(Path(folder))
+        machines = FaultyMachines(Path(folder))
         try:
             run = Run(machines, random.Random(seed))  # noqa: S311 reproducible, not secret
             writer, episodes, end = Writer(machines, PAUSE_SECONDS), 0, time.monotonic() + seconds

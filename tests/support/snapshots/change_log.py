@@ -28,7 +28,7 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", 0.3)
 
 
-class Kept:
+class ChangeLog:
     """A cluster with helpers to upload, read and replay its change log."""
 
     def __init__(self, world: SnapshotWorld, folder: Path) -> None:
@@ -80,9 +80,9 @@ class Kept:
 
 
 @pytest.fixture
-def kept(world: SnapshotWorld, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Kept:
+def kept(world: SnapshotWorld, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ChangeLog:
     for entry in world.bucket.list(KEYS.prefix):
         world.bucket.delete(entry.key, force=True)
-    change_log = Kept(world, tmp_path)
+    change_log = ChangeLog(world, tmp_path)
     monkeypatch.setattr(change_writer, "gauge", change_log.gauge)
     return change_log

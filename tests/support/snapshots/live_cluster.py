@@ -33,7 +33,7 @@ from kube_ha.node.etcd.snapshots import Proof, SnapshotKeys
 from kube_ha.node.kubernetes import encryption
 from kube_ha.node.kubernetes.certificates import parse_ca
 from kube_ha.toolchain import cache
-from tests.support.agent.authorities import authority_secret
+from tests.support.agent.cas import ca_secret
 from tests.support.agent.processes import eventually
 from tests.support.snapshots import shop
 from tests.support.snapshots.fixtures import SnapshotWorld
@@ -41,7 +41,7 @@ from tests.support.snapshots.fixtures import SnapshotWorld
 KEYS = SnapshotKeys("u1")
 
 
-def made(folder: Path, world: SnapshotWorld) -> ControlPlaneInputs:
+def make_inputs(folder: Path, world: SnapshotWorld) -> ControlPlaneInputs:
     """Create the keys and locate the binaries of a control plane node."""
     folder.mkdir()
     key = ec.generate_private_key(ec.SECP256R1())
@@ -56,7 +56,7 @@ def made(folder: Path, world: SnapshotWorld) -> ControlPlaneInputs:
     )
     return ControlPlaneInputs(
         etcd=cache.binary("etcd"), etcdutl=cache.binary("etcdutl"), api_server=cache.binary("kube-apiserver"),
-        kubectl=cache.binary("kubectl"), kubernetes_ca=parse_ca(authority_secret("kubernetes"), "kubernetes-ca"),
+        kubectl=cache.binary("kubectl"), kubernetes_ca=parse_ca(ca_secret("kubernetes"), "kubernetes-ca"),
         etcd_ca=parse_ca(world.secrets["etcd-client-ca"], "etcd-client-ca"),
         service_account_public=folder / "sa.pub", service_account_key=folder / "sa.key",
         encryption=folder / "encryption.json",
@@ -64,7 +64,7 @@ def made(folder: Path, world: SnapshotWorld) -> ControlPlaneInputs:
 
 
 @dataclass
-class Live:
+class LiveCluster:
     """An etcd cluster with a running API server."""
 
     world: SnapshotWorld
@@ -94,11 +94,11 @@ class Live:
         return copy
 
 
-def flipped(content: bytes) -> bytes:
+def flip_bit(content: bytes) -> bytes:
     return content[:20000] + bytes([content[20000] ^ 1]) + content[20001:]
 
 
-def taken(world: SnapshotWorld, kept: dict[str, bytes]) -> str:
+def take_only_snapshot(world: SnapshotWorld, kept: dict[str, bytes]) -> str:
     """Clear the store, take a snapshot, add its objects to `kept` and return its name."""
     world.clear()
     world.round("member-1")
@@ -108,18 +108,18 @@ def taken(world: SnapshotWorld, kept: dict[str, bytes]) -> str:
 
 
 @pytest.fixture(scope="module")
-def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Live]:
+def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveCluster]:
     """Take a snapshot before the API server starts and one with a Secret and a ConfigMap. Then edit the ConfigMap."""
     formed.clear()
     if shutil.disk_usage(formed.folder).free < 2 * 1024**3:
         pytest.skip("needs 2 GiB of disk")
     folder = tmp_path_factory.mktemp("live")
-    inputs, kept = made(folder / "master", formed), {}
+    inputs, kept = make_inputs(folder / "master", formed), {}
     patch = pytest.MonkeyPatch()
     patch.setattr("kube_ha.node.agent.backup.snapshots.FIRST_ROUNDS", -10)
     for step in (restore_drill, undelete):
         patch.setattr(step, "control_plane_inputs", lambda context: inputs)
-    empty = taken(formed, kept)
+    empty = take_only_snapshot(formed, kept)
     write_credentials(inputs, folder)
     (port,) = free_ports(1)
     command = api_command(inputs, folder, 0, port)
@@ -139,15 +139,15 @@ def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Ite
             kubectl("create", "configmap", "settings", "--from-literal=k=v")
             kubectl.apply([shop.METRICS])
             time.sleep(1.1)
-            filled = taken(formed, kept)
+            filled = take_only_snapshot(formed, kept)
             kubectl("patch", "configmap", "settings", "--patch", '{"data": {"k": "later"}}')
-            yield Live(formed, inputs, kubectl, empty, filled, kept)
+            yield LiveCluster(formed, inputs, kubectl, empty, filled, kept)
     finally:
         patch.undo()
 
 
 @pytest.fixture(autouse=True)
-def stored(live: Live) -> None:
+def stored(live: LiveCluster) -> None:
     """Put both snapshots back in the store."""
     for key, content in live.kept.items():
         live.context.cloud.put(key, content)

@@ -13,14 +13,14 @@ METRICS: Final = {
 }  # fmt: skip
 """An aggregated API that is unavailable because its Service is missing."""
 
-ANYTHING: Final = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+OPEN_SCHEMA: Final = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
 CARTS: Final = {
     "apiVersion": "apiextensions.k8s.io/v1",
     "kind": "CustomResourceDefinition",
     "metadata": {"name": "carts.example.com"},
     "spec": {
         "group": "example.com", "scope": "Namespaced", "names": {"plural": "carts", "kind": "Cart"},
-        "versions": [{"name": "v1", "served": True, "storage": True, "schema": ANYTHING}],
+        "versions": [{"name": "v1", "served": True, "storage": True, "schema": OPEN_SCHEMA}],
     },
 }  # fmt: skip
 

@@ -26,7 +26,7 @@ def current(context: Context) -> Path:
     return context.paths.root / audit.LOG.lstrip("/")
 
 
-def logged(context: Context, *lines: str, ended: bool = True) -> None:
+def append_lines(context: Context, *lines: str, ended: bool = True) -> None:
     with current(context).open("a") as log:
         log.write("\n".join(lines) + "\n" * ended)
 
@@ -38,12 +38,12 @@ def stored(context: Context) -> list[str]:
 
 def test_each_line_is_uploaded_once_across_rotation_and_agent_restart(context: Context) -> None:
     AuditLog().ship(context)
-    logged(context, "1", "2")
+    append_lines(context, "1", "2")
     AuditLog().ship(context)
     AuditLog().ship(context)
-    logged(context, "3")
+    append_lines(context, "3")
     current(context).rename(current(context).with_name("audit-2026-12-20T06-00-00.000.log"))
-    logged(context, "4")
+    append_lines(context, "4")
     AuditLog().ship(context)
     assert stored(context) == ["1", "2", "3", "4"]
 
@@ -52,17 +52,17 @@ def test_partial_line_is_held_back_and_a_long_log_is_uploaded_in_chunks(
     context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(audit_log, "CHUNK_BYTES", 3)
-    logged(context, "one", "two", "thr", ended=False)
+    append_lines(context, "one", "two", "thr", ended=False)
     AuditLog().ship(context)
     assert stored(context) == ["one", "two"]
     assert len(context.cloud.list(Keys(context.machine.uid).audit)) == 2
-    logged(context, "ee")
+    append_lines(context, "ee")
     AuditLog().ship(context)
     assert stored(context) == ["one", "two", "three"]
 
 
 def test_failed_upload_is_retried(context: Context) -> None:
-    logged(context, "1")
+    append_lines(context, "1")
     cloud_of(context).down = True
     with pytest.raises(CloudError):
         AuditLog().ship(context)

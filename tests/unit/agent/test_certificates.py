@@ -16,7 +16,7 @@ from kube_ha.node.kubernetes.certificates import (
     parse_ca,
     renewal_time,
 )
-from tests.support.agent.authorities import authority_secret
+from tests.support.agent.cas import ca_secret
 
 NOW = datetime(2026, 11, 22, tzinfo=UTC) + timedelta(days=1)
 REQUEST = Request("m", names=("m",), addresses=("10.0.0.1",), server=True)
@@ -36,7 +36,7 @@ def test_certificate_is_valid_on_a_machine_whose_clock_is_behind(issuer: KeyPair
 
 
 def test_changed_ca_address_or_key_requires_a_new_certificate(issuer: KeyPair) -> None:
-    leaf, other = issue(issuer, REQUEST, NOW), parse_ca(authority_secret("ca"), "ca")
+    leaf, other = issue(issuer, REQUEST, NOW), parse_ca(ca_secret("ca"), "ca")
     assert not is_current(leaf, other.certificate, REQUEST, NOW)
     assert not is_current(
         leaf, issuer.certificate, Request("m", names=("m",), addresses=("10.0.0.2",), server=True), NOW

@@ -14,7 +14,7 @@ from kube_ha.node.kubernetes.certificates import LIFETIME, KeyPair, Request, iss
 from tests.support.agent.fixtures import idle_member
 
 
-def put(root: Path, place: str, issuer: KeyPair, age: timedelta) -> None:
+def write_leaf(root: Path, place: str, issuer: KeyPair, age: timedelta) -> None:
     """Write a leaf certificate of this age, with its key in the same file as the kubelet stores it."""
     leaf = issue(issuer, Request(common_name="leaf"), datetime.now(UTC) - age)
     path = root / place
@@ -28,8 +28,8 @@ def put(root: Path, place: str, issuer: KeyPair, age: timedelta) -> None:
      "var/lib/kubelet/pki/kubelet-client-current.pem"],
 )  # fmt: skip
 def test_earliest_expiry_is_reported_from_any_location(tmp_path: Path, issuer: KeyPair, oldest: str) -> None:
-    put(tmp_path, "etc/kubernetes/pki/front-proxy-client.crt", issuer, timedelta(days=10))
-    put(tmp_path, oldest, issuer, timedelta(days=350))
+    write_leaf(tmp_path, "etc/kubernetes/pki/front-proxy-client.crt", issuer, timedelta(days=10))
+    write_leaf(tmp_path, oldest, issuer, timedelta(days=350))
     metrics = Metrics()
     left = days_left(tmp_path, metrics)
     assert left == pytest.approx(LIFETIME.days - 350, abs=0.1)
@@ -41,7 +41,7 @@ def test_machine_without_certificates_reports_no_expiry(tmp_path: Path) -> None:
 
 
 def test_a_certificate_that_is_being_written_is_not_an_error(tmp_path: Path, issuer: KeyPair) -> None:
-    put(tmp_path, "etc/kube-ha/etcd/peer.crt", issuer, timedelta(days=65))
+    write_leaf(tmp_path, "etc/kube-ha/etcd/peer.crt", issuer, timedelta(days=65))
     (tmp_path / "etc/kube-ha/etcd/server.crt").write_bytes(b"")
     assert days_left(tmp_path, Metrics()) == pytest.approx(LIFETIME.days - 65, abs=0.1)
 
@@ -59,7 +59,7 @@ def test_old_certificates_are_renewed_before_the_api_server_starts(
     phases.fingerprint_file(context).parent.mkdir(parents=True)
     phases.fingerprint_file(context).write_text("the same")
     for leaf in LEAVES:
-        put(tmp_path, f"{PKI}/{leaf}.crt", issuer, timedelta(days=age))
+        write_leaf(tmp_path, f"{PKI}/{leaf}.crt", issuer, timedelta(days=age))
     written = tmp_path / "var/lib/kubelet/config.yaml"
     written.parent.mkdir(parents=True)
     written.touch()

@@ -21,7 +21,7 @@ from tests.support.agent.recorded import only_master
 NOW = datetime(2026, 11, 23, 12, 0, tzinfo=UTC)
 
 
-class Api:
+class FakeKubectl:
     """Fake kubectl for an API server that has this machine's Node."""
 
     def __init__(self) -> None:
@@ -53,14 +53,14 @@ class Api:
         return {item["type"] for item in self.conditions if item["type"] in CONDITIONS and item["status"] == "True"}
 
 
-class Machine:
+class FakeMachine:
     """A control plane node with a fake clock, and component health that the test controls."""
 
     def __init__(self, context: Context) -> None:
         self.context = context
         self.step = Healing()
         self.found: dict[Part, str | None] = dict.fromkeys(Part)
-        self.api = Api()
+        self.api = FakeKubectl()
         self.restarted: list[Part] = []
         self.etcd_serves = True
         self.write_rejection: str | None = None
@@ -74,12 +74,12 @@ class Machine:
 
 
 @pytest.fixture
-def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
+def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeMachine:
     context = only_master(tmp_path)
     context.booted = True
     (tmp_path / KUBECONFIG).parent.mkdir(parents=True)
     (tmp_path / KUBECONFIG).touch()
-    fake = Machine(context)
+    fake = FakeMachine(context)
     monkeypatch.setattr(healing, "check_components", lambda _: fake.found)
     monkeypatch.setattr(healing, "restart", lambda _, part: fake.restarted.append(part))
     monkeypatch.setattr(healing, "etcd_has_quorum", lambda _: fake.etcd_serves)
@@ -91,7 +91,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     return fake
 
 
-def test_hanging_component_is_restarted_and_reported_until_it_recovers(machine: Machine) -> None:
+def test_hanging_component_is_restarted_and_reported_until_it_recovers(machine: FakeMachine) -> None:
     machine.live(60)
     assert machine.api.problems() == set()
     machine.found[Part.SCHEDULER] = "/healthz: timed out"
@@ -108,7 +108,7 @@ def test_hanging_component_is_restarted_and_reported_until_it_recovers(machine: 
     assert machine.context.warnings == {}
 
 
-def test_unhealthy_component_is_restarted_without_a_warning_during_boot(machine: Machine) -> None:
+def test_unhealthy_component_is_restarted_without_a_warning_during_boot(machine: FakeMachine) -> None:
     machine.context.booted = False
     machine.found[Part.API_SERVER] = "/livez: refused"
     machine.live(60)
@@ -117,13 +117,13 @@ def test_unhealthy_component_is_restarted_without_a_warning_during_boot(machine:
     assert machine.restarted == [Part.API_SERVER]
 
 
-def test_api_server_is_not_called_before_a_kubeconfig_exists(machine: Machine) -> None:
+def test_api_server_is_not_called_before_a_kubeconfig_exists(machine: FakeMachine) -> None:
     (machine.context.paths.root / KUBECONFIG).unlink()
     machine.live(60)
     assert machine.api.calls == 0
 
 
-def test_replacement_is_requested_once_when_restarts_do_not_help(machine: Machine) -> None:
+def test_replacement_is_requested_once_when_restarts_do_not_help(machine: FakeMachine) -> None:
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.live(3600)
     assert machine.restarted == [Part.KUBELET] * 3
@@ -132,7 +132,7 @@ def test_replacement_is_requested_once_when_restarts_do_not_help(machine: Machin
     assert machine.context.cloud.list(Keys("u1").healed("").removesuffix(".json"))
 
 
-def test_replacement_is_cancelled_if_the_machine_recovers_first(machine: Machine) -> None:
+def test_replacement_is_cancelled_if_the_machine_recovers_first(machine: FakeMachine) -> None:
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.live(3600)
     machine.found[Part.KUBELET] = None
@@ -144,7 +144,7 @@ def test_replacement_is_cancelled_if_the_machine_recovers_first(machine: Machine
 @pytest.mark.parametrize(
     ("name", "words"), [("master-1", "Check its log with `kube-ha logs`"), ("master-2", "two failures within an hour")]
 )
-def test_replacement_is_withheld_after_a_recent_replacement(machine: Machine, name: str, words: str) -> None:
+def test_replacement_is_withheld_after_a_recent_replacement(machine: FakeMachine, name: str, words: str) -> None:
     machine.context.cloud.put(Keys("u1").healed(name), healing.replacement_record("the same"))
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.live(3000)
@@ -153,7 +153,7 @@ def test_replacement_is_withheld_after_a_recent_replacement(machine: Machine, na
     assert machine.api.problems() == {"ControlPlaneProblem"}
 
 
-def test_webhook_that_rejects_writes_does_not_cause_a_replacement(machine: Machine) -> None:
+def test_webhook_that_rejects_writes_does_not_cause_a_replacement(machine: FakeMachine) -> None:
     """An API server that cannot write its RBAC roles exits after 30 s. It would do so on a new machine too."""
     machine.write_rejection = 'failed calling webhook "left-over"'
     machine.found[Part.API_SERVER] = "/livez: refused"
@@ -164,7 +164,7 @@ def test_webhook_that_rejects_writes_does_not_cause_a_replacement(machine: Machi
 
 @pytest.mark.parametrize("set_by", [-7 * 86400.0, 7 * 86400.0])
 def test_time_since_the_last_replacement_does_not_depend_on_the_local_clock(
-    machine: Machine, monkeypatch: pytest.MonkeyPatch, set_by: float
+    machine: FakeMachine, monkeypatch: pytest.MonkeyPatch, set_by: float
 ) -> None:
     machine.context.cloud.put(Keys("u1").healed("master-1"), healing.replacement_record("the same"))
     wrong = time.time() + set_by
@@ -178,7 +178,7 @@ def test_time_since_the_last_replacement_does_not_depend_on_the_local_clock(
     assert machine.context.replacement_reason is not None
 
 
-def test_etcd_outage_does_not_restart_the_api_server(machine: Machine) -> None:
+def test_etcd_outage_does_not_restart_the_api_server(machine: FakeMachine) -> None:
     machine.etcd_serves = False
     machine.found[Part.API_SERVER] = "refused"
     machine.live(7200)
@@ -186,7 +186,7 @@ def test_etcd_outage_does_not_restart_the_api_server(machine: Machine) -> None:
     assert machine.context.replacement_reason is None
 
 
-def test_components_that_should_not_run_cause_no_warning(machine: Machine) -> None:
+def test_components_that_should_not_run_cause_no_warning(machine: FakeMachine) -> None:
     machine.found[Part.API_SERVER] = "refused"
     machine.live(60)
     machine.found = {}
@@ -194,7 +194,7 @@ def test_components_that_should_not_run_cause_no_warning(machine: Machine) -> No
     assert machine.context.warnings == {}
 
 
-def test_event_is_sent_once_when_the_api_server_returns(machine: Machine) -> None:
+def test_event_is_sent_once_when_the_api_server_returns(machine: FakeMachine) -> None:
     machine.api.down = True
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.live(120)
@@ -204,7 +204,7 @@ def test_event_is_sent_once_when_the_api_server_returns(machine: Machine) -> Non
     assert [item["reason"] for item in machine.api.events] == ["Restarted"]
 
 
-def test_api_server_is_not_called_between_heartbeats_if_nothing_changes(machine: Machine) -> None:
+def test_api_server_is_not_called_between_heartbeats_if_nothing_changes(machine: FakeMachine) -> None:
     machine.live(30)
     calls = machine.api.calls
     machine.live(HEARTBEAT.total_seconds() - 30)
@@ -251,7 +251,7 @@ def test_event_message_is_truncated_to_the_api_limit() -> None:
     assert len(node_event("n", "Restarted", "x" * 5000, NOW)["message"]) == 1024
 
 
-def test_nearly_full_disk_causes_a_warning(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_nearly_full_disk_causes_a_warning(machine: FakeMachine, monkeypatch: pytest.MonkeyPatch) -> None:
     usage = type("Usage", (), {"total": 100 * 1024**3, "free": 9 * 1024**3})
     monkeypatch.setattr(healing.shutil, "disk_usage", lambda _: usage)  # type: ignore[attr-defined]
     healing.check_disks(machine.context)

@@ -19,7 +19,7 @@ from kube_ha.node.agent.etcd.leader_check import (
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.health import LEADER_CHECK_MILLISECONDS
 from tests.support.agent.fixtures import ME, OTHER, document, idle_member
-from tests.support.agent.leader_check import LED, NO_LEADER, NONE, Asked, clock, states
+from tests.support.agent.leader_check import LED, NO_LEADER, NONE, FakeMemberCheck, clock, states
 from tests.support.rendering.fixtures import with_kubernetes
 
 __all__ = ["clock"]
@@ -28,7 +28,7 @@ LONGEST_ELECTION = 0.8
 """Seconds from the last heartbeat until the first vote request: at most two election timeouts of 0.4 s."""
 
 
-def after(*answers: tuple[float, LeaderStatus]) -> LeaderHistory:
+def history_of(*answers: tuple[float, LeaderStatus]) -> LeaderHistory:
     history = LeaderHistory()
     for at, answer in answers:
         history.record(answer, at)
@@ -36,16 +36,16 @@ def after(*answers: tuple[float, LeaderStatus]) -> LeaderHistory:
 
 
 def test_member_that_never_had_a_leader_is_not_leaderless() -> None:
-    assert not after((0, NO_LEADER), (9, NO_LEADER)).leaderless(9)
+    assert not history_of((0, NO_LEADER), (9, NO_LEADER)).leaderless(9)
 
 
 def test_hanging_member_is_not_leaderless() -> None:
     """The local etcd proxy switches to another member in this case."""
-    assert not after((0, LED), (0.5, NONE), (2, NONE)).leaderless(2)
+    assert not history_of((0, LED), (0.5, NONE), (2, NONE)).leaderless(2)
 
 
 def test_leaderless_state_expires_when_the_member_stops_responding() -> None:
-    history = after((0, LED), (2, NO_LEADER), (2.5, NONE))
+    history = history_of((0, LED), (2, NO_LEADER), (2.5, NONE))
     assert history.leaderless(2 + STALE_SECONDS * 0.9)
     assert not history.leaderless(2 + STALE_SECONDS)
 
@@ -61,7 +61,7 @@ def test_leaderless_requires_a_recent_no_leader_response_and_no_recent_leader(
     responses = [(at, answer) for at, answer in answers if answer is not NONE]
     led = [at for at, answer in responses if answer is LED]
     expected = bool(led) and responses[-1][1] is NO_LEADER and now - led[-1] >= LEADERLESS_SECONDS
-    assert after(*answers).leaderless(now) == (expected and now - responses[-1][0] < STALE_SECONDS)
+    assert history_of(*answers).leaderless(now) == (expected and now - responses[-1][0] < STALE_SECONDS)
 
 
 def test_isolated_leader_is_removed_within_one_and_a_half_seconds() -> None:
@@ -80,32 +80,32 @@ def test_leaderless_member_is_down_if_its_peers_have_a_leader_or_are_unreachable
     tmp_path: Path, clock: Callable[[float], None]
 ) -> None:
     for others in ([NONE, NONE], [LED, NONE], [LED, LED]):
-        member = Asked(LED, NONE, NO_LEADER, NO_LEADER, NO_LEADER, LED)
-        watch = Watch(idle_member(tmp_path), member, [Asked(answer) for answer in others])
+        member = FakeMemberCheck(LED, NONE, NO_LEADER, NO_LEADER, NO_LEADER, LED)
+        watch = Watch(idle_member(tmp_path), member, [FakeMemberCheck(answer) for answer in others])
         assert states(watch, clock, 0, 0.3, 0.7, 1, 1.2) == ["up", "up", "up", "down", "up"]
 
 
 def test_long_election_removes_no_node(tmp_path: Path, clock: Callable[[float], None]) -> None:
-    others = Asked(NONE), Asked(NO_LEADER)
-    watch = Watch(idle_member(tmp_path), Asked(LED, NO_LEADER), others)
+    others = FakeMemberCheck(NONE), FakeMemberCheck(NO_LEADER)
+    watch = Watch(idle_member(tmp_path), FakeMemberCheck(LED, NO_LEADER), others)
     assert states(watch, clock, 0, 0.5, 1, 2, 3) == ["up"] * 5
 
 
 def test_node_stays_up_if_a_leader_appears_while_peers_are_checked(
     tmp_path: Path, clock: Callable[[float], None]
 ) -> None:
-    watch = Watch(idle_member(tmp_path), Asked(LED, NO_LEADER, LED), [Asked(NONE)])
+    watch = Watch(idle_member(tmp_path), FakeMemberCheck(LED, NO_LEADER, LED), [FakeMemberCheck(NONE)])
     assert states(watch, clock, 0, 1) == ["up", "up"]
 
 
 def test_peers_are_not_checked_while_the_member_has_a_leader(tmp_path: Path, clock: Callable[[float], None]) -> None:
-    other = Asked(LED)
-    states(Watch(idle_member(tmp_path), Asked(LED), [other]), clock, 0, 1, 2)
+    other = FakeMemberCheck(LED)
+    states(Watch(idle_member(tmp_path), FakeMemberCheck(LED), [other]), clock, 0, 1, 2)
     assert other.asked == 0
 
 
 def test_down_state_expires_if_the_watch_hangs(tmp_path: Path, clock: Callable[[float], None]) -> None:
-    watch = Watch(idle_member(tmp_path), Asked(LED, NO_LEADER), [Asked(NONE)])
+    watch = Watch(idle_member(tmp_path), FakeMemberCheck(LED, NO_LEADER), [FakeMemberCheck(NONE)])
     assert states(watch, clock, 0, 1) == ["up", "down"]
     clock(1 + STALE_SECONDS)
     assert watch.state() == b"up\n"

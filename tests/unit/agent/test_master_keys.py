@@ -19,7 +19,7 @@ from kube_ha.node.boot.machine import Authorities
 from kube_ha.node.etcd.record import Encrypted, Keys, RestoreOrder
 from kube_ha.node.kubernetes.kubeadm import ENCRYPTION_FILE
 from kube_ha.settings.authorities import AuthoritySettings
-from tests.support.agent.authorities import authority_secret
+from tests.support.agent.cas import ca_secret
 from tests.support.agent.fixtures import idle_member
 from tests.support.program.ca_rotation import step
 
@@ -36,14 +36,14 @@ def master(folder: Path, settings: AuthoritySettings, **secret: str) -> Context:
     return context
 
 
-def names(context: Context, *, every: bool = False) -> list[str]:
+def key_names(context: Context, *, every: bool = False) -> list[str]:
     """Return the names of the API server's encryption keys. The first key encrypts."""
     (resources,) = encryption_configuration(context, every=every)["resources"]
     return [key["name"] for key in resources["providers"][0]["secretbox"]["keys"]]
 
 
 def test_the_key_of_the_released_version_keeps_its_name(tmp_path: Path) -> None:
-    assert names(master(tmp_path, step(0), key=ONE)) == ["key1"]
+    assert key_names(master(tmp_path, step(0), key=ONE)) == ["key1"]
 
 
 @pytest.mark.parametrize(
@@ -52,9 +52,9 @@ def test_the_key_of_the_released_version_keeps_its_name(tmp_path: Path) -> None:
 )
 def test_machine_uses_the_keys_of_the_step_it_was_created_in(tmp_path: Path, number: int, wanted: list[str]) -> None:
     context = master(tmp_path, step(number), key=TWO, key1=ONE, key2=TWO, key3=THREE)
-    encrypted(context, wanted[0], 0)
-    assert names(context) == wanted
-    assert sorted(names(context, every=True)) == ["key1", "key2", "key3"]
+    record_encryption(context, wanted[0], 0)
+    assert key_names(context) == wanted
+    assert sorted(key_names(context, every=True)) == ["key1", "key2", "key3"]
 
 
 def test_missing_key_error_names_the_key_and_leaks_no_other(tmp_path: Path) -> None:
@@ -63,7 +63,7 @@ def test_missing_key_error_names_the_key_and_leaks_no_other(tmp_path: Path) -> N
     assert ONE not in str(refused.value)
 
 
-def encrypted(context: Context, key: str, generation: int) -> None:
+def record_encryption(context: Context, key: str, generation: int) -> None:
     """Record the re-encryption as `kube-ha rotate-keys` does."""
     context.cloud.put(Keys("u1").encrypted, Encrypted(key=key, generation=generation).encode())
 
@@ -71,25 +71,25 @@ def encrypted(context: Context, key: str, generation: int) -> None:
 def test_old_key_is_kept_until_secrets_are_reencrypted(tmp_path: Path) -> None:
     """This also holds if a user wrote the last step into the settings by hand."""
     context = master(tmp_path, step(3), key=TWO, key1=ONE, key2=TWO)
-    assert names(context) == ["key2", "key1"]
-    encrypted(context, "key1", 0)
-    assert names(context) == ["key2", "key1"]
-    encrypted(context, "key2", 0)
-    assert names(context) == ["key2"]
+    assert key_names(context) == ["key2", "key1"]
+    record_encryption(context, "key1", 0)
+    assert key_names(context) == ["key2", "key1"]
+    record_encryption(context, "key2", 0)
+    assert key_names(context) == ["key2"]
 
 
 def test_retired_keys_are_used_after_a_restore_until_reencryption(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     context = master(tmp_path, step(3), key=TWO, key1=ONE, key2=TWO)
-    encrypted(context, "key2", 0)
+    record_encryption(context, "key2", 0)
     context.cloud.put(Keys("u1").restore, ORDER.encode())
-    assert names(context) == ["key2", "key1"]
-    encrypted(context, "key2", ORDER.generation)
-    assert names(context) == ["key2"]
+    assert key_names(context) == ["key2", "key1"]
+    record_encryption(context, "key2", ORDER.generation)
+    assert key_names(context) == ["key2"]
 
     monkeypatch.setattr(context.cloud, "get", Mock(side_effect=CloudError("no answer")))
-    assert names(context) == ["key2", "key1"], "a restore cannot be ruled out"
+    assert key_names(context) == ["key2", "key1"], "a restore cannot be ruled out"
 
 
 def test_an_api_server_has_the_keys_of_a_restored_snapshot_before_it_starts(tmp_path: Path) -> None:
@@ -98,26 +98,26 @@ def test_an_api_server_has_the_keys_of_a_restored_snapshot_before_it_starts(tmp_
     (tmp_path / DISABLED_MANIFESTS).mkdir(parents=True)
     start(context)
     assert json.loads((tmp_path / ENCRYPTION_FILE.lstrip("/")).read_text()) == encryption_configuration(context)
-    assert names(context) == ["key2", "key1"]
+    assert key_names(context) == ["key2", "key1"]
 
 
 def test_restore_drill_gets_the_keys_of_every_generation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     context = master(tmp_path, step(3), key=TWO, key1=ONE, key2=TWO)
-    encrypted(context, "key2", 0)
+    record_encryption(context, "key2", 0)
     monkeypatch.setattr(static_pods, "processes", lambda _: [1])
     context.cloud.secrets.update(  # type: ignore[attr-defined]
-        {name: authority_secret(name) for name in ("kubernetes-ca", "etcd-client-ca")}
+        {name: ca_secret(name) for name in ("kubernetes-ca", "etcd-client-ca")}
     )
     inputs = restore_drill.control_plane_inputs(context)
     assert json.loads(inputs.encryption.read_text()) == encryption_configuration(context, every=True)
     assert inputs.encryption.stat().st_mode & 0o077 == 0
-    assert names(context) == ["key2"]
+    assert key_names(context) == ["key2"]
 
 
 def test_service_account_keys_are_kept_until_the_machine_is_replaced(tmp_path: Path) -> None:
     context, pki = idle_member(tmp_path), tmp_path / PKI
     secrets = context.cloud.secrets  # type: ignore[attr-defined]
-    secrets.update({name: authority_secret(name) for name in ("kubernetes-ca", "front-proxy-ca")})
+    secrets.update({name: ca_secret(name) for name in ("kubernetes-ca", "front-proxy-ca")})
     for word, kept in (("old", "old"), ("new", "old")):
         secrets["service-account"] = json.dumps({"public": word, "key": f"{word} key"}).encode()
         write_cas(context)

@@ -16,7 +16,7 @@ from kube_ha.node.agent.step import Context
 from kube_ha.node.boot import size
 from kube_ha.node.etcd.lock import ClusterLock
 from kube_ha.node.etcd.record import Keys, Record, State
-from tests.support.agent.recorded import MEMBERS, Recorded, cloud_of, first_master
+from tests.support.agent.recorded import MEMBERS, RecordingStep, cloud_of, first_master
 from tests.support.rendering.fixtures import with_kubernetes
 
 
@@ -58,7 +58,7 @@ def replaced(context: Context, *, whole: bool = True) -> list[str]:
 
 def test_changed_template_replaces_the_machine_after_its_steps_shut_down(context: Context, others: set[str]) -> None:
     calls: list[str] = []
-    loop = Loop(context, (Recorded("a", calls), Recorded("b", calls)), Reporter(context))
+    loop = Loop(context, (RecordingStep("a", calls), RecordingStep("b", calls)), Reporter(context))
     loop.once()
     change_template(context)
     with pytest.raises(SystemExit, match="did not terminate this machine"):
@@ -167,14 +167,14 @@ def test_removed_control_plane_nodes_do_not_block_a_replacement(context: Context
     }
 
 
-def lists(context: Context, *names: str) -> None:
+def set_etcd_members(context: Context, *names: str) -> None:
     """Write the cluster record with these etcd members."""
     members = {name: f"https://{name}:2380" for name in names}
     record = Record(generation=1, token="t", members=members, state=State.FORMED)  # noqa: S106
     context.cloud.put(Keys("u1").record, record.encode())
 
 
-def has(context: Context, *names: str) -> None:
+def set_stack_members(context: Context, *names: str) -> None:
     """Write the cluster size as the program does, with these members."""
     context.cloud.put(size.KEY, size.Size(masters=len(names), members=dict.fromkeys(names, "10.0.9.21")).encode())
 
@@ -186,11 +186,11 @@ def test_removed_members_do_not_block_a_replacement_once_they_left_etcd(context:
     key = Keys("u1").presence("master-3")
     presence = {"machine": "master-3", "role": "master", "member": True, "address": "10.0.3.21"}
     context.cloud.put(key, json.dumps(presence).encode())
-    lists(context, "master-1", "master-2", "master-3")
+    set_etcd_members(context, "master-1", "master-2", "master-3")
     Rolling(context, lambda: None).tick(healthy=True)
-    has(context, "master-1", "master-2")
+    set_stack_members(context, "master-1", "master-2")
     assert not replaced(context), "first etcd, then machines"
-    lists(context, "master-1", "master-2")
+    set_etcd_members(context, "master-1", "master-2")
     assert replaced(context)
     assert key not in cloud_of(context).objects
 
@@ -199,8 +199,8 @@ def test_removed_machine_is_neither_replaced_nor_registered(context: Context, ot
     key = Keys("u1").presence("master-1")
     context.cloud.delete(key)
     change_template(context)
-    lists(context, "master-2", "master-3")
-    has(context, "master-2", "master-3")
+    set_etcd_members(context, "master-2", "master-3")
+    set_stack_members(context, "master-2", "master-3")
     assert not replaced(context)
     assert key not in cloud_of(context).objects
 
@@ -208,14 +208,14 @@ def test_removed_machine_is_neither_replaced_nor_registered(context: Context, ot
 def test_removed_machine_postpones_termination_until_it_has_left_etcd(context: Context, others: set[str]) -> None:
     left: list[str] = []
     cloud_of(context).is_ending = True
-    lists(context, "master-1", "master-2", "master-3")
-    has(context, "master-2", "master-3")
+    set_etcd_members(context, "master-1", "master-2", "master-3")
+    set_stack_members(context, "master-2", "master-3")
     Rolling(context, lambda: left.append("master-1")).tick(healthy=True)
     assert (left, cloud_of(context).stayed) == ([], 1)
     context.cloud.delete(Keys("u1").record)
     Rolling(context, lambda: left.append("master-1")).tick(healthy=True)
     assert (left, cloud_of(context).stayed) == ([], 1), "the members will rewrite the record"
-    lists(context, "master-2", "master-3")
+    set_etcd_members(context, "master-2", "master-3")
     with pytest.raises(SystemExit):
         Rolling(context, lambda: left.append("master-1")).tick(healthy=True)
     assert left == ["master-1"]

@@ -21,7 +21,7 @@ from tests.support.agent.fixtures import ME, OTHER, THIRD, document, idle_member
 IDS = {ME.name: 0xA, OTHER.name: 0xB, THIRD.name: 0xC}
 NEAR, FAR, HOPELESS = 0.002, 0.08, 0.25
 """The last value is too slow for a leadership transfer, which must finish within 0.4 s."""
-SOME = 10
+SEGMENTS = 10
 
 
 class World:
@@ -75,7 +75,7 @@ class World:
 
     def _streams(self) -> Mapping[bytes, Stream]:
         # A leader writes to all members. A follower writes only to the leader.
-        self._sent += SOME
+        self._sent += SEGMENTS
         self.looks += 1
         written = self.away if self.writes_to_all == ME.name else {self.leader: self.away[self.leader]}
         return {name.encode(): Stream(name, self._sent, seconds) for name, seconds in written.items()}
@@ -235,7 +235,7 @@ def test_link_is_slow_if_all_round_trips_are_long_for_a_second(
     link.look(0, {})
     slow_in_a_row = 0
     for number, (first, second, writes) in enumerate(looks, start=1):
-        sent += SOME if writes else 0
+        sent += SEGMENTS if writes else 0
         slow_in_a_row = slow_in_a_row + 1 if writes and min(first, second) > near_seconds(heartbeat) else 0
         slow = link.look(number / 2, {b"1": Stream("a", sent, first), b"2": Stream("b", sent, second)})
         assert slow == (slow_in_a_row > CONFIRM_SECONDS * 2)

@@ -35,12 +35,12 @@ def seconds_waited(folder: Path, member: Peer, answers: Callable[[str], bool]) -
     return etcd_cluster.time.monotonic() - start
 
 
-def nobody(url: str) -> bool:
+def never_responds(url: str) -> bool:
     return False
 
 
 def test_member_waits_one_turn_for_each_earlier_member(tmp_path: Path) -> None:
-    waited = [seconds_waited(tmp_path, member, nobody) for member in MEMBERS]
+    waited = [seconds_waited(tmp_path, member, never_responds) for member in MEMBERS]
     assert waited[0] < TURN_SECONDS
     assert waited[1] >= TURN_SECONDS
     assert waited[2] >= 2 * TURN_SECONDS

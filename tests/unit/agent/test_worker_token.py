@@ -62,13 +62,13 @@ def expire(api: ApiServer, token: str) -> None:
     api.apply([bootstrap_token.manifest(token, NOW - HOUR)])
 
 
-def take_its_name(api: ApiServer, token: str) -> None:
+def replace_with_same_id(api: ApiServer, token: str) -> None:
     """Store another token with the same ID, as a restore might."""
     public, _, _ = token.partition(".")
     api.apply([bootstrap_token.manifest(f"{public}.ffffffffffffffff", NOW + bootstrap_token.LIFETIME)])
 
 
-@pytest.mark.parametrize("happened", [forget, expire, take_its_name])
+@pytest.mark.parametrize("happened", [forget, expire, replace_with_same_id])
 def test_invalid_token_is_replaced_in_the_store(
     happened: Callable[[ApiServer, str], None],
 ) -> None:

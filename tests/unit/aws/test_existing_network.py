@@ -5,21 +5,21 @@ from typing import Any
 import pulumi
 import pytest
 
-from tests.support.aws.existing_network import SUBNETS, ZONES, Existing
+from tests.support.aws.existing_network import SUBNETS, ZONES, AwsWithExistingVpc
 from tests.support.aws.stacks import Aws, machine_documents, register
 from tests.support.program.recorder import Registration, inputs_of
 from tests.support.program.stacks import settings_of
 
 
-def made(aws: Aws | None = None, **network: Any) -> list[Registration]:
+def register_in_existing_vpc(aws: Aws | None = None, **network: Any) -> list[Registration]:
     """Register prod-aws in the existing VPC."""
     settings = settings_of("prod-aws", network={"existing": {"vpc": "vpc-1", "privateSubnets": SUBNETS}, **network})
-    return register("prod-aws", settings, aws=aws or Existing())
+    return register("prod-aws", settings, aws=aws or AwsWithExistingVpc())
 
 
 @pytest.fixture(scope="module")
 def found() -> list[Registration]:
-    return made()
+    return register_in_existing_vpc()
 
 
 def test_no_network_resources_are_created(found: list[Registration]) -> None:
@@ -68,12 +68,12 @@ def test_vpc_range_can_reach_the_load_balancer(found: list[Registration]) -> Non
 )
 def test_unsuitable_subnet_is_refused(changed: dict[str, str], says: str) -> None:
     with pytest.raises(pulumi.RunError, match=says):
-        made(Existing(**changed))
+        register_in_existing_vpc(AwsWithExistingVpc(**changed))
 
 
 def test_pod_range_that_overlaps_the_vpc_is_refused() -> None:
     with pytest.raises(pulumi.RunError, match=r"network.podCidr: 172.20.0.0/16 overlaps 172.20.0.0/20 of vpc-1"):
-        made(podCidr="172.20.0.0/16")
+        register_in_existing_vpc(podCidr="172.20.0.0/16")
 
 
 def test_load_balancer_is_created_after_member_addresses_are_reserved(found: list[Registration]) -> None:

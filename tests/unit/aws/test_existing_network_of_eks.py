@@ -5,21 +5,21 @@ from typing import Any
 import pulumi
 import pytest
 
-from tests.support.aws.existing_network import SUBNETS, Existing
+from tests.support.aws.existing_network import SUBNETS, AwsWithExistingVpc
 from tests.support.aws.stacks import register
 from tests.support.program.recorder import Registration
 from tests.support.program.stacks import settings_of
 
 
-def made(*, free: int = 200, **network: Any) -> list[Registration]:
+def register_in_existing_vpc(*, free: int = 200, **network: Any) -> list[Registration]:
     """Register prod-eks in subnets that have `free` available addresses."""
     existing = {"vpc": "vpc-1", "privateSubnets": SUBNETS}
     settings = settings_of("prod-eks", network={"existing": existing, **network})
-    return register("prod-eks", settings, aws=Existing(availableIpAddressCount=free))
+    return register("prod-eks", settings, aws=AwsWithExistingVpc(availableIpAddressCount=free))
 
 
 def test_control_plane_and_nodes_use_the_existing_subnets() -> None:
-    found = made()
+    found = register_in_existing_vpc()
     ec2_types = {resource.type.rpartition(":")[2] for resource in found if resource.type.startswith("aws:ec2/")}
     assert ec2_types <= {"SecurityGroup", "LaunchTemplate"}
     (cluster,) = [resource.inputs for resource in found if resource.type == "aws:eks/cluster:Cluster"]
@@ -30,13 +30,13 @@ def test_control_plane_and_nodes_use_the_existing_subnets() -> None:
 
 def test_full_subnets_and_overlapping_ranges_are_refused() -> None:
     with pytest.raises(pulumi.RunError, match=r"eu-west-1a: subnet-a has 15 free addresses\. EKS needs 16"):
-        made(free=15)
+        register_in_existing_vpc(free=15)
     with pytest.raises(pulumi.RunError, match=r"network.serviceCidr: 172.20.0.0/16 overlaps 172.20.0.0/20 of vpc-1"):
-        made(serviceCidr="172.20.0.0/16")
+        register_in_existing_vpc(serviceCidr="172.20.0.0/16")
 
 
 def test_vpc_range_listed_as_a_client_range_creates_one_rule() -> None:
     existing = {"vpc": "vpc-1", "privateSubnets": SUBNETS}
     settings = settings_of("prod-eks", network={"existing": existing}, loadBalancer={"cidrs": ["172.20.0.0/20"]})
-    found = register("prod-eks", settings, aws=Existing(availableIpAddressCount=200))
+    found = register("prod-eks", settings, aws=AwsWithExistingVpc(availableIpAddressCount=200))
     assert [resource.inputs["cidrIpv4"] for resource in found if "-clients-" in resource.name] == ["172.20.0.0/20"]

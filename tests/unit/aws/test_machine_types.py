@@ -5,7 +5,7 @@ from typing import Any
 import pulumi
 import pytest
 
-from tests.support.aws.stacks import Aws, everywhere, register
+from tests.support.aws.stacks import Aws, offered_everywhere, register
 from tests.support.program.recorder import Registration
 from tests.support.program.stacks import settings_of
 
@@ -16,7 +16,7 @@ def aws_without(*lacking: tuple[str, str], **described: Any) -> Aws:
     """Return AWS mocks that do not offer the given (instance type, zone) pairs."""
 
     def offerings(asked: dict[str, Any]) -> dict[str, Any]:
-        offered = everywhere(asked)
+        offered = offered_everywhere(asked)
         pairs = [
             item for item in zip(offered["instanceTypes"], offered["locations"], strict=True) if item not in lacking
         ]

@@ -25,7 +25,7 @@ BETWEEN_NODES = {
 }
 
 
-def passes(stack: str, source: str, target: str, protocol: str, port: int) -> bool:
+def is_allowed(stack: str, source: str, target: str, protocol: str, port: int) -> bool:
     """Return whether the egress rules of `source` and the ingress rules of `target` both allow a packet."""
     ranges = {"0.0.0.0/0", str(settings_of(stack).network.cidr)}
 
@@ -45,13 +45,13 @@ def passes(stack: str, source: str, target: str, protocol: str, port: int) -> bo
 @pytest.mark.parametrize("source", ["masters", "workers"])
 @pytest.mark.parametrize("target", ["masters", "workers"])
 def test_ports_for_pods_and_network_plugins_are_open_between_nodes(stack: str, source: str, target: str) -> None:
-    assert [name for name, traffic in BETWEEN_NODES.items() if not passes(stack, source, target, *traffic)] == []
+    assert [name for name, traffic in BETWEEN_NODES.items() if not is_allowed(stack, source, target, *traffic)] == []
 
 
 @pytest.mark.parametrize(("stack", "members"), [("small-aws", "masters"), ("prod-aws", "members")])
 def test_workers_reach_only_the_metrics_ports_of_etcd_members(stack: str, members: str) -> None:
     ports = (22, 2379, 2380, 2381, 9900)
-    assert [port for port in ports if passes(stack, "workers", members, "tcp", port)] == [2381, 9900]
+    assert [port for port in ports if is_allowed(stack, "workers", members, "tcp", port)] == [2381, 9900]
 
 
 @pytest.mark.parametrize("role", ["masters", "members"])

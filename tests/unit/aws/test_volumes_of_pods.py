@@ -20,7 +20,7 @@ def statements(stack: str = STACK, role: str = "master") -> list[dict[str, Any]]
     return found
 
 
-def may(action: str, kind: str, keys: dict[str, str]) -> bool:
+def is_allowed(action: str, kind: str, keys: dict[str, str]) -> bool:
     """Return whether the role allows an action on a resource type, given these condition keys."""
 
     def holds(statement: dict[str, Any]) -> bool:
@@ -37,24 +37,24 @@ def may(action: str, kind: str, keys: dict[str, str]) -> bool:
 
 
 def test_volumes_can_be_created_only_with_the_cluster_volume_tag() -> None:
-    assert may("ec2:CreateVolume", "volume", {f"aws:RequestTag/{VOLUME_TAG}": STACK})
-    assert not may("ec2:CreateVolume", "volume", {f"aws:RequestTag/{VOLUME_TAG}": "another"})
-    assert not may("ec2:CreateVolume", "volume", {})
-    assert may("ec2:CreateTags", "volume", {"ec2:CreateAction": "CreateVolume"})
-    assert not may("ec2:CreateTags", "volume", OWN), "tagging an existing volume would grant access to it"
+    assert is_allowed("ec2:CreateVolume", "volume", {f"aws:RequestTag/{VOLUME_TAG}": STACK})
+    assert not is_allowed("ec2:CreateVolume", "volume", {f"aws:RequestTag/{VOLUME_TAG}": "another"})
+    assert not is_allowed("ec2:CreateVolume", "volume", {})
+    assert is_allowed("ec2:CreateTags", "volume", {"ec2:CreateAction": "CreateVolume"})
+    assert not is_allowed("ec2:CreateTags", "volume", OWN), "tagging an existing volume would grant access to it"
 
 
 @pytest.mark.parametrize("action", CHANGES)
 def test_etcd_volumes_and_volumes_of_other_clusters_cannot_be_changed(action: str) -> None:
-    assert may(action, "volume", OWN)
-    assert not may(action, "volume", {"aws:ResourceTag/kube-ha:cluster": STACK}), "an etcd member's volume"
-    assert not may(action, "volume", {f"aws:ResourceTag/{VOLUME_TAG}": "another"})
+    assert is_allowed(action, "volume", OWN)
+    assert not is_allowed(action, "volume", {"aws:ResourceTag/kube-ha:cluster": STACK}), "an etcd member's volume"
+    assert not is_allowed(action, "volume", {f"aws:ResourceTag/{VOLUME_TAG}": "another"})
 
 
 @pytest.mark.parametrize("action", ["ec2:AttachVolume", "ec2:DetachVolume"])
 def test_volumes_can_be_attached_only_to_instances_of_the_cluster(action: str) -> None:
-    assert may(action, "instance", {"aws:ResourceTag/kube-ha:cluster": STACK})
-    assert not may(action, "instance", {"aws:ResourceTag/kube-ha:cluster": "another"})
+    assert is_allowed(action, "instance", {"aws:ResourceTag/kube-ha:cluster": STACK})
+    assert not is_allowed(action, "instance", {"aws:ResourceTag/kube-ha:cluster": "another"})
 
 
 def test_dedicated_etcd_members_cannot_create_or_change_volumes() -> None:

@@ -36,7 +36,7 @@ def network(nodes: dict[str, Any] | None = None, api: dict[str, Any] | None = No
     return {"id": HUB, "name": "hub", "location": "westeurope", "properties": properties}
 
 
-class Existing(Azure):
+class AzureWithExistingNetwork(Azure):
     """Azure mocks with an existing virtual network."""
 
     def __init__(self, found: dict[str, Any], hop: str = "") -> None:
@@ -51,14 +51,14 @@ class Existing(Azure):
         return super().call(args) if answer is None else flatten(answer)
 
 
-def made(cloud: Azure, stack: str = "prod-aks", **said: Any) -> list[Registration]:
+def register_in_existing_network(cloud: Azure, stack: str = "prod-aks", **said: Any) -> list[Registration]:
     existing = {"vpc": HUB, "privateSubnets": SUBNETS}
     return register(stack, settings_of(stack, network={"existing": existing, **said}), cloud=cloud)
 
 
 def test_cluster_uses_the_existing_subnets_and_creates_no_network() -> None:
-    cloud = Existing(network())
-    found = made(cloud)
+    cloud = AzureWithExistingNetwork(network())
+    found = register_in_existing_network(cloud)
     assert not [resource for resource in found if resource.type.startswith("azure-native:network:")]
     cluster = only(found, "ManagedCluster").inputs
     assert cluster["apiServerAccessProfile"]["subnetId"] == f"{HUB}/subnets/aks-api"
@@ -68,7 +68,7 @@ def test_cluster_uses_the_existing_subnets_and_creates_no_network() -> None:
 
 
 def test_cluster_identity_can_join_both_subnets() -> None:
-    roles = inputs_of(made(Existing(network())), "RoleAssignment").values()
+    roles = inputs_of(register_in_existing_network(AzureWithExistingNetwork(network())), "RoleAssignment").values()
     scopes = {
         resource["scope"]
         for resource in roles
@@ -78,7 +78,7 @@ def test_cluster_identity_can_join_both_subnets() -> None:
 
 
 def test_network_in_another_subscription_gets_its_own_provider() -> None:
-    found = made(Existing(network()))
+    found = register_in_existing_network(AzureWithExistingNetwork(network()))
     (other,) = [
         resource
         for resource in found
@@ -97,7 +97,7 @@ def test_network_in_another_subscription_gets_its_own_provider() -> None:
     ],
 )
 def test_outbound_type_follows_the_subnet_configuration(nodes: dict[str, Any], hop: str, outbound: str) -> None:
-    found = made(Existing(network(nodes), hop))
+    found = register_in_existing_network(AzureWithExistingNetwork(network(nodes), hop))
     assert only(found, "ManagedCluster").inputs["networkProfile"]["outboundType"] == outbound
 
 
@@ -135,17 +135,17 @@ def test_outbound_type_follows_the_subnet_configuration(nodes: dict[str, Any], h
     ],
 )
 def test_unsuitable_network_is_refused_before_any_resource_is_created(found: dict[str, Any], says: str) -> None:
-    cloud = Existing(found)
+    cloud = AzureWithExistingNetwork(found)
     with pytest.raises(pulumi.RunError, match=says):
-        made(cloud)
+        register_in_existing_network(cloud)
     assert not cloud.asked
 
 
 def test_default_route_that_drops_traffic_is_refused() -> None:
     with pytest.raises(pulumi.RunError, match=r"nodes: the subnet's route table drops traffic to 0.0.0.0/0"):
-        made(Existing(network({"routeTable": {"id": TABLE}}), "None"))
+        register_in_existing_network(AzureWithExistingNetwork(network({"routeTable": {"id": TABLE}}), "None"))
 
 
 def test_service_range_that_overlaps_a_peered_network_is_refused() -> None:
     with pytest.raises(pulumi.RunError, match=r"serviceCidr: 192.168.0.0/20 overlaps .* of its peering office"):
-        made(Existing(network()), serviceCidr="192.168.0.0/20")
+        register_in_existing_network(AzureWithExistingNetwork(network()), serviceCidr="192.168.0.0/20")

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from tests.support.azure.stacks import ask, inputs
+from tests.support.azure.stacks import inputs, record_resources
 from tests.support.program.stacks import workers
 
 WORKERS = workers("2", "Standard_D8ds_v5")
@@ -10,7 +10,7 @@ GENERAL, BATCH = "small-aks-workers-general", "small-aks-workers-applications"
 
 
 def pools() -> dict[str, dict[str, Any]]:
-    return inputs(ask("small-aks", **WORKERS, tags={"team": "shop"}), "containerservice:AgentPool")
+    return inputs(record_resources("small-aks", **WORKERS, tags={"team": "shop"}), "containerservice:AgentPool")
 
 
 def test_each_worker_group_is_an_additional_agent_pool() -> None:

@@ -9,7 +9,7 @@ import yaml
 from kube_ha.cli import add_ons
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
-from tests.support.cli.engines import Up, resource
+from tests.support.cli.engines import DeployedEngine, resource
 
 KEY = {**resource("aws:kms/key:Key", "dev-eks"), "outputs": {"arn": "arn:aws:kms:eu-west-1:1:key/2"}}
 CLUSTER = resource("aws:eks/cluster:Cluster", "dev-eks")
@@ -17,10 +17,12 @@ PLANE = {
     **resource("kube-ha:aws:ControlPlane", "dev-eks"),
     "inputs": {"controlPlane": "managed", "cloud": "aws", "zones": ["eu-west-1a"]},
 }
-THEIRS = {"metadata": {"name": "fast", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}
+EXISTING_DEFAULT = {
+    "metadata": {"name": "fast", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}
+}
 
 
-class Api(Kubectl):
+class FakeKubectl(Kubectl):
     """Fake kubectl for a cluster with the given StorageClasses."""
 
     def __init__(self, *classes: dict[str, Any], refuses: bool = False) -> None:
@@ -36,45 +38,47 @@ class Api(Kubectl):
         return json.dumps({"items": self.classes})
 
 
-def complete(api: Api, *resources: dict[str, Any]) -> int:
-    return add_ons.create_default_storage_class(Up(*resources), api)
+def create_storage_class(api: FakeKubectl, *resources: dict[str, Any]) -> int:
+    return add_ons.create_default_storage_class(DeployedEngine(*resources), api)
 
 
 def test_default_storage_class_encrypts_with_the_stack_key() -> None:
-    api = Api()
-    assert complete(api, CLUSTER, KEY) == complete(api, CLUSTER, KEY) == 0
+    api = FakeKubectl()
+    assert create_storage_class(api, CLUSTER, KEY) == create_storage_class(api, CLUSTER, KEY) == 0
     (storage_class,) = api.classes
-    assert storage_class["metadata"]["annotations"] == THEIRS["metadata"]["annotations"]
+    assert storage_class["metadata"]["annotations"] == EXISTING_DEFAULT["metadata"]["annotations"]
     assert storage_class["parameters"] == {"type": "gp3", "encrypted": "true", "kmsKeyId": KEY["outputs"]["arn"]}
 
 
-@pytest.mark.parametrize(("existing", "resources"), [([THEIRS], [CLUSTER, KEY]), ([], [KEY])], ids=["theirs", "no EKS"])
+@pytest.mark.parametrize(
+    ("existing", "resources"), [([EXISTING_DEFAULT], [CLUSTER, KEY]), ([], [KEY])], ids=["theirs", "no EKS"]
+)
 def test_nothing_is_created_with_an_existing_default_or_without_eks(existing: list[Any], resources: list[Any]) -> None:
-    api = Api(*existing)
-    assert complete(api, *resources) == 0
+    api = FakeKubectl(*existing)
+    assert create_storage_class(api, *resources) == 0
     assert api.classes == existing
 
 
 def test_gke_storage_class_uses_the_key_of_the_boot_disks() -> None:
-    gke_default = {**THEIRS, "metadata": {**THEIRS["metadata"], "name": "standard-rwo"}}
+    gke_default = {**EXISTING_DEFAULT, "metadata": {**EXISTING_DEFAULT["metadata"], "name": "standard-rwo"}}
     node = {"resourceLabels": {"kube-ha-cluster": "small-gke"}}
     pool = {**resource("gcp:container/nodePool:NodePool", "small-gke-nodes"), "outputs": {"nodeConfig": node}}
-    api = Api(gke_default)
-    assert complete(api, pool) == 0
+    api = FakeKubectl(gke_default)
+    assert create_storage_class(api, pool) == 0
     assert api.classes == [gke_default], "without a custom boot disk key, GKE's default class is kept"
     node["bootDiskKmsKey"] = "projects/p/locations/l/keyRings/r/cryptoKeys/k"
-    assert complete(api, pool, pool) == complete(api, pool, pool) == 0
+    assert create_storage_class(api, pool, pool) == create_storage_class(api, pool, pool) == 0
     _, storage_class = api.classes
     assert storage_class["parameters"]["disk-encryption-kms-key"] == node["bootDiskKmsKey"]
     assert storage_class["parameters"]["labels"] == "kube-ha-cluster=small-gke"
 
 
 def test_api_error_is_reported_with_the_fix(capsys: pytest.CaptureFixture[str]) -> None:
-    assert complete(Api(refuses=True), CLUSTER, KEY) == 1
+    assert create_storage_class(FakeKubectl(refuses=True), CLUSTER, KEY) == 1
     assert "kubectl: Unauthorized. Run `kube-ha up --stack prod-aws` again" in " ".join(capsys.readouterr().err.split())
 
 
 def test_storage_class_is_printed_for_plain_pulumi_up(capsys: pytest.CaptureFixture[str]) -> None:
-    assert add_ons.print_manifests(Up(PLANE, CLUSTER, KEY)) == 0
+    assert add_ons.print_manifests(DeployedEngine(PLANE, CLUSTER, KEY)) == 0
     (storage_class,) = yaml.safe_load_all(capsys.readouterr().out)
     assert storage_class["kind"] == "StorageClass"

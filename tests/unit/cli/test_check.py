@@ -15,19 +15,19 @@ def engine(stack: str) -> Any:
     return SimpleNamespace(stack=stack, repository=ROOT)
 
 
-def find(monkeypatch: pytest.MonkeyPatch, *findings: Finding) -> None:
+def set_findings(monkeypatch: pytest.MonkeyPatch, *findings: Finding) -> None:
     monkeypatch.setattr("kube_ha.cli.aws.check.findings", lambda *_: iter(findings))
 
 
 def test_problem_fails_the_check_and_stops_up(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    find(monkeypatch, fact("account 1"), problem("5 of 11"))
+    set_findings(monkeypatch, fact("account 1"), problem("5 of 11"))
     assert check.check(engine("prod-aws")) == 1
     assert "stack prod-aws:\n  account 1\n  problem: 5 of 11\n" in capsys.readouterr().err
     with pytest.raises(RefusedError, match="stack prod-aws was not changed"):
         check.require_usable_account(engine("prod-aws"))
-    find(monkeypatch, fact("account 1"))
+    set_findings(monkeypatch, fact("account 1"))
     assert check.check(engine("prod-aws")) == 0
     check.require_usable_account(engine("prod-aws"))
 

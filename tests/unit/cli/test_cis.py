@@ -15,12 +15,12 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.etcd.record import Keys
 from tests.support.agent.memory_cloud import MemoryCloud
-from tests.support.planes import built
+from tests.support.control_planes import built
 
 MASTER = json.loads((Path(__file__).parent / "master.json").read_text())
 """Report of a control plane node of a local stack, reduced to the fields that the checks read."""
-WORDS = "AlwaysAllow,AlwaysAdmit,ServiceAccount,NamespaceLifecycle,RotateKubeletServerCertificate=false"
-UNLIKELY = (None, "true", "false", True, False, "0s", "0", "none", "0.0.0.0:10249", WORDS)
+INSECURE_VALUES = "AlwaysAllow,AlwaysAdmit,ServiceAccount,NamespaceLifecycle,RotateKubeletServerCertificate=false"
+CANDIDATE_VALUES = (None, "true", "false", True, False, "0s", "0", "none", "0.0.0.0:10249", INSECURE_VALUES)
 
 
 @pytest.fixture
@@ -29,7 +29,7 @@ def memory() -> ClusterStorage:
     return ClusterStorage("u1", MemoryCloud(instance, {}, {}))  # type: ignore[arg-type]
 
 
-def write(memory: ClusterStorage, **machines: Mapping[str, Any]) -> None:
+def write_reports(memory: ClusterStorage, **machines: Mapping[str, Any]) -> None:
     for name, facts in machines.items():
         memory.store.put(Keys(memory.uid).settings(name), json.dumps(facts).encode())
 
@@ -55,7 +55,7 @@ def test_check_numbers_cover_the_benchmark_without_gaps() -> None:
 
 
 def test_default_control_plane_node_fails_no_check(memory: ClusterStorage, capsys: pytest.CaptureFixture[str]) -> None:
-    write(memory, one=MASTER, two=MASTER)
+    write_reports(memory, one=MASTER, two=MASTER)
     assert cis.print_results(memory) == 0
     assert "one, two: 89 passed, 8 exceptions, 0 failed" in capsys.readouterr().out
 
@@ -63,7 +63,7 @@ def test_default_control_plane_node_fails_no_check(memory: ClusterStorage, capsy
 def test_failure_names_the_machine(memory: ClusterStorage, capsys: pytest.CaptureFixture[str]) -> None:
     key = "/etc/kubernetes/pki/ca.key"
     files = {**MASTER["files"], key: {"owner": "root:root", "mode": "644"}}
-    write(memory, one=MASTER, two={**MASTER, "files": files})
+    write_reports(memory, one=MASTER, two={**MASTER, "files": files})
     assert cis.print_results(memory) == 1
     assert f"FAIL: two: {key} is 644" in capsys.readouterr().out
 
@@ -84,10 +84,10 @@ def clock(monkeypatch):
 
 def test_command_waits_until_every_machine_has_reported(memory, clock, capsys):
     clock.events = [
-        lambda: write(memory, one=MASTER),
-        lambda: write(memory, two={**MASTER, "kubelet": {}}),
-        lambda: write(memory, two={**MASTER, "kube-proxy": {}, "flags": {**MASTER["flags"], "kube-proxy": {}}}),
-        lambda: write(memory, two=MASTER),
+        lambda: write_reports(memory, one=MASTER),
+        lambda: write_reports(memory, two={**MASTER, "kubelet": {}}),
+        lambda: write_reports(memory, two={**MASTER, "kube-proxy": {}, "flags": {**MASTER["flags"], "kube-proxy": {}}}),
+        lambda: write_reports(memory, two=MASTER),
     ]
     assert cis.print_results(memory, {"one", "two"}) == 0
     assert clock.events == []
@@ -101,7 +101,7 @@ def test_expected_machines_come_from_the_state():
 
 
 def test_timeout_names_the_machines_that_did_not_report(memory: ClusterStorage) -> None:
-    write(memory, one=MASTER, two={**MASTER, "kubelet": {}}, member={**MASTER, "role": "etcd", "kubelet": {}})
+    write_reports(memory, one=MASTER, two={**MASTER, "kubelet": {}}, member={**MASTER, "role": "etcd", "kubelet": {}})
     with pytest.raises(RefusedError, match=r"^received no settings from three, two after 180 s"):
         cis.print_results(memory, {"one", "two", "three"})
 
@@ -110,7 +110,7 @@ def test_timeout_names_the_machines_that_did_not_report(memory: ClusterStorage) 
 def test_kube_proxy_is_checked_only_where_it_runs(
     memory: ClusterStorage, capsys: pytest.CaptureFixture[str], flags: dict[str, str] | None, expected: str
 ) -> None:
-    write(memory, one={**MASTER, "kube-proxy": {}, "flags": {**MASTER["flags"], "kube-proxy": flags}})
+    write_reports(memory, one={**MASTER, "kube-proxy": {}, "flags": {**MASTER["flags"], "kube-proxy": flags}})
     assert cis.print_results(memory) == int(flags is not None)
     assert expected in capsys.readouterr().out
 
@@ -118,9 +118,9 @@ def test_kube_proxy_is_checked_only_where_it_runs(
 def test_stale_reports_are_ignored(memory: ClusterStorage) -> None:
     with pytest.raises(RefusedError, match="no settings from any machine"):
         cis.print_results(memory)
-    write(memory, gone={})
+    write_reports(memory, gone={})
     memory.store.clock = cis.STALE_SECONDS + 1  # type: ignore[attr-defined]
-    write(memory, here=MASTER)
+    write_reports(memory, here=MASTER)
     assert set(cis.read_reports(memory)) == {"here"}
 
 
@@ -130,7 +130,7 @@ def test_every_automated_check_can_fail(check: Check) -> None:
     if rule is None:
         assert check.reason
     elif isinstance(rule, SettingRule):
-        assert not all(rule.requirement.holds(value) for value in UNLIKELY if fits(rule, value))
+        assert not all(rule.requirement.holds(value) for value in CANDIDATE_VALUES if fits(rule, value))
     elif isinstance(rule, FileRule):
         path = rule.pattern.replace("*", "a")
         assert rule.violation({"files": {path: {"owner": "somebody:root", "mode": "777"}}})

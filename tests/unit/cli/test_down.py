@@ -13,11 +13,11 @@ from kube_ha.cli.aws import leftovers as aws_leftovers
 from kube_ha.cli.aws import session as aws_session
 from kube_ha.cli.engine import EngineError
 from kube_ha.cli.refused import RefusedError
-from tests.support.cli.engines import LOCAL, Up, resource
+from tests.support.cli.engines import LOCAL_RESOURCES, DeployedEngine, resource
 
 
 def test_resources_with_data_or_protection_are_listed() -> None:
-    assert stack_state.describe_data(LOCAL) == [
+    assert stack_state.describe_data(LOCAL_RESOURCES) == [
         "PrivateKey etcd-peer-ca (protected)",
         "Volume master-1 (protected)",
         "Bucket snapshots",
@@ -42,7 +42,7 @@ def test_retained_resources_are_listed_even_if_destroy_fails(
     monkeypatch.setattr(down, "kubeconfig_path", lambda stack: tmp_path / stack)
     (tmp_path / "prod-aws").touch()
 
-    class Failing(Up):
+    class Failing(DeployedEngine):
         def run(self, *arguments: str) -> None:
             raise EngineError("pulumi destroy --stack prod-aws ended with 255")
 
@@ -60,7 +60,7 @@ def test_stack_created_by_another_checkout_is_not_destroyed(tmp_path: Path, monk
     volume = {"id": "v", "kind": "Volume", "owner": {"stack": "local", "urn": urn}, "spec": spec}
     backend = f"file://{tmp_path}/theirs/.state"
     (tmp_path / "state.json").write_text(json.dumps({"resources": {"v": {**volume, "backend": backend}}}))
-    engine = Up()
+    engine = DeployedEngine()
     engine.stack = "local"
     with pytest.raises(RefusedError, match=f"stack local on this host belongs to {tmp_path}/theirs"):
         down.down(engine)
@@ -68,8 +68,8 @@ def test_stack_created_by_another_checkout_is_not_destroyed(tmp_path: Path, monk
 
 
 def test_stack_with_a_cloud_resource_is_not_local() -> None:
-    assert stack_state.is_local(LOCAL)
-    assert not stack_state.is_local([*LOCAL, resource("aws:ec2/vpc:Vpc", "network")])
+    assert stack_state.is_local(LOCAL_RESOURCES)
+    assert not stack_state.is_local([*LOCAL_RESOURCES, resource("aws:ec2/vpc:Vpc", "network")])
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ def test_cloud_stack_is_destroyed_only_after_its_name_is_typed(
     monkeypatch.setattr(sys.stdin, "isatty", lambda: terminal, raising=False)
     monkeypatch.setattr("builtins.input", lambda _: answer)
     monkeypatch.setattr(down, "kubeconfig_path", lambda stack: tmp_path / stack)
-    engine = Up(resource("aws:ec2/vpc:Vpc", "network"))
+    engine = DeployedEngine(resource("aws:ec2/vpc:Vpc", "network"))
     with pytest.raises(RefusedError, match=refused) if refused else nullcontext():
         down.down(engine)
     assert engine.told == ([] if refused else ["state unprotect", "destroy"])
@@ -95,7 +95,7 @@ def test_cloud_stack_is_destroyed_only_after_its_name_is_typed(
 def test_pod_volumes_are_listed_after_the_destroy(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    class Gone(Up):
+    class Gone(DeployedEngine):
         """Fake engine whose state is empty after `destroy`."""
 
         def resources(self) -> list[dict[str, Any]]:

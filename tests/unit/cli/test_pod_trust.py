@@ -12,9 +12,9 @@ from kube_ha.cli import pod_trust
 from kube_ha.cli.engine import EngineError
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
-from tests.support.agent.authorities import generation
+from tests.support.agent.cas import generate_ca
 
-FIRST, SECOND = (generation("kubernetes")[0] for _ in range(2))
+FIRST, SECOND = (generate_ca("kubernetes")[0] for _ in range(2))
 BOTH = FIRST + SECOND
 EARLY, PUBLISHED, LATE = (f"2026-03-01T10:00:{second}Z" for second in ("00", "30", "45"))
 
@@ -88,16 +88,16 @@ def test_timeout_names_the_namespace_and_the_controller_manager(cluster: Cluster
 
 
 def test_workers_that_joined_up_to_the_publish_second_are_listed(cluster: Cluster) -> None:
-    cluster.nodes = [node("worker-3", LATE), node("worker-2", PUBLISHED), node("worker-1", EARLY)]
+    cluster.nodes = [worker_node("worker-3", LATE), worker_node("worker-2", PUBLISHED), worker_node("worker-1", EARLY)]
     assert pod_trust.workers_with_old_bundle(cluster.engine) == ["worker-1", "worker-2"]
 
 
 def test_all_workers_are_listed_when_the_publish_time_is_unknown(cluster: Cluster) -> None:
     for manifest in cluster.config_maps:
         del manifest["metadata"]["managedFields"]
-    cluster.nodes = [node("worker-1", LATE)]
+    cluster.nodes = [worker_node("worker-1", LATE)]
     assert pod_trust.workers_with_old_bundle(cluster.engine) == ["worker-1"]
 
 
-def node(name: str, joined: str) -> dict[str, Any]:
+def worker_node(name: str, joined: str) -> dict[str, Any]:
     return {"metadata": {"name": name, "creationTimestamp": joined}}

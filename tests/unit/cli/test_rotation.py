@@ -17,7 +17,7 @@ NAMES = ("master-1", "master-2", "master-3")
 
 
 @dataclass
-class Engine:
+class FakeEngine:
     """Fake engine and object store: the configuration, the deployed settings, and each machine's settings."""
 
     stack: str = "s"
@@ -74,8 +74,8 @@ class Engine:
 
 
 @pytest.fixture
-def engine(monkeypatch: pytest.MonkeyPatch) -> Engine:
-    fake = Engine()
+def engine(monkeypatch: pytest.MonkeyPatch) -> FakeEngine:
+    fake = FakeEngine()
     store: Any = fake
     monkeypatch.setattr(rotation, "open_storage", lambda _: ClusterStorage("u", store))
     monkeypatch.setattr(configuration, "read_namespace", lambda engine, _: engine.namespace())
@@ -89,7 +89,7 @@ def rotate(engine: Any) -> int:
     return rotation.rotate(engine, rotation.CaRotation(), yes=True)
 
 
-def test_three_steps_reach_the_next_generation(engine: Engine, capsys: pytest.CaptureFixture[str]) -> None:
+def test_three_steps_reach_the_next_generation(engine: FakeEngine, capsys: pytest.CaptureFixture[str]) -> None:
     steps = []
     for _ in range(3):
         assert rotate(engine) == 0
@@ -107,14 +107,14 @@ def test_three_steps_reach_the_next_generation(engine: Engine, capsys: pytest.Ca
     )
 
 
-def test_step_waits_for_the_ca_bundle_before_and_after_up(engine: Engine) -> None:
+def test_step_waits_for_the_ca_bundle_before_and_after_up(engine: FakeEngine) -> None:
     engine.events.clear()
     rotate(engine)
     assert engine.events == ["settled", "up", "settled"]
 
 
 def test_workers_with_the_old_bundle_are_listed_before_the_new_ca_signs(
-    engine: Engine, capsys: pytest.CaptureFixture[str]
+    engine: FakeEngine, capsys: pytest.CaptureFixture[str]
 ) -> None:
     listed = []
     for _ in range(3):
@@ -124,7 +124,7 @@ def test_workers_with_the_old_bundle_are_listed_before_the_new_ca_signs(
     assert listed == [False, True, False]
 
 
-def test_next_step_is_refused_until_every_machine_has_the_current_one(engine: Engine) -> None:
+def test_next_step_is_refused_until_every_machine_has_the_current_one(engine: FakeEngine) -> None:
     rotate(engine)
     engine.machines["master-2"] = {}
     with pytest.raises(RefusedError, match=r"step \(signing 1, trusted \[1, 2\]\) has not reached master-2 yet"):
@@ -135,7 +135,7 @@ def test_next_step_is_refused_until_every_machine_has_the_current_one(engine: En
     assert engine.config == {"signing": 1, "trusted": [1, 2]}
 
 
-def test_next_step_is_refused_until_the_current_one_is_deployed(engine: Engine) -> None:
+def test_next_step_is_refused_until_the_current_one_is_deployed(engine: FakeEngine) -> None:
     engine.config = {"signing": 1, "trusted": [1, 2]}
     with pytest.raises(
         RefusedError, match=r"configured with \(signing 1, trusted \[1, 2\]\) but deployed with \(signing 1, trusted"
@@ -149,7 +149,7 @@ def test_rotation_without_a_terminal_or_yes_changes_nothing(engine: Any) -> None
     assert engine.config == {}
 
 
-def test_step_waits_for_the_last_machine(engine: Engine, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_step_waits_for_the_last_machine(engine: FakeEngine, monkeypatch: pytest.MonkeyPatch) -> None:
     def update_last_machine(_: float) -> None:
         engine.machines["master-3"] = engine.declaration
 

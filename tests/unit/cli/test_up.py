@@ -10,7 +10,7 @@ import pytest
 from kube_ha.cli import kubeconfig, up
 from kube_ha.cli.engine import EngineError
 from kube_ha.cli.refused import RefusedError
-from tests.support.cli.engines import Up
+from tests.support.cli.engines import DeployedEngine
 
 
 def test_kubeconfig_is_replaced_by_a_file_with_mode_0600(tmp_path: Path) -> None:
@@ -34,7 +34,7 @@ def test_next_steps_explain_not_ready_nodes_without_a_network_plugin() -> None:
     assert "NotReady" not in up.next_steps("local", Path("/k"), local=True)
 
 
-BEFORE = (
+PREPARATION_STEPS = (
     "require_private_passphrase",
     "check.require_usable_account",
     "interrupted.release_lock",
@@ -52,12 +52,12 @@ BEFORE = (
 def steps(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """Replace the preparation steps of `up` with stubs, and return the list that records their order."""
     calls: list[str] = []
-    for name in BEFORE:
+    for name in PREPARATION_STEPS:
         monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine, name=name: calls.append(name))
     return calls
 
 
-class Refusing(Up):
+class FailingEngine(DeployedEngine):
     """Fake engine whose `up` raises an error, which ends the test."""
 
     def select(self) -> None:
@@ -68,12 +68,12 @@ class Refusing(Up):
 
 
 def test_up_runs_all_checks_before_it_creates_anything(steps: list[str]) -> None:
-    engine = Refusing()
+    engine = FailingEngine()
     engine.told = steps
     with pytest.raises(EngineError, match="up"):
         up.up(engine)
     # Selecting a stack creates it with the current passphrase, so the passphrase check comes first.
-    assert steps == [*BEFORE[:3], "select", *BEFORE[3:]]
+    assert steps == [*PREPARATION_STEPS[:3], "select", *PREPARATION_STEPS[3:]]
 
 
 @pytest.mark.parametrize(
@@ -89,10 +89,10 @@ def test_up_runs_all_checks_before_it_creates_anything(steps: list[str]) -> None
 def test_failed_check_stops_up(refusing: str, steps: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(f"kube_ha.cli.up.{refusing}", Mock(side_effect=RefusedError(refusing)))
     with pytest.raises(RefusedError, match=refusing):
-        up.up(Refusing())
+        up.up(FailingEngine())
 
 
-class Judged:
+class PreviewEngine:
     """Fake engine whose preview exits with the given status."""
 
     stack = "prod-aws"
@@ -108,9 +108,9 @@ class Judged:
 def test_policy_violation_stops_up_and_is_printed(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    up.check_policies(Judged(0))
+    up.check_policies(PreviewEngine(0))
     with pytest.raises(EngineError, match="stack prod-aws was not changed"):
-        up.check_policies(Judged(255))
+        up.check_policies(PreviewEngine(255))
     assert "members-are-odd: 4 members" in capsys.readouterr().err
 
 

@@ -12,7 +12,7 @@ from kube_ha.cli.engine import EngineError
 from kube_ha.cli.finding import problem
 from kube_ha.cli.refused import RefusedError
 from kube_ha.settings import kubernetes_version as versions
-from tests.support.cli.upgraded import NEWEST, OLDER, WORKER, Managed, Stack, no_machines, node
+from tests.support.cli.upgrade_stacks import NEWEST, OLDER, WORKER, FakeManagedStack, FakeStack, no_machines, node
 
 __all__ = ["no_machines"]
 pytestmark = pytest.mark.usefixtures("no_machines")
@@ -24,7 +24,7 @@ def run(stack: Any, to: str = "") -> int:
 
 @pytest.mark.parametrize("cloud", ["aws", "local"])
 def test_upgrade_and_rollback_keep_kubelets_no_newer_than_api_servers(cloud: str) -> None:
-    stack = Stack(OLDER, cloud=cloud)
+    stack = FakeStack(OLDER, cloud=cloud)
     for target in (NEWEST, OLDER):
         assert run(stack, target) == 0
         assert stack.seen[-1] == ({f"v{target}"}, {f"v{target}"})
@@ -33,7 +33,7 @@ def test_upgrade_and_rollback_keep_kubelets_no_newer_than_api_servers(cloud: str
 
 
 def test_without_a_target_current_and_available_versions_are_printed(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(Stack(OLDER)) == 0
+    assert run(FakeStack(OLDER)) == 0
     stderr = capsys.readouterr().err
     assert f"stack s runs Kubernetes {OLDER} (control plane nodes: 3, workers: 1). Available versions:" in stderr
     assert f"kube-ha upgrade --stack s --to {NEWEST}" in stderr
@@ -41,7 +41,7 @@ def test_without_a_target_current_and_available_versions_are_printed(capsys: pyt
 
 
 def test_stuck_machine_stops_the_upgrade_with_resume_and_rollback_hints(capsys: pytest.CaptureFixture[str]) -> None:
-    stack = Stack(OLDER)
+    stack = FakeStack(OLDER)
     stack.stuck = "master-2"
     with pytest.raises(EngineError) as raised:
         run(stack, NEWEST)
@@ -57,7 +57,7 @@ def test_stuck_machine_stops_the_upgrade_with_resume_and_rollback_hints(capsys: 
 
 
 def test_interrupted_upgrade_resumes_without_new_checks(monkeypatch: pytest.MonkeyPatch) -> None:
-    stack = Stack(OLDER)
+    stack = FakeStack(OLDER)
     stack.read("config", "set", "kube-ha:kubernetesVersion", NEWEST)
     stack.up()
     monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: pytest.fail("checked"))
@@ -68,7 +68,7 @@ def test_interrupted_upgrade_resumes_without_new_checks(monkeypatch: pytest.Monk
 @pytest.mark.parametrize(("start", "target"), [(OLDER, NEWEST), (NEWEST, OLDER)])
 def test_resumed_upgrade_completes_the_first_step_before_the_second(start: str, target: str) -> None:
     """In a cloud, the control plane groups and the worker groups do not wait for each other."""
-    stack = Stack(start)
+    stack = FakeStack(start)
     stack.read("config", "set", "kube-ha:kubernetesVersion", target)
     stack.up()
     stack.stuck = "master-2" if target == NEWEST else WORKER
@@ -82,7 +82,7 @@ def test_resumed_upgrade_completes_the_first_step_before_the_second(start: str, 
 
 @pytest.mark.parametrize(("start", "target", "late"), [(OLDER, NEWEST, "master-3"), (NEWEST, OLDER, WORKER)])
 def test_second_up_is_refused_until_the_first_step_is_done(start: str, target: str, late: str) -> None:
-    stack: Any = Stack(start)
+    stack: Any = FakeStack(start)
     stack.read("config", "set", "kube-ha:kubernetesVersion", target)
     upgrade_state.require_first_step_done(stack)
     stack.up()
@@ -99,7 +99,7 @@ def test_second_up_is_refused_until_the_first_step_is_done(start: str, target: s
 
 def test_missing_control_plane_node_does_not_count_as_upgraded(monkeypatch: pytest.MonkeyPatch) -> None:
     """The cloud controller manager deletes the Node of a terminated machine."""
-    stack = Stack(OLDER)
+    stack = FakeStack(OLDER)
     real_get = stack.get
 
     def without_the_last(kind: str) -> dict[str, Any]:
@@ -116,7 +116,7 @@ def test_wait_retries_when_api_access_fails_at_first(monkeypatch: pytest.MonkeyP
     refusals = ["stack s has no running machine", "none of these instances is online in Session Manager: i-1"]
 
     @contextmanager
-    def admin_kubectl(engine: Stack) -> Any:
+    def admin_kubectl(engine: FakeStack) -> Any:
         if refusals and engine.declaration == NEWEST:
             raise RefusedError(refusals.pop())
         yield engine
@@ -124,12 +124,12 @@ def test_wait_retries_when_api_access_fails_at_first(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(upgrade_rollout, "admin_kubectl", admin_kubectl)
     # `up` returns 1 when it lists the Nodes during a replacement.
     monkeypatch.setattr(upgrade_rollout, "up", lambda engine: engine.up() + 1)
-    assert run(Stack(OLDER), NEWEST) == 0
+    assert run(FakeStack(OLDER), NEWEST) == 0
 
 
 def test_new_workers_that_never_become_ready_are_not_progress(monkeypatch: pytest.MonkeyPatch) -> None:
     """The group replaces each unready worker after ten minutes."""
-    stack = Stack(OLDER)
+    stack = FakeStack(OLDER)
     stack.stuck = WORKER
     real_get = stack.get
 
@@ -150,7 +150,7 @@ def test_new_workers_that_never_become_ready_are_not_progress(monkeypatch: pytes
 def test_rollback_of_an_unstarted_upgrade_restores_the_stack_file(
     failure: type[Exception], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    stack = Stack(OLDER)
+    stack = FakeStack(OLDER)
     monkeypatch.setattr(upgrade_rollout, "up", Mock(side_effect=failure("stack s was not changed")))
     with pytest.raises(EngineError, match=f"To roll back, run `kube-ha upgrade --stack s --to {OLDER}`"):
         run(stack, NEWEST)
@@ -161,7 +161,7 @@ def test_rollback_of_an_unstarted_upgrade_restores_the_stack_file(
 def test_ungrouped_workers_are_listed_at_the_end(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    stack, ungrouped = Stack(OLDER), node("own", OLDER)
+    stack, ungrouped = FakeStack(OLDER), node("own", OLDER)
     ungrouped["metadata"]["labels"] = {}
     real_get = stack.get
     monkeypatch.setattr(stack, "get", lambda kind: {"items": [*real_get(kind)["items"], ungrouped]})
@@ -171,7 +171,7 @@ def test_ungrouped_workers_are_listed_at_the_end(
 
 def test_rollback_works_when_the_only_control_plane_node_is_down(monkeypatch: pytest.MonkeyPatch) -> None:
     """The API is unreachable, so the previous version comes from the state."""
-    stack = Stack(OLDER, cloud="local")
+    stack = FakeStack(OLDER, cloud="local")
     stack.config["kubernetesVersion"] = stack.declaration = NEWEST
     real_get = stack.get
     refuse = Mock(side_effect=RefusedError("connection refused"))
@@ -192,7 +192,7 @@ def test_rollback_works_when_the_only_control_plane_node_is_down(monkeypatch: py
 
 
 def test_failed_check_leaves_the_stack_unchanged(monkeypatch: pytest.MonkeyPatch) -> None:
-    stack: Any = Stack(OLDER)
+    stack: Any = FakeStack(OLDER)
     items = [problem("PodDisruptionBudget shop/web allows no evictions")]
     monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: upgrade.report_findings(stack, items, OLDER, NEWEST))
     with pytest.raises(RefusedError, match=f"^stack s was not changed and still runs {OLDER}"):
@@ -203,13 +203,13 @@ def test_failed_check_leaves_the_stack_unchanged(monkeypatch: pytest.MonkeyPatch
 @pytest.mark.parametrize("to", ["1.5.0", "latest", "1.37.2; reboot"])
 def test_unknown_version_is_refused_with_the_supported_versions(to: str) -> None:
     with pytest.raises(RefusedError) as refused:
-        run(Stack(OLDER), to)
+        run(FakeStack(OLDER), to)
     assert str(refused.value).startswith(f"--to {to}: ")
     assert NEWEST in str(refused.value)
 
 
 def test_upgrade_to_the_current_version_changes_nothing(capsys: pytest.CaptureFixture[str]) -> None:
-    stack = Stack(OLDER)
+    stack = FakeStack(OLDER)
     assert run(stack, OLDER) == 0
     assert f"already runs Kubernetes {OLDER}" in capsys.readouterr().err
     assert "kubernetesVersion" not in stack.config
@@ -218,7 +218,7 @@ def test_upgrade_to_the_current_version_changes_nothing(capsys: pytest.CaptureFi
 def test_managed_control_plane_upgrades_only_to_the_next_minor_version(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    stack: Any = Managed()
+    stack: Any = FakeManagedStack()
     items = [problem("webhook guard refuses requests")]
     monkeypatch.setattr(upgrade, "up", lambda engine: engine.up())
     monkeypatch.setattr("kube_ha.cli.upgrade_checks.check_cluster", lambda *_, **__: items)
@@ -242,6 +242,6 @@ def test_managed_control_plane_upgrades_only_to_the_next_minor_version(
 
 
 def test_program_does_not_repeat_the_upgrade_checks() -> None:
-    stack = Stack(OLDER)
+    stack = FakeStack(OLDER)
     run(stack, NEWEST)
     assert stack.env == {versions.CHECKS: "no"}

@@ -16,7 +16,7 @@ from kube_ha.node.etcd.record import Keys
 from tests.support.agent.memory_cloud import MemoryCloud
 
 
-class Servers:
+class FakeApiServers:
     """Fake API servers behind one address that respond in turn."""
 
     def __init__(self, *pages: str) -> None:
@@ -27,7 +27,7 @@ class Servers:
         return self.pages[self.asked % len(self.pages)]
 
 
-def page(start_time: int, removed: str = "") -> str:
+def metrics_page(start_time: int, removed: str = "") -> str:
     labels = f'group="shop.test",removed_release="{removed}",resource="carts",subresource="",version="v1beta1"'
     used = f"apiserver_requested_deprecated_apis{{{labels}}} 1\n" if removed else ""
     return f"{used}process_start_time_seconds {start_time}\n"
@@ -35,7 +35,7 @@ def page(start_time: int, removed: str = "") -> str:
 
 @pytest.mark.parametrize(("removed", "count"), [("1.37", 1), ("1.36", 1), ("1.38", 0), ("", 0)])
 def test_removed_api_requested_on_any_server_is_reported(removed: str, count: int) -> None:
-    servers: Any = Servers(page(1), page(2), page(3, removed))
+    servers: Any = FakeApiServers(metrics_page(1), metrics_page(2), metrics_page(3, removed))
     texts = [str(finding) for finding in upgrade_checks.check_removed_apis(servers, "1.37.2", 3)]
     assert len(texts) == count
     assert all(
@@ -44,7 +44,7 @@ def test_removed_api_requested_on_any_server_is_reported(removed: str, count: in
 
 
 def test_servers_that_never_respond_are_only_a_note() -> None:
-    (texts,) = upgrade_checks.check_removed_apis(Servers(page(1)), "1.37.2", 3)  # type: ignore[arg-type]
+    (texts,) = upgrade_checks.check_removed_apis(FakeApiServers(metrics_page(1)), "1.37.2", 3)  # type: ignore[arg-type]
     assert (texts.kind, texts.text) == (Kind.NOTE, "use of removed APIs was checked on only 1 of 3 API servers")
 
 

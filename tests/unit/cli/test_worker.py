@@ -19,7 +19,7 @@ from tests.support.cli.engines import resource
 from tests.support.cli.joining import ANSWERS, KUBECONFIG, TOKEN
 
 
-class Engine:
+class FakeEngine:
     """Fake engine for a deployed AWS stack."""
 
     stack = cluster = "prod-aws"
@@ -67,11 +67,11 @@ def api(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(worker, "run", lambda name, *arguments: pytest.fail(f"{name} was asked for a token"))
 
 
-def printed(engine: Any) -> str:
+def user_data(engine: Any) -> str:
     return worker.user_data(engine, "eu-west-1a")
 
 
-class Local(Engine):
+class FakeLocalEngine(FakeEngine):
     """Fake engine for a deployed local stack."""
 
     def resources(self) -> list[dict[str, Any]]:
@@ -80,14 +80,14 @@ class Local(Engine):
 
 
 def test_user_data_names_the_token_secret_and_the_instance_profile() -> None:
-    text = printed(Engine())
+    text = user_data(FakeEngine())
     assert text.splitlines()[:2] == ["#cloud-config", "# instance profile: prod-aws-worker-1a2b3c4"]
     files = {file["path"]: file["content"] for file in yaml.safe_load(text)["write_files"]}
     assert "SECRET=kube-ha/0123/worker-token\n" in files["/usr/local/sbin/kube-ha-complete-join"]
 
 
 def test_printed_run_instances_command_is_valid() -> None:
-    words = shlex.split(printed(Engine()).splitlines()[2].removeprefix("# "))
+    words = shlex.split(user_data(FakeEngine()).splitlines()[2].removeprefix("# "))
     assert words[:3] == ["aws", "ec2", "run-instances"]
     options = dict(zip(words[3::2], words[4::2], strict=True))
     assert options["--subnet-id"] == "subnet-a"
@@ -99,7 +99,7 @@ def test_printed_run_instances_command_is_valid() -> None:
 
 
 def test_worker_downloads_only_the_binaries_that_it_needs() -> None:
-    files = {file["path"]: file["content"] for file in yaml.safe_load(printed(Engine()))["write_files"]}
+    files = {file["path"]: file["content"] for file in yaml.safe_load(user_data(FakeEngine()))["write_files"]}
     script = files["/usr/local/sbin/kube-ha-obtain"]
     assert "BUCKET=prod-aws-5e6f\n" in script
     wanted = re.findall(r"^  obtain (.*?)(?: &&)?$", script, re.MULTILINE)
@@ -111,41 +111,41 @@ def test_worker_downloads_only_the_binaries_that_it_needs() -> None:
 
 def test_worker_is_refused_while_the_bucket_has_two_versions(monkeypatch: pytest.MonkeyPatch) -> None:
     """The bucket has both versions during an upgrade."""
-    engine = Engine()
+    engine = FakeEngine()
     newer = resource("aws:s3/bucketObjectv2:BucketObjectv2", "prod-aws-newer", key="artifacts/1a/kubelet")
     resources = [*engine.resources(), newer]
     monkeypatch.setattr(engine, "resources", lambda: resources)
     with pytest.raises(RefusedError, match="has not reached the workers"):
-        printed(engine)
+        user_data(engine)
 
 
 def test_cni_template_is_omitted_with_a_custom_network_plugin() -> None:
-    assert "conf_template" in printed(Engine())
-    assert "conf_template" not in printed(Engine("none"))
+    assert "conf_template" in user_data(FakeEngine())
+    assert "conf_template" not in user_data(FakeEngine("none"))
 
 
 def test_stack_from_an_older_release_must_be_updated_first() -> None:
     with pytest.raises(RefusedError, match="Run `kube-ha up` with this version of kube-ha first"):
-        printed(Engine(with_workers=False))
+        user_data(FakeEngine(with_workers=False))
 
 
 def test_local_worker_embeds_the_token_and_downloads_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(worker, "run", lambda name, verb, *arguments: f"{TOKEN}\n" if verb == "token" else "")
-    text = printed(Local())
+    text = user_data(FakeLocalEngine())
     files = {file["path"]: file["content"] for file in yaml.safe_load(text)["write_files"]}
     assert json.loads(files["/etc/kubernetes/join.json"])["discovery"]["bootstrapToken"]["token"] == TOKEN
     assert not {"/usr/local/sbin/kube-ha-obtain", "/usr/local/sbin/kube-ha-complete-join"} & files.keys()
 
 
 def test_managed_stack_is_refused() -> None:
-    managed = Engine()
+    managed = FakeEngine()
     managed.declaration["controlPlane"] = "managed"
     with pytest.raises(RefusedError, match="stack prod-aws is managed, so the cloud creates its workers"):
-        printed(managed)
+        user_data(managed)
 
 
 def test_undeployed_stack_is_refused() -> None:
-    undeployed = Engine()
+    undeployed = FakeEngine()
     undeployed.resources = list  # type: ignore[method-assign]
     with pytest.raises(EngineError, match=r"stack prod-aws is not deployed\. Run `kube-ha up --stack prod-aws`"):
-        printed(undeployed)
+        user_data(undeployed)

@@ -9,12 +9,12 @@ import pytest
 
 from kube_ha.components.control_plane import ControlPlane
 from kube_ha.settings.config_text import config_text
-from tests.support.program.artifacts import pretend
+from tests.support.program.artifacts import fake_artifacts
 from tests.support.program.recorder import Outputs, Registration, build
 from tests.support.program.stacks import program, settings_of
 
 
-class Engine(Outputs):
+class NewStackMocks(Outputs):
     """Mocks for a stack that has never been deployed."""
 
     def call(self, args: Any) -> Any:
@@ -23,12 +23,12 @@ class Engine(Outputs):
 
 @pytest.fixture(autouse=True)
 def tools(tmp_path: Path) -> Iterator[None]:
-    with pretend(tmp_path):
+    with fake_artifacts(tmp_path):
         yield
 
 
 def built(make: Any) -> dict[tuple[str, str], Registration]:
-    return {(resource.type, resource.name): resource for resource in build(make, "local", mocks=Engine())}
+    return {(resource.type, resource.name): resource for resource in build(make, "local", mocks=NewStackMocks())}
 
 
 def test_component_creates_the_same_resources_as_a_stack() -> None:

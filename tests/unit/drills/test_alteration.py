@@ -16,22 +16,24 @@ BALANCER = document(Role.BALANCER, BALANCERS[0])
 MASTER = document(Role.MASTER, MASTERS[0])
 
 
-def of(requested: Alteration, machine: Machine, content: str = "{}") -> list[Override]:
+def overrides_for(requested: Alteration, machine: Machine, content: str = "{}") -> list[Override]:
     return list(overrides(requested, machine, lambda path: content))
 
 
 def test_empty_alteration_has_no_overrides() -> None:
-    assert of(Alteration(), BALANCER) == of(Alteration(), MASTER) == []
+    assert overrides_for(Alteration(), BALANCER) == overrides_for(Alteration(), MASTER) == []
 
 
 def test_etcd_options_override_the_defaults() -> None:
-    (override,) = of(Alteration(etcd={"election-timeout": 5000}), MASTER, '{"name": "m", "election-timeout": 500}')
+    (override,) = overrides_for(
+        Alteration(etcd={"election-timeout": 5000}), MASTER, '{"name": "m", "election-timeout": 500}'
+    )
     assert json.loads(override.content) == {"name": "m", "election-timeout": 5000}
-    assert of(Alteration(etcd={"election-timeout": 5000}), BALANCER) == []
+    assert overrides_for(Alteration(etcd={"election-timeout": 5000}), BALANCER) == []
 
 
 def test_one_master_alteration_lists_only_the_first_backend() -> None:
-    (override,) = of(Alteration(balancer=Balancer.ONE_MASTER), BALANCER)
+    (override,) = overrides_for(Alteration(balancer=Balancer.ONE_MASTER), BALANCER)
     assert MASTERS[0].address in override.content
     assert not [peer for peer in MASTERS[1:] if peer.address in override.content]
 

@@ -8,14 +8,14 @@ from kube_ha.drills.cluster import BACKOFF_RESTARTS, backed_off_nodes, failed_ch
 from kube_ha.drills.fault import Machine
 from kube_ha.node.kubernetes import metrics_server
 
-WHOLE = {"master-1": None}
+HEALTHY_MEMBERS = {"master-1": None}
 READY = {"conditions": [{"type": "Ready", "status": "True"}]}
 NODE = {"metadata": {"name": "master-1"}, "status": READY}
 POD = {"metadata": {"name": "kube-apiserver-master-1"}, "status": READY | {"phase": "Running"}}
 
 
 def test_healthy_cluster_has_no_redundancy_problems() -> None:
-    assert redundancy_problems(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True}) == []
+    assert redundancy_problems(HEALTHY_MEMBERS, {"master-1": None}, [NODE], [POD], {"balancer-1": True}) == []
 
 
 def not_ready(resource: dict[str, Any], **status: object) -> dict[str, Any]:
@@ -29,11 +29,11 @@ WAITING = {"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "restartCount":
     ("expected", "members", "masters", "nodes", "pods"),
     [
         ("etcd member m: does not answer", {"m": "does not answer"}, {"master-1": None}, [NODE], [POD]),
-        ("503", WHOLE, {"master-1": "503"}, [NODE], [POD]),
-        ("node master-1 is not Ready", WHOLE, {"master-1": None}, [not_ready(NODE)], [POD]),
-        ("node master-2 is not Ready", WHOLE, {"master-1": None, "master-2": None}, [NODE], [POD]),
-        ("crash back-off", WHOLE, {"master-1": None}, [NODE], [not_ready(POD, containerStatuses=[WAITING])]),
-        ("not ready", WHOLE, {"master-1": None}, [NODE], [not_ready(POD, phase="Pending")]),
+        ("503", HEALTHY_MEMBERS, {"master-1": "503"}, [NODE], [POD]),
+        ("node master-1 is not Ready", HEALTHY_MEMBERS, {"master-1": None}, [not_ready(NODE)], [POD]),
+        ("node master-2 is not Ready", HEALTHY_MEMBERS, {"master-1": None, "master-2": None}, [NODE], [POD]),
+        ("crash back-off", HEALTHY_MEMBERS, {"master-1": None}, [NODE], [not_ready(POD, containerStatuses=[WAITING])]),
+        ("not ready", HEALTHY_MEMBERS, {"master-1": None}, [NODE], [not_ready(POD, phase="Pending")]),
     ],
 )
 def test_each_redundancy_problem_is_reported(
@@ -58,7 +58,9 @@ def test_metrics_server_is_ignored() -> None:
 
 
 def test_unhealthy_balancer_is_a_redundancy_problem() -> None:
-    problems = redundancy_problems(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True, "balancer-2": False})
+    problems = redundancy_problems(
+        HEALTHY_MEMBERS, {"master-1": None}, [NODE], [POD], {"balancer-1": True, "balancer-2": False}
+    )
     assert problems == ["load balancer balancer-2 is not serving or cannot take over the virtual IP"]
 
 

@@ -12,19 +12,19 @@ from kube_ha.drills.drill import DrillResult, Trace
 from tests.unit.drills.test_judge import FAULT, run
 
 
-def drilled(*failures: tuple[float, float]) -> DrillResult:
+def drill_result(*failures: tuple[float, float]) -> DrillResult:
     return DrillResult(run(failures), Trace(), Path("records"), Conditions("local", "p", "f", "l"), 0.0)
 
 
 def test_medians_are_compared_per_mark() -> None:
-    ours = {"cut": [drilled((10.0, 10.5)), drilled((10.0, 11.0)), drilled((10.0, 11.5))]}
-    cut, heal = compare([FAULT], ours, {"cut": [drilled((10.0, 20.0))]})
+    ours = {"cut": [drill_result((10.0, 10.5)), drill_result((10.0, 11.0)), drill_result((10.0, 11.5))]}
+    cut, heal = compare([FAULT], ours, {"cut": [drill_result((10.0, 20.0))]})
     assert cut.last_failure == pytest.approx(10.0, rel=0.1)
     assert heal.last_failure == 1.0
 
 
 def test_fault_without_runs_on_both_sides_is_omitted() -> None:
-    assert list(compare([FAULT], {"cut": [drilled()]}, {})) == []
+    assert list(compare([FAULT], {"cut": [drill_result()]}, {})) == []
 
 
 @given(st.floats(0, 100), st.floats(0, 100))

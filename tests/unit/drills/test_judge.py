@@ -15,7 +15,7 @@ from kube_ha.drills.record import Connection, Operation, Outcome, Record
 from kube_ha.drills.server_latency import Served
 from kube_ha.drills.thresholds import SloLimits, slo_limits
 
-FLOOR = SloLimits(failover_seconds=30.0)
+SLO = SloLimits(failover_seconds=30.0)
 STEPS = [{"do": "cut", "target": "master", "how": "link"}, {"do": "wait", "seconds": 10}, {"do": "heal"}]
 FAULT = Fault.model_validate({"name": "cut", "title": "A cut", "steps": STEPS})
 MARKS = (Mark(10.0, 10.1, MarkKind.FAULT, "cut master-1"), Mark(20.0, 20.1, MarkKind.HEAL, "heal"))
@@ -45,7 +45,7 @@ def run(failures: tuple[tuple[float, float], ...] = (), took: float = 0.01, rate
     )
 
 
-def verdict(*runs: Run, limit: SloLimits | None = FLOOR) -> Verdict:
+def verdict(*runs: Run, limit: SloLimits | None = SLO) -> Verdict:
     return worst_verdict(judge(FAULT, runs, limit))
 
 
@@ -66,16 +66,14 @@ def test_the_median_has_a_target_of_its_own() -> None:
 
 def test_finding_across_runs_does_not_name_a_machine() -> None:
     other = replace(run(((10.0, 11.7),)), marks=(replace(MARKS[0], label="cut master-2"), MARKS[1]))
-    assert {one.text.split(":")[0] for one in judge(FAULT, [run(), other], FLOOR) if "target 1.5" in one.text} == {
-        "cut"
-    }
+    assert {one.text.split(":")[0] for one in judge(FAULT, [run(), other], SLO) if "target 1.5" in one.text} == {"cut"}
 
 
 def test_p99_finding_is_reported_once_with_the_worst_value() -> None:
     runs = [
         replace(run(), latency={"create": Latency(p99=seconds, slow=1, allowed=30.0)}) for seconds in (0.6, 0.4, 0.7)
     ]
-    (text,) = (one.text for one in judge(FAULT, runs, FLOOR))
+    (text,) = (one.text for one in judge(FAULT, runs, SLO))
     assert "in 2 of 3 runs: 700 ms at worst" in text
 
 
@@ -91,15 +89,15 @@ def test_failure_after_a_heal_misses_the_target() -> None:
 def test_a_drain_may_fail_one_request_but_not_its_retry() -> None:
     steps = [{"do": "drain", "target": "master", "expect": {"in_a_row": 1}}, {"do": "heal"}]
     drain = Fault.model_validate({"name": "drain", "title": "A drain", "steps": steps})
-    assert worst_verdict(judge(drain, [run(((10.0, 10.05), (12.0, 12.05)))], FLOOR)) is Verdict.PASSED
-    assert worst_verdict(judge(drain, [run(((10.0, 10.1),))], FLOOR)) is Verdict.MISSED
+    assert worst_verdict(judge(drain, [run(((10.0, 10.05), (12.0, 12.05)))], SLO)) is Verdict.PASSED
+    assert worst_verdict(judge(drain, [run(((10.0, 10.1),))], SLO)) is Verdict.MISSED
 
 
 def test_each_machine_of_a_roll_is_judged_by_itself() -> None:
     steps = [{"do": "roll", "target": "everything", "expect": {"in_a_row": 1, "last_failure_max": 1.5}}]
     roll = Fault.model_validate({"name": "roll", "title": "A roll", "steps": steps})
-    assert worst_verdict(judge(roll, [run(((10.0, 10.05), (21.0, 21.05)))], FLOOR)) is Verdict.PASSED
-    assert worst_verdict(judge(roll, [run(((21.0, 21.1),))], FLOOR)) is Verdict.MISSED
+    assert worst_verdict(judge(roll, [run(((10.0, 10.05), (21.0, 21.05)))], SLO)) is Verdict.PASSED
+    assert worst_verdict(judge(roll, [run(((21.0, 21.1),))], SLO)) is Verdict.MISSED
 
 
 def test_outage_beyond_the_slo_fails() -> None:
@@ -157,7 +155,7 @@ def test_inconclusive_run_counts_only_for_safety_violations() -> None:
 
 
 def test_inconclusive_runs_do_not_count_for_targets() -> None:
-    texts = [one.text for one in judge(FAULT, [run(), replace(run(((10.0, 11.7),)), probe_late=1.0)], FLOOR)]
+    texts = [one.text for one in judge(FAULT, [run(), replace(run(((10.0, 11.7),)), probe_late=1.0)], SLO)]
     assert [text for text in texts if "target" in text] == []
 
 

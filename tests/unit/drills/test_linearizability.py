@@ -102,7 +102,7 @@ def legal(order: tuple[Event, ...]) -> bool:
 
 
 @st.composite
-def anything(draw: st.DrawFn) -> list[Event]:
+def arbitrary_histories(draw: st.DrawFn) -> list[Event]:
     """Generate a small history with unique values, which may or may not be linearizable."""
     times = st.integers(0, 8)
     events = []
@@ -116,7 +116,7 @@ def anything(draw: st.DrawFn) -> list[Event]:
 
 
 @settings(max_examples=1000, deadline=None)
-@given(anything())
+@given(arbitrary_histories())
 def test_checker_agrees_with_brute_force(history: list[Event]) -> None:
     assert is_linearizable(history) == by_definition(history)
 

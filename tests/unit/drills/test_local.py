@@ -49,7 +49,7 @@ def cloud(monkeypatch: pytest.MonkeyPatch) -> Cloud:
     return Cloud(monkeypatch)
 
 
-HARMS: dict[str, Any] = {
+FAULTS: dict[str, Any] = {
     "signal": lambda injector: injector.signal("master-2", "etcd", "STOP"),
     "fill": lambda injector: injector.fill("master-2"),
     "slow link": lambda injector: injector.slow("master-2", "link"),
@@ -57,11 +57,11 @@ HARMS: dict[str, Any] = {
 }
 
 
-@pytest.mark.parametrize("harm", HARMS)
+@pytest.mark.parametrize("harm", FAULTS)
 def test_first_heal_visits_all_machines_and_later_heals_only_affected_ones(harm: str, cloud: Cloud) -> None:
-    HARMS[harm](cloud.injector)
+    FAULTS[harm](cloud.injector)
     assert cloud.heal() == sorted(MACHINES)
-    HARMS[harm](cloud.injector)
+    FAULTS[harm](cloud.injector)
     assert cloud.heal() == ["master-2"]
 
 

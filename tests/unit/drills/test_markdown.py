@@ -6,7 +6,7 @@ from kube_ha.drills.fault import Fault
 from kube_ha.drills.markdown import COLUMNS, EMPTY_CELL, page
 from kube_ha.drills.outage import Mark, MarkKind
 from kube_ha.drills.summary import summarize
-from tests.unit.drills.test_judge import FAULT, FLOOR, MARKS, run
+from tests.unit.drills.test_judge import FAULT, MARKS, SLO, run
 
 
 def cells(text: str) -> list[list[str]]:
@@ -17,7 +17,7 @@ def cells(text: str) -> list[list[str]]:
 
 def test_fault_and_its_heal_share_one_row() -> None:
     runs = [run(((10.0, 10.5),)), run(((10.0, 10.5), (20.0, 21.0))), run(), replace(run(), probe_late=9.0)]
-    head, row = cells(page([summarize(FAULT, runs, FLOOR)]))
+    head, row = cells(page([summarize(FAULT, runs, SLO)]))
     by_column = dict(zip(head, row, strict=True))
     assert head == list(COLUMNS)
     assert (by_column["fault"], by_column["runs"]) == ("A cut", "3 and 1 inconclusive")
@@ -31,14 +31,14 @@ def test_roll_has_one_row_per_machine_and_an_empty_heal_column() -> None:
     steps = [{"do": "roll", "target": "everything"}]
     roll = Fault.model_validate({"name": "roll", "title": "A roll", "steps": steps})
     marks = tuple(Mark(mark.at, mark.done, MarkKind.FAULT, f"power off {number}") for number, mark in enumerate(MARKS))
-    rows = cells(page([summarize(roll, [replace(run(), marks=marks)], FLOOR)]))[1:]
+    rows = cells(page([summarize(roll, [replace(run(), marks=marks)], SLO)]))[1:]
     assert [row[0] for row in rows] == ["A roll", "… power off 1"]
     assert {row[3] for row in rows} == {EMPTY_CELL}
 
 
 def test_slo_violations_and_missed_targets_are_listed_separately() -> None:
-    cut = summarize(FAULT, [run(((20.0, 51.0),))], FLOOR)
-    text = page([cut, summarize(FAULT, [run()], FLOOR)])
+    cut = summarize(FAULT, [run(((20.0, 51.0),))], SLO)
+    text = page([cut, summarize(FAULT, [run()], SLO)])
     slos, targets = text.split("Violated SLOs:")[1].split("Missed targets:")
     assert "SLO 30.0 s" in slos
     assert "failed requests; target 0" not in slos

@@ -54,14 +54,14 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kube_ha.drills.readback.time.sleep", lambda _: None)
 
 
-def found(held: Mapping[str, list[int]], hashes: Mapping[str, list[tuple[int, int]]], *records: Record) -> Any:
+def run_read_back(held: Mapping[str, list[int]], hashes: Mapping[str, list[tuple[int, int]]], *records: Record) -> Any:
     members: Any = Members(held, hashes)
     return read_back(records, CLUSTER, members), members
 
 
 def test_only_acknowledged_entries_missing_on_a_member_are_lost() -> None:
     held = {"a": [1, 2], "b": [1], "c": [1, 2]}
-    durability, _ = found(
+    durability, _ = run_read_back(
         held, SAME, written(1), written(2), written(3, Outcome.UNKNOWN), written(4, Outcome.TIMED_OUT)
     )
     assert durability.acknowledged == 2
@@ -69,7 +69,7 @@ def test_only_acknowledged_entries_missing_on_a_member_are_lost() -> None:
 
 
 def test_members_are_compared_at_the_newest_revision_of_all() -> None:
-    durability, members = found({name: [1] for name in "abc"}, SAME | {"c": [(8, 1)]}, written(1))
+    durability, members = run_read_back({name: [1] for name in "abc"}, SAME | {"c": [(8, 1)]}, written(1))
     assert durability.hashes == {"a": 7, "b": 7, "c": 8}
     assert not durability.intact
     assert set(members.asked) == {"--rev=9"}
@@ -77,11 +77,11 @@ def test_members_are_compared_at_the_newest_revision_of_all() -> None:
 
 def test_member_behind_in_revision_or_compaction_is_awaited() -> None:
     late = SAME | {"a": [(0, 1), (7, 1)], "b": [(3, 0), (3, 0), (7, 1)]}
-    durability, _ = found({name: [] for name in "abc"}, late)
+    durability, _ = run_read_back({name: [] for name in "abc"}, late)
     assert durability.intact
 
 
 def test_a_member_that_never_catches_up_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(readback, "CATCH_UP_SECONDS", 0.05)
     with pytest.raises(InjectionError, match="future revision"):
-        found({name: [] for name in "abc"}, SAME | {"a": [(0, 1)]})
+        run_read_back({name: [] for name in "abc"}, SAME | {"a": [(0, 1)]})

@@ -7,14 +7,14 @@ import pytest
 from kube_ha.drills.judge import Run
 from kube_ha.drills.report import FaultSection, render
 from kube_ha.drills.summary import summarize
-from tests.unit.drills.test_judge import FAULT, FLOOR, run
+from tests.unit.drills.test_judge import FAULT, SLO, run
 
 
 @pytest.mark.parametrize(
     ("until", "bar"), [(11.5, 'within" style="--share:50%">50%'), (16.0, 'over" style="--share:100%">200%')]
 )
 def test_budget_bar_shows_whether_the_budget_is_exceeded(until: float, bar: str) -> None:
-    summary = summarize(FAULT, [run(), run(((10.0, until),))], FLOOR)
+    summary = summarize(FAULT, [run(), run(((10.0, until),))], SLO)
     page = render("local", [], [FaultSection(summary, [])])
     assert page.count('class="used ') == 1
     assert f'class="used {bar}<' in page
@@ -22,7 +22,7 @@ def test_budget_bar_shows_whether_the_budget_is_exceeded(until: float, bar: str)
 
 
 def page(*runs: Run) -> str:
-    return render("local", [], [FaultSection(summarize(FAULT, list(runs), FLOOR), [])])
+    return render("local", [], [FaultSection(summarize(FAULT, list(runs), SLO), [])])
 
 
 def test_failures_are_listed_before_the_table() -> None:
@@ -40,6 +40,6 @@ def test_client_table_has_rows_for_reads_and_writes() -> None:
 
 def test_expected_outage_is_marked_as_not_judged() -> None:
     outage = FAULT.model_copy(update={"outage": True})
-    shown = render("local", [], [FaultSection(summarize(outage, [run(((10.0, 60.0),))], FLOOR), [])])
+    shown = render("local", [], [FaultSection(summarize(outage, [run(((10.0, 60.0),))], SLO), [])])
     assert "the outage is not evaluated" in shown
     assert "not evaluated" not in page(run())

@@ -29,7 +29,7 @@ def subnetwork(name: str, **changed: Any) -> dict[str, Any]:
     }
 
 
-class Existing(Gcp):
+class GcpWithExistingNetwork(Gcp):
     """Google Cloud mocks with an existing network. `changed` overrides attributes of the node subnetwork."""
 
     def __init__(self, **changed: Any) -> None:
@@ -43,13 +43,13 @@ class Existing(Gcp):
         return self.there[args.args["name"]]
 
 
-def made(cloud: Gcp, **said: Any) -> list[Registration]:
+def register_in_existing_network(cloud: Gcp, **said: Any) -> list[Registration]:
     network = {"existing": {"vpc": VPC, "privateSubnets": SUBNETS, **said}}
     return register("prod-gke", settings_of("prod-gke", network=network), cloud=cloud)
 
 
 def test_cluster_uses_the_existing_subnetworks_and_creates_no_network() -> None:
-    found = made(Existing())
+    found = register_in_existing_network(GcpWithExistingNetwork())
     assert not [item for item in found if item.type.startswith("gcp:compute/")]
     cluster = only(found, "Cluster").inputs
     place = f"{HOST}/regions/europe-west1/subnetworks"
@@ -59,18 +59,24 @@ def test_cluster_uses_the_existing_subnetworks_and_creates_no_network() -> None:
 
 def test_pods_and_services_use_the_configured_secondary_ranges() -> None:
     ranges = [{**PODS, "rangeName": "shop-pods"}, {**SERVICES, "rangeName": "shop-services"}]
-    found = made(Existing(secondaryIpRanges=ranges), podRange="shop-pods", serviceRange="shop-services")
+    found = register_in_existing_network(
+        GcpWithExistingNetwork(secondaryIpRanges=ranges), podRange="shop-pods", serviceRange="shop-services"
+    )
     policy = only(found, "Cluster").inputs["ipAllocationPolicy"]
     assert (policy["clusterSecondaryRangeName"], policy["servicesSecondaryRangeName"]) == ("shop-pods", "shop-services")
 
 
 def test_endpoint_uses_the_node_subnetwork_by_default() -> None:
-    private = only(made(Existing(), privateSubnets={"nodes": "gke"}), "Cluster").inputs["privateClusterConfig"]
+    private = only(
+        register_in_existing_network(GcpWithExistingNetwork(), privateSubnets={"nodes": "gke"}), "Cluster"
+    ).inputs["privateClusterConfig"]
     assert "privateEndpointSubnetwork" not in private
 
 
 def test_node_range_is_authorised_to_reach_the_api() -> None:
-    allowed = only(made(Existing()), "Cluster").inputs["masterAuthorizedNetworksConfig"]["cidrBlocks"]
+    allowed = only(register_in_existing_network(GcpWithExistingNetwork()), "Cluster").inputs[
+        "masterAuthorizedNetworksConfig"
+    ]["cidrBlocks"]
     assert [item["cidrBlock"] for item in allowed] == ["172.20.0.0/24"]
 
 
@@ -92,12 +98,12 @@ def test_node_range_is_authorised_to_reach_the_api() -> None:
     ],
 )
 def test_unsuitable_subnetwork_is_refused_before_any_resource_is_created(changed: dict[str, Any], says: str) -> None:
-    cloud = Existing(**changed)
+    cloud = GcpWithExistingNetwork(**changed)
     with pytest.raises(pulumi.RunError, match=says):
-        made(cloud)
+        register_in_existing_network(cloud)
     assert not [kind for kind, *_ in cloud.asked if kind.startswith("gcp:")]
 
 
 def test_pods_and_services_cannot_share_a_range() -> None:
     with pytest.raises(pulumi.RunError, match=r"serviceRange: pods is also the podRange"):
-        made(Existing(), serviceRange="pods")
+        register_in_existing_network(GcpWithExistingNetwork(), serviceRange="pods")

@@ -7,11 +7,11 @@ import pytest
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.record import Keys
-from tests.support.membership.world import UID, Etcd, World
-from tests.unit.membership.test_world import formed
+from tests.support.membership.model import UID, Etcd, World
+from tests.unit.membership.test_model import formed
 
 
-def refuses(patch: pytest.MonkeyPatch, error: Exception, times: int) -> Callable[[], int]:
+def refuse_promotions(patch: pytest.MonkeyPatch, error: Exception, times: int) -> Callable[[], int]:
     """Make etcd refuse the first `times` promotions. Return a function that counts the attempts."""
     promote, attempts = Etcd.promote, []
 
@@ -32,7 +32,7 @@ def world(monkeypatch: pytest.MonkeyPatch) -> World:
     model.joining("m0").finish_forming()
     model.wipe("m2")
     with monkeypatch.context() as patch:
-        refuses(patch, CloudError("the store fell silent"), times=1)
+        refuse_promotions(patch, CloudError("the store fell silent"), times=1)
         assert model.settle("m2") == "CloudError"
     assert is_learner(model, "m2")
     return model
@@ -58,7 +58,7 @@ def test_promotion_waits_for_the_cluster_lock(world: World) -> None:
 
 
 def test_promotion_is_retried_until_the_learner_is_in_sync(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    attempts = refuses(
+    attempts = refuse_promotions(
         monkeypatch, NotYetError("can only promote a learner member which is in sync with leader"), times=2
     )
     assert world.joining("m2").promote_if_learner()
@@ -67,14 +67,14 @@ def test_promotion_is_retried_until_the_learner_is_in_sync(world: World, monkeyp
 
 
 def test_failed_promotion_releases_the_lock(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    refuses(monkeypatch, NotYetError("in sync with leader"), times=1000)
+    refuse_promotions(monkeypatch, NotYetError("in sync with leader"), times=1000)
     with pytest.raises(NotYetError):
         world.joining("m2").promote_if_learner()
     world.locks["m1"].acquire("membership", 60)
 
 
 def test_voter_requests_neither_a_promotion_nor_the_lock(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    attempts = refuses(monkeypatch, NotYetError("not asked for"), times=1000)
+    attempts = refuse_promotions(monkeypatch, NotYetError("not asked for"), times=1000)
     before = world.objects.get(Keys(UID).lock)
     assert world.joining("m1").promote_if_learner()
     assert attempts() == 0
@@ -82,7 +82,7 @@ def test_voter_requests_neither_a_promotion_nor_the_lock(world: World, monkeypat
 
 
 def test_learner_is_not_promoted_without_quorum(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    attempts = refuses(monkeypatch, NotYetError("not asked for"), times=1000)
+    attempts = refuse_promotions(monkeypatch, NotYetError("not asked for"), times=1000)
     world.kill("m0")
     world.kill("m1")
     assert not world.joining("m2").promote_if_learner()

@@ -9,8 +9,8 @@ from kube_ha.node.agent.etcd.resizing import Resizing
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.membership import Quorum, Voter
 from kube_ha.node.etcd.record import State
-from tests.support.membership.world import Etcd, World, Write
-from tests.unit.membership.test_world import formed
+from tests.support.membership.model import Etcd, World, Write
+from tests.unit.membership.test_model import formed
 
 members = st.builds(
     lambda number, learner, healthy: Voter(number, f"https://10.0.0.{number}:2380", learner, healthy, f"m{number}"),

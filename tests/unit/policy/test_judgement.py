@@ -57,18 +57,18 @@ def test_exposure_rules_are_mandatory_in_every_scenario() -> None:
     assert all(RULES[name].levels == ALWAYS for name in private)
 
 
-def seen(name: str, kind: str, parent: str = "", **properties: object) -> Resource:
+def make_resource(name: str, kind: str, parent: str = "", **properties: object) -> Resource:
     return Resource(type=kind, name=name, urn=name, parent=parent, properties=Properties(properties))
 
 
 def test_resource_inherits_the_scenario_of_its_control_plane() -> None:
     ancestry = Ancestry()
     for resource in (
-        seen("stack", "pulumi:pulumi:Stack"),
-        seen("plane", "kube-ha:aws:ControlPlane", "stack", scenario="development"),
-        seen("group", "kube-ha:aws:MachineGroup", "plane"),
-        seen("machine", "aws:autoscaling/group:Group", "group"),
-        seen("beside", "aws:s3/bucket:Bucket", "stack"),
+        make_resource("stack", "pulumi:pulumi:Stack"),
+        make_resource("plane", "kube-ha:aws:ControlPlane", "stack", scenario="development"),
+        make_resource("group", "kube-ha:aws:MachineGroup", "plane"),
+        make_resource("machine", "aws:autoscaling/group:Group", "group"),
+        make_resource("beside", "aws:s3/bucket:Bucket", "stack"),
     ):
         ancestry.record(resource)
     assert ancestry.scenario("machine") is Scenario.DEVELOPMENT
@@ -79,7 +79,7 @@ def test_resource_inherits_the_scenario_of_its_control_plane() -> None:
 
 def test_component_declaration_is_used_when_a_policy_document_is_unknown() -> None:
     statement = {"Effect": "Allow", "Action": ["s3:*"], "Resource": "unknown"}
-    role = seen("role", "aws:iam/rolePolicy:RolePolicy", policy=UNKNOWN)
+    role = make_resource("role", "aws:iam/rolePolicy:RolePolicy", policy=UNKNOWN)
     declared = replace(role, component=Properties({"policy": {"Statement": [statement]}}))
     for resource, expected in ((role, "cannot be checked yet"), (declared, "a statement allows s3:*")):
         policy_rule = RULES["no-policy-allows-everything"]

@@ -36,12 +36,12 @@ def plane(scenario: str) -> Any:
     return analyze_request
 
 
-def said(response: Any) -> list[tuple[str, str]]:
+def diagnostics(response: Any) -> list[tuple[str, str]]:
     levels = {analyzer_pb2.ADVISORY: "advisory", analyzer_pb2.MANDATORY: "mandatory"}
     return [(levels[diagnostic.enforcementLevel], diagnostic.policyName) for diagnostic in response.diagnostics]
 
 
-FRUGAL = {"loadBalancerType": "network", "enableDeletionProtection": True}
+NO_CROSS_ZONE = {"loadBalancerType": "network", "enableDeletionProtection": True}
 BALANCER = "aws:lb/loadBalancer:LoadBalancer"
 
 
@@ -52,32 +52,34 @@ def test_enforcement_level_follows_the_parent_control_plane() -> None:
     ):
         pack = servicer()
         pack.Analyze(plane(scenario), None)
-        assert said(pack.Analyze(request(BALANCER, FRUGAL, PLANE), None)) == [expected]
+        assert diagnostics(pack.Analyze(request(BALANCER, NO_CROSS_ZONE, PLANE), None)) == [expected]
 
 
 def test_resource_outside_a_control_plane_uses_the_production_levels() -> None:
-    assert said(servicer().Analyze(request(BALANCER, FRUGAL), None)) == [("mandatory", "balancers-span-zones")]
+    assert diagnostics(servicer().Analyze(request(BALANCER, NO_CROSS_ZONE), None)) == [
+        ("mandatory", "balancers-span-zones")
+    ]
 
 
 def test_unknown_value_is_an_advisory_or_in_strict_mode_a_violation() -> None:
     unknown = request("aws:iam/rolePolicy:RolePolicy", {"policy": UNKNOWN_STRING_VALUE})
     response = servicer().Analyze(unknown, None)
-    assert said(response) == [("advisory", ADVICE)]
+    assert diagnostics(response) == [("advisory", ADVICE)]
     assert "no-policy-allows-everything: cannot be checked yet: the value of policy" in response.diagnostics[0].message
-    assert said(servicer(strict=True).Analyze(unknown, None)) == [("mandatory", "no-policy-allows-everything")]
+    assert diagnostics(servicer(strict=True).Analyze(unknown, None)) == [("mandatory", "no-policy-allows-everything")]
 
 
 def test_unknown_value_that_no_rule_reads_is_ignored() -> None:
-    properties = {**FRUGAL, "enableCrossZoneLoadBalancing": True, "name": UNKNOWN_STRING_VALUE}
-    assert said(servicer(strict=True).Analyze(request(BALANCER, properties), None)) == []
+    properties = {**NO_CROSS_ZONE, "enableCrossZoneLoadBalancing": True, "name": UNKNOWN_STRING_VALUE}
+    assert diagnostics(servicer(strict=True).Analyze(request(BALANCER, properties), None)) == []
 
 
 def test_advisory_is_reported_once() -> None:
     pack = servicer()
     pack.Analyze(plane("development"), None)
     for _ in range(2):
-        assert len(pack.Analyze(request(BALANCER, FRUGAL, PLANE), None).diagnostics) == 1
-    assert said(pack.AnalyzeStack(analyzer_pb2.AnalyzeStackRequest(), None)) == []
+        assert len(pack.Analyze(request(BALANCER, NO_CROSS_ZONE, PLANE), None).diagnostics) == 1
+    assert diagnostics(pack.AnalyzeStack(analyzer_pb2.AnalyzeStackRequest(), None)) == []
 
 
 def test_stack_rules_see_property_dependencies() -> None:
@@ -108,7 +110,7 @@ def test_analyzer_info_has_remediation_references_and_config_schema() -> None:
     assert policies["members-are-odd"].configSchema.properties["most"]["default"] == 7
 
 
-def judged(*resources, strict=True):
+def violated_stack_rules(*resources, strict=True):
     """Return the names of the stack rules that the resources violate."""
     pack, stack_request = servicer(strict=strict), analyzer_pb2.AnalyzeStackRequest()
     for resource in resources:
@@ -120,12 +122,12 @@ def judged(*resources, strict=True):
             properties=resource.properties,
             parent=resource.options.parent,
         )
-    return [name for _, name in said(pack.AnalyzeStack(stack_request, None))]
+    return [name for _, name in diagnostics(pack.AnalyzeStack(stack_request, None))]
 
 
 def test_wrapper_component_is_not_checked_as_a_second_control_plane():
-    assert judged(request("kube-ha:aws:ControlPlane", {})) == ["somebody-is-told"]
-    assert judged(request("kube-ha:index:ControlPlane", {})) == []
+    assert violated_stack_rules(request("kube-ha:aws:ControlPlane", {})) == ["somebody-is-told"]
+    assert violated_stack_rules(request("kube-ha:index:ControlPlane", {})) == []
 
 
 @pytest.mark.parametrize(("zones", "refused"), [(["a", "b", "c"], False), (["a", "b"], True)])
@@ -134,4 +136,4 @@ def test_eks_cluster_in_existing_subnets_is_checked_by_its_declared_zones(zones,
         "kube-ha:aws:ControlPlane", {"scenario": "production", "controlPlane": "managed", "zones": zones}
     )
     cluster = request("aws:eks/cluster:Cluster", {"vpcConfig": {"subnetIds": ["s-1", "s-2", "s-3"]}}, component.urn)
-    assert ("clusters-span-zones" in judged(component, cluster)) is refused
+    assert ("clusters-span-zones" in violated_stack_rules(component, cluster)) is refused

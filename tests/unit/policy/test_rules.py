@@ -50,14 +50,14 @@ def run(rule: Rule, resource: Resource, stack: Stack) -> list[str]:
     return judgement.violations + judgement.advice
 
 
-def at_random(value: Any, random: Random) -> Any:
+def corrupt(value: Any, random: Random) -> Any:
     """Return `value` with random parts, at any depth, missing, unknown or of the wrong type."""
     if random.random() < 0.1:
         return random.choice(ODD)
     if isinstance(value, Mapping):
-        return {name: at_random(item, random) for name, item in value.items() if random.random() > 0.1}
+        return {name: corrupt(item, random) for name, item in value.items() if random.random() > 0.1}
     if isinstance(value, list):
-        return [at_random(item, random) for item in value]
+        return [corrupt(item, random) for item in value]
     return value
 
 
@@ -74,7 +74,7 @@ def test_missing_and_malformed_properties_never_crash_a_rule(rule: Rule, seed: i
         [
             replace(
                 candidate,
-                properties=Properties({k: at_random(v, random) for k, v in candidate.properties.values.items()}),
+                properties=Properties({k: corrupt(v, random) for k, v in candidate.properties.values.items()}),
             )
             for candidate in (*checked, *others)
         ]
@@ -109,7 +109,7 @@ def test_health_check_limit_equals_the_slowest_load_balancers_detection_time() -
 ZONES = tuple(f"zone-{letter}" for letter in "abcdefg")
 
 
-def made(scenario: Scenario, zones: int, masters: int | None, members: int | None) -> Topology | None:
+def try_plan(scenario: Scenario, zones: int, masters: int | None, members: int | None) -> Topology | None:
     """Return the topology, or None if it is invalid."""
     with suppress(TopologyError):
         return plan(scenario, ZONES[:zones], masters=masters, members=members)
@@ -122,7 +122,7 @@ TOPOLOGIES = [
     for zones in range(1, len(ZONES) + 1)
     for masters in (None, *range(1, 10))
     for members in (None, *range(1, 8))
-    if (topology := made(scenario, zones, masters, members))
+    if (topology := try_plan(scenario, zones, masters, members))
 ]
 """Every valid topology with up to seven zones and nine control plane nodes."""
 
@@ -139,7 +139,7 @@ def plane_of(topology: Topology, members: list[dict[str, str]] | None = None) ->
     return as_stack(program(Declared(PLANE, "plane", facts)))
 
 
-def refused_by(stack: Stack) -> set[str]:
+def violated_rules(stack: Stack) -> set[str]:
     """Return the spread and quorum rules that the control plane violates."""
     rules = [rule for module in (spread, quorum) for rule in rules_of(module) if CONTROL_PLANE in rule.types]
     return {rule.name for rule in rules for plane in stack.of_type(CONTROL_PLANE) if run(rule, plane, stack)}
@@ -148,7 +148,7 @@ def refused_by(stack: Stack) -> set[str]:
 @settings(deadline=None)
 @given(st.sampled_from(TOPOLOGIES))
 def test_every_valid_topology_passes_the_spread_and_quorum_rules(topology: Topology) -> None:
-    assert refused_by(plane_of(topology)) == set()
+    assert violated_rules(plane_of(topology)) == set()
 
 
 @settings(deadline=None)
@@ -162,11 +162,11 @@ def test_moving_a_member_is_a_violation_exactly_when_its_zone_gets_a_majority(
     target_zone = topology.zones[zone % len(topology.zones)]
     members[member % len(members)]["zone"] = target_zone
     has_majority = sum(placement["zone"] == target_zone for placement in members) > len(members) // 2
-    assert ("no-zone-holds-a-majority" in refused_by(plane_of(topology, members))) is has_majority
+    assert ("no-zone-holds-a-majority" in violated_rules(plane_of(topology, members))) is has_majority
 
 
 def test_moving_one_of_three_members_violates_the_majority_rule() -> None:
     topology = plan(Scenario.PRODUCTION, ZONES[:3])
     members = machine_placements(topology.members)
     members[0]["zone"] = members[1]["zone"]
-    assert refused_by(plane_of(topology, members)) == {"no-zone-holds-a-majority"}
+    assert violated_rules(plane_of(topology, members)) == {"no-zone-holds-a-majority"}

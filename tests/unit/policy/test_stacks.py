@@ -10,7 +10,7 @@ from kube_ha.policy.clusters import MANAGED as CLUSTERS
 from kube_ha.policy.properties import Properties
 from kube_ha.policy.resources import CONTROL_PLANE, Resource, Stack
 from kube_ha.policy.rules.spread import machine_zones
-from tests.support.planes import MANAGED, built, register
+from tests.support.control_planes import MANAGED, built, register
 from tests.support.program.recorder import Registration
 from tests.support.program.stacks import NAMES, settings_of, workers
 from tests.unit.policy.test_broken_programs import findings

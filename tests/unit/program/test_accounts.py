@@ -5,8 +5,8 @@ from typing import Any
 
 from pulumi.runtime import set_all_config
 
+from tests.support.control_planes import register
 from tests.support.gcp.stacks import PROJECT
-from tests.support.planes import register
 from tests.support.program.recorder import only
 from tests.support.program.stacks import settings_of
 

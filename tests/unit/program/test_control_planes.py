@@ -6,11 +6,11 @@ import pytest
 
 from kube_ha.components import base as control_plane
 from kube_ha.components.registry import Cloud
-from tests.support.planes import IN_A_CLOUD, MANAGED, built, cloud_of
+from tests.support.control_planes import IN_A_CLOUD, MANAGED, built, cloud_of
 from tests.support.program.recorder import plane
 from tests.support.program.stacks import NAMES, settings_of
 
-SOME_HAVE = ("application",)
+OPTIONAL_OUTPUTS = ("application",)
 
 
 @pytest.mark.parametrize("stack", NAMES)
@@ -22,7 +22,7 @@ def test_output_names_and_types_match_the_base_component(stack: str) -> None:
         value = outputs[name]
         if kind is str:
             assert isinstance(value, str), name
-            assert value or name in SOME_HAVE, name
+            assert value or name in OPTIONAL_OUTPUTS, name
         else:
             assert isinstance(value, get_origin(kind)), name
             assert all(isinstance(item, str) for item in value), name

@@ -13,7 +13,7 @@ from kube_ha.control_plane.machine_document import Identity, keys
 from kube_ha.node.boot.machine import Role
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.stack import load
-from tests.support.program.ca_rotation import Named, step
+from tests.support.program.ca_rotation import NamedCertificates, step
 from tests.support.program.recorder import build
 
 SERVICE, ENCRYPTION = "service-account", "encryption-at-rest"
@@ -25,7 +25,7 @@ RELEASED = {
 """Resources that the first release created for these keys. Renaming them would replace the keys in every cluster."""
 
 
-class Keys(Named):
+class Keys(NamedCertificates):
     """Mocks that also return the resource's name as its random bytes."""
 
     def new_resource(self, args: Any) -> tuple[str, dict[str, Any]]:
@@ -33,7 +33,7 @@ class Keys(Named):
         return identity, {**outputs, **({"base64": args.name} if "base64" in outputs else {})}
 
 
-def made(settings: AuthoritySettings) -> tuple[dict[str, Any], set[str]]:
+def build_keys(settings: AuthoritySettings) -> tuple[dict[str, Any], set[str]]:
     """Return the secrets and the registered resources of the two keys."""
     secrets: dict[str, Any] = {}
 
@@ -49,7 +49,7 @@ def made(settings: AuthoritySettings) -> tuple[dict[str, Any], set[str]]:
 
 
 def test_stack_from_the_first_release_keeps_its_keys() -> None:
-    secrets, registered = made(AuthoritySettings())
+    secrets, registered = build_keys(AuthoritySettings())
     assert registered == RELEASED
     assert secrets == {
         SERVICE: {"public": "s-service-account\n", "key": "s-service-account\n"},
@@ -64,7 +64,7 @@ def test_stack_from_the_first_release_keeps_its_keys() -> None:
 def test_signing_key_comes_first_and_all_encryption_keys_are_kept(
     number: int, public: str, signs: str, encrypts: str
 ) -> None:
-    secrets, registered = made(step(number))
+    secrets, registered = build_keys(step(number))
     assert secrets[SERVICE] == {"public": public.replace("{}", f"s-{SERVICE}"), "key": signs.format(f"s-{SERVICE}")}
     all_keys = {"key1": f"s-{ENCRYPTION}", "key2": f"s-{ENCRYPTION}-2"}
     assert secrets[ENCRYPTION] == {"key": encrypts.format(f"s-{ENCRYPTION}"), **all_keys}
@@ -78,10 +78,10 @@ def test_recovered_cluster_keeps_its_key_generation(monkeypatch: pytest.MonkeyPa
     recovered = {**pairs, ENCRYPTION: {"key": "second", "key1": "first", "key2": "second"}}
     assert recovery.generation(recovery.parse(json.dumps(recovered))) == 2
     monkeypatch.setattr(pulumi.Config, "get", lambda *_: json.dumps(recovered))
-    secrets, registered = made(step(3))
+    secrets, registered = build_keys(step(3))
     assert secrets == {SERVICE: recovered[SERVICE], ENCRYPTION: recovered[ENCRYPTION]}
     assert registered == set()
-    secrets, _ = made(step(4))
+    secrets, _ = build_keys(step(4))
     assert secrets[SERVICE] == {"public": f"{SERVICE}s-{SERVICE}-3\n", "key": SERVICE}
     assert secrets[ENCRYPTION] == {**recovered[ENCRYPTION], "key3": f"s-{ENCRYPTION}-3"}
 

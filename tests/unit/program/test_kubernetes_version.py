@@ -19,7 +19,7 @@ def settings(version: str, **overrides: Any) -> Settings:
     return load(stack(kubernetesVersion=version, **{"scenario": "production", **overrides}))
 
 
-def ups(version: str, before: dict[str, Any], **overrides: Any) -> list[Versions]:
+def successive_updates(version: str, before: dict[str, Any], **overrides: Any) -> list[Versions]:
     """Return the versions that successive updates deploy, until an update changes nothing."""
     deployed: list[Versions] = []
     while not deployed or deployed[-1] != versions.versions_to_deploy(settings(version, **overrides), before):
@@ -43,7 +43,7 @@ def test_unsupported_running_version_falls_back_to_the_newest() -> None:
 @pytest.mark.parametrize("overrides", [{}, {"workers": WORKERS}, AWS, {**AWS, "workers": WORKERS}])
 @pytest.mark.parametrize(("start", "wanted"), [(OLDER, NEWEST), (NEWEST, OLDER)])
 def test_no_kubelet_is_ever_newer_than_an_api_server(start: str, wanted: str, overrides: dict[str, Any]) -> None:
-    deployed = ups(wanted, {"kubernetesVersion": start}, **overrides)
+    deployed = successive_updates(wanted, {"kubernetesVersion": start}, **overrides)
     assert deployed[-1] == Versions(wanted, wanted)
     assert all(minor(update.workers) <= minor(update.control_plane) for update in deployed)
     # Control plane nodes and workers that change in one update change concurrently, except in a local upgrade.
@@ -53,7 +53,7 @@ def test_no_kubelet_is_ever_newer_than_an_api_server(start: str, wanted: str, ov
 
 
 def test_first_update_deploys_one_version_everywhere() -> None:
-    assert ups(OLDER, {}, workers=WORKERS) == [Versions(OLDER, OLDER)]
+    assert successive_updates(OLDER, {}, workers=WORKERS) == [Versions(OLDER, OLDER)]
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
 OFFLINE = "kube_ha.offline"
-WITHIN = ("kube_ha/offline/", "kube_ha/toolchain/", "kube_ha/bench/")
+ALLOWED_IMPORTERS = ("kube_ha/offline/", "kube_ha/toolchain/", "kube_ha/bench/")
 """Packages that may import kube_ha.offline. The toolchain uses its tools, plugins and images, and the benchmark uses
 the emulated cloud.
 """
@@ -22,6 +22,6 @@ def imported(file: Path) -> set[str]:
 
 def test_only_the_toolchain_and_benchmark_import_the_offline_package() -> None:
     files = [file for folder in ("kube_ha", "components", "policy") for file in (ROOT / folder).rglob("*.py")]
-    others = [file for file in files if not file.relative_to(ROOT).as_posix().startswith(WITHIN)]
+    others = [file for file in files if not file.relative_to(ROOT).as_posix().startswith(ALLOWED_IMPORTERS)]
     assert len(others) > 300
     assert [file for file in others if any(name.startswith(OFFLINE) for name in imported(file))] == []

@@ -16,7 +16,7 @@ from google.protobuf.json_format import MessageToDict
 from pulumi.runtime.rpc import _special_secret_sig, _special_sig_key
 
 from kube_ha.offline.plugins.messages import restore_integers
-from tests.support.planes import built
+from tests.support.control_planes import built
 from tests.support.program.recorder import Registration
 from tests.support.program.stacks import NAMES
 
@@ -25,25 +25,25 @@ REWRITE = "python -m tests.unit.program.test_previews"
 
 REFERENCES = ("parent", "provider", "deletedWith")
 OPTIONS = ("protect", "retainOnDelete", "ignoreChanges", "replaceOnChanges", "customTimeouts")
-CHANGING = re.compile(r"userData|source|image|checksums|\w+Pem")
+VOLATILE_INPUTS = re.compile(r"userData|source|image|checksums|\w+Pem")
 """Inputs that vary with the agent's code, the checkout path or the run."""
 HASH = re.compile(r"[0-9a-f]{16,}")
 
 
-def steady(given: Any, name: str = "") -> Any:
+def normalize(given: Any, name: str = "") -> Any:
     """Return the value with host-dependent parts masked and JSON strings, such as policies, parsed."""
-    if CHANGING.fullmatch(name):
+    if VOLATILE_INPUTS.fullmatch(name):
         return f"<{name}>"
     match given:
         case dict() if given.get(_special_sig_key) == _special_secret_sig:
             return "<secret>"
         case dict():
-            return {key: steady(item, key) for key, item in given.items()}
+            return {key: normalize(item, key) for key, item in given.items()}
         case list():
-            return [steady(item) for item in given]
+            return [normalize(item) for item in given]
         case str() if given.startswith("{"):
             with suppress(ValueError):
-                return steady(json.loads(given))
+                return normalize(json.loads(given))
     return given
 
 
@@ -65,8 +65,8 @@ def line(resource: Registration) -> str:
         "aliases": [
             alias for alias in request.get("aliases", ()) if not (resource.custom and alias["spec"].get("type"))
         ],
-        "inputs": steady(request.get("object")),
-        "outputs": steady({**resource.outputs, **dict.fromkeys(resource.secret_outputs, "<secret>")}),
+        "inputs": normalize(request.get("object")),
+        "outputs": normalize({**resource.outputs, **dict.fromkeys(resource.secret_outputs, "<secret>")}),
     }
     fields |= {key: value for key, value in more.items() if value}
     parts = (f"{key}={json.dumps(restore_integers(value), sort_keys=True)}" for key, value in fields.items())

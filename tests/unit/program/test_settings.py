@@ -14,12 +14,12 @@ from kube_ha.settings.load_balancer import HOST_ON_LOCAL
 from kube_ha.settings.stack import KUBERNETES_VERSIONS, SettingsError, load
 from tests.support.program.refused_networks import AWS, AZURE, GCP, MANAGED
 from tests.support.program.refused_settings import REFUSED, open_to
-from tests.support.program.stacks import NAMES, as_engine_hands_it, settings_of
+from tests.support.program.stacks import NAMES, as_engine_config, settings_of
 
 
 def stack(**settings: Any) -> dict[str, str]:
     given = {"cloud": "local", "scenario": "production", **settings}
-    return as_engine_hands_it({f"kube-ha:{key}": value for key, value in given.items() if value is not None})
+    return as_engine_config({f"kube-ha:{key}": value for key, value in given.items() if value is not None})
 
 
 @pytest.mark.parametrize("name", NAMES)

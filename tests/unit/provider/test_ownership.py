@@ -22,13 +22,13 @@ def clone(folder: Path) -> str:
     return f"file://{folder}/.state"
 
 
-def has(root: Path, *resources: Resource) -> None:
+def save_state(root: Path, *resources: Resource) -> None:
     state.save(State(resources={resource.id: resource for resource in resources}), root / "state.json")
 
 
 def test_stack_of_another_clone_is_refused_with_its_path(tmp_path: Path) -> None:
     first, second = clone(tmp_path / "first clone"), clone(tmp_path / "second")
-    has(tmp_path, volume(first))
+    save_state(tmp_path, volume(first))
     ownership.check_ownership(tmp_path, "local", first)
     ownership.check_ownership(tmp_path, "other", second)
     with pytest.raises(ownership.OwnershipError, match=f"belongs to {tmp_path}/first clone and was not changed"):
@@ -36,12 +36,12 @@ def test_stack_of_another_clone_is_refused_with_its_path(tmp_path: Path) -> None
 
 
 def test_deleted_clone_owns_nothing(tmp_path: Path) -> None:
-    has(tmp_path, volume(f"file://{tmp_path}/gone/.state"))
+    save_state(tmp_path, volume(f"file://{tmp_path}/gone/.state"))
     ownership.check_ownership(tmp_path, "local", clone(tmp_path / "mine"))
 
 
 def test_resource_without_a_backend_belongs_to_the_clone_that_tracks_it(tmp_path: Path) -> None:
-    has(tmp_path, volume(None))
+    save_state(tmp_path, volume(None))
     mine = clone(tmp_path / "mine")
     ownership.check_ownership(tmp_path, "local", mine, known=True)
     with pytest.raises(ownership.OwnershipError, match="not in this clone's state, so another clone created it"):
@@ -49,7 +49,7 @@ def test_resource_without_a_backend_belongs_to_the_clone_that_tracks_it(tmp_path
 
 
 def test_state_without_the_backend_field_still_loads(tmp_path: Path) -> None:
-    has(tmp_path, volume(None))
+    save_state(tmp_path, volume(None))
     text = (tmp_path / "state.json").read_text()
     (tmp_path / "state.json").write_text(text.replace('"backend":null,', "").replace('"backend": null,', ""))
     assert state.load(tmp_path / "state.json").resources["v"].backend is None

@@ -7,7 +7,7 @@ from kube_ha.node.health import FRONT
 MASTERS = ("a", "b", "c")
 
 
-def heard(*answers: bool) -> BackendHealth:
+def health_after(*answers: bool) -> BackendHealth:
     health = BackendHealth()
     for result in answers:
         health.record(result)
@@ -17,30 +17,30 @@ def heard(*answers: bool) -> BackendHealth:
 def test_backend_state_follows_haproxy_rise_and_fall_thresholds() -> None:
     passed, failed = [True], [False]
     assert not BackendHealth().up
-    assert heard(True).up
-    assert heard(*passed, *failed * (FRONT.fall - 1)).up
-    assert heard(*passed, *failed * (FRONT.fall - 1), True, False).up, "not in a row"
-    assert not heard(*passed, *failed * FRONT.fall).up
-    assert not heard(*failed, *passed * (FRONT.rise - 1)).up
-    assert heard(*failed, *passed * FRONT.rise).up
+    assert health_after(True).up
+    assert health_after(*passed, *failed * (FRONT.fall - 1)).up
+    assert health_after(*passed, *failed * (FRONT.fall - 1), True, False).up, "not in a row"
+    assert not health_after(*passed, *failed * FRONT.fall).up
+    assert not health_after(*failed, *passed * (FRONT.rise - 1)).up
+    assert health_after(*failed, *passed * FRONT.rise).up
 
 
 def test_check_interval_depends_on_the_backend_state() -> None:
-    assert heard(True).pause_seconds == FRONT.inter / 1000
-    assert heard(True, False).pause_seconds == FRONT.fastinter / 1000
-    assert heard(False).pause_seconds == FRONT.downinter / 1000
+    assert health_after(True).pause_seconds == FRONT.inter / 1000
+    assert health_after(True, False).pause_seconds == FRONT.fastinter / 1000
+    assert health_after(False).pause_seconds == FRONT.downinter / 1000
 
 
 def test_ready_backend_without_an_etcd_leader_is_down() -> None:
-    health = heard(True)
+    health = health_after(True)
     health.leaderless = True
     assert not health.up
 
 
 def test_only_a_reachable_backend_with_a_leader_gets_time_to_drain() -> None:
-    leaderless = heard(False)
+    leaderless = health_after(False)
     leaderless.leaderless = True
-    assert [heard(False).alive, heard(False, None).alive, leaderless.alive] == [True, False, False]
+    assert [health_after(False).alive, health_after(False, None).alive, leaderless.alive] == [True, False, False]
     schedule, finish = DisconnectSchedule(), FINISH_MILLISECONDS / 1000
     assert schedule.due(MASTERS, ["a"], 10, alive=["b"]) == ["c"]
     assert schedule.due(MASTERS, ["a", "c"], 10 + 0.9 * finish, alive=["b"]) == []

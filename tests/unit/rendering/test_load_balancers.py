@@ -12,7 +12,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.load_balancers import citrix, f5
 from kube_ha.node.health import ETCD_READY_SECONDS, shutdown_delay_seconds
 from tests.support.program.stacks import settings_of
-from tests.support.rendering.load_balancers import ADDRESS, own, text, written
+from tests.support.rendering.load_balancers import ADDRESS, external_settings, render_default, text
 
 PUBLISHED = Path(__file__).parent / "published"
 NODES = ["10.77.1.21", "10.77.2.21", "10.77.3.21"]
@@ -21,7 +21,7 @@ NODES = ["10.77.1.21", "10.77.2.21", "10.77.3.21"]
 def test_netscaler_fields_match_the_nitro_schema() -> None:
     types = {"string": str, "int": int, "[]string": list}
     published = json.loads((PUBLISHED / "nitro.json").read_text())
-    for resource, objects in json.loads(written("citrix")).items():
+    for resource, objects in json.loads(render_default("citrix")).items():
         for entry in objects:
             for field, value in entry.items():
                 assert isinstance(value, types[published[resource][field]]), f"{resource}.{field}"
@@ -32,20 +32,20 @@ def test_configuration_lists_all_control_plane_nodes(kind: str) -> None:
     def named(found: str) -> list[str]:
         return sorted(set(re.findall(r"10\.77\.\d+\.\d+", found)))
 
-    assert named(written(kind)) == NODES
-    assert named(written(kind, masters=5)) == sorted([*NODES, "10.77.1.22", "10.77.2.22"])
+    assert named(render_default(kind)) == NODES
+    assert named(render_default(kind, masters=5)) == sorted([*NODES, "10.77.1.22", "10.77.2.22"])
 
 
 @pytest.mark.parametrize("kind", balancer.KINDS)
 def test_configuration_listens_on_the_endpoint_port(kind: str) -> None:
-    assert re.search(r"\b443\b", text(own(f"{ADDRESS}:443"), kind))
-    assert not re.search(r"\b443\b", written(kind))
+    assert re.search(r"\b443\b", text(external_settings(f"{ADDRESS}:443"), kind))
+    assert not re.search(r"\b443\b", render_default(kind))
 
 
 def test_health_checks_remove_a_node_within_its_shutdown_delay() -> None:
     """During the shutdown delay, the API server reports not ready but still serves."""
     delay = shutdown_delay_seconds("local")
-    (check,) = yaml.safe_load(written("envoy"))["static_resources"]["clusters"][0]["health_checks"]
+    (check,) = yaml.safe_load(render_default("envoy"))["static_resources"]["clusters"][0]["health_checks"]
     seconds = {name: float(value[:-1]) for name, value in check.items() if str(value).endswith("s")}
     assert check["unhealthy_threshold"] * (seconds["interval"] + seconds["timeout"]) < delay
     assert delay > f5.TIMEOUT_SECONDS
@@ -54,7 +54,7 @@ def test_health_checks_remove_a_node_within_its_shutdown_delay() -> None:
 
 
 def test_appliance_needs_an_address_if_the_endpoint_is_a_hostname() -> None:
-    settings = own("api.example.com")
+    settings = external_settings("api.example.com")
     for kind in balancer.KINDS_WITH_ADDRESS:
         with pytest.raises(RefusedError, match=f"--kind {kind} needs the IP address of api.example.com"):
             text(settings, kind)
@@ -71,7 +71,7 @@ def test_appliance_needs_an_address_if_the_endpoint_is_a_hostname() -> None:
 )
 def test_invalid_kind_or_address_is_refused(kind: str, address: str, says: str) -> None:
     with pytest.raises(RefusedError, match=says):
-        text(own(), kind, address)
+        text(external_settings(), kind, address)
 
 
 def test_stack_with_a_managed_load_balancer_is_refused_with_a_hint() -> None:
@@ -80,5 +80,5 @@ def test_stack_with_a_managed_load_balancer_is_refused_with_a_hint() -> None:
 
 
 def test_envoy_allows_at_least_10000_connections() -> None:
-    (cluster,) = yaml.safe_load(written("envoy"))["static_resources"]["clusters"]
+    (cluster,) = yaml.safe_load(render_default("envoy"))["static_resources"]["clusters"]
     assert cluster["circuit_breakers"]["thresholds"][0]["max_connections"] >= 10_000

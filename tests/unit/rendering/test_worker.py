@@ -13,14 +13,14 @@ from kube_ha.node.boot.bare_source import bare
 from kube_ha.node.kubernetes import bootstrap_token, cni, containerd, failover, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
 from tests.support.rendering.fixtures import CLOUD, LOCAL
-from tests.support.rendering.worker import TOKEN, config, described, files
+from tests.support.rendering.worker import TOKEN, config, files, make_worker
 
 
 def test_token_appears_only_in_one_root_only_file() -> None:
     with_token = [file for file in config()["write_files"] if TOKEN in file["content"]]
     assert [(file["path"], file["permissions"]) for file in with_token] == [(worker.JOIN, "0600")]
     assert TOKEN not in json.dumps(config()["runcmd"])
-    assert TOKEN not in repr(described())
+    assert TOKEN not in repr(make_worker())
 
 
 def test_cni_template_renders_the_same_network_as_the_agent() -> None:
@@ -46,8 +46,8 @@ def test_worker_containerd_cni_settings_add_only_the_template(host: Host) -> Non
 def test_only_containers_remount_and_ignore_preflight_errors() -> None:
     assert "remount" in files(LOCAL)[worker.PREPARE]
     assert "remount" not in files(CLOUD)[worker.PREPARE]
-    assert worker.join(described(LOCAL))["nodeRegistration"]["ignorePreflightErrors"] == ["SystemVerification"]
-    assert "ignorePreflightErrors" not in worker.join(described(CLOUD))["nodeRegistration"]
+    assert worker.join(make_worker(LOCAL))["nodeRegistration"]["ignorePreflightErrors"] == ["SystemVerification"]
+    assert "ignorePreflightErrors" not in worker.join(make_worker(CLOUD))["nodeRegistration"]
 
 
 def test_prepare_script_creates_the_static_pod_directory() -> None:
@@ -71,7 +71,7 @@ def test_compressed_file_uses_the_cloud_init_encoding() -> None:
 
 def test_container_on_cgroup_v2_skips_system_verification() -> None:
     host = Host(container=True, cgroup_v1=False, swap=False)
-    assert worker.join(described(host))["nodeRegistration"]["ignorePreflightErrors"] == ["SystemVerification"]
+    assert worker.join(make_worker(host))["nodeRegistration"]["ignorePreflightErrors"] == ["SystemVerification"]
 
 
 def test_units_find_binaries_from_packages_and_from_the_image() -> None:
@@ -95,7 +95,7 @@ def test_worker_without_downloads_installs_no_packages() -> None:
 
 def test_worker_registers_with_the_labels_and_taints_of_its_group() -> None:
     labels = {"topology.kubernetes.io/zone": "$ZONE", "team": "shop"}
-    joined = worker.join(described(labels=labels, taints=("dedicated=batch:NoSchedule", "gpu:NoExecute")))
+    joined = worker.join(make_worker(labels=labels, taints=("dedicated=batch:NoSchedule", "gpu:NoExecute")))
     registration = joined["nodeRegistration"]
     assert registration["kubeletExtraArgs"] == [
         {"name": "node-labels", "value": "topology.kubernetes.io/zone=$ZONE,team=shop"}
@@ -110,5 +110,5 @@ def test_local_worker_reads_its_token_and_sets_no_cloud_provider() -> None:
     rendered = files(LOCAL, token="", secret=bootstrap_token.SECRET, cloud="local")
     assert worker.JOIN not in rendered
     assert "/v1/secrets/$SECRET" in rendered[worker.COMPLETE]
-    registration = worker.join(described(LOCAL, token="", secret=bootstrap_token.SECRET))["nodeRegistration"]
+    registration = worker.join(make_worker(LOCAL, token="", secret=bootstrap_token.SECRET))["nodeRegistration"]
     assert {flag["name"] for flag in registration["kubeletExtraArgs"]} == {"node-labels", "provider-id"}

@@ -67,7 +67,7 @@ def test_drain_gives_up_at_its_timeout(tmp_path: Path) -> None:
     assert not drain(Api(pod("web"), refusals=10**9), "worker-1", 0.05, tmp_path / "mark")
 
 
-class Attached(Api):
+class ApiWithVolume(Api):
     """A fake Kubernetes API that reports a volume as attached for the first `answers` polls."""
 
     def __init__(self, answers: int) -> None:
@@ -82,14 +82,14 @@ class Attached(Api):
 
 
 def test_drain_waits_for_volumes_to_detach(tmp_path: Path) -> None:
-    api = Attached(answers=10)
+    api = ApiWithVolume(answers=10)
     assert drain(api, "worker-1", 5, tmp_path / "mark")
     assert (api.pods, api.answers) == ({}, 0)
 
 
 def test_waiting_for_a_volume_to_detach_times_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(worker_drain, "DETACH_SECONDS", 0.05)
-    assert drain(Attached(answers=10**9), "worker-1", 60, tmp_path / "mark")
+    assert drain(ApiWithVolume(answers=10**9), "worker-1", 60, tmp_path / "mark")
 
 
 def test_drain_of_a_deleted_node_succeeds(tmp_path: Path) -> None:

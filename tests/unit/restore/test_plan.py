@@ -26,7 +26,7 @@ from kube_ha.node.etcd.snapshots import Metadata, Reason, Snapshot
 from kube_ha.node.kubernetes.stored import PROTOBUF
 from kube_ha.releases import ETCD
 from tests.support.agent.memory_cloud import MemoryCloud
-from tests.support.cli.engines import Up
+from tests.support.cli.engines import DeployedEngine
 from tests.unit.restore.test_etcd_file import database
 
 NOW = 1_795_000_000.0
@@ -135,18 +135,18 @@ def test_the_loss_is_what_came_after_the_snapshot(revisions: int, seconds: int) 
 def test_lost_revisions_are_counted_across_earlier_restores(before: int, after: int, anew: int, again: int) -> None:
     older, newer = 5, 5 + before
     assert plan.lost_revisions(older, newer + after, None) == before + after
-    first = begun(newer, None)
+    first = order_for(newer, None)
     assert plan.lost_revisions(newer, newer + after, first) == after, "ordered, and not carried out yet"
     assert plan.lost_revisions(newer, first.begins_at + anew, first) == anew
     assert plan.lost_revisions(older, first.begins_at + anew, first) == before + anew
     assert plan.lost_revisions(first.begins_at + anew, first.begins_at + anew + again, first) == again
-    second = begun(first.begins_at + anew, first)
+    second = order_for(first.begins_at + anew, first)
     assert plan.lost_revisions(older, second.begins_at + again, second) == before + anew + again
-    back = begun(older, second)
+    back = order_for(older, second)
     assert plan.lost_revisions(newer, back.begins_at + again, back) == again, "what this history never had is not lost"
 
 
-def begun(revision: int, before: RestoreOrder | None) -> RestoreOrder:
+def order_for(revision: int, before: RestoreOrder | None) -> RestoreOrder:
     """Return the order for a restore of a snapshot with this revision."""
     bump = plan.revision_bump(revision, before)
     return ORDER.model_copy(update={"begins_at": revision + bump, "bump": bump})
@@ -163,7 +163,7 @@ def test_unknown_current_revision_is_not_reported_as_no_loss() -> None:
     assert str(plan.loss(METADATA.revision, METADATA.time, METADATA.revision, NOW)) == "nothing"
 
 
-def said(**objects: object) -> Progress:
+def progress_of(**objects: object) -> Progress:
     encoded = {
         KEYS.prefix + key.replace("__", "/"): getattr(item, "encode", lambda: b"{}")() for key, item in objects.items()
     }
@@ -173,7 +173,7 @@ def said(**objects: object) -> Progress:
 def test_progress_beyond_a_majority_is_shown_out_of_all_members() -> None:
     prepared = {f"prepared__{name}": Preparation() for name in ORDER.members}
     left = {f"left__{name}": Ended(revision=1) for name in ORDER.members}
-    assert said(**prepared, **left).stage().startswith("3 of 3 members have switched to the restored data")
+    assert progress_of(**prepared, **left).stage().startswith("3 of 3 members have switched to the restored data")
 
 
 @pytest.mark.parametrize(
@@ -197,7 +197,7 @@ def test_file_with_a_different_service_cidr_is_refused(
     monkeypatch.setattr(restore_source, "inspect", lambda *_, **__: Contents("s", 1, 2, 3, "3.7.0"))
     monkeypatch.setattr(restore_source, "binary", Path)
     stash = {"type": "pulumi:index:Stash", "outputs": {"input": {"network.serviceCidr": services}}}
-    engine = cast(Engine, Up(stash) if services else Up())
+    engine = cast(Engine, DeployedEngine(stash) if services else DeployedEngine())
     message = rf"address {address}, which does not match this stack's kube-ha:network.serviceCidr \({services}\)"
     with pytest.raises(RefusedError, match=message) if refused else nullcontext():
         restore.select_source(engine, storage, restore.RestoreOptions(source=file), tmp_path)
@@ -207,13 +207,13 @@ def test_second_restore_is_refused_with_the_progress_of_the_first() -> None:
     with pytest.raises(
         RefusedError, match=r"30 s ago and is still in progress: 1 of 2 members have the snapshot.*--supersede"
     ):
-        plan.require_no_active_restore(said(prepared__a=Preparation()), NOW)
+        plan.require_no_active_restore(progress_of(prepared__a=Preparation()), NOW)
     plan.require_no_active_restore(None, NOW)
-    plan.require_no_active_restore(said(finished=Finished(member="a")), NOW)
+    plan.require_no_active_restore(progress_of(finished=Finished(member="a")), NOW)
 
 
 def test_failed_restore_does_not_block_the_next_one() -> None:
-    failed = said(prepared__a=Preparation(error="damaged"), prepared__b=Preparation(error="damaged"))
+    failed = progress_of(prepared__a=Preparation(error="damaged"), prepared__b=Preparation(error="damaged"))
     plan.require_no_active_restore(failed, NOW)
 
 
@@ -239,22 +239,22 @@ def test_revision_is_never_reused(restores: list[tuple[bool, int]]) -> None:
 
 
 def test_nothing_stops_before_a_majority_has_the_snapshot() -> None:
-    assert not said(prepared__a=Preparation()).is_prepared
-    assert said(prepared__a=Preparation(), prepared__c=Preparation()).is_prepared
-    assert not said(prepared__a=Preparation(), prepared__c=Preparation(error="x")).is_prepared
+    assert not progress_of(prepared__a=Preparation()).is_prepared
+    assert progress_of(prepared__a=Preparation(), prepared__c=Preparation()).is_prepared
+    assert not progress_of(prepared__a=Preparation(), prepared__c=Preparation(error="x")).is_prepared
 
 
 @given(st.dictionaries(st.sampled_from(["a", "b", "c"]), st.sampled_from(["", "damaged"])))
 def test_restore_is_never_both_prepared_and_impossible(preparations: dict[str, str]) -> None:
-    progress = said(**{f"prepared__{name}": Preparation(error=error) for name, error in preparations.items()})
+    progress = progress_of(**{f"prepared__{name}": Preparation(error=error) for name, error in preparations.items()})
     assert not (progress.is_prepared and progress.is_impossible)
     if len(preparations) == 3:
         assert progress.is_prepared or progress.is_impossible
 
 
 def test_the_old_history_ends_at_the_highest_revision_that_a_member_had() -> None:
-    assert said(left__a=Ended(revision=7), left__b=Ended(revision=9), left__c=Ended(revision=0)).ended_at == 9
-    assert said(left__a=Ended(revision=0)).ended_at is None
+    assert progress_of(left__a=Ended(revision=7), left__b=Ended(revision=9), left__c=Ended(revision=0)).ended_at == 9
+    assert progress_of(left__a=Ended(revision=0)).ended_at is None
 
 
 def test_masters_are_found_from_presence_records() -> None:

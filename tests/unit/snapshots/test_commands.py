@@ -74,7 +74,7 @@ def test_broken_metadata_is_shown_and_does_not_hide_the_others(
     assert fine in out
 
 
-def answering(memory: ClusterStorage, kind: RequestKind, **answer: str) -> threading.Thread:
+def start_responder(memory: ClusterStorage, kind: RequestKind, **answer: str) -> threading.Thread:
     def serve() -> None:
         while not (entries := memory.store.list(KEYS.request(kind))):
             time.sleep(0.01)
@@ -89,13 +89,13 @@ def answering(memory: ClusterStorage, kind: RequestKind, **answer: str) -> threa
 
 def test_request_waits_for_its_own_response(memory: ClusterStorage) -> None:
     memory.store.put(KEYS.response(RequestKind.SNAPSHOT), Response(id="old", snapshot="old").encode())
-    thread = answering(memory, RequestKind.SNAPSHOT, snapshot="new")
+    thread = start_responder(memory, RequestKind.SNAPSHOT, snapshot="new")
     assert request_and_wait(memory, RequestKind.SNAPSHOT).snapshot == "new"
     thread.join()
 
 
 def test_error_in_the_response_is_raised(memory: ClusterStorage) -> None:
-    thread = answering(memory, RequestKind.SNAPSHOT, error="the store is full")
+    thread = start_responder(memory, RequestKind.SNAPSHOT, error="the store is full")
     with pytest.raises(RefusedError, match="the store is full"):
         request_and_wait(memory, RequestKind.SNAPSHOT)
     thread.join()
@@ -126,7 +126,7 @@ def test_unknown_snapshot_is_refused_with_the_newest_names(memory: ClusterStorag
 
 def test_verify_fails_for_a_corrupt_snapshot(memory: ClusterStorage) -> None:
     name = store(memory, 5, proof=False)
-    thread = answering(memory, RequestKind.DRILL, snapshot=name)
+    thread = start_responder(memory, RequestKind.DRILL, snapshot=name)
     assert commands.verify(memory, name) == 1
     thread.join()
 

@@ -14,8 +14,12 @@ from kube_ha.toolchain.install_method import InstallMethodError
 from tests.support.toolchain.debian_packages import entry, package
 from tests.unit.toolchain.test_download import Site
 
-HERE, OFFICIAL, EVER = "http://own.example/{archive}", "https://now.example/{archive}", "https://ever.example/{date}"
-MIRRORS = (HERE, OFFICIAL, EVER)
+HOST_MIRROR, OFFICIAL, SNAPSHOT_MIRROR = (
+    "http://own.example/{archive}",
+    "https://now.example/{archive}",
+    "https://ever.example/{date}",
+)
+MIRRORS = (HOST_MIRROR, OFFICIAL, SNAPSHOT_MIRROR)
 
 
 def test_mirrors_are_tried_in_order_and_a_wrong_checksum_stops_the_run(tmp_path: Path) -> None:

@@ -15,8 +15,8 @@ from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.tool import Download, Match, Tool
 
 URL = "https://example.org/1.0.0/t.tar.gz"
-WAY = Download(url="https://example.org/{version}/t.tar.gz", members=("*/t",), strip=1)
-TOOL = Tool(name="t", version="1.0.0", binaries={"t": "t"}, match=Match.NEVER, install_methods=(WAY,))
+METHOD = Download(url="https://example.org/{version}/t.tar.gz", members=("*/t",), strip=1)
+TOOL = Tool(name="t", version="1.0.0", binaries={"t": "t"}, match=Match.NEVER, install_methods=(METHOD,))
 
 
 class Site(Fetcher):
@@ -57,7 +57,7 @@ def test_download_with_the_pinned_checksum_is_unpacked_and_executable(
     tmp_path: Path, site: Callable[..., Site]
 ) -> None:
     content = archive(("t-1.0.0/t", b"program"), ("t-1.0.0/README", b"text"))
-    assert "example.org" in download.obtain(WAY, TOOL, tmp_path, site(content))
+    assert "example.org" in download.obtain(METHOD, TOOL, tmp_path, site(content))
     assert (tmp_path / "t").read_bytes() == b"program"
     assert (tmp_path / "t").stat().st_mode & 0o111
     assert [path.name for path in tmp_path.iterdir()] == ["t"]
@@ -65,7 +65,7 @@ def test_download_with_the_pinned_checksum_is_unpacked_and_executable(
 
 def test_a_wrong_checksum_is_refused_before_anything_is_unpacked(tmp_path: Path, site: Callable[..., Site]) -> None:
     with pytest.raises(InstallMethodError, match=r"rejected: its sha256 is [0-9a-f]{64}, but 0{64} is pinned"):
-        download.obtain(WAY, TOOL, tmp_path, site(archive(("t-1.0.0/t", b"evil")), "0" * 64))
+        download.obtain(METHOD, TOOL, tmp_path, site(archive(("t-1.0.0/t", b"evil")), "0" * 64))
     assert not (tmp_path / "t").exists()
 
 
@@ -73,13 +73,13 @@ def test_url_without_a_pinned_checksum_is_not_fetched(tmp_path: Path) -> None:
     with pytest.raises(
         InstallMethodError, match=r"toolchain/checksums\.py has no sha256 for https://example\.org/1\.0\.0/t"
     ):
-        download.obtain(WAY, TOOL, tmp_path, Site({}))
+        download.obtain(METHOD, TOOL, tmp_path, Site({}))
 
 
 def test_an_archive_cannot_write_outside_its_folder(tmp_path: Path, site: Callable[..., Site]) -> None:
     (tmp_path / "in").mkdir()
     with pytest.raises(InstallMethodError, match="unsafe path"):
-        download.obtain(WAY, TOOL, tmp_path / "in", site(archive(("a/../../t", b"evil"))))
+        download.obtain(METHOD, TOOL, tmp_path / "in", site(archive(("a/../../t", b"evil"))))
 
 
 def test_pulumis_archive_is_unpacked_with_all_its_language_hosts(tmp_path: Path) -> None:

@@ -19,13 +19,13 @@ TOOL = Tool(name="t", version="1.0.0", binaries={"t": "t"}, match=Match.AT_LEAST
 Outcome = str | BaseException
 
 
-class Fake(Installer):
+class FakeInstaller(Installer):
     """Installer with predefined outcomes that records the methods it tried."""
 
     def __init__(
         self, outcomes: Mapping[str, Outcome], found: Callable[[Tool], on_path.FoundTool] | None = None
     ) -> None:
-        super().__init__(find=found or nothing, fetcher=Mock(spec=Fetcher))
+        super().__init__(find=found or find_nothing, fetcher=Mock(spec=Fetcher))
         self.outcomes = outcomes
         self.tried: list[str] = []
 
@@ -44,48 +44,48 @@ class Fake(Installer):
         return Path("/go")
 
 
-def nothing(tool: Tool) -> on_path.FoundTool:
+def find_nothing(tool: Tool) -> on_path.FoundTool:
     raise on_path.UnsuitableToolError(f"no {tool.name}")
 
 
 def test_suitable_tool_on_path_is_used_and_linked(tmp_path: Path) -> None:
     program = tmp_path / "t"
     program.touch()
-    installer = Fake({}, found=lambda _: on_path.FoundTool({"t": program}, "1.0.0"))
+    installer = FakeInstaller({}, found=lambda _: on_path.FoundTool({"t": program}, "1.0.0"))
     result = installer.install(TOOL)
     assert (result.source, result.new, installer.tried) == (f"PATH: {program}", False, [])
     assert cache.binary("t") == program
 
 
 def test_official_download_is_tried_first_when_path_has_no_tool() -> None:
-    installer = Fake({DOWNLOAD.label: "official"})
+    installer = FakeInstaller({DOWNLOAD.label: "official"})
     result = installer.install(TOOL)
     assert (installer.tried, result.source, result.new) == ([DOWNLOAD.label], f"made by {DOWNLOAD.label}", True)
     assert cache.binary("t").read_text() == "official"
 
 
 def test_cached_tool_is_not_installed_again() -> None:
-    Fake({DOWNLOAD.label: "official"}).install(TOOL)
-    again = Fake({})
+    FakeInstaller({DOWNLOAD.label: "official"}).install(TOOL)
+    again = FakeInstaller({})
     result = again.install(TOOL)
     assert (again.tried, result.new, result.source) == ([], False, f"made by {DOWNLOAD.label}")
 
 
 def test_new_version_gets_its_own_directory_and_the_link() -> None:
-    Fake({DOWNLOAD.label: "old"}).install(TOOL)
+    FakeInstaller({DOWNLOAD.label: "old"}).install(TOOL)
     newer = Tool(name="t", version="2.0.0", binaries={"t": "t"}, match=Match.AT_LEAST, install_methods=(DOWNLOAD,))
-    Fake({DOWNLOAD.label: "new"}).install(newer)
+    FakeInstaller({DOWNLOAD.label: "new"}).install(newer)
     assert cache.binary("t").read_text() == "new"
     assert (cache.folder(TOOL) / "t").read_text() == "old"
 
 
 def test_interrupted_install_leaves_no_receipt_and_is_repeated() -> None:
     with pytest.raises(KeyboardInterrupt):
-        Fake({DOWNLOAD.label: KeyboardInterrupt()}).install(TOOL)
+        FakeInstaller({DOWNLOAD.label: KeyboardInterrupt()}).install(TOOL)
     assert store.read_receipt(TOOL) is None
     with pytest.raises(cache.MissingToolError, match="kube-ha tools"):
         cache.binary("t")
-    Fake({DOWNLOAD.label: "official"}).install(TOOL)
+    FakeInstaller({DOWNLOAD.label: "official"}).install(TOOL)
     assert cache.binary("t").read_text() == "official"
 
 
@@ -93,7 +93,7 @@ def test_leftovers_of_a_killed_run_are_discarded(cache_root: Path) -> None:
     partial = cache_root / "tools/.t-1.0.0.partial"
     partial.mkdir(parents=True)
     (partial / "rest").write_text("half of it")
-    Fake({DOWNLOAD.label: "official"}).install(TOOL)
+    FakeInstaller({DOWNLOAD.label: "official"}).install(TOOL)
     assert not partial.exists()
     assert not (cache.folder(TOOL) / "rest").exists()
 
@@ -109,9 +109,9 @@ def test_a_debian_package_is_looked_for_on_path_after_it_was_installed(monkeypat
     installed: list[str] = []
 
     def find(tool: Tool) -> on_path.FoundTool:
-        return on_path.FoundTool({"h": Path("/usr/sbin/h")}, "2.6.12") if installed else nothing(tool)
+        return on_path.FoundTool({"h": Path("/usr/sbin/h")}, "2.6.12") if installed else find_nothing(tool)
 
-    installer = Fake({}, found=find)
+    installer = FakeInstaller({}, found=find)
     monkeypatch.setattr(installer.apt, "obtain", lambda way: installed.append(way.package))
     result = installer.install(tool)
     assert (result.version, result.source, installed) == ("2.6.12", "Debian package h", ["h"])
@@ -119,7 +119,7 @@ def test_a_debian_package_is_looked_for_on_path_after_it_was_installed(monkeypat
 
 def test_build_error_explains_why_go_is_unavailable(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KUBE_HA_OFFLINE", "1")
-    installer = Installer(find=nothing)
+    installer = Installer(find=find_nothing)
     monkeypatch.setattr(installer, "obtain", Mock(side_effect=InstallMethodError("no index")))
     with pytest.raises(
         InstallMethodError, match=r"build from Go modules failed: needs Go; go .*Python package failed: no index"

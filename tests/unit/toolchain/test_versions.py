@@ -15,8 +15,8 @@ from kube_ha.toolchain.versions import TOOLS, tool
 
 REPOSITORY = Path(__file__).parents[3]
 OTHERS = [*RELEASES[1:], *(release(NEWEST.kubernetes, etcd) for etcd in ETCD if etcd != NEWEST_ETCD)]
-EVERY = [*TOOLS, *(tool for one in OTHERS for tool in tools_for_release(one) if tool not in TOOLS)]
-EVERY_TOOL = pytest.mark.parametrize("each", EVERY, ids=lambda tool: f"{tool.name}-{tool.version}")
+ALL_TOOLS = [*TOOLS, *(tool for one in OTHERS for tool in tools_for_release(one) if tool not in TOOLS)]
+EVERY_TOOL = pytest.mark.parametrize("each", ALL_TOOLS, ids=lambda tool: f"{tool.name}-{tool.version}")
 NEEDED = {
     *("pulumi", "kubectl", "kubeadm", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler"),
     *("kube-proxy", "etcd", "etcdctl", "etcdutl", "containerd", "ctr", "containerd-shim-runc-v2", "runc", "coredns"),

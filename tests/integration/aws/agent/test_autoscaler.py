@@ -8,23 +8,23 @@ from kube_ha.node.agent.kubernetes.addons import apply_objects
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import autoscaler
 from kube_ha.node.kubernetes.addons import NAMESPACE
-from tests.integration.aws.agent.test_cloud_controller import a_master
+from tests.integration.aws.agent.test_cloud_controller import master_document
 from tests.support.api_server import ApiServer
-from tests.support.aws.agent.world import bare
+from tests.support.aws.agent.world import without_add_ons
 from tests.support.rendering.fixtures import with_kubernetes
 
 
-def wanting(wanted: bool) -> Machine:
+def master_with_autoscaler(wanted: bool) -> Machine:
     """Return the machine document of a control plane node with the autoscaler enabled or disabled."""
-    master = bare(a_master("aws:///eu-west-1a/i-1"))
+    master = without_add_ons(master_document("aws:///eu-west-1a/i-1"))
     return with_kubernetes(master, autoscaler=wanted)
 
 
 @pytest.fixture
 def installed(api: ApiServer) -> Iterator[ApiServer]:
-    apply_objects(api.kubectl, wanting(True))
+    apply_objects(api.kubectl, master_with_autoscaler(True))
     yield api
-    apply_objects(api.kubectl, wanting(False))
+    apply_objects(api.kubectl, master_with_autoscaler(False))
 
 
 def test_autoscaler_objects_are_created_and_deleted_with_the_setting(installed: ApiServer) -> None:
@@ -33,8 +33,8 @@ def test_autoscaler_objects_are_created_and_deleted_with_the_setting(installed: 
         found = (installed.kubectl.get(kinds, f"--namespace={NAMESPACE}") or {}).get("items", [])
         return {resource["kind"] for resource in found if resource["metadata"]["name"] == autoscaler.NAME}
 
-    assert there() == {resource["kind"] for resource in autoscaler.objects(wanting(True))}
-    apply_objects(installed.kubectl, wanting(False))
+    assert there() == {resource["kind"] for resource in autoscaler.objects(master_with_autoscaler(True))}
+    apply_objects(installed.kubectl, master_with_autoscaler(False))
     assert there() == set()
 
 

@@ -18,23 +18,23 @@ from tests.support import api_server
 from tests.support.agent.processes import eventually
 from tests.support.api_server import ApiServer
 from tests.support.aws.agent.fixtures import Machine
-from tests.support.aws.agent.world import CLUSTER, World
+from tests.support.aws.agent.world import CLUSTER, EmulatedAccount
 from tests.support.rendering.fixtures import MASTERS, document
 
 pytestmark = pytest.mark.timeout(240)
 
-WAITING = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}
+UNINITIALIZED_TAINT = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}
 SECONDS = 60
 ADDRESS = "10.77.16.30"
 """Reserved address of an etcd member. It differs from the address that EC2 assigned to the instance."""
 
 
 @dataclass
-class Controlled:
+class ControllerCluster:
     """A cluster whose Nodes are managed by the cloud controller manager."""
 
     api: ApiServer
-    world: World
+    world: EmulatedAccount
     log: Path
 
     def register(self, name: str, instance: str, address: str) -> None:
@@ -42,7 +42,10 @@ class Controlled:
         found = self.world.ask("ec2", "describe_instances", InstanceIds=[instance])["Reservations"][0]["Instances"][0]
         provider_id = f"aws:///{found['Placement']['AvailabilityZone']}/{instance}"
         given = {"alpha.kubernetes.io/provided-node-ip": address}
-        metadata, spec = {"name": name, "annotations": given}, {"providerID": provider_id, "taints": [WAITING]}
+        metadata, spec = (
+            {"name": name, "annotations": given},
+            {"providerID": provider_id, "taints": [UNINITIALIZED_TAINT]},
+        )
         self.api.kubectl.apply([{"apiVersion": "v1", "kind": "Node", "metadata": metadata, "spec": spec}])
 
     def node(self, name: str) -> dict[str, Any] | None:
@@ -51,27 +54,27 @@ class Controlled:
     def await_initialised(self, name: str) -> None:
         def initialised() -> bool:
             node = self.node(name)
-            return node is not None and WAITING not in node["spec"].get("taints", ())
+            return node is not None and UNINITIALIZED_TAINT not in node["spec"].get("taints", ())
 
         eventually(initialised, f"{name} is initialised; see {self.log}")
 
 
-def a_master(identity: str) -> Document:
+def master_document(identity: str) -> Document:
     here = {"cloud": "aws", "cluster": CLUSTER, "zone": "eu-west-1a", "provider_id": identity}
     return document(Role.MASTER, MASTERS[0]).model_copy(update=here)
 
 
 @pytest.fixture(scope="module")
-def controlled(machine: Machine, world: World, api: ApiServer) -> Iterator[Controlled]:
+def controlled(machine: Machine, world: EmulatedAccount, api: ApiServer) -> Iterator[ControllerCluster]:
     """Apply the manifests and run the controller with its service account on the control plane node `machine`."""
-    require()
-    master = a_master(machine.cloud.instance().provider_id)
+    require_controller_binary()
+    master = master_document(machine.cloud.instance().provider_id)
     api.kubectl.apply(cloud_controller.manifests(master))
-    with running(master, api, "controller") as log:
-        yield Controlled(api, world, log)
+    with run_controller(master, api, "controller") as log:
+        yield ControllerCluster(api, world, log)
 
 
-def require() -> None:
+def require_controller_binary() -> None:
     """Skip the test if the controller binary is not installed."""
     try:
         cache.binary("aws-cloud-controller-manager")
@@ -80,7 +83,7 @@ def require() -> None:
 
 
 @contextmanager
-def running(master: Document, api: ApiServer, name: str) -> Iterator[Path]:
+def run_controller(master: Document, api: ApiServer, name: str) -> Iterator[Path]:
     """Run the controller as `master` would, and yield the path of its log."""
     with api_server.process(name, command(master, api), api.folder):
         yield api.folder / f"{name}.log"
@@ -104,7 +107,7 @@ def command(master: Document, api: ApiServer) -> list[str]:
     return [str(cache.binary("aws-cloud-controller-manager")), *(f"--{name}={value}" for name, value in given.items())]
 
 
-def test_controller_initialises_node_labels_and_address(controlled: Controlled, machine: Machine) -> None:
+def test_controller_initialises_node_labels_and_address(controlled: ControllerCluster, machine: Machine) -> None:
     machine.cloud.take_address(ADDRESS)
     controlled.register("master-1", machine.instance, ADDRESS)
     controlled.await_initialised("master-1")
@@ -118,7 +121,9 @@ def test_controller_initialises_node_labels_and_address(controlled: Controlled, 
     assert inside == [ADDRESS], "expected the reserved address, not the primary EC2 address"
 
 
-def test_only_the_node_of_a_terminated_instance_is_deleted(controlled: Controlled, world: World) -> None:
+def test_only_the_node_of_a_terminated_instance_is_deleted(
+    controlled: ControllerCluster, world: EmulatedAccount
+) -> None:
     ended, kept = world.launch("more-masters", 2)
     for name, instance in (("ended", ended), ("kept", kept)):
         controlled.register(name, instance, world.interface(instance)["PrivateIpAddress"])
@@ -128,7 +133,7 @@ def test_only_the_node_of_a_terminated_instance_is_deleted(controlled: Controlle
     assert controlled.node("kept") is not None
 
 
-def test_controller_log_has_no_permission_errors(controlled: Controlled, world: World) -> None:
+def test_controller_log_has_no_permission_errors(controlled: ControllerCluster, world: EmulatedAccount) -> None:
     (instance,) = world.launch("another-master")
     controlled.register("asked-about", instance, world.interface(instance)["PrivateIpAddress"])
     controlled.await_initialised("asked-about")
@@ -137,7 +142,7 @@ def test_controller_log_has_no_permission_errors(controlled: Controlled, world: 
     assert "not authorized to perform" not in log_text
 
 
-def test_service_account_cannot_read_secrets(controlled: Controlled) -> None:
+def test_service_account_cannot_read_secrets(controlled: ControllerCluster) -> None:
     account = f"--as=system:serviceaccount:kube-system:{cloud_controller.NAME}"
     with pytest.raises(KubectlError, match="forbidden"):
         controlled.api.kubectl("get", "secrets", "--all-namespaces", account)

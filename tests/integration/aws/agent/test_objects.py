@@ -10,7 +10,7 @@ from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.etcd.record import Keys
 from tests.support.agent.conformance import Conformance
 from tests.support.aws.agent.fixtures import Machine
-from tests.support.aws.agent.world import BUCKET, UID, World
+from tests.support.aws.agent.world import BUCKET, UID, EmulatedAccount
 
 FOLDER = f"clusters/{UID}"
 
@@ -23,14 +23,16 @@ class TestConformance(Conformance):
         return machine.cloud
 
 
-def test_access_denied_is_not_reported_as_not_found(machine: Machine, world: World) -> None:
+def test_access_denied_is_not_reported_as_not_found(machine: Machine, world: EmulatedAccount) -> None:
     with pytest.raises(NotFoundError):
         machine.cloud.get(f"{FOLDER}/absent")
     with world.without(machine.role, "s3:GetObject"), pytest.raises(AccessDeniedError):
         machine.cloud.get(f"{FOLDER}/absent")
 
 
-def test_locked_snapshot_can_be_listed_and_read_but_not_deleted(machine: Machine, world: World, tmp_path: Path) -> None:
+def test_locked_snapshot_can_be_listed_and_read_but_not_deleted(
+    machine: Machine, world: EmulatedAccount, tmp_path: Path
+) -> None:
     snapshot, downloaded = tmp_path / "snapshot", tmp_path / "back"
     snapshot.write_bytes(b"etcd" * 1000)
     key = f"{FOLDER}/snapshots/1"
@@ -61,7 +63,9 @@ def test_cluster_lock_has_one_holder_at_a_time(machine: Machine) -> None:
     second.release()
 
 
-def test_overwritten_snapshot_is_read_from_its_first_version(machine: Machine, world: World, tmp_path: Path) -> None:
+def test_overwritten_snapshot_is_read_from_its_first_version(
+    machine: Machine, world: EmulatedAccount, tmp_path: Path
+) -> None:
     """The object lock protects the first version, but any writer can add a newer version."""
     key, downloaded = f"{FOLDER}/snapshots/20270101T000000Z-7/snapshot.db", tmp_path / "back"
     machine.cloud.put(key, b"etcd's", retain_until=time.time() + 3600)
@@ -72,7 +76,7 @@ def test_overwritten_snapshot_is_read_from_its_first_version(machine: Machine, w
         assert machine.cloud.get(key)[0] == b"another"
 
 
-def test_denied_upload_raises_cloud_error(machine: Machine, world: World, tmp_path: Path) -> None:
+def test_denied_upload_raises_cloud_error(machine: Machine, world: EmulatedAccount, tmp_path: Path) -> None:
     (file := tmp_path / "file").write_bytes(b"x")
     with world.without(machine.role, "s3:PutObject"), pytest.raises(CloudError):
         machine.cloud.upload(f"{FOLDER}/refused", str(file))

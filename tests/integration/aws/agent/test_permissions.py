@@ -8,7 +8,7 @@ from kube_ha.components.aws.policies import INSTANCES, SESSION_MANAGER, VOLUMES
 from kube_ha.node.agent.cloud import AccessDeniedError
 from kube_ha.node.agent.clouds.aws import Aws
 from tests.support.aws.agent.fixtures import Machine
-from tests.support.aws.agent.world import CLUSTER, UID, World, policy
+from tests.support.aws.agent.world import CLUSTER, UID, EmulatedAccount, policy
 
 PODS = "10.244.7.0/24"
 ROUTED = "10.244.8.0/24"
@@ -46,7 +46,7 @@ CALLS: dict[str, Call] = {
 """Map from an IAM action to an agent call that requires it."""
 
 VOLUME_CHANGES = ("ec2:CreateTags", "ec2:CreateVolume", "ec2:DeleteVolume", "ec2:DetachVolume", "ec2:ModifyVolume")
-UNJUDGED = {
+OTHER_ACTIONS = {
     "ec2:ReplaceRoute": "asked for only when a route goes to another machine: test_machine.py",
     "kms:Decrypt": "AWS asks for it when S3 or the secret store opens what is under the stack's key",
     "s3:GetObjectVersion": "asked for only when somebody has overwritten a snapshot: test_objects.py",
@@ -66,7 +66,7 @@ def actions(rendered: dict[str, list[dict[str, list[str]]]]) -> set[str]:
 
 
 def test_role_has_no_unused_actions() -> None:
-    assert actions(policy(CLUSTER, "master")) == {*CALLS, *UNJUDGED}
+    assert actions(policy(CLUSTER, "master")) == {*CALLS, *OTHER_ACTIONS}
 
 
 def test_roles_have_address_or_route_actions_only_where_needed() -> None:
@@ -95,6 +95,6 @@ def used(machine: Machine) -> Machine:
 
 
 @pytest.mark.parametrize("action", CALLS)
-def test_agent_call_raises_access_denied_without_its_action(action: str, used: Machine, world: World) -> None:
+def test_agent_call_raises_access_denied_without_its_action(action: str, used: Machine, world: EmulatedAccount) -> None:
     with world.without(used.role, action), pytest.raises(AccessDeniedError):
         CALLS[action](used.cloud)

@@ -27,11 +27,11 @@ from tests.emulation.providers.aws.connection import Aws
 from tests.support import api_server
 from tests.support.agent.processes import eventually
 from tests.support.api_server import ApiServer
-from tests.support.aws.agent.world import bare
+from tests.support.aws.agent.world import without_add_ons
 from tests.support.aws.published.policies import grammar
 from tests.support.rendering.fixtures import MASTERS, document, with_kubernetes
 
-OFF = bare(document(Role.MASTER, MASTERS[0])).model_copy(update={"cloud": "aws", "zone": "eu-west-1a"})
+OFF = without_add_ons(document(Role.MASTER, MASTERS[0])).model_copy(update={"cloud": "aws", "zone": "eu-west-1a"})
 ON = with_kubernetes(OFF, pod_identity=True)
 ROLE = "arn:aws:iam::123456789012:role/shop-orders"
 ACCOUNTS = {"orders": {pod_identity.ANNOTATION: ROLE}, "plain": {}, "default": {}}
@@ -53,7 +53,7 @@ def cluster(api: ApiServer) -> Iterator[ApiServer]:
         api.kubectl.apply([{"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata}])
     apply_objects(api.kubectl, ON)
     # The API server loads admission policies with a short delay.
-    eventually(lambda: tokens(made(api, pod("orders"))) == [TOKEN], "the policy is in force")
+    eventually(lambda: tokens(admitted_spec(api, pod("orders"))) == [TOKEN], "the policy is in force")
     yield api
     apply_objects(api.kubectl, OFF)
 
@@ -64,7 +64,7 @@ def pod(account: str, **spec: Any) -> dict[str, Any]:
     return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p", "namespace": "default"}, "spec": spec}
 
 
-def made(api: ApiServer, wanted: dict[str, Any]) -> dict[str, Any]:
+def admitted_spec(api: ApiServer, wanted: dict[str, Any]) -> dict[str, Any]:
     """Return the pod spec after admission, using a server-side dry run."""
     text = api.kubectl("create", "--dry-run=server", "--output=json", "--filename=-", stdin=json.dumps(wanted))
     found: dict[str, Any] = json.loads(text)["spec"]
@@ -83,7 +83,7 @@ def variables(container: dict[str, Any]) -> dict[str, str]:
 
 @pytest.mark.parametrize("spec", [{}, {"automountServiceAccountToken": False}], ids=["usual", "without a token"])
 def test_every_container_gets_the_role_and_the_token(cluster: ApiServer, spec: dict[str, Any]) -> None:
-    spec = made(cluster, pod("orders", initContainers=[{"name": "first", "image": "first"}], **spec))
+    spec = admitted_spec(cluster, pod("orders", initContainers=[{"name": "first", "image": "first"}], **spec))
     assert tokens(spec) == [TOKEN]
     assert len(spec["containers"] + spec["initContainers"]) == 3
     for container in spec["containers"] + spec["initContainers"]:
@@ -94,29 +94,29 @@ def test_every_container_gets_the_role_and_the_token(cluster: ApiServer, spec: d
 
 def test_variables_and_volumes_of_the_pod_are_kept(cluster: ApiServer) -> None:
     own = {"name": "app", "image": "app", "env": [{"name": "AWS_REGION", "value": "us-east-1"}, {"name": "A"}]}
-    spec = made(cluster, pod("orders", containers=[own], volumes=[{"name": "data", "emptyDir": {}}]))
+    spec = admitted_spec(cluster, pod("orders", containers=[own], volumes=[{"name": "data", "emptyDir": {}}]))
     assert [item["name"] for item in spec["containers"][0]["env"]][:2] == ["AWS_REGION", "A"]
     assert [item["value"] for item in spec["containers"][0]["env"] if item["name"] == "AWS_REGION"] == ["us-east-1"]
     assert {"data", pod_identity.VOLUME} <= {item["name"] for item in spec["volumes"]}
     # A pod that the EKS webhook has already mutated.
     volume = {"name": pod_identity.VOLUME, "emptyDir": {}}
-    assert not variables(made(cluster, pod("orders", volumes=[volume]))["containers"][0])
+    assert not variables(admitted_spec(cluster, pod("orders", volumes=[volume]))["containers"][0])
 
 
 def test_pods_without_an_annotated_account_are_not_mutated(cluster: ApiServer) -> None:
     for account in ("plain", "default", ""):
-        spec = made(cluster, pod(account))
+        spec = admitted_spec(cluster, pod(account))
         assert not tokens(spec)
         assert not any(variables(container) for container in spec["containers"])
     mirrored = pod("")
     mirrored["spec"] = {"nodeName": "master-1", "containers": mirrored["spec"]["containers"]}
     mirrored["metadata"]["annotations"] = {"kubernetes.io/config.mirror": "x"}
-    assert "serviceAccountName" not in made(cluster, mirrored), "mirror pods have no service account"
+    assert "serviceAccountName" not in admitted_spec(cluster, mirrored), "mirror pods have no service account"
 
 
 def test_published_keys_match_the_api_server(cluster: ApiServer) -> None:
     served = json.loads(cluster.kubectl("get", "--raw=/openid/v1/jwks"))
-    assert json.loads(issuer_documents.keys(public(cluster))) == served
+    assert json.loads(issuer_documents.keys(public_key_pem(cluster))) == served
     ours = json.loads(issuer_documents.discovery("https://issuer.example.com"))
     assert set(ours) == set(json.loads(cluster.kubectl("get", "--raw=/.well-known/openid-configuration")))
 
@@ -126,7 +126,7 @@ def test_token_verifies_with_the_published_key_and_assumes_the_role(
 ) -> None:
     token = cluster.kubectl("create", "token", "orders", "--audience=sts.amazonaws.com", "--duration=1h").strip()
     head, claims, signature = token.split(".")
-    (key,) = json.loads(issuer_documents.keys(public(cluster)))["keys"]
+    (key,) = json.loads(issuer_documents.keys(public_key_pem(cluster)))["keys"]
     assert json.loads(decoded(head))["kid"] == key["kid"]
     x, y, r, s = (
         int.from_bytes(part)
@@ -172,19 +172,21 @@ def test_rsa_keys_from_kubeadm_can_be_published() -> None:
 def test_old_and_new_api_servers_accept_each_others_tokens(api: ApiServer, tmp_path: Path) -> None:
     """During a rolling replacement, one API server has the old issuer and another has the AWS issuer."""
     client, peer, *ports = free_ports(4)
-    api_server.keys(tmp_path)
+    api_server.write_keys(tmp_path)
     administrator = {"client-certificate": str(tmp_path / "admin.crt"), "client-key": str(tmp_path / "admin.key")}
     with ExitStack() as processes:
-        processes.enter_context(api_server.process("etcd", api_server.etcd(tmp_path, client, peer), tmp_path))
+        processes.enter_context(api_server.process("etcd", api_server.etcd_command(tmp_path, client, peer), tmp_path))
         servers = []
         for machine, port in zip((OFF, ON), ports, strict=True):
             url = f"https://{api_server.HOST}:{port}"
-            flags = [item for item in api_server.api(tmp_path, client, port) if "-account-issuer=" not in item]
+            flags = [
+                item for item in api_server.api_server_command(tmp_path, client, port) if "-account-issuer=" not in item
+            ]
             issuers = [f"--service-account-issuer={item}" for item in pod_identity.issuers(machine)]
             server = processes.enter_context(api_server.process(f"api-{port}", [*flags, *issuers], tmp_path))
             (tmp_path / "kubeconfig").write_text(json.dumps(api_server.kubeconfig(tmp_path, url, administrator)))
             kubectl = Kubectl(cache.binary("kubectl"), tmp_path / "kubeconfig", url)
-            eventually(partial(api_server.answers, server, kubectl), f"the API server answers; see {tmp_path}")
+            eventually(partial(api_server.is_ready, server, kubectl), f"the API server answers; see {tmp_path}")
             servers.append(ApiServer(tmp_path, url, kubectl))
         servers[0].kubectl("create", "serviceaccount", "orders")
         tokens = [item.kubectl("create", "token", "orders").strip() for item in servers]
@@ -205,7 +207,7 @@ def test_both_issuers_are_accepted_with_pod_identity_on_or_off() -> None:
     assert [item["value"] for item in flags if item["name"] == "service-account-issuer"] == [public, own]
 
 
-def public(api: ApiServer) -> str:
+def public_key_pem(api: ApiServer) -> str:
     """Return the public key that verifies this API server's tokens."""
     key = serialization.load_pem_private_key((api.folder / "accounts.key").read_bytes(), None)
     form = serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo

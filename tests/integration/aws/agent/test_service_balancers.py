@@ -8,36 +8,41 @@ import pytest
 
 from kube_ha.node.agent.kubernetes.addons import apply_objects
 from kube_ha.node.kubernetes import service_balancers
-from tests.integration.aws.agent.test_cloud_controller import Controlled, a_master, require, running
+from tests.integration.aws.agent.test_cloud_controller import (
+    ControllerCluster,
+    master_document,
+    require_controller_binary,
+    run_controller,
+)
 from tests.support.agent.processes import eventually
 from tests.support.api_server import ApiServer
 from tests.support.aws.agent import world as worlds
 from tests.support.aws.agent.fixtures import Machine
-from tests.support.aws.agent.world import CLUSTER, ZONE, World
+from tests.support.aws.agent.world import CLUSTER, ZONE, EmulatedAccount
 from tests.support.rendering.fixtures import with_kubernetes
 
 pytestmark = pytest.mark.timeout(240)
 
-MARK = {"Key": f"kubernetes.io/cluster/{CLUSTER}", "Value": "owned"}
+CLUSTER_TAG = {"Key": f"kubernetes.io/cluster/{CLUSTER}", "Value": "owned"}
 SOURCES = ["192.0.2.0/24"]
 
 
 @pytest.fixture(scope="module")
-def balanced(machine: Machine, world: World, api: ApiServer) -> Iterator[Controlled]:
+def balanced(machine: Machine, world: EmulatedAccount, api: ApiServer) -> Iterator[ControllerCluster]:
     """Yield a cluster with one worker and the load balancer add-on enabled."""
-    require()
-    publish(world)
+    require_controller_binary()
+    create_public_subnet(world)
     world.allow(machine.role, worlds.policy_with("master", addOns={"loadBalancers": True}))
-    off = worlds.bare(a_master(machine.cloud.instance().provider_id))
+    off = worlds.without_add_ons(master_document(machine.cloud.instance().provider_id))
     on = with_kubernetes(off, load_balancers=True)
     apply_objects(api.kubectl, off)
     api.kubectl("create", "--filename=-", stdin=json.dumps(service("before")))
     apply_objects(api.kubectl, on)
-    with running(on, api, "balancing") as log:
-        cluster = Controlled(api, world, log)
+    with run_controller(on, api, "balancing") as log:
+        cluster = ControllerCluster(api, world, log)
         (worker,) = world.launch("workers")
         # The launch template of a worker group sets this tag.
-        world.ask("ec2", "create_tags", Resources=[worker], Tags=[MARK])
+        world.ask("ec2", "create_tags", Resources=[worker], Tags=[CLUSTER_TAG])
         cluster.register("worker", worker, world.interface(worker)["PrivateIpAddress"])
         ready = {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}
         api.kubectl("patch", "node", "worker", "--subresource=status", f"--patch={json.dumps(ready)}")
@@ -45,7 +50,7 @@ def balanced(machine: Machine, world: World, api: ApiServer) -> Iterator[Control
     apply_objects(api.kubectl, off)
 
 
-def publish(world: World) -> None:
+def create_public_subnet(world: EmulatedAccount) -> None:
     """Create a public subnet."""
     (private,) = world.ask("ec2", "describe_subnets", SubnetIds=[world.subnet])["Subnets"]
     vpc = private["VpcId"]
@@ -62,12 +67,12 @@ def service(name: str, **spec: Any) -> dict[str, Any]:
     return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": "default"}, "spec": spec}
 
 
-def balancers(world: World) -> list[dict[str, Any]]:
+def balancers(world: EmulatedAccount) -> list[dict[str, Any]]:
     found: list[dict[str, Any]] = world.ask("elbv2", "describe_load_balancers")["LoadBalancers"]
     return found
 
 
-def reached(cluster: Controlled, name: str) -> str:
+def wait_for_hostname(cluster: ControllerCluster, name: str) -> str:
     """Wait for the external hostname of a Service and return it."""
 
     def host() -> str:
@@ -79,18 +84,20 @@ def reached(cluster: Controlled, name: str) -> str:
     return host()
 
 
-def test_load_balancer_is_created_and_deleted_with_its_service(balanced: Controlled, world: World) -> None:
+def test_load_balancer_is_created_and_deleted_with_its_service(
+    balanced: ControllerCluster, world: EmulatedAccount
+) -> None:
     # This Service stays. The controller updates its load balancer for the new Node in another thread, and would
     # create the load balancer again if the Service were deleted during that update.
-    earlier = reached(balanced, "before")
+    earlier = wait_for_hostname(balanced, "before")
     balanced.api.kubectl.apply([service("web", loadBalancerSourceRanges=SOURCES)])
-    host = reached(balanced, "web")
+    host = wait_for_hostname(balanced, "web")
     (created,) = [item for item in balancers(world) if item["DNSName"] == host]
     assert created["Type"] == "network"
     (zone,) = created["AvailabilityZones"]
     assert zone["SubnetId"] != world.subnet, "the load balancer must not be in the private subnet"
     arn = created["LoadBalancerArn"]
-    assert MARK in world.ask("elbv2", "describe_tags", ResourceArns=[arn])["TagDescriptions"][0]["Tags"]
+    assert CLUSTER_TAG in world.ask("elbv2", "describe_tags", ResourceArns=[arn])["TagDescriptions"][0]["Tags"]
     (group,) = world.ask("ec2", "describe_security_groups", GroupIds=created["SecurityGroups"])["SecurityGroups"]
     (web,) = [item for item in group["IpPermissions"] if item.get("FromPort") == 80]
     assert [item["CidrIp"] for item in web["IpRanges"]] == SOURCES
@@ -100,7 +107,7 @@ def test_load_balancer_is_created_and_deleted_with_its_service(balanced: Control
     balanced.api.kubectl("delete", "service", "web")
     assert [item["DNSName"] for item in balancers(world)] == [earlier]
     groups = world.ask("ec2", "describe_security_groups")["SecurityGroups"]
-    assert MARK in group["Tags"]
+    assert CLUSTER_TAG in group["Tags"]
     assert group["GroupId"] not in [item["GroupId"] for item in groups]
     assert "not authorized to perform" not in balanced.log.read_text()
     assert "is forbidden" not in balanced.log.read_text()
@@ -112,7 +119,7 @@ def test_load_balancer_is_created_and_deleted_with_its_service(balanced: Control
     ids=["no load balancer", "another class", "another type"],
 )
 def test_services_of_other_controllers_are_not_mutated(
-    balanced: Controlled, spec: dict[str, Any], annotations: dict[str, bool]
+    balanced: ControllerCluster, spec: dict[str, Any], annotations: dict[str, bool]
 ) -> None:
     wanted = service("other", **spec)
     given = {service_balancers.TYPE_ANNOTATION: "external"} if annotations else {}

@@ -25,7 +25,7 @@ def cluster(api: ApiServer) -> Iterator[ApiServer]:
     apply_objects(api.kubectl, OFF)
 
 
-def there(cluster: ApiServer) -> tuple[set[str], set[str]]:
+def installed_storage(cluster: ApiServer) -> tuple[set[str], set[str]]:
     """Return the names of the StorageClasses and of the driver's workloads."""
     classes = cluster.kubectl.items("storageclasses")
     found = (cluster.kubectl.get("deployments,daemonsets", SYSTEM) or {"items": []})["items"]
@@ -33,18 +33,18 @@ def there(cluster: ApiServer) -> tuple[set[str], set[str]]:
     return {item["metadata"]["name"] for item in classes}, workloads & {ebs.CONTROLLER, ebs.NODE}
 
 
-WHOLE = ({"encrypted"}, {ebs.CONTROLLER, ebs.NODE})
+FULLY_INSTALLED = ({"encrypted"}, {ebs.CONTROLLER, ebs.NODE})
 
 
 def test_default_storage_class_encrypts_with_the_stack_key(cluster: ApiServer) -> None:
     apply_objects(cluster.kubectl, ON)
     apply_objects(cluster.kubectl, ON)
-    assert there(cluster) == WHOLE
+    assert installed_storage(cluster) == FULLY_INSTALLED
     (created_class,) = cluster.kubectl.items("storageclasses")
     assert storage_class.default_class_names([created_class]) == {"encrypted"}
     assert created_class["parameters"] == {"type": "gp3", "encrypted": "true", "kmsKeyId": "alias/kube-ha/prod-aws"}
     apply_objects(cluster.kubectl, OFF)
-    assert there(cluster) == (set(), set())
+    assert installed_storage(cluster) == (set(), set())
     assert cluster.kubectl.get("csidriver", ebs.DRIVER) is None
 
 
@@ -56,7 +56,7 @@ def test_user_installed_driver_or_default_class_is_left_unchanged(cluster: ApiSe
     cluster.kubectl.apply([driver if kind == "driver" else default])
     for machine in (ON, OFF):
         apply_objects(cluster.kubectl, machine)
-        assert there(cluster) == (({"mine"} if kind == "default" else set()), set())
+        assert installed_storage(cluster) == (({"mine"} if kind == "default" else set()), set())
     assert (cluster.kubectl.get("csidriver", ebs.DRIVER) is not None) is (kind == "driver")
 
 
@@ -74,15 +74,15 @@ def test_driver_is_kept_while_volumes_exist(cluster: ApiServer) -> None:
     }
     cluster.kubectl.apply([volume])
     apply_objects(cluster.kubectl, OFF)
-    assert there(cluster) == (set(), {ebs.CONTROLLER, ebs.NODE})
+    assert installed_storage(cluster) == (set(), {ebs.CONTROLLER, ebs.NODE})
     assert cluster.kubectl.get("persistentvolume", "data") is not None
     apply_objects(cluster.kubectl, ON)
-    assert there(cluster) == WHOLE
+    assert installed_storage(cluster) == FULLY_INSTALLED
     # No controller runs here to remove the finalizer.
     cluster.kubectl("patch", "persistentvolume", "data", '--patch={"metadata": {"finalizers": null}}')
     cluster.kubectl("delete", "persistentvolume", "data")
     apply_objects(cluster.kubectl, OFF)
-    assert there(cluster) == (set(), set())
+    assert installed_storage(cluster) == (set(), set())
 
 
 def pod(workload: dict[str, Any]) -> dict[str, Any]:

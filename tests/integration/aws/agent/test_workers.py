@@ -17,7 +17,7 @@ from kube_ha.node.kubernetes.bootstrap_token import SECRET
 from tests.support.api_server import ApiServer
 from tests.support.aws.agent import world as worlds
 from tests.support.aws.agent.fixtures import Machine, boot
-from tests.support.aws.agent.world import World
+from tests.support.aws.agent.world import EmulatedAccount
 from tests.support.aws.stacks import NAMES, of
 
 NOW = datetime.now(UTC)
@@ -39,7 +39,9 @@ def test_join_token_is_renewed_before_expiry_and_after_a_restore(machine: Machin
     assert token_secret(api.kubectl, third) is not None
 
 
-def test_worker_role_can_read_only_the_token_and_binaries(machine: Machine, world: World, tmp_path: Path) -> None:
+def test_worker_role_can_read_only_the_token_and_binaries(
+    machine: Machine, world: EmulatedAccount, tmp_path: Path
+) -> None:
     machine.cloud.keep_secret(SECRET, b"abcdef.0123456789abcdef")
     machine.cloud.put("clusters/snapshot", b"everything")
     world.ask("s3", "put_object", Bucket=worlds.BUCKET, Key="artifacts/0123/kubelet", Body=b"binary")
@@ -60,7 +62,7 @@ def test_worker_role_can_read_only_the_token_and_binaries(machine: Machine, worl
 
 
 def test_worker_can_complete_its_lifecycle_hook_but_not_change_its_group(
-    world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    world: EmulatedAccount, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     group = "small-aws-workers-general"
     (instance,) = world.launch(group)

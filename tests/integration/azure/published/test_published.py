@@ -9,7 +9,7 @@ import pytest
 
 from tests.support.azure.published import limits
 from tests.support.azure.published.variants import STACKS
-from tests.support.azure.stacks import Asked, Azure, covered, register
+from tests.support.azure.stacks import Azure, RecordedResource, register, supported_types
 
 
 def vault(days: int) -> dict[str, Any]:
@@ -17,7 +17,7 @@ def vault(days: int) -> dict[str, Any]:
 
 
 @cache
-def asked(stack: str) -> Sequence[Asked]:
+def resources_of(stack: str) -> Sequence[RecordedResource]:
     cloud = Azure()
     register(*STACKS[stack], cloud=cloud)
     return cloud.asked
@@ -26,8 +26,8 @@ def asked(stack: str) -> Sequence[Asked]:
 @pytest.mark.parametrize("stack", STACKS)
 def test_resource_properties_match_the_sdk_models(stack: str) -> None:
     wrong = []
-    for resource in asked(stack):
-        kind = covered()[f"azure-native:{resource.type}"]
+    for resource in resources_of(stack):
+        kind = supported_types()[f"azure-native:{resource.type}"]
         given = {**({kind.named: resource.identity.rsplit("/", 1)[1]} if kind.named else {}), **resource.inputs}
         wrong += [f"{resource.type} {resource.name}: {found.path}: {found.reason}" for found in kind.check(given)]
     assert not wrong
@@ -35,7 +35,7 @@ def test_resource_properties_match_the_sdk_models(stack: str) -> None:
 
 @pytest.mark.parametrize("stack", STACKS)
 def test_stacks_are_within_documented_limits(stack: str) -> None:
-    assert not list(limits.broken(asked(stack)))
+    assert not list(limits.violations(resources_of(stack)))
 
 
 @pytest.mark.parametrize(
@@ -51,6 +51,6 @@ def test_stacks_are_within_documented_limits(stack: str) -> None:
     ],
 )
 def test_violations_of_documented_limits_are_reported(kind: str, change: dict[str, Any], said: str) -> None:
-    resource = next(resource for resource in asked("prod-aks") if resource.type == kind)
-    (wrong, *_) = limits.broken([replace(resource, inputs={**resource.inputs, **change})])
+    resource = next(resource for resource in resources_of("prod-aks") if resource.type == kind)
+    (wrong, *_) = limits.violations([replace(resource, inputs={**resource.inputs, **change})])
     assert said in wrong

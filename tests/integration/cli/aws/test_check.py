@@ -14,10 +14,10 @@ from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Kind
 from kube_ha.components.aws.needs import requirements
 from kube_ha.node.kubernetes.certificates import parse_ca
-from tests.support.agent.authorities import authority_secret
+from tests.support.agent.cas import ca_secret
 from tests.support.aws.published.variants import CERTIFICATE
-from tests.support.cli.aws.fixtures import REGION, launch, pretend
-from tests.support.cli.engines import said
+from tests.support.cli.aws.fixtures import REGION, launch, replace_client
+from tests.support.cli.engines import finding_texts
 from tests.support.program.stacks import settings_of
 
 PROD = settings_of("prod-aws")
@@ -28,7 +28,7 @@ def denied(operation: str) -> ClientError:
     return ClientError({"Error": {"Code": "AccessDenied", "Message": "no"}}, operation)
 
 
-class Quotas:
+class FakeQuotas:
     """Fake Service Quotas client with a custom vCPU quota. moto has no quotas for EC2."""
 
     exceptions = SimpleNamespace(NoSuchResourceException=type("NoSuchResourceException", (ClientError,), {}))
@@ -52,7 +52,7 @@ def account(aws: Aws) -> Iterator[Any]:
     """Yield a factory for an account with the given vCPU quota, and terminate all instances after the test."""
 
     def with_quotas(machines: int = 64, *, readable: bool = True) -> Aws:
-        pretend(aws, "service-quotas", Quotas(machines, readable=readable))
+        replace_client(aws, "service-quotas", FakeQuotas(machines, readable=readable))
         return aws
 
     yield with_quotas
@@ -62,7 +62,7 @@ def account(aws: Aws) -> Iterator[Any]:
 
 
 def test_default_vcpu_quota_is_too_low_for_prod_aws(account: Any) -> None:
-    (line,) = said(quotas.findings(account(5), "prod-aws", NEEDS), Kind.PROBLEM)
+    (line,) = finding_texts(quotas.findings(account(5), "prod-aws", NEEDS), Kind.PROBLEM)
     assert line == (
         "vCPUs of running on-demand instances: the stack needs 11, other resources use 0, and the quota is 5."
         " Request at least 11 at https://eu-west-1.console.aws.amazon.com/servicequotas/home/services/ec2/quotas/L-1216C47A"
@@ -72,10 +72,10 @@ def test_default_vcpu_quota_is_too_low_for_prod_aws(account: Any) -> None:
 def test_instances_of_the_stack_are_not_counted_twice(account: Any) -> None:
     aws = account(11)
     launch(aws, 3, {"kube-ha:cluster": "prod-aws"}, "m7a.large")
-    assert not said(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
+    assert not finding_texts(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
     launch(aws, 1, {"team": "shop"}, "m5.large")
     launch(aws, 1, {"team": "shop"}, "p3.2xlarge")  # counts against a different quota
-    (line,) = said(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
+    (line,) = finding_texts(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
     assert "the stack needs 11, other resources use 2, and the quota is 11. Request at least 13" in line
 
 
@@ -87,7 +87,7 @@ def test_elastic_ip_vpc_and_nat_gateway_quotas_are_checked(account: Any) -> None
     zone = ec2.create_subnet(VpcId=vpcs[0], CidrBlock="10.1.0.0/24", AvailabilityZone="eu-west-1b")["Subnet"]
     gateways = [ec2.create_nat_gateway(SubnetId=zone["SubnetId"])["NatGateway"]["NatGatewayId"] for _ in range(5)]
     try:
-        lines = said(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
+        lines = finding_texts(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
     finally:
         for gateway in gateways:
             ec2.delete_nat_gateway(NatGatewayId=gateway)
@@ -105,8 +105,8 @@ def test_elastic_ip_vpc_and_nat_gateway_quotas_are_checked(account: Any) -> None
 
 def test_missing_permission_is_only_a_note(account: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     findings = list(quotas.findings(account(readable=False), "prod-aws", NEEDS))
-    assert not said(findings, Kind.PROBLEM)
-    (line,) = said(findings, Kind.NOTE)
+    assert not finding_texts(findings, Kind.PROBLEM)
+    (line,) = finding_texts(findings, Kind.NOTE)
     assert "the default quota is 5. This account's quota cannot be read (GetServiceQuota: AccessDenied)" in line
     monkeypatch.setattr(quotas.Account, "other_resources", Mock(side_effect=denied("DescribeInstances")))
     findings = list(quotas.findings(account(), "prod-aws", NEEDS))
@@ -119,14 +119,14 @@ def test_all_findings_are_reported_in_one_run(account: Any, monkeypatch: pytest.
     monkeypatch.setattr(plugin, "find", lambda: None)
     settings = settings_of("prod-aws", machines={"memberType": "m0.tiny"})
     findings = list(check.findings("prod-aws", settings, {}))
-    lines = said(findings, Kind.PROBLEM)
+    lines = finding_texts(findings, Kind.PROBLEM)
     assert lines[0].startswith(
         "eu-west-1a, eu-west-1b, eu-west-1c does not offer m0.tiny. Set kube-ha:machines.memberType to"
     )
     assert lines[1].startswith("vCPUs of running on-demand instances")
-    (access_note,) = said(findings, Kind.NOTE)
+    (access_note,) = finding_texts(findings, Kind.NOTE)
     assert access_note.startswith("the API will be private. Reach it with `kube-ha connect --stack prod-aws`")
-    facts = said(findings, Kind.FACT)
+    facts = finding_texts(findings, Kind.FACT)
     assert facts[0].startswith(f"account 123456789012 in {REGION}, as arn:aws:")
     assert any(line.startswith("estimated cost: US$ ") for line in facts)
     assert "        ?  m0.tiny: 5 (price unknown)" in facts
@@ -137,7 +137,7 @@ def test_worker_groups_are_checked_and_counted_against_quotas(account: Any) -> N
     batch = {"name": "batch", "types": ["m0.tiny", "m5.xlarge"], "min": 2, "max": 10, "spot": True}
     settings = settings_of("prod-aws", workers=[{"name": "general"}, batch, {"name": "odd", "types": ["m0.tiny"]}])
     findings = list(check.findings("prod-aws", settings, {}))
-    odd, on_demand, spot = said(findings, Kind.PROBLEM)
+    odd, on_demand, spot = finding_texts(findings, Kind.PROBLEM)
     assert odd.startswith(
         "eu-west-1a, eu-west-1b, eu-west-1c does not offer m0.tiny."
         " Add a type that is offered there to kube-ha:workers[2]"
@@ -147,7 +147,8 @@ def test_worker_groups_are_checked_and_counted_against_quotas(account: Any) -> N
         "vCPUs of running spot instances: the stack needs 8, other resources use 0, and the quota is 5"
     )
     assert any(
-        "m5.xlarge: 2 (spot machines, so the price is an upper limit)" in line for line in said(findings, Kind.FACT)
+        "m5.xlarge: 2 (spot machines, so the price is an upper limit)" in line
+        for line in finding_texts(findings, Kind.FACT)
     )
 
 
@@ -155,7 +156,7 @@ def test_missing_credentials_report_the_fix_and_the_cost_estimate(monkeypatch: p
     monkeypatch.delenv("AWS_ACCESS_KEY_ID")
     monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
     findings = list(check.findings("prod-aws", PROD, {}))
-    (line,) = said(findings, Kind.PROBLEM)
+    (line,) = finding_texts(findings, Kind.PROBLEM)
     assert line.startswith("no AWS credentials found. Log in with `aws sso login`")
     assert any(finding.text.startswith("estimated cost: US$ ") for finding in findings)
 
@@ -197,11 +198,11 @@ def test_blocked_public_buckets_are_a_problem_with_pod_identity(
 
 def test_certificate_must_exist_and_be_issued(aws: Aws) -> None:
     def problems(arn: str) -> list[str]:
-        return said(
+        return finding_texts(
             check.check_certificate(aws, settings_of("small-aws", loadBalancer={"certificate": arn})), Kind.PROBLEM
         )
 
-    pair = parse_ca(authority_secret("acm"), "api.example.com")
+    pair = parse_ca(ca_secret("acm"), "api.example.com")
     made = aws.client("acm").import_certificate(Certificate=pair.certificate, PrivateKey=pair.key)["CertificateArn"]
     assert not problems(made)
     (line,) = problems(CERTIFICATE)
@@ -213,8 +214,8 @@ def test_certificate_must_exist_and_be_issued(aws: Aws) -> None:
 @pytest.mark.parametrize(("root", "problems"), [("/dev/xvda", 0), ("/dev/sda1", 1)])
 def test_image_whose_root_disk_would_stay_unencrypted_is_a_problem(aws: Aws, root: str, problems: int) -> None:
     ec2, named = aws.client("ec2"), "ami-0123456789abcdef0"
-    pretend(aws, "ec2", ec2)
+    replace_client(aws, "ec2", ec2)
     with Stubber(ec2) as stub:
         stub.add_response("describe_images", {"Images": [{"RootDeviceName": root}]}, {"ImageIds": [named]})
         findings = check.check_image(aws, settings_of("dev-aws", machines={"image": named}))
-        assert len(said(findings, Kind.PROBLEM)) == problems
+        assert len(finding_texts(findings, Kind.PROBLEM)) == problems

@@ -12,15 +12,15 @@ from kube_ha.cli.aws import check, eks, quotas
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Finding, Kind
 from kube_ha.components.aws import needs
-from tests.support.cli.aws.fixtures import pretend
-from tests.support.cli.engines import said
+from tests.support.cli.aws.fixtures import replace_client
+from tests.support.cli.engines import finding_texts
 from tests.support.program.stacks import settings_of, workers
 
 ZONES = {"eu-west-1a", "eu-west-1b", "eu-west-1c"}
 OFFERS = {"m4.large": {"eu-west-1b"}}
 
 
-def offered(version: str, status: str = "STANDARD_SUPPORT", *, default: bool = False) -> dict[str, Any]:
+def cluster_version(version: str, status: str = "STANDARD_SUPPORT", *, default: bool = False) -> dict[str, Any]:
     return {
         "clusterVersion": version,
         "versionStatus": status,
@@ -33,8 +33,8 @@ def offered(version: str, status: str = "STANDARD_SUPPORT", *, default: bool = F
 @pytest.fixture
 def region(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> Aws:
     """Return a region with fake EKS versions, which moto lacks, and a quota of 12 vCPUs."""
-    versions = [offered("1.32", eks.EXTENDED), offered("1.35", default=True), offered("1.36")]
-    pretend(aws, "eks", SimpleNamespace(describe_cluster_versions=lambda: {"clusterVersions": versions}))
+    versions = [cluster_version("1.32", eks.EXTENDED), cluster_version("1.35", default=True), cluster_version("1.36")]
+    replace_client(aws, "eks", SimpleNamespace(describe_cluster_versions=lambda: {"clusterVersions": versions}))
     monkeypatch.setattr(quotas, "limit_of", lambda *_: (12, ""))
     monkeypatch.setattr(shutil, "which", lambda _: None)
     return aws
@@ -66,7 +66,7 @@ def test_kubernetes_version_is_checked_against_the_region(
 def test_eks_findings_are_part_of_the_account_check(region: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(eks, "WITHOUT_EKS", {"euw1-az1", "euw1-az2", "euw1-az3"} - {zone_id(region, "eu-west-1a")})
     found = list(check.findings("prod-eks", settings_of("prod-eks", kubernetesVersion="1.32"), {}))
-    problems = said(found, Kind.PROBLEM)
+    problems = finding_texts(found, Kind.PROBLEM)
     assert problems[0].startswith(
         "kubectl needs the `aws` command to get EKS tokens, and it is not installed. See http"
     )
@@ -105,10 +105,10 @@ def test_worker_groups_are_checked_with_their_own_types_and_zones(region: Aws, m
         return check.findings("dev-eks", settings_of("dev-eks", **workers(*group)), {})
 
     spot = "vCPUs of running spot instances: the stack needs"
-    assert not said(found("eu-west-1b", "m5.large", "m4.large"), Kind.PROBLEM)
-    notes = said(found("eu-west-1b", "m5.large", "m4.large"), Kind.NOTE)
+    assert not finding_texts(found("eu-west-1b", "m5.large", "m4.large"), Kind.PROBLEM)
+    notes = finding_texts(found("eu-west-1b", "m5.large", "m4.large"), Kind.NOTE)
     assert f"with all worker groups at their maximum size: {spot} 20, other resources use 0" in "".join(notes)
-    (line,) = said(found("eu-west-1a", "m5.large", "m4.large"), Kind.PROBLEM)
+    (line,) = finding_texts(found("eu-west-1a", "m5.large", "m4.large"), Kind.PROBLEM)
     assert line.startswith("eu-west-1a does not offer m4.large. Set kube-ha:workers[1].types to a type")
-    (line,) = said(found("eu-west-1b", "m5.4xlarge"), Kind.PROBLEM)
+    (line,) = finding_texts(found("eu-west-1b", "m5.4xlarge"), Kind.PROBLEM)
     assert line.startswith(f"{spot} 16")

@@ -14,7 +14,7 @@ from tests.support.program.stacks import settings_of
 STACK, ZONE, ADDRESS = "dev-aws", "eu-west-1a", "172.20.0.16"
 
 
-def within(subnet: dict[str, Any]) -> Settings:
+def settings_with_subnet(subnet: dict[str, Any]) -> Settings:
     existing = {"vpc": subnet["VpcId"], "privateSubnets": {ZONE: subnet["SubnetId"]}}
     return settings_of(STACK, network={"existing": existing})
 
@@ -29,7 +29,11 @@ def test_address_in_use_is_reported_with_its_network_interface(aws: Aws, monkeyp
     monkeypatch.setattr(quotas, "findings", lambda *_: ())
     monkeypatch.setattr(check, "check_instance_types", lambda *_: ())
     interface = occupy(aws, subnet := new_subnet(aws), ADDRESS, "another")
-    assert [finding.text for finding in check.findings(STACK, within(subnet), {}) if finding.kind is Kind.PROBLEM] == [
+    assert [
+        finding.text
+        for finding in check.findings(STACK, settings_with_subnet(subnet), {})
+        if finding.kind is Kind.PROBLEM
+    ] == [
         f"{ADDRESS}, the fixed address of master-1, is in use by {interface}. Release the address, or choose"
         f" another subnet in kube-ha:network.existing.privateSubnets.{ZONE}"
     ]
@@ -39,7 +43,7 @@ def test_own_machines_other_addresses_and_other_vpcs_do_not_conflict(aws: Aws) -
     occupy(aws, subnet := new_subnet(aws), ADDRESS, STACK)
     occupy(aws, subnet, "172.20.0.17", "another")
     occupy(aws, new_subnet(aws), ADDRESS, "another")
-    assert list(existing_network.findings(aws, STACK, within(subnet))) == []
+    assert list(existing_network.findings(aws, STACK, settings_with_subnet(subnet))) == []
 
 
 def test_address_within_a_delegated_prefix_is_in_use() -> None:
@@ -51,6 +55,6 @@ def test_address_within_a_delegated_prefix_is_in_use() -> None:
 def test_too_small_or_missing_subnet_is_a_problem(aws: Aws) -> None:
     small = new_subnet(aws, "172.20.0.0/28")
     for subnet, expected in ((small, "is too small"), ({**small, "SubnetId": "subnet-0123"}, "does not exist")):
-        (finding,) = existing_network.findings(aws, STACK, within(subnet))
+        (finding,) = existing_network.findings(aws, STACK, settings_with_subnet(subnet))
         assert finding.kind is Kind.PROBLEM
         assert expected in finding.text

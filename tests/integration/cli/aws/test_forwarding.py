@@ -22,9 +22,9 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane import kubeconfig as written
 from kube_ha.node.kubernetes.certificates import Request, issue, parse_ca
 from kube_ha.waiting import wait_until
-from tests.support.agent.authorities import authority_secret
+from tests.support.agent.cas import ca_secret
 from tests.support.cli.api_nodes import Node
-from tests.support.cli.aws.fixtures import launch, pretend
+from tests.support.cli.aws.fixtures import launch, replace_client
 
 HOST = "prod-aws.elb.eu-west-1.amazonaws.com"
 
@@ -57,7 +57,7 @@ while True:
 @pytest.fixture
 def api(tmp_path: Path) -> Iterator[tuple[int, str]]:
     """Yield the port of a fake API server and the admin kubeconfig."""
-    issuer = parse_ca(authority_secret("kubernetes"), "kubernetes")
+    issuer = parse_ca(ca_secret("kubernetes"), "kubernetes")
     leaf = issue(issuer, Request(common_name="kube-apiserver", names=(HOST,), server=True))
     (tmp_path / "api.pem").write_bytes(leaf.certificate + leaf.key)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -67,7 +67,7 @@ def api(tmp_path: Path) -> Iterator[tuple[int, str]]:
         yield server.server_port, written.render("prod-aws", f"https://{HOST}:6443", trusted, {})
 
 
-class Ssm:
+class FakeSsm:
     """Fake Systems Manager client. moto does not implement sessions."""
 
     meta = SimpleNamespace(endpoint_url="http://127.0.0.1:9")
@@ -90,9 +90,9 @@ class Ssm:
 
 
 @pytest.fixture
-def ssm(aws: Aws) -> Iterator[Ssm]:
+def ssm(aws: Aws) -> Iterator[FakeSsm]:
     """Yield a fake Systems Manager with one etcd member and two control plane nodes online."""
-    pretend(aws, "ssm", fake := Ssm())
+    replace_client(aws, "ssm", fake := FakeSsm())
     for role in ("member", "master", "master"):
         fake.online += launch(aws, 1, {"kube-ha:cluster": "prod-aws", "kube-ha:role": role})
     machines = list(fake.online)
@@ -102,7 +102,7 @@ def ssm(aws: Aws) -> Iterator[Ssm]:
 
 @pytest.fixture
 def sessions(
-    aws: Aws, ssm: Ssm, api: tuple[int, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    aws: Aws, ssm: FakeSsm, api: tuple[int, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Callable[..., SessionManager]:
     """Return a factory for a SessionManager with a fake plugin. Sessions to the machine `broken` fail."""
     monkeypatch.setattr(api_access, "CHECK_INTERVAL_SECONDS", 0.2)
@@ -118,12 +118,12 @@ def sessions(
     return with_plugin
 
 
-def started(tmp_path: Path) -> list[dict[str, Any]]:
+def started_sessions(tmp_path: Path) -> list[dict[str, Any]]:
     return [json.loads(line) for line in (tmp_path / "log").read_text().splitlines()]
 
 
 def test_tunnel_serves_the_api_on_a_local_port_and_verifies_tls(
-    sessions: Callable[..., SessionManager], ssm: Ssm, api: tuple[int, str], tmp_path: Path
+    sessions: Callable[..., SessionManager], ssm: FakeSsm, api: tuple[int, str], tmp_path: Path
 ) -> None:
     with api_access.Tunnel(api[1], sessions(), api_access.preferred_port("prod-aws")) as tunnel:
         cluster = yaml.safe_load(tunnel.kubeconfig)["clusters"][0]["cluster"]
@@ -131,7 +131,7 @@ def test_tunnel_serves_the_api_on_a_local_port_and_verifies_tls(
         assert kubeconfig.is_api_reachable(tunnel.kubeconfig)
         assert not kubeconfig.is_api_reachable(tunnel.kubeconfig.replace(HOST, "another.example.com"))
     assert not kubeconfig.is_api_reachable(tunnel.kubeconfig)
-    (session,) = started(tmp_path)
+    (session,) = started_sessions(tmp_path)
     assert session["asked"]["Target"] == ssm.online[1], "control plane nodes are tried first"
     assert session["asked"]["Parameters"] == {
         "host": [HOST],
@@ -142,11 +142,11 @@ def test_tunnel_serves_the_api_on_a_local_port_and_verifies_tls(
 
 
 def test_tunnel_moves_to_another_machine_when_its_session_ends(
-    sessions: Callable[..., SessionManager], ssm: Ssm, api: tuple[int, str], tmp_path: Path
+    sessions: Callable[..., SessionManager], ssm: FakeSsm, api: tuple[int, str], tmp_path: Path
 ) -> None:
     messages: list[str] = []
     with api_access.Tunnel(api[1], sessions(), api_access.preferred_port("prod-aws"), messages.append) as tunnel:
-        os.kill(started(tmp_path)[0]["pid"], signal.SIGKILL)
+        os.kill(started_sessions(tmp_path)[0]["pid"], signal.SIGKILL)
         wait_until(lambda: len(messages) >= 3, 120, 0.1)
         assert kubeconfig.is_api_reachable(tunnel.kubeconfig)
     first, second = ssm.online[1:]
@@ -158,10 +158,10 @@ def test_tunnel_moves_to_another_machine_when_its_session_ends(
 
 
 def test_machine_whose_session_fails_is_skipped(
-    sessions: Callable[..., SessionManager], ssm: Ssm, api: tuple[int, str], tmp_path: Path
+    sessions: Callable[..., SessionManager], ssm: FakeSsm, api: tuple[int, str], tmp_path: Path
 ) -> None:
     with api_access.Tunnel(api[1], sessions(ssm.online[1]), api_access.preferred_port("prod-aws")):
-        assert [session["asked"]["Target"] for session in started(tmp_path)] == ssm.online[1:]
+        assert [session["asked"]["Target"] for session in started_sessions(tmp_path)] == ssm.online[1:]
     ssm.online = ssm.online[1:2]
     with (
         pytest.raises(RefusedError, match="Cannot perform start session: TargetNotConnected"),
@@ -170,7 +170,7 @@ def test_machine_whose_session_fails_is_skipped(
         pass
 
 
-def test_eks_nodes_forward_to_the_private_endpoint(aws: Aws, ssm: Ssm, tmp_path: Path) -> None:
+def test_eks_nodes_forward_to_the_private_endpoint(aws: Aws, ssm: FakeSsm, tmp_path: Path) -> None:
     nodes = launch(aws, 2, {"kube-ha:cluster": "dev-eks"})
     ssm.online.append(nodes[1])
     text = written.render("dev-eks", "https://0A1B.gr7.eu-west-1.eks.amazonaws.com", "Q0E=", {})
@@ -185,7 +185,7 @@ def test_eks_nodes_forward_to_the_private_endpoint(aws: Aws, ssm: Ssm, tmp_path:
 
 
 def test_error_lists_machines_not_connected_to_session_manager(
-    sessions: Callable[..., SessionManager], ssm: Ssm
+    sessions: Callable[..., SessionManager], ssm: FakeSsm
 ) -> None:
     manager, ssm.online = sessions(), []
     with pytest.raises(RefusedError, match=r"is online in Session Manager: i-\w+, i-\w+, i-\w+\. A new machine"):

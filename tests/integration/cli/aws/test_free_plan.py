@@ -10,8 +10,8 @@ from botocore.exceptions import ClientError, EndpointConnectionError
 from kube_ha.cli.aws import check, quotas
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Kind
-from tests.support.cli.aws.fixtures import pretend
-from tests.support.cli.engines import said
+from tests.support.cli.aws.fixtures import replace_client
+from tests.support.cli.engines import finding_texts
 from tests.support.program.stacks import settings_of
 
 FREE = {"accountPlanType": "FREE", "accountPlanStatus": "ACTIVE"}
@@ -19,9 +19,9 @@ FREE = {"accountPlanType": "FREE", "accountPlanStatus": "ACTIVE"}
 
 def problems(aws: Aws, plan: dict[str, str] | Exception, **changes: Any) -> list[str]:
     """Return the problems of `dev-aws` when the plan API returns or raises `plan`. The emulator lacks this API."""
-    pretend(aws, "freetier", SimpleNamespace(get_account_plan_state=Mock(side_effect=[plan])))
+    replace_client(aws, "freetier", SimpleNamespace(get_account_plan_state=Mock(side_effect=[plan])))
     with patch.object(quotas, "findings", lambda *_: ()):
-        return said(check.findings("dev-aws", settings_of("dev-aws", **changes), {}), Kind.PROBLEM)
+        return finding_texts(check.findings("dev-aws", settings_of("dev-aws", **changes), {}), Kind.PROBLEM)
 
 
 def test_type_outside_the_free_plan_is_reported_with_both_fixes(aws: Aws) -> None:

@@ -13,8 +13,8 @@ from kube_ha.cli.status import collect
 from kube_ha.cli.status.show import show_status
 from kube_ha.node import heartbeat
 from kube_ha.policy.clusters import EKS
-from tests.support.cli.aws.fixtures import new_subnet, pretend
-from tests.support.cli.engines import Up, resource
+from tests.support.cli.aws.fixtures import new_subnet, replace_client
+from tests.support.cli.engines import DeployedEngine, resource
 
 CONSOLE = (
     "[  OK  ] Started \x1b[0;1;39mkube-ha agent\x1b[0m.\r\n"
@@ -26,7 +26,9 @@ CONSOLE = (
 
 def engine_with(declaration, *resources):
     control_plane = resource("kube-ha:aws:ControlPlane", "prod-aws")
-    return Up({**control_plane, "inputs": {"cloud": "aws", "kubernetesVersion": "1.37.2", **declaration}}, *resources)
+    return DeployedEngine(
+        {**control_plane, "inputs": {"cloud": "aws", "kubernetesVersion": "1.37.2", **declaration}}, *resources
+    )
 
 
 @pytest.fixture(autouse=True)
@@ -91,11 +93,13 @@ def test_status_shows_machines_and_a_pending_update(aws, cluster, capsys):
 def test_logs_prints_only_the_agents_lines(aws, cluster, capsys):
     assert status.console(aws, cluster.instance), "the emulator did not accept the request"
     outputs = {cluster.instance: {"Output": CONSOLE}}
-    pretend(aws, "ec2", SimpleNamespace(get_console_output=lambda **request: outputs[request["InstanceId"]]))
+    replace_client(aws, "ec2", SimpleNamespace(get_console_output=lambda **request: outputs[request["InstanceId"]]))
     assert logs.print_log(cluster.engine, "master-1", 200) == 0
     assert capsys.readouterr().out.splitlines() == [
-        "kube-ha kernel: done in 0.1 s", "kube-ha etcd: waiting for a quorum", "kube-ha status: not ready, etcd: waiting",
-    ]  # fmt: skip
+        "kube-ha kernel: done in 0.1 s",
+        "kube-ha etcd: waiting for a quorum",
+        "kube-ha status: not ready, etcd: waiting",
+    ]
     logs.print_log(cluster.engine, cluster.instance, 1)
     assert capsys.readouterr().out == "kube-ha status: not ready, etcd: waiting\n"
     with pytest.raises(RefusedError, match=f"no instance for master-9. Its instances are: {cluster.instance}"):

@@ -7,7 +7,7 @@ import pytest
 from kube_ha.cli.azure import check
 from kube_ha.cli.finding import Finding, Kind
 from tests.support.cli.azure.fixtures import REGION, SUBSCRIPTION, Subscription
-from tests.support.cli.engines import said
+from tests.support.cli.engines import finding_texts
 from tests.support.program.stacks import settings_of, workers
 
 FAMILY = "standardDDSv5Family"
@@ -15,7 +15,7 @@ QUOTAS = f"/providers/Microsoft.Compute/locations/{REGION}/usages"
 SCALE_SETS = "/providers/Microsoft.Compute/virtualMachineScaleSets"
 SKUS = "/providers/Microsoft.Compute/skus"
 VERSIONS = f"/providers/Microsoft.ContainerService/locations/{REGION}/kubernetesVersions"
-RIGHTS = "/providers/Microsoft.Authorization/permissions"
+PERMISSIONS = "/providers/Microsoft.Authorization/permissions"
 NAMESPACES = (
     *("AlertsManagement", "Compute", "ContainerService", "DataProtection", "Insights", "KeyVault"),
     *("KubernetesConfiguration", "ManagedIdentity", "Monitor", "Network", "OperationalInsights", "Storage"),
@@ -48,7 +48,7 @@ def roomy(subscription: Subscription, az: Any) -> Subscription:
     az()
     subscription.answers = {
         "": {"displayName": "Shop"},
-        RIGHTS: {"value": [{"actions": ["*"], "notActions": []}]},
+        PERMISSIONS: {"value": [{"actions": ["*"], "notActions": []}]},
         "/providers": {
             "value": [{"namespace": f"microsoft.{name}", "registrationState": "Registered"} for name in NAMESPACES]
         },
@@ -67,15 +67,15 @@ def roomy(subscription: Subscription, az: Any) -> Subscription:
     return subscription
 
 
-def look(**changes: Any) -> list[Finding]:
+def run_checks(**changes: Any) -> list[Finding]:
     return list(check.findings("prod-aks", settings_of("prod-aks", **changes), {}))
 
 
 def test_subscription_with_enough_quota_has_no_problems(roomy: Subscription) -> None:
-    findings = look(kubernetesVersion="1.35")
-    assert not said(findings, Kind.PROBLEM)
-    assert not said(findings, Kind.NOTE)
-    facts = said(findings, Kind.FACT)
+    findings = run_checks(kubernetesVersion="1.35")
+    assert not finding_texts(findings, Kind.PROBLEM)
+    assert not finding_texts(findings, Kind.NOTE)
+    facts = finding_texts(findings, Kind.FACT)
     assert facts[0] == f"subscription Shop ({SUBSCRIPTION}) in {REGION}, as anna@example.com"
     assert "estimated cost: US$ 1,286 per month, based on Azure's price list of June 2026 for westeurope" in facts
     assert " 1,191.36  Standard_D4ds_v5: 6" in facts
@@ -83,7 +83,7 @@ def test_subscription_with_enough_quota_has_no_problems(roomy: Subscription) -> 
 
 def test_default_vcpu_quota_is_too_low_for_prod_aks(roomy: Subscription) -> None:
     roomy.answers[QUOTAS]["value"] = [usage("cores", "Total Regional vCPUs", 4, 20), usage(FAMILY, "DDSv5", 4, 44)]
-    (line,) = said(look(), Kind.PROBLEM)
+    (line,) = finding_texts(run_checks(), Kind.PROBLEM)
     assert line.startswith(
         "Total Regional vCPUs in westeurope: the stack needs 24, plus 16 during an upgrade. Other resources use 4,"
         " and the quota is 20. Request at least 44: https://"
@@ -92,17 +92,17 @@ def test_default_vcpu_quota_is_too_low_for_prod_aks(roomy: Subscription) -> None
 
 def test_quota_too_low_only_for_an_upgrade_is_a_note(roomy: Subscription) -> None:
     roomy.answers[QUOTAS]["value"] = [usage("cores", "Total Regional vCPUs", 0, 24)]
-    findings = look()
-    assert not said(findings, Kind.PROBLEM)
-    assert "24, plus 16 during an upgrade" in said(findings, Kind.NOTE)[0]
+    findings = run_checks()
+    assert not finding_texts(findings, Kind.PROBLEM)
+    assert "24, plus 16 during an upgrade" in finding_texts(findings, Kind.NOTE)[0]
 
 
 def test_machines_of_the_stack_are_not_counted_twice(roomy: Subscription) -> None:
     roomy.answers[QUOTAS]["value"] = [usage("cores", "Total Regional vCPUs", 24, 40)]
-    assert "Other resources use 24" in said(look(), Kind.PROBLEM)[0]
+    assert "Other resources use 24" in finding_texts(run_checks(), Kind.PROBLEM)[0]
     nodes = {"location": REGION, "sku": {"name": "Standard_D4ds_v5", "capacity": 6}}
     roomy.answers[SCALE_SETS]["value"] = [{**nodes, "tags": {"kube-ha:cluster": "prod-aks"}}, {**nodes, "tags": {}}]
-    assert not said(look(), Kind.PROBLEM)
+    assert not finding_texts(run_checks(), Kind.PROBLEM)
 
 
 def test_size_missing_in_a_zone_is_reported_with_an_alternative(roomy: Subscription) -> None:
@@ -112,7 +112,7 @@ def test_size_missing_in_a_zone_is_reported_with_an_alternative(roomy: Subscript
         sku("Standard_D4ds_v6", 4, "1", "2"),
         sku("Standard_D8ds_v5", 8, "1", "2", "3"),
     ]
-    (line,) = said(look(), Kind.PROBLEM)
+    (line,) = finding_texts(run_checks(), Kind.PROBLEM)
     assert line.startswith(
         "Standard_D4ds_v5 is not available to this subscription in zone 2 of westeurope. Set kube-ha:nodes.type"
     )
@@ -122,27 +122,29 @@ def test_size_missing_in_a_zone_is_reported_with_an_alternative(roomy: Subscript
 def test_worker_groups_are_checked_with_their_own_sizes_and_zones(roomy: Subscription) -> None:
     roomy.answers[SKUS]["value"].append(sku("Standard_D8ds_v5", 8, "1", "3"))
     spot_workers = workers("3", "Standard_D8ds_v5")
-    assert not said(look(**spot_workers), Kind.PROBLEM)
-    (line,) = said(look(**workers("2", "Standard_D8ds_v5")), Kind.PROBLEM)
+    assert not finding_texts(run_checks(**spot_workers), Kind.PROBLEM)
+    (line,) = finding_texts(run_checks(**workers("2", "Standard_D8ds_v5")), Kind.PROBLEM)
     assert "Standard_D8ds_v5 is not available to this subscription in zone 2 of westeurope" in line
     assert "Set kube-ha:workers[1].types to a size that all" in line
     roomy.answers[QUOTAS]["value"] = [usage("lowPriorityCores", "Total Regional Spot vCPUs", 0, 7)]
-    (line,) = said(look(**spot_workers), Kind.PROBLEM)
+    (line,) = finding_texts(run_checks(**spot_workers), Kind.PROBLEM)
     assert line.startswith("Total Regional Spot vCPUs in westeurope: the stack needs 8, plus 0 during")
 
 
 def test_maximum_worker_count_gives_a_quota_note_and_a_cost_estimate(roomy: Subscription) -> None:
     roomy.answers[SKUS]["value"].append(sku("Standard_D8ds_v5", 8, "1", "3"))
     roomy.answers[QUOTAS]["value"] = [usage("lowPriorityCores", "Total Regional Spot vCPUs", 0, 8)]
-    findings = look(**workers("3", "Standard_D8ds_v5"))
-    assert not said(findings, Kind.PROBLEM)
-    (line,) = said(findings, Kind.NOTE)
+    findings = run_checks(**workers("3", "Standard_D8ds_v5"))
+    assert not finding_texts(findings, Kind.PROBLEM)
+    (line,) = finding_texts(findings, Kind.NOTE)
     assert line.startswith("with all worker groups at their maximum size: Total Regional Spot vCPUs in westeurope")
-    assert any("with all worker groups at their maximum size" in finding for finding in said(findings, Kind.FACT))
+    assert any(
+        "with all worker groups at their maximum size" in finding for finding in finding_texts(findings, Kind.FACT)
+    )
 
 
 def test_version_with_only_long_term_support_is_not_suggested(roomy: Subscription) -> None:
-    (line,) = said(look(kubernetesVersion="1.36"), Kind.PROBLEM)
+    (line,) = finding_texts(run_checks(kubernetesVersion="1.36"), Kind.PROBLEM)
     assert line == (
         "AKS does not offer Kubernetes 1.36 in westeurope. Set kube-ha:kubernetesVersion to one of 1.35,"
         " or remove the setting"
@@ -150,8 +152,8 @@ def test_version_with_only_long_term_support_is_not_suggested(roomy: Subscriptio
 
 
 def test_missing_permission_to_assign_roles_is_a_problem(roomy: Subscription) -> None:
-    roomy.answers[RIGHTS]["value"] = [{"actions": ["*"], "notActions": ["Microsoft.Authorization/*/Write"]}]
-    (line,) = said(look(), Kind.PROBLEM)
+    roomy.answers[PERMISSIONS]["value"] = [{"actions": ["*"], "notActions": ["Microsoft.Authorization/*/Write"]}]
+    (line,) = finding_texts(run_checks(), Kind.PROBLEM)
     assert line.startswith(
         "anna@example.com is not allowed to assign roles in the subscription. Ask an owner to run `az role"
     )
@@ -160,25 +162,25 @@ def test_missing_permission_to_assign_roles_is_a_problem(roomy: Subscription) ->
 def test_denied_read_and_unregistered_provider_are_only_notes(roomy: Subscription) -> None:
     roomy.answers[SKUS] = 403
     roomy.answers["/providers"]["value"].pop()
-    findings = look()
-    assert not said(findings, Kind.PROBLEM)
-    providers, machines = said(findings, Kind.NOTE)
+    findings = run_checks()
+    assert not finding_texts(findings, Kind.PROBLEM)
+    providers, machines = finding_texts(findings, Kind.NOTE)
     assert providers.endswith("`az provider register --wait --namespace Microsoft.Storage`")
     assert machines == "VM sizes and quotas: not checked (AuthorizationFailed)"
 
 
 def test_missing_credentials_report_the_fix_and_the_cost_estimate() -> None:
-    findings = look()
-    (line,) = said(findings, Kind.PROBLEM)
+    findings = run_checks()
+    (line,) = finding_texts(findings, Kind.PROBLEM)
     assert line.startswith("no Azure credentials found (")
     assert "Log in with `az login`, or set ARM_CLIENT_ID" in line
     assert any(finding.text.startswith("estimated cost: US$ ") for finding in findings)
-    assert "which needs the Azure CLI: https://" in said(findings, Kind.NOTE)[0]
+    assert "which needs the Azure CLI: https://" in finding_texts(findings, Kind.NOTE)[0]
 
 
 HUB = f"/subscriptions/{SUBSCRIPTION}/resourceGroups/platform/providers/Microsoft.Network/virtualNetworks/hub"
 TABLE = "/resourceGroups/platform/providers/Microsoft.Network/routeTables/out"
-BELOW = HUB.removeprefix(f"/subscriptions/{SUBSCRIPTION}")
+HUB_PATH = HUB.removeprefix(f"/subscriptions/{SUBSCRIPTION}")
 EXISTING = {"existing": {"vpc": HUB, "privateSubnets": {"nodes": "aks", "controlPlane": "aks-api"}}}
 
 
@@ -194,7 +196,7 @@ def hub(roomy: Subscription) -> Subscription:
         },
         "aks-api": {"addressPrefix": "172.20.1.0/28", "delegations": [delegation]},
     }
-    roomy.answers[BELOW] = {
+    roomy.answers[HUB_PATH] = {
         **{"id": HUB, "name": "hub", "location": REGION},
         "properties": {
             "addressSpace": {"addressPrefixes": ["172.20.0.0/20"]},
@@ -207,32 +209,34 @@ def hub(roomy: Subscription) -> Subscription:
     route = {"properties": {"addressPrefix": "0.0.0.0/0", "nextHopType": "VirtualAppliance"}}
     roomy.answers[TABLE] = {"properties": {"routes": [route]}}
     for name in subnets:
-        roomy.answers[f"{BELOW}/subnets/{name}{RIGHTS}"] = {"value": [{"actions": ["*"]}]}
+        roomy.answers[f"{HUB_PATH}/subnets/{name}{PERMISSIONS}"] = {"value": [{"actions": ["*"]}]}
     return roomy
 
 
 def test_suitable_existing_network_has_no_problems(hub: Subscription) -> None:
-    findings = look(network=EXISTING)
-    assert not said(findings, Kind.PROBLEM)
-    assert not said(findings, Kind.NOTE)
-    assert "network hub: the outbound type is userDefinedRouting" in said(findings, Kind.FACT)
-    assert not balancers(findings), "AKS creates no load balancer with this outbound type"
+    findings = run_checks(network=EXISTING)
+    assert not finding_texts(findings, Kind.PROBLEM)
+    assert not finding_texts(findings, Kind.NOTE)
+    assert "network hub: the outbound type is userDefinedRouting" in finding_texts(findings, Kind.FACT)
+    assert not outbound_cost_lines(findings), "AKS creates no load balancer with this outbound type"
     hub.answers[TABLE]["properties"]["routes"] = []
-    assert balancers(look(network=EXISTING))
+    assert outbound_cost_lines(run_checks(network=EXISTING))
 
 
-def balancers(findings: list[Finding]) -> list[str]:
+def outbound_cost_lines(findings: list[Finding]) -> list[str]:
     """Return the cost lines for the outbound load balancer."""
-    return [text for text in said(findings, Kind.FACT) if "outbound load balancer" in text]
+    return [text for text in finding_texts(findings, Kind.FACT) if "outbound load balancer" in text]
 
 
 def test_missing_subnet_delegation_and_permission_are_problems(hub: Subscription) -> None:
-    hub.answers[BELOW]["properties"]["subnets"][1]["properties"]["delegations"] = []
-    hub.answers[f"{BELOW}/subnets/aks{RIGHTS}"] = {"value": [{"actions": ["Microsoft.Network/*"]}]}
-    delegated, granted = said(look(network=EXISTING), Kind.PROBLEM)
+    hub.answers[HUB_PATH]["properties"]["subnets"][1]["properties"]["delegations"] = []
+    hub.answers[f"{HUB_PATH}/subnets/aks{PERMISSIONS}"] = {"value": [{"actions": ["Microsoft.Network/*"]}]}
+    delegated, granted = finding_texts(run_checks(network=EXISTING), Kind.PROBLEM)
     assert "privateSubnets.controlPlane: aks-api is delegated to no service" in delegated
     assert f"--role 'Role Based Access Control Administrator' --scope {HUB}/subnets/aks " in granted
 
 
 def test_missing_existing_network_is_a_problem(roomy: Subscription) -> None:
-    assert said(look(network=EXISTING), Kind.PROBLEM) == [f"kube-ha:network.existing.vpc: {HUB} not found"]
+    assert finding_texts(run_checks(network=EXISTING), Kind.PROBLEM) == [
+        f"kube-ha:network.existing.vpc: {HUB} not found"
+    ]

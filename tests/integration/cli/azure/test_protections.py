@@ -11,23 +11,23 @@ from kube_ha.cli.refused import RefusedError
 from tests.support.cli.azure.fixtures import SUBSCRIPTION, Subscription
 from tests.support.cli.engines import resource
 
-HERE = f"/subscriptions/{SUBSCRIPTION}"
-VAULT = f"{HERE}/resourceGroups/prod-kept/providers/Microsoft.DataProtection/backupVaults/safe"
+SUBSCRIPTION_PATH = f"/subscriptions/{SUBSCRIPTION}"
+VAULT = f"{SUBSCRIPTION_PATH}/resourceGroups/prod-kept/providers/Microsoft.DataProtection/backupVaults/safe"
 
 
-def of(kind: str, identity: str, *, kept: bool = False) -> dict[str, Any]:
+def azure_resource(kind: str, identity: str, *, kept: bool = False) -> dict[str, Any]:
     return {**resource(kind, "prod-aks"), "id": identity, "retainOnDelete": kept}
 
 
 STACK = [
-    of(GROUP, f"{HERE}/resourceGroups/prod"),
-    of(GROUP, f"{HERE}/resourceGroups/prod-kept", kept=True),
-    of(INSTANCE, f"{VAULT}/backupInstances/cluster", kept=True),
+    azure_resource(GROUP, f"{SUBSCRIPTION_PATH}/resourceGroups/prod"),
+    azure_resource(GROUP, f"{SUBSCRIPTION_PATH}/resourceGroups/prod-kept", kept=True),
+    azure_resource(INSTANCE, f"{VAULT}/backupInstances/cluster", kept=True),
 ]
 
 
 def lock(where: str, level: str = "CanNotDelete") -> dict[str, Any]:
-    return {"id": f"{HERE}{where}{LOCKS}/keep", "properties": {"level": level}}
+    return {"id": f"{SUBSCRIPTION_PATH}{where}{LOCKS}/keep", "properties": {"level": level}}
 
 
 def test_locks_of_the_stack_are_removed_and_backups_are_suspended(
@@ -47,7 +47,7 @@ def test_locks_of_the_stack_are_removed_and_backups_are_suspended(
         ("DELETE", f"/resourcegroups/PROD{LOCKS}/keep"),
         ("DELETE", f"/resourceGroups/prod/providers/Microsoft.Network/virtualNetworks/prod{LOCKS}/keep"),
         ("DELETE", f"/resourceGroups/prod-nodes{LOCKS}/keep"),
-        ("POST", f"{VAULT.removeprefix(HERE)}/backupInstances/cluster/suspendBackups"),
+        ("POST", f"{VAULT.removeprefix(SUBSCRIPTION_PATH)}/backupInstances/cluster/suspendBackups"),
     ]
     assert "removed lock" in capsys.readouterr().err
 
@@ -63,7 +63,7 @@ def test_missing_backup_instance_is_only_a_warning(
 ) -> None:
     subscription.answers |= {
         LOCKS: {"value": []},
-        f"{VAULT.removeprefix(HERE)}/backupInstances/cluster/suspendBackups": 404,
+        f"{VAULT.removeprefix(SUBSCRIPTION_PATH)}/backupInstances/cluster/suspendBackups": 404,
     }
     protections.disable(azure, STACK)
     assert "could not suspend the backups of cluster (NotFound)" in capsys.readouterr().err

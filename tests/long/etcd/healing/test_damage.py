@@ -7,7 +7,16 @@ import pytest
 from kube_ha.node.agent.etcd.etcdctl import AlarmKind
 from tests.support.agent.processes import eventually
 from tests.support.healing.case import case
-from tests.support.healing.damage import MARKER, _frequent_checks, alter, database, fill, mark, rebuilt, small
+from tests.support.healing.damage import (
+    MARKER,
+    _frequent_checks,
+    alter_marker,
+    assert_rebuilt,
+    database,
+    fill,
+    small,
+    write_marker,
+)
 from tests.support.healing.machines import Machines
 
 __all__ = ["_frequent_checks", "small"]
@@ -18,12 +27,12 @@ pytestmark = pytest.mark.timeout(240)
 def test_member_with_divergent_data_is_detected_at_start_and_rebuilt(three: Machines) -> None:
     name = three.follower()
     before = three.listed(name)[name]
-    mark(three, name)
+    write_marker(three, name)
     with case(three, "three voters", "a value changes on a dead member's disk", "refused at its start, rebuilt"):
         three.die(name)
-        alter(database(three, name))
+        alter_marker(database(three, name))
         three.boot(name)
-        rebuilt(three, name, before)
+        assert_rebuilt(three, name, before)
     assert three.value("marker", by=name) == MARKER.decode()
 
 
@@ -37,7 +46,7 @@ def test_member_with_a_damaged_wal_is_rebuilt(three: Machines) -> None:
             file.seek(200)
             file.write(os.urandom(400))
         three.boot(name)
-        rebuilt(three, name, before)
+        assert_rebuilt(three, name, before)
 
 
 def test_corrupt_member_is_not_removed_while_quorum_needs_it(three: Machines) -> None:
@@ -51,7 +60,7 @@ def test_corrupt_member_is_not_removed_while_quorum_needs_it(three: Machines) ->
         three.await_said(name, "no quorum without this member")
         assert not (three.volume(name) / "set-aside").exists() or three.data(name).exists()
         three.boot(other)
-        rebuilt(three, name, before)
+        assert_rebuilt(three, name, before)
 
 
 def test_member_with_a_corrupt_alarm_keeps_serving_while_quorum_needs_it(three: Machines) -> None:
@@ -66,7 +75,7 @@ def test_member_with_a_corrupt_alarm_keeps_serving_while_quorum_needs_it(three: 
         assert three.serving(name)
         assert three.data(name).exists()
         three.boot(other)
-        rebuilt(three, name, before)
+        assert_rebuilt(three, name, before)
 
 
 def test_full_database_is_reported_and_accepts_deletions(small: Machines) -> None:

@@ -38,7 +38,7 @@ def boot(machines: Machines, etcd: str, *names: str) -> None:
         machines.boot(*names)
 
 
-def tell(machines: Machines, etcd: str) -> None:
+def set_desired_version(machines: Machines, etcd: str) -> None:
     """Publish the stack's desired etcd version, as the Pulumi program does."""
     addresses = {member.name: member.address for member in machines.members}
     machines.objects[size.KEY] = (size.Size(masters=3, members=addresses, etcd=etcd).encode(), f"etcd-{etcd}")
@@ -66,50 +66,50 @@ def replace(machines: Machines, name: str, etcd: str, *, empty: bool = False) ->
     machines.heal()
 
 
-def begin(machines: Machines, etcd: str) -> None:
+def start_cluster(machines: Machines, etcd: str) -> None:
     """Start a healthy cluster with the given etcd version."""
-    tell(machines, etcd)
+    set_desired_version(machines, etcd)
     boot(machines, etcd)
     machines.heal()
 
 
-def running(machines: Machines) -> set[str]:
+def running_versions(machines: Machines) -> set[str]:
     return {machines.status(name).version for name in machines.names}
 
 
-def stored(machines: Machines) -> set[str]:
+def storage_versions(machines: Machines) -> set[str]:
     """Return the members' storage versions: the oldest etcd versions that can open their data."""
     return {machines.status(name).storage_version for name in machines.names}
 
 
 @pytest.mark.parametrize(("before", "after"), [(OLD, NEW), (NEW, OLD)], ids=["up", "back"])
 def test_minor_version_is_changed_one_member_at_a_time(before: str, after: str, machines: Machines) -> None:
-    begin(machines, before)
+    start_cluster(machines, before)
     with case(machines, f"etcd {before}", f"the stack wants {after}", f"all have {after}"):
-        tell(machines, after)
+        set_desired_version(machines, after)
         for name in machines.names:
             replace(machines, name, after)
-    assert running(machines) == {ETCD[after]}
-    eventually(lambda: stored(machines) == {f"{after}.0"}, "the data is in the format of its version")
+    assert running_versions(machines) == {ETCD[after]}
+    eventually(lambda: storage_versions(machines) == {f"{after}.0"}, "the data is in the format of its version")
 
 
 @pytest.mark.parametrize("lost", ["member-1", "member-2"])
 def test_downgrade_survives_a_lost_disk(lost: str, machines: Machines) -> None:
     """etcd lets no member join while a downgrade is enabled."""
-    begin(machines, NEW)
+    start_cluster(machines, NEW)
     with case(machines, f"etcd {NEW}", f"{lost} loses its disk in a downgrade to {OLD}", f"all have {OLD}"):
-        tell(machines, OLD)
+        set_desired_version(machines, OLD)
         for name in machines.names:
             replace(machines, name, OLD, empty=name == lost)
-    assert running(machines) == {ETCD[OLD]}
+    assert running_versions(machines) == {ETCD[OLD]}
 
 
 @pytest.mark.parametrize("disk", ["stays", "is lost"])
 def test_downgrade_survives_a_machine_that_dies_before_it_is_enabled(disk: str, machines: Machines) -> None:
-    begin(machines, NEW)
-    eventually(lambda: stored(machines) == {f"{NEW}.0"}, "the data is in the newer format")
+    start_cluster(machines, NEW)
+    eventually(lambda: storage_versions(machines) == {f"{NEW}.0"}, "the data is in the newer format")
     with case(machines, f"etcd {NEW}", f"a member gets {OLD} unprepared, its disk {disk}", f"all have {OLD}"):
-        tell(machines, OLD)
+        set_desired_version(machines, OLD)
         machines.die("member-1")
         if disk == "is lost":
             machines.wipe("member-1")
@@ -117,22 +117,22 @@ def test_downgrade_survives_a_machine_that_dies_before_it_is_enabled(disk: str, 
         machines.heal()
         for name in machines.names[1:]:
             replace(machines, name, OLD)
-    assert running(machines) == {ETCD[OLD]}
+    assert running_versions(machines) == {ETCD[OLD]}
 
 
 def test_downgrade_can_be_reversed(machines: Machines) -> None:
-    begin(machines, NEW)
+    start_cluster(machines, NEW)
     with case(machines, f"etcd {NEW}", f"a downgrade to {OLD} is reversed after one member", f"all have {NEW}"):
-        tell(machines, OLD)
+        set_desired_version(machines, OLD)
         replace(machines, "member-1", OLD)
-        tell(machines, NEW)
+        set_desired_version(machines, NEW)
         replace(machines, "member-1", NEW)
-    assert running(machines) == {ETCD[NEW]}
+    assert running_versions(machines) == {ETCD[NEW]}
 
 
 def test_etcd_version_that_cannot_open_the_data_leaves_it_intact(machines: Machines) -> None:
     """The stack does not want the older version, so the member serves again with the newer version."""
-    begin(machines, NEW)
+    start_cluster(machines, NEW)
     with case(machines, f"etcd {NEW}", f"a member gets {OLD} unprepared, then {NEW} again", "three voters"):
         before = machines.listed("member-2")
         machines.die("member-1")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.restore.crashes import STEPS, survives
+from tests.support.restore.crashes import STEPS, assert_restore_survives_crash
 from tests.support.restore.machines import Restorable
 
 pytestmark = pytest.mark.timeout(240)
@@ -13,4 +13,4 @@ pytestmark = pytest.mark.timeout(240)
 def test_restore_resumes_after_a_crash_at_any_step(
     machines: Restorable, names: set[str], step: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    survives(machines, names, step, monkeypatch)
+    assert_restore_survives_crash(machines, names, step, monkeypatch)

@@ -13,7 +13,7 @@ from kube_ha.node.agent.backup.replay import hash_of
 from kube_ha.node.agent.etcd.watch import connected
 from kube_ha.node.etcd.etcd import Files
 from kube_ha.node.etcd.protobuf import field
-from tests.support.snapshots.change_log import TOOLS, Kept, kept, quick
+from tests.support.snapshots.change_log import TOOLS, ChangeLog, kept, quick
 from tests.support.snapshots.uploading import uploading
 
 __all__ = ["kept", "quick"]
@@ -21,7 +21,7 @@ __all__ = ["kept", "quick"]
 
 @pytest.mark.timeout(900)
 def test_500_writes_per_second_are_logged_in_bounded_memory_and_replayed(
-    kept: Kept, monkeypatch: pytest.MonkeyPatch
+    kept: ChangeLog, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The test writes 90,000 incompressible values of 1 KiB, which equals 100 writes per second for 15 minutes."""
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", SEGMENT_SECONDS)

@@ -11,7 +11,7 @@ from kube_ha.cli.undelete import UndeleteOptions, select_state
 from kube_ha.node.agent.backup import deleted, undelete
 from kube_ha.node.etcd.snapshots import Request, RequestKind
 from tests.support.snapshots import shop
-from tests.support.snapshots.live_cluster import Live, live, stored
+from tests.support.snapshots.live_cluster import LiveCluster, live, stored
 from tests.support.snapshots.uploading import uploading
 
 __all__ = ["live", "stored"]
@@ -19,7 +19,7 @@ __all__ = ["live", "stored"]
 pytestmark = pytest.mark.timeout(400)
 
 
-def test_object_in_no_snapshot_is_restored_from_the_change_log(live: Live) -> None:
+def test_object_in_no_snapshot_is_restored_from_the_change_log(live: LiveCluster) -> None:
     context = live.context
     live.kubectl("create", "secret", "generic", "late", "--from-literal=password=hunter1")
     live.kubectl("patch", "secret", "late", "--patch", '{"stringData": {"password": "hunter2"}, "type": "Opaque"}')
@@ -53,7 +53,7 @@ def test_object_in_no_snapshot_is_restored_from_the_change_log(live: Live) -> No
     assert "- kind: " in versions.report[3]
 
 
-def test_crd_is_restored_with_its_objects_and_overwrites_only_on_request(live: Live) -> None:
+def test_crd_is_restored_with_its_objects_and_overwrites_only_on_request(live: LiveCluster) -> None:
     live.kubectl.apply([shop.CARTS])
     live.kubectl("wait", "--for=condition=Established", "crd/carts.example.com")
     live.kubectl.apply([shop.cart("default"), shop.cart("kube-public")])
@@ -72,7 +72,7 @@ def test_crd_is_restored_with_its_objects_and_overwrites_only_on_request(live: L
 
 
 def test_error_names_the_finalizer_of_an_object_that_is_still_terminating(
-    live: Live, monkeypatch: pytest.MonkeyPatch
+    live: LiveCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(deleted, "DELETION_TIMEOUT_SECONDS", 0)
     live.kubectl("patch", "configmap", "settings", '--patch={"metadata": {"finalizers": ["example.com/hold"]}}')

@@ -42,7 +42,7 @@ def program(image: Path, user_data: str = "one", size: int = 64, cidr: str = CID
     return PROGRAM.format(image=str(image), user_data=user_data, size=size, cidr=cidr)
 
 
-def awaiting(seconds: int) -> str:
+def readiness_code(seconds: int) -> str:
     """Return code for a Readiness resource that times out, because these machines have no agent."""
     return f"""
 machines = ["m1", "m2"]
@@ -126,7 +126,7 @@ def test_failed_create_reports_the_cause_and_leaves_nothing(
 
 
 def test_readiness_error_shows_the_last_output_of_each_machine(engine: Engine, image: Path) -> None:
-    output = engine.up(program(image) + awaiting(2), fails=True)
+    output = engine.up(program(image) + readiness_code(2), fails=True)
     assert re.search(r"2 machines are not ready after \d+ s", output), output
     assert "m1: running" in output
     assert "up: one" in output, "the console is missing"
@@ -166,7 +166,7 @@ def test_resources_of_another_backend_are_not_adopted(engine: Engine, image: Pat
 
 def test_after_an_interrupted_up_the_next_one_works(engine: Engine, image: Path, client: Client) -> None:
     # The Readiness resource keeps the update running until the interrupt arrives.
-    engine.program(program(image) + awaiting(100))
+    engine.program(program(image) + readiness_code(100))
     process = up_until_something_exists(engine, client)
     os.killpg(process.pid, signal.SIGINT)
     process.communicate(timeout=60)

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from kube_ha.local.provider.client import Client
-from tests.support.provider.reaching import reached
+from tests.support.provider.reachability import reached
 from tests.support.provider.stack import NETWORK, Stack
 
 pytestmark = pytest.mark.timeout(300)

@@ -20,7 +20,7 @@ from kube_ha.local.provider.processes import arguments, process
 from kube_ha.local.provider.purge import purge, wait_for_supervisor_exit
 from tests.support.agent.processes import eventually
 from tests.support.provider.fixtures import STACK
-from tests.support.provider.reaching import answers, reached
+from tests.support.provider.reachability import answers, reached
 from tests.support.provider.stack import MACHINES, NETWORK, Stack
 
 pytestmark = pytest.mark.timeout(300)
@@ -35,13 +35,13 @@ time.sleep(60)
 """
 
 
-def idle(machine: str) -> bool:
+def has_idle_priority(machine: str) -> bool:
     name = f"kha-{NETWORK}.{machine}"
     files = [folder / cgroups.PARENT / name / "cpu.idle" for folder in cgroups.hierarchies()]
     return any(file.read_text().strip() == "1" for file in files if file.exists())
 
 
-def heavy() -> bool:
+def machines_have_priority() -> bool:
     """Return whether the machines have CPU priority over other processes on the host."""
     weights = {"cpu.weight": cgroups.HEAVY, "cpu.shares": cgroups.HEAVY * 1024 // cgroups.DEFAULT}
     groups = [folder / cgroups.PARENT for folder in cgroups.hierarchies()]
@@ -62,12 +62,12 @@ def stack(client: Client, put: Callable[..., dict[str, Any]], image: Path) -> St
 
 
 def test_booting_machine_has_idle_cpu_priority(stack: Stack) -> None:
-    assert (idle("m1"), idle("m2"), heavy()) == (True, True, False)
+    assert (has_idle_priority("m1"), has_idle_priority("m2"), machines_have_priority()) == (True, True, False)
     assert stack.ask("m1", "PUT", "/instance/status", READY)[0] == 200
-    assert (idle("m1"), idle("m2"), heavy()) == (False, True, False)
+    assert (has_idle_priority("m1"), has_idle_priority("m2"), machines_have_priority()) == (False, True, False)
     for machine in ("m2", "b2"):
         assert stack.ask(machine, "PUT", "/instance/status", READY)[0] == 200
-    assert heavy()
+    assert machines_have_priority()
 
 
 def test_cut_machine_has_idle_cpu_priority(stack: Stack) -> None:
@@ -75,10 +75,10 @@ def test_cut_machine_has_idle_cpu_priority(stack: Stack) -> None:
     for machine in ("m1", "m2"):
         assert stack.ask(machine, "PUT", "/instance/status", READY)[0] == 200
     stack.faults.cut("m2", CutKind.SILENT)
-    assert (idle("m1"), idle("m2")) == (False, True)
+    assert (has_idle_priority("m1"), has_idle_priority("m2")) == (False, True)
     stack.faults.heal()
-    assert idle("m2"), "it makes up for the cut"
-    eventually(lambda: not idle("m2"), "m2 has its share")
+    assert has_idle_priority("m2"), "it makes up for the cut"
+    eventually(lambda: not has_idle_priority("m2"), "m2 has its share")
 
 
 def test_dead_machine_is_replaced_with_the_same_address_and_a_new_disk(stack: Stack) -> None:
@@ -152,12 +152,12 @@ def test_peer_cut_blocks_only_peers_and_lowers_cpu_priority(stack: Stack) -> Non
     assert reached("10.199.2.21", namespaces["m1"])
     assert not answers("10.199.1.21", namespaces["b2"])
     assert not answers("10.199.0.11", namespaces["m1"])
-    assert (idle("m1"), idle("m2")) == (True, False)
+    assert (has_idle_priority("m1"), has_idle_priority("m2")) == (True, False)
     with pytest.raises(CloudRefusalError, match="'m2' has no peers"):
         stack.faults.cut("m2", CutKind.PEERS)
     stack.faults.heal()
     assert reached("10.199.1.21", namespaces["b2"])
-    eventually(lambda: not idle("m1"), "m1 has its share")
+    eventually(lambda: not has_idle_priority("m1"), "m1 has its share")
 
 
 def test_a_cut_outlives_the_machine_and_the_supervisor(stack: Stack) -> None:

@@ -14,7 +14,7 @@ from kube_ha.node.agent.clouds.aws import Aws
 from tests.emulation.providers.aws.instance_data import InstanceMetadata
 from tests.emulation.providers.aws.metadata import serving
 from tests.support.aws.agent import world as worlds
-from tests.support.aws.agent.world import World
+from tests.support.aws.agent.world import EmulatedAccount
 
 CREDENTIALS = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_PROFILE")
 METADATA_SECONDS = 60
@@ -32,7 +32,7 @@ class Machine:
 
 
 @pytest.fixture(scope="module")
-def world(emulated: str) -> World:
+def world(emulated: str) -> EmulatedAccount:
     return worlds.make(emulated)
 
 
@@ -52,7 +52,7 @@ def as_machine(patch: pytest.MonkeyPatch, metadata: str, endpoint: str, folder: 
 
 @contextmanager
 def boot(
-    world: World, instance: str, role: str, disks: Path, *, policy: dict[str, Any] | None = None
+    world: EmulatedAccount, instance: str, role: str, disks: Path, *, policy: dict[str, Any] | None = None
 ) -> Iterator[Machine]:
     """Make this process act as the given instance."""
     commands: list[list[str]] = []
@@ -69,7 +69,7 @@ def boot(
 
 @pytest.fixture(scope="module")
 def machine(
-    world: World, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
+    world: EmulatedAccount, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Machine]:
     """Yield a control plane node with an etcd member. It is the only machine in its group."""
     name = f"{request.module.__name__.rsplit('.', 1)[1]}-1"

@@ -30,7 +30,7 @@ TEMPLATE = {
 
 
 @dataclass
-class World:
+class EmulatedAccount:
     """An emulated AWS account with the resources that machines need."""
 
     url: str
@@ -109,7 +109,7 @@ class World:
 
 def policy(stack: str, role: str) -> dict[str, Any]:
     """Return a role's policy in a stack, with the bucket and secret ARNs of the emulated account."""
-    return named(stack, of(stack, "iam.RolePolicy")[f"{stack}-{role}"].inputs["policy"])
+    return with_emulated_arns(stack, of(stack, "iam.RolePolicy")[f"{stack}-{role}"].inputs["policy"])
 
 
 def policy_with(role: str, **settings: Any) -> dict[str, Any]:
@@ -119,10 +119,10 @@ def policy_with(role: str, **settings: Any) -> dict[str, Any]:
         for item in register(CLUSTER, settings_of(CLUSTER, **settings))
         if (item.type, item.name) == ("aws:iam/rolePolicy:RolePolicy", f"{CLUSTER}-{role}")
     )
-    return named(CLUSTER, found)
+    return with_emulated_arns(CLUSTER, found)
 
 
-def named(stack: str, text: str) -> dict[str, Any]:
+def with_emulated_arns(stack: str, text: str) -> dict[str, Any]:
     """Parse a policy and replace the mock ARNs with the ARNs of the emulated account."""
     rendered: dict[str, Any] = json.loads(
         text.replace(f"arn:aws:aws:s3/bucket:Bucket:{stack}", f"arn:aws:s3:::{BUCKET}").replace(
@@ -133,7 +133,7 @@ def named(stack: str, text: str) -> dict[str, Any]:
     return rendered
 
 
-def bare(machine: Document) -> Document:
+def without_add_ons(machine: Document) -> Document:
     """Return the machine document without default add-ons, because other tests share the API server."""
     return with_kubernetes(machine, storage=False, metrics_server=False)
 
@@ -144,7 +144,7 @@ def tags(kind: str, **more: str) -> list[dict[str, Any]]:
     return [{"ResourceType": kind, "Tags": [{"Key": key, "Value": value} for key, value in pairs.items()]}]
 
 
-def make(url: str) -> World:
+def make(url: str) -> EmulatedAccount:
     """Create the network, launch template, secrets, bucket and key."""
     owner = Aws(url, REGION)
     vpc = owner("ec2", "create_vpc", CidrBlock="10.77.0.0/16")["Vpc"]["VpcId"]
@@ -167,10 +167,10 @@ def make(url: str) -> World:
     )
     key = owner("kms", "create_key")["KeyMetadata"]["KeyId"]
     owner("kms", "create_alias", AliasName=f"alias/kube-ha/{CLUSTER}", TargetKeyId=key)
-    return World(url, owner, subnet, template)
+    return EmulatedAccount(url, owner, subnet, template)
 
 
-def volume(world: World, machine: str) -> str:
+def volume(world: EmulatedAccount, machine: str) -> str:
     """Create the volume of an etcd member."""
     response = world.ask(
         "ec2", "create_volume", AvailabilityZone=ZONE, Size=20, TagSpecifications=tags("volume", machine=machine)

@@ -9,9 +9,9 @@ from ipaddress import ip_network
 from typing import Any
 
 from tests.emulation.providers.aws.kinds import KINDS
-from tests.support.aws.published.asked import Asked
+from tests.support.aws.published.recorded_resources import RecordedResource
 from tests.support.aws.published.violation import Violation
-from tests.support.program.name_limits import TAKEN
+from tests.support.program.name_limits import NAME_LIMITS
 
 DESCRIPTION = re.compile(r"[a-zA-Z0-9 ._\-:/()#,@\[\]+=&;{}!$*]{0,255}")
 METADATA_KEY = re.compile(r"[0-9a-zA-Z\-_+=,.@:]{1,255}")
@@ -28,7 +28,7 @@ S3_PREFIX_LIST = 1
 """Number of rules that the S3 prefix list counts as ("AWS-managed prefix list weight")."""
 
 
-def descriptions(asked: Asked) -> Iterator[Violation]:
+def descriptions(asked: RecordedResource) -> Iterator[Violation]:
     if not asked.type.startswith(("ec2:SecurityGroup", "vpc:SecurityGroup")):
         return
     texts = {"description": asked.inputs.get("description", "")}
@@ -39,19 +39,19 @@ def descriptions(asked: Asked) -> Iterator[Violation]:
             yield Violation(asked, path, text, accepted, "EC2, IpRange.Description")
 
 
-def inline(asked: Asked) -> Sequence[Any]:
+def inline(asked: RecordedResource) -> Sequence[Any]:
     """Return the inline ingress rules of a security group."""
     rules: Sequence[Any] = asked.inputs.get("ingress", [])
     return rules
 
 
-def tags(asked: Asked) -> Iterator[Violation]:
+def tags(asked: RecordedResource) -> Iterator[Violation]:
     most = OBJECT_TAGS if asked.type == "s3:BucketObjectv2" else TAGS
     if len(asked.tags) > most:
         yield Violation(asked, "tags", len(asked.tags), f"up to {most}", "Tagging AWS resources; S3, PutObjectTagging")
 
 
-def tags_in_metadata(asked: Asked) -> Iterator[Violation]:
+def tags_in_metadata(asked: RecordedResource) -> Iterator[Violation]:
     """Check that tag keys are valid metadata paths if tags are exposed in instance metadata."""
     if asked.inputs.get("metadataOptions", {}).get("instanceMetadataTags") != "enabled":
         return
@@ -62,22 +62,22 @@ def tags_in_metadata(asked: Asked) -> Iterator[Violation]:
                 yield Violation(asked, "tagSpecifications", key, accepted, "EC2 User Guide, tags in instance metadata")
 
 
-def provider_ranges(asked: Asked) -> Iterator[Violation]:
+def provider_ranges(asked: RecordedResource) -> Iterator[Violation]:
     for name, (least, most) in PROVIDER_RANGES.get(asked.type, {}).items():
         value = asked.inputs.get(name, least)
         if not least <= value <= most:
             yield Violation(asked, name, value, f"{least} to {most}", "the official provider's own validation")
 
 
-def user_data(asked: Asked) -> Iterator[Violation]:
+def user_data(asked: RecordedResource) -> Iterator[Violation]:
     size = len(b64decode(asked.inputs.get("userData", "")))
     if size > USER_DATA_BYTES:
         yield Violation(asked, "userData", size, f"up to {USER_DATA_BYTES} bytes", "EC2 User Guide, user data")
 
 
-def automatic_names(asked: Asked) -> Iterator[Violation]:
+def automatic_names(asked: RecordedResource) -> Iterator[Violation]:
     """Check the length and characters of names, including the suffix that Pulumi adds."""
-    longest, taken = TAKEN.get(asked.token, (0, ""))
+    longest, taken = NAME_LIMITS.get(asked.token, (0, ""))
     named = KINDS[asked.token].name_property
     if longest and named:
         name = asked.inputs[named]
@@ -85,14 +85,14 @@ def automatic_names(asked: Asked) -> Iterator[Violation]:
             yield Violation(asked, named, name, f"up to {longest} characters that match {taken}", "the service's API")
 
 
-def health_checks(asked: Asked) -> Iterator[Violation]:
+def health_checks(asked: RecordedResource) -> Iterator[Violation]:
     check = asked.inputs.get("healthCheck", {}) if asked.type == "lb:TargetGroup" else {}
     if check and check["timeout"] >= check["interval"]:
         accepted = f"less than the interval of {check['interval']} seconds"
         yield Violation(asked, "healthCheck.timeout", check["timeout"], accepted, "ELB, CreateTargetGroup")
 
 
-def clusters(asked: Asked) -> Iterator[Violation]:
+def clusters(asked: RecordedResource) -> Iterator[Violation]:
     if asked.type != "eks:Cluster":
         return
     services = asked.inputs["kubernetesNetworkConfig"]["serviceIpv4Cidr"]
@@ -110,7 +110,7 @@ def clusters(asked: Asked) -> Iterator[Violation]:
         yield Violation(asked, "vpcConfig.publicAccessCidrs", len(clients), "up to 40", "EKS service quotas")
 
 
-def rules(everything: Sequence[Asked]) -> Iterator[Violation]:
+def rules(everything: Sequence[RecordedResource]) -> Iterator[Violation]:
     """Check each security group for too many rules and for duplicates, in each direction."""
     found: dict[tuple[str, str], list[tuple[Any, ...]]] = defaultdict(list)
     groups = {}
@@ -136,7 +136,7 @@ def rules(everything: Sequence[Asked]) -> Iterator[Violation]:
                 yield Violation(groups[group], direction, rule, "each rule once", "EC2, InvalidPermission.Duplicate")
 
 
-def role_policies(everything: Sequence[Asked]) -> Iterator[Violation]:
+def role_policies(everything: Sequence[RecordedResource]) -> Iterator[Violation]:
     """Check the total size of each role's inline policies. White space does not count."""
     sizes: Counter[str] = Counter()
     for asked in everything:
@@ -148,14 +148,23 @@ def role_policies(everything: Sequence[Asked]) -> Iterator[Violation]:
             yield Violation(asked, "policies", sizes[asked.identity], accepted, "IAM and STS quotas")
 
 
-OF_ONE = (descriptions, tags, tags_in_metadata, provider_ranges, user_data, automatic_names, health_checks, clusters)
-OF_ALL = (rules, role_policies)
+RESOURCE_CHECKS = (
+    descriptions,
+    tags,
+    tags_in_metadata,
+    provider_ranges,
+    user_data,
+    automatic_names,
+    health_checks,
+    clusters,
+)
+STACK_CHECKS = (rules, role_policies)
 
 
-def broken(everything: Sequence[Asked]) -> Iterator[Violation]:
+def violations(everything: Sequence[RecordedResource]) -> Iterator[Violation]:
     """Yield every violation of these limits in a stack's resources."""
     for asked in everything:
-        for rule in OF_ONE:
+        for rule in RESOURCE_CHECKS:
             yield from rule(asked)
-    for rule_of_all in OF_ALL:
+    for rule_of_all in STACK_CHECKS:
         yield from rule_of_all(everything)

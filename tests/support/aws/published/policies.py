@@ -9,8 +9,8 @@ from typing import Any
 from referencing import Registry
 from referencing.jsonschema import DRAFT7
 
-from tests.support.aws.published.asked import Asked
-from tests.support.aws.published.schemas import Validator, shipped
+from tests.support.aws.published.recorded_resources import RecordedResource
+from tests.support.aws.published.schemas import Validator, schema_directory
 from tests.support.aws.published.violation import Violation
 
 DOCUMENTS = {
@@ -25,7 +25,7 @@ DOCUMENTS = {
 @cache
 def grammar(name: str) -> Any:
     """Return the validator for a kind of policy."""
-    folder = shipped() / "other" / "iam"
+    folder = schema_directory() / "other" / "iam"
     known = Registry().with_resource("policy", DRAFT7.create_resource(json.loads((folder / "policy.json").read_text())))
     return Validator(json.loads((folder / f"{name}.json").read_text()), registry=known)
 
@@ -33,7 +33,7 @@ def grammar(name: str) -> Any:
 @cache
 def actions() -> Mapping[str, Any]:
     """Return a map from each service to its actions, in lower case."""
-    file = shipped().parent / "AdditionalSpecs" / "Policies.json"
+    file = schema_directory().parent / "AdditionalSpecs" / "Policies.json"
     return {service: known["Actions"] for service, known in json.loads(file.read_text()).items() if "Actions" in known}
 
 
@@ -43,7 +43,7 @@ def unknown(action: str) -> bool:
     return not any(fnmatchcase(known, name) for known in actions().get(service, ()))
 
 
-def broken(asked: Asked) -> Iterator[Violation]:
+def violations(asked: RecordedResource) -> Iterator[Violation]:
     """Yield the size, grammar and unknown-action violations in a resource's policy."""
     if asked.type not in DOCUMENTS:
         return

@@ -8,7 +8,7 @@ from kube_ha.components.aws.regions import REGIONS
 from tests.emulation.providers.aws.connection import LOOPBACK, Aws
 from tests.emulation.providers.aws.kind import Request
 from tests.emulation.providers.aws.kinds import KINDS
-from tests.support.aws.published.asked import Asked
+from tests.support.aws.published.recorded_resources import RecordedResource
 
 ANSWERS: dict[str, Any] = {
     "create_flow_logs": {"FlowLogIds": ["fl-1"]},
@@ -21,7 +21,7 @@ ANSWERS: dict[str, Any] = {
 """Fixed responses for requests whose result determines the next request."""
 
 
-class Reader(Aws):
+class ValidatingAws(Aws):
     """An AWS client that validates requests and returns example responses built from the service models."""
 
     def __init__(self, region: str) -> None:
@@ -62,7 +62,7 @@ def example(shape: Any, depth: int = 0) -> Any:
     return {}
 
 
-def refused(reader: Reader, asked: Asked) -> list[str]:
+def request_errors(reader: ValidatingAws, asked: RecordedResource) -> list[str]:
     """Return the validation errors of the requests that create a resource."""
     reader.refused = []
     at_once = {"waitForCapacityTimeout": "0"} if asked.type == "autoscaling:Group" else {}

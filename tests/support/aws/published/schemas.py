@@ -15,7 +15,7 @@ from jsonschema.validators import extend
 Schema = Mapping[str, Any]
 
 
-def shipped() -> Path:
+def schema_directory() -> Path:
     """Return cfn-lint's schema directory without importing the package, which takes seconds."""
     found = find_spec("cfnlint")
     assert found and found.origin, "cfn-lint is missing; install the dev dependency group"
@@ -25,14 +25,14 @@ def shipped() -> Path:
 @cache
 def published_in(region: str) -> Mapping[str, str]:
     """Return a map from each resource type in a region to the name of its schema file."""
-    found: dict[str, str] = json.loads((shipped() / "providers" / f"{region}.json").read_text())
+    found: dict[str, str] = json.loads((schema_directory() / "providers" / f"{region}.json").read_text())
     return found
 
 
 @cache
 def schema_of(kind: str, region: str) -> Schema:
     """Return the schema of a resource type in a region."""
-    found: Schema = json.loads((shipped() / "resources" / f"{published_in(region)[kind]}.json").read_text())
+    found: Schema = json.loads((schema_directory() / "resources" / f"{published_in(region)[kind]}.json").read_text())
     return found
 
 
@@ -67,6 +67,6 @@ Validator = extend(Draft7Validator, {"pattern": matches, "requiredXor": exactly_
 """JSON Schema validator with CloudFormation's additional keywords."""
 
 
-def wrong(kind: str, region: str, properties: Mapping[str, Any]) -> Iterator[ValidationError]:
+def schema_errors(kind: str, region: str, properties: Mapping[str, Any]) -> Iterator[ValidationError]:
     """Yield the schema violations in a resource's properties."""
     yield from Validator(schema_of(kind, region)).iter_errors(properties)

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Any
 
-from tests.support.aws.published.asked import Asked
+from tests.support.aws.published.recorded_resources import RecordedResource
 
 SHOWN = 120
 
@@ -12,7 +12,7 @@ SHOWN = 120
 class Violation:
     """A property value that AWS would refuse."""
 
-    resource: Asked
+    resource: RecordedResource
     property: str
     got: Any
     accepted: str

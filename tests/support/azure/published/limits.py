@@ -4,8 +4,8 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from tests.support.azure.stacks import Asked
-from tests.support.program.name_limits import GIVEN, TAKEN
+from tests.support.azure.stacks import RecordedResource
+from tests.support.program.name_limits import EXPLICIT_NAME_LIMITS, NAME_LIMITS
 
 TAGS = 50
 TAG_KEY = re.compile(r"[^<>%&\\?/]+")
@@ -34,7 +34,7 @@ SOFT_DELETE_DAYS = range(14, 181)
 Violation = str
 
 
-def tags(asked: Asked) -> Iterator[Violation]:
+def tags(asked: RecordedResource) -> Iterator[Violation]:
     given = asked.inputs.get("tags") or {}
     longest = LONGEST_TAG_KEY.get(asked.type, 512)
     if len(given) > TAGS:
@@ -44,28 +44,28 @@ def tags(asked: Asked) -> Iterator[Violation]:
             yield f"tag {key}: {value}"
 
 
-def names(asked: Asked) -> Iterator[Violation]:
+def names(asked: RecordedResource) -> Iterator[Violation]:
     """Check the length and characters of names, including the suffix that Pulumi adds."""
     token = f"azure-native:{asked.type}"
-    if token in TAKEN:
-        longest, taken = TAKEN[token]
+    if token in NAME_LIMITS:
+        longest, taken = NAME_LIMITS[token]
         name = asked.identity.rsplit("/", 1)[1]
         if len(name) > longest or not re.fullmatch(taken, name):
             yield f"name {name}: up to {longest} characters that match {taken}"
-    if token in GIVEN:
-        path, longest, taken = GIVEN[token]
+    if token in EXPLICIT_NAME_LIMITS:
+        path, longest, taken = EXPLICIT_NAME_LIMITS[token]
         if len(asked.inputs[path]) > longest or not re.fullmatch(taken, asked.inputs[path]):
             yield f"{path} {asked.inputs[path]}: up to {longest} characters that match {taken}"
 
 
-def pools(asked: Asked) -> Iterator[Violation]:
+def pools(asked: RecordedResource) -> Iterator[Violation]:
     profiles: Sequence[Any] = asked.inputs.get("agentPoolProfiles", [])
     given = [profile["name"] for profile in profiles]
     given += [asked.inputs["agentPoolName"]] if asked.type == "containerservice:AgentPool" else []
     yield from (f"pool {name}: up to 12 small letters and digits" for name in given if not POOL.fullmatch(name))
 
 
-def spot_pools(asked: Asked) -> Iterator[Violation]:
+def spot_pools(asked: RecordedResource) -> Iterator[Violation]:
     """Check the limits in "Add an Azure Spot node pool to an AKS cluster", and those that the AKS API reports."""
     if asked.type != "containerservice:AgentPool" or asked.inputs.get("scaleSetPriority") != "Spot":
         return
@@ -75,7 +75,7 @@ def spot_pools(asked: Asked) -> Iterator[Violation]:
         yield "a spot pool is no system pool"
 
 
-def scaled_pools(asked: Asked) -> Iterator[Violation]:
+def scaled_pools(asked: RecordedResource) -> Iterator[Violation]:
     """Check that a pool has either a count or an autoscaling range. Without either, it has one node."""
     if asked.type != "containerservice:AgentPool":
         return
@@ -85,7 +85,7 @@ def scaled_pools(asked: Asked) -> Iterator[Violation]:
         yield f"size by {', '.join(sorted(given))}; expected {', '.join(sorted(wanted))}"
 
 
-def alerts(asked: Asked) -> Iterator[Violation]:
+def alerts(asked: RecordedResource) -> Iterator[Violation]:
     if asked.type != "monitor:MetricAlert":
         return
     if asked.inputs["windowSize"] not in WINDOWS:
@@ -100,14 +100,14 @@ def alerts(asked: Asked) -> Iterator[Violation]:
                 yield f"{metric}: dimension {dimension['name']}; one of {sorted(dimensions)}"
 
 
-def vaults(asked: Asked) -> Iterator[Violation]:
+def vaults(asked: RecordedResource) -> Iterator[Violation]:
     if asked.type == "dataprotection:BackupVault":
         days = asked.inputs["properties"]["securitySettings"]["softDeleteSettings"]["retentionDurationInDays"]
         if days not in SOFT_DELETE_DAYS:
             yield f"soft delete for {days} days"
 
 
-def private_vault(asked: Asked) -> Iterator[Violation]:
+def private_vault(asked: RecordedResource) -> Iterator[Violation]:
     """Check the limitations in "Add KMS etcd encryption to an AKS cluster"."""
     kms = (asked.inputs.get("securityProfile") or {}).get("azureKeyVaultKms") or {}
     if (
@@ -117,7 +117,7 @@ def private_vault(asked: Asked) -> Iterator[Violation]:
         yield "a private key vault takes API Server VNet Integration"
 
 
-def broken(everything: Sequence[Asked]) -> Iterator[Violation]:
+def violations(everything: Sequence[RecordedResource]) -> Iterator[Violation]:
     """Yield every violation of these limits in a stack's resources."""
     for asked in everything:
         for rule in (tags, names, pools, spot_pools, scaled_pools, alerts, vaults, private_vault):

@@ -9,26 +9,26 @@ from kube_ha.cli.aws import check
 from kube_ha.cli.aws.session import Aws
 from tests.emulation.providers.aws.kind import tag_list, tag_specification
 
-Ask = Callable[..., Aws]
+SessionFactory = Callable[..., Aws]
 REGION = "eu-west-1"
 
 
 @pytest.fixture
-def ask(emulated: str, monkeypatch: pytest.MonkeyPatch) -> Ask:
+def ask(emulated: str, monkeypatch: pytest.MonkeyPatch) -> SessionFactory:
     """Return a factory for sessions. Its keyword arguments are the `aws:` settings of a stack file."""
     monkeypatch.setenv("AWS_ENDPOINT_URL", emulated)
     return lambda **config: Aws(REGION, config)
 
 
 @pytest.fixture
-def aws(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> Aws:
+def aws(ask: SessionFactory, monkeypatch: pytest.MonkeyPatch) -> Aws:
     """Return a session that `kube-ha check` also uses."""
     session = ask()
     monkeypatch.setattr(check, "Aws", lambda *_: session)
     return session
 
 
-def pretend(aws: Aws, service: str, fake: Any) -> None:
+def replace_client(aws: Aws, service: str, fake: Any) -> None:
     """Replace the emulator's client for one service with a fake."""
     real = aws.client
     aws.client = lambda name: fake if name == service else real(name)  # type: ignore[method-assign]

@@ -27,7 +27,7 @@ def methods(node: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, Mapp
         yield from methods(resource, f"{path}{name}.")
 
 
-def described(service: str, verb: str, path: str) -> tuple[Method, Mapping[str, Any]]:
+def find_method(service: str, verb: str, path: str) -> tuple[Method, Mapping[str, Any]]:
     """Return the API method that matches a request."""
     name = f"{service}.v1"
     root = f"/{document(name)['servicePath']}"
@@ -38,7 +38,7 @@ def described(service: str, verb: str, path: str) -> tuple[Method, Mapping[str, 
     raise AssertionError(f"Google has no {verb} {service}{path}")
 
 
-def unknown(service: str, reference: str, answer: Any, at: str = "") -> Iterator[str]:
+def unknown_fields(service: str, reference: str, answer: Any, at: str = "") -> Iterator[str]:
     """Yield the fields of a fake response that are not in Google's schema."""
     schema = document(f"{service}.v1")["schemas"][reference]
     for name, value in answer.items():
@@ -53,7 +53,7 @@ def unknown(service: str, reference: str, answer: Any, at: str = "") -> Iterator
         for item in items if inner else ():
             nested = item.values() if "additionalProperties" in definition else [item]
             for child in nested:
-                yield from unknown(service, inner, child, f"{at}{name}.")
+                yield from unknown_fields(service, inner, child, f"{at}{name}.")
 
 
 class Project(BaseAdapter):
@@ -70,18 +70,18 @@ class Project(BaseAdapter):
         request_key = f"{request.method} {service}{url.path}"
         body = json.loads(request.body) if request.body else None
         self.asked.append((request_key, body))
-        status, answer = 404, refused("not found")
+        status, answer = 404, error_body("not found")
         if request_key in self.answers:
             configured = self.answers[request_key]
             status, answer = configured if isinstance(configured, tuple) else (200, configured)
         if service != "openidconnect":
-            method, definition = described(service, str(request.method), url.path)
+            method, definition = find_method(service, str(request.method), url.path)
             assert parse_qs(url.query).keys() <= {
                 *definition.get("parameters", {}),
                 *document(method.document)["parameters"],
             }
             assert not [error for error in check_body(method, body or {}) if "missing" not in error[1]]
-            assert status != 200 or not list(unknown(service, definition["response"]["$ref"], answer))
+            assert status != 200 or not list(unknown_fields(service, definition["response"]["$ref"], answer))
         response = Response()
         response.status_code, response._content = status, json.dumps(answer).encode()
         response.headers["Content-Type"] = "application/json; charset=UTF-8"
@@ -92,13 +92,13 @@ class Project(BaseAdapter):
         pass
 
 
-def refused(message: str, reason: str = "") -> dict[str, Any]:
+def error_body(message: str, reason: str = "") -> dict[str, Any]:
     """Return an error body in Google's format."""
     details = [{"@type": "type.googleapis.com/google.rpc.ErrorInfo", "reason": reason}] if reason else []
     return {"error": {"message": message, "details": details}}
 
 
-class Nobody(AnonymousCredentials):  # type: ignore[misc]
+class FakeCredentials(AnonymousCredentials):  # type: ignore[misc]
     """Credentials that never expire."""
 
     def refresh(self, request: Any) -> None:
@@ -112,7 +112,7 @@ def project(monkeypatch: pytest.MonkeyPatch) -> Project:
     real = session.AuthorizedSession
 
     def authorized(_: Any) -> Any:
-        http_session = real(Nobody())
+        http_session = real(FakeCredentials())
         http_session.mount("https://", fake)
         return http_session
 

@@ -54,7 +54,7 @@ def test_workers_have_user_tags_and_encrypted_disks() -> None:
     assert disk["ebs"]["encrypted"] == "true"
 
 
-class Standing(Aws):
+class AwsWithNodeGroup(Aws):
     """An account with an existing node group that the autoscaler has scaled to `now` nodes."""
 
     def __init__(self, name: str, fewest: int, most: int, now: int) -> None:
@@ -76,15 +76,15 @@ def test_update_keeps_the_size_set_by_the_autoscaler() -> None:
     name = first.inputs["nodeGroupName"]
     assert first.inputs["scalingConfig"] == {"minSize": 1, "desiredSize": 1, "maxSize": 10}
     assert "scalingConfig" not in first.ignore_changes
-    same = groups(settings(), Standing(name, 1, 10, 7))
+    same = groups(settings(), AwsWithNodeGroup(name, 1, 10, 7))
     assert same[BATCH].ignore_changes == ("scalingConfig",)
     assert "scalingConfig" not in same[GENERAL].ignore_changes
-    wider = groups(settings(), Standing(name, 1, 8, 7))[BATCH]
+    wider = groups(settings(), AwsWithNodeGroup(name, 1, 8, 7))[BATCH]
     assert (wider.inputs["scalingConfig"]["desiredSize"], wider.ignore_changes) == (7, ())
 
 
 def test_replacement_group_starts_at_the_size_of_the_old_group() -> None:
-    found = groups(settings(), Standing("another", 1, 10, 7))[BATCH]
+    found = groups(settings(), AwsWithNodeGroup("another", 1, 10, 7))[BATCH]
     assert (found.inputs["scalingConfig"]["desiredSize"], found.ignore_changes) == (7, ())
 
 

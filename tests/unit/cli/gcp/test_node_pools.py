@@ -8,8 +8,8 @@ import pytest
 from kube_ha.cli import configuration, upgrade
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.gcp.ownership import CLUSTER_LABEL
-from tests.support.cli.gcp.fixtures import NAME, REGION, Project, refused
-from tests.support.cli.upgraded import Managed
+from tests.support.cli.gcp.fixtures import NAME, REGION, Project, error_body
+from tests.support.cli.upgrade_stacks import FakeManagedStack
 
 HOME: Final = f"container/v1/projects/{NAME}/locations"
 UPDATE: Final = f"PUT {HOME}/{REGION}/clusters/s-1"
@@ -19,7 +19,7 @@ OPERATION: Final = f"GET {HOME}/{REGION}/operations/o"
 @pytest.fixture
 def stack(project: Project, monkeypatch: pytest.MonkeyPatch) -> Any:
     """Return a stack whose control plane `up` upgrades to 1.36. One of its pools already runs 1.36."""
-    managed = Managed()
+    managed = FakeManagedStack()
     managed.config |= {"cloud": "gcp", "region": REGION}
     pools = {"nodes": "1.35.3-gke.1", "new": "1.36.0-gke.2", "system": "1.35.3-gke.1"}
     cluster = {
@@ -29,7 +29,7 @@ def stack(project: Project, monkeypatch: pytest.MonkeyPatch) -> Any:
         "nodePools": [{"name": name, "version": version} for name, version in pools.items()],
     }
 
-    def up(engine: Managed) -> int:
+    def up(engine: FakeManagedStack) -> int:
         assert not project.asked
         return engine.up()
 
@@ -62,7 +62,7 @@ def test_outdated_node_pools_are_upgraded_one_at_a_time(stack: Any, project: Pro
 
 @pytest.mark.parametrize(
     "answer",
-    [{UPDATE: (400, refused("no room"))}, {OPERATION: {"status": "DONE", "error": {"message": "no room"}}}],
+    [{UPDATE: (400, error_body("no room"))}, {OPERATION: {"status": "DONE", "error": {"message": "no room"}}}],
 )
 def test_failed_node_pool_stops_the_upgrade(answer: dict[str, Any], stack: Any, project: Project) -> None:
     project.answers |= answer

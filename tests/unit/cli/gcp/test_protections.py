@@ -12,7 +12,7 @@ from kube_ha.cli.gcp.session import Google
 from kube_ha.cli.refused import RefusedError
 from kube_ha.policy.clusters import GKE
 from tests.support.cli.engines import resource
-from tests.support.cli.gcp.fixtures import NAME, Project, refused
+from tests.support.cli.gcp.fixtures import NAME, Project, error_body
 
 PLAN = f"projects/{NAME}/locations/europe-west1/backupPlans/dev-gke-daily"
 BACKUPS = f"GET gkebackup/v1/{PLAN}/backups"
@@ -20,10 +20,10 @@ FIREWALLS = f"compute/compute/v1/projects/{NAME}/global/firewalls"
 PLANS = f"GET gkebackup/v1/projects/{NAME}/locations/-/backupPlans"
 CLUSTERS = f"GET container/v1/projects/{NAME}/locations/-/clusters"
 DISKS = f"GET compute/compute/v1/projects/{NAME}/aggregated/disks"
-OURS = {"kube-ha-cluster": "prod-gke"}
+CLUSTER_LABELS = {"kube-ha-cluster": "prod-gke"}
 
 
-def of(kind: str, **more: Any) -> dict[str, Any]:
+def gcp_resource(kind: str, **more: Any) -> dict[str, Any]:
     return resource(f"gcp:{kind}", "prod-gke", **more)
 
 
@@ -42,13 +42,13 @@ def test_backups_are_deleted_before_their_plan(
             return {} if place == BACKUPS and deleted else super().__getitem__(place)
 
     project.answers = Ending(project.answers)
-    protections.disable(google, [of("gkebackup/backupPlan:BackupPlan", id=PLAN)])
+    protections.disable(google, [gcp_resource("gkebackup/backupPlan:BackupPlan", id=PLAN)])
     deleted = f"DELETE gkebackup/v1/{name}"
     assert [request for request, _ in project.asked] == [BACKUPS, BACKUPS, deleted, BACKUPS]
 
 
 def test_retained_backup_plans_keep_their_backups(project: Project, google: Google) -> None:
-    protections.disable(google, [of("gkebackup/backupPlan:BackupPlan", kept=True, id=PLAN)])
+    protections.disable(google, [gcp_resource("gkebackup/backupPlan:BackupPlan", kept=True, id=PLAN)])
     assert project.asked == []
 
 
@@ -59,11 +59,14 @@ def test_second_down_ignores_a_deleted_plan_and_removes_firewall_rules(project: 
         f"GET {FIREWALLS}": {"items": [{"name": name, "network": where} for name, where in rules]},
         f"DELETE {FIREWALLS}/k8s-fw-1": {"name": "operation"},
     }
-    remaining = [of("gkebackup/backupPlan:BackupPlan", id=PLAN), of("compute/network:Network", selfLink=network)]
+    remaining = [
+        gcp_resource("gkebackup/backupPlan:BackupPlan", id=PLAN),
+        gcp_resource("compute/network:Network", selfLink=network),
+    ]
     protections.disable(google, remaining)
     assert [request for request, _ in project.asked if "DELETE" in request] == [f"DELETE {FIREWALLS}/k8s-fw-1"]
     project.asked.clear()
-    protections.disable(google, [*remaining, of("container/cluster:Cluster")])
+    protections.disable(google, [*remaining, gcp_resource("container/cluster:Cluster")])
     assert [request for request, _ in project.asked] == [BACKUPS], "an existing cluster removes its own firewall rules"
 
 
@@ -71,10 +74,10 @@ def test_locked_backup_stops_the_destroy(project: Project, google: Google) -> No
     name = f"{PLAN}/backups/monday"
     project.answers = {
         BACKUPS: {"backups": [{"name": name}]},
-        f"DELETE gkebackup/v1/{name}": (400, refused("Backup is locked until 2027")),
+        f"DELETE gkebackup/v1/{name}": (400, error_body("Backup is locked until 2027")),
     }
     with pytest.raises(RefusedError, match=r"Backup is locked until 2027\. To resume, run the same command again"):
-        protections.disable(google, [of("gkebackup/backupPlan:BackupPlan", id=PLAN)])
+        protections.disable(google, [gcp_resource("gkebackup/backupPlan:BackupPlan", id=PLAN)])
 
 
 def test_retained_resources_are_listed_with_delete_commands() -> None:
@@ -82,10 +85,12 @@ def test_retained_resources_are_listed_with_delete_commands() -> None:
     plan, retained_key, ring = protections.describe_retained(
         "europe-west1",
         [
-            of("gkebackup/backupPlan:BackupPlan", kept=True, name="far", location="europe-west4", project=NAME),
-            of("kms/cryptoKey:CryptoKey", kept=True, name="k", id=key),
-            of("kms/cryptoKey:CryptoKey", name="goes-with-the-stack", id="x"),
-            of("kms/keyRing:KeyRing", name="r"),
+            gcp_resource(
+                "gkebackup/backupPlan:BackupPlan", kept=True, name="far", location="europe-west4", project=NAME
+            ),
+            gcp_resource("kms/cryptoKey:CryptoKey", kept=True, name="k", id=key),
+            gcp_resource("kms/cryptoKey:CryptoKey", name="goes-with-the-stack", id="x"),
+            gcp_resource("kms/keyRing:KeyRing", name="r"),
         ],
     )
     assert f"backup-plans delete far --location=europe-west4 --project={NAME}`" in plan
@@ -95,7 +100,11 @@ def test_retained_resources_are_listed_with_delete_commands() -> None:
 
 def test_sweep_deactivates_backup_plans_and_lists_disks(project: Project, google: Google) -> None:
     deactivated = f"{PLAN[:-1]}x"
-    plans = [{"name": PLAN, "labels": OURS}, {"name": f"{PLAN}2", "labels": {}}, {"name": deactivated, "labels": OURS}]
+    plans = [
+        {"name": PLAN, "labels": CLUSTER_LABELS},
+        {"name": f"{PLAN}2", "labels": {}},
+        {"name": deactivated, "labels": CLUSTER_LABELS},
+    ]
     project.answers = {
         CLUSTERS: {},
         PLANS: {"backupPlans": [{**plan, "deactivated": plan["name"] == deactivated} for plan in plans]},
@@ -108,15 +117,15 @@ def test_sweep_deactivates_backup_plans_and_lists_disks(project: Project, google
 
 
 def test_sweep_keeps_the_backup_plans_of_an_existing_cluster(project: Project, google: Google) -> None:
-    assert list(leftovers.sweep(google, "prod-gke", [of("container/cluster:Cluster")])) == []
-    project.answers = {CLUSTERS: {"clusters": [{"resourceLabels": OURS}]}}
+    assert list(leftovers.sweep(google, "prod-gke", [gcp_resource("container/cluster:Cluster")])) == []
+    project.answers = {CLUSTERS: {"clusters": [{"resourceLabels": CLUSTER_LABELS}]}}
     assert list(leftovers.sweep(google, "prod-gke", [])) == []
     assert [request for request, _ in project.asked] == [CLUSTERS]
 
 
 def test_deletion_protection_is_disabled_in_the_pulumi_state() -> None:
     cluster = {"type": GKE, "inputs": {}, "outputs": {"deletionProtection": True, "name": "c"}}
-    resources = [of("compute/network:Network"), cluster]
+    resources = [gcp_resource("compute/network:Network"), cluster]
     calls: list[Any] = []
 
     def read(*arguments: str, typed: str | None = None) -> str:

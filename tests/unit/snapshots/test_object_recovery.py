@@ -1,0 +1,140 @@
+"""Which objects undelete recreates from a snapshot, and how it changes them."""
+
+from typing import Any
+
+import pytest
+
+from kube_ha.cli.undelete import UndeleteOptions
+from kube_ha.node.kubernetes.object_recovery import changed, plan, released
+
+
+def make_object(kind: str, name: str, *, owner: bool | None = None, **more: Any) -> dict[str, Any]:
+    """Return an object as an API server would."""
+    owners = [] if owner is None else [{"kind": "Owner", "uid": "o", "controller": owner}]
+    metadata = {"namespace": "shop", "name": name, "uid": "u", "resourceVersion": "5", "ownerReferences": owners}
+    return {"kind": kind, "metadata": {**metadata, **more.pop("metadata", {})}, "status": {}, **more}
+
+
+JOB = {"template": {"metadata": {"labels": {"controller-uid": "u", "app": "a"}}}, "selector": {"matchLabels": {}}}
+ENDED = {"conditions": [{"type": "Complete", "status": "True"}]}
+
+
+def test_only_missing_objects_are_recreated_without_server_set_fields() -> None:
+    result = plan(
+        [make_object("ConfigMap", "there"), make_object("ConfigMap", "gone", data={"k": "v"})],
+        [make_object("ConfigMap", "there")],
+        [],
+    )
+    assert result.objects == [
+        {"kind": "ConfigMap", "metadata": {"namespace": "shop", "name": "gone"}, "data": {"k": "v"}}
+    ]
+    assert result.counts == "1 ConfigMap"
+
+
+@pytest.mark.parametrize(
+    "one",
+    [
+        make_object("ReplicaSet", "web-1", owner=True),
+        make_object("Event", "e"),
+        make_object("ConfigMap", "kube-root-ca.crt"),
+    ],
+    ids=lambda one: str(one["kind"]),
+)
+def test_objects_created_by_controllers_are_skipped(one: dict[str, Any]) -> None:
+    assert plan([one], [], []).objects == []
+
+
+def test_dependencies_are_recreated_first() -> None:
+    kinds = ("ResourceQuota", "Deployment", "Service", "PersistentVolumeClaim", "Secret", "ServiceAccount", "Namespace")
+    old = [make_object(kind, "a", spec={}) for kind in kinds]
+    assert [item["kind"] for item in plan(old, [], []).objects] == list(reversed(kinds))
+
+
+def test_finished_job_is_skipped_and_unfinished_job_gets_a_new_selector() -> None:
+    result = plan([make_object("Job", "paid", spec=JOB, status=ENDED), make_object("Job", "due", spec=JOB)], [], [])
+    assert [item["metadata"]["name"] for item in result.objects] == ["due"]
+    assert result.objects[0]["spec"] == {"template": {"metadata": {"labels": {"app": "a"}}}}
+    assert result.left == ["Job paid: it has finished and is not run again"]
+
+
+def test_claim_is_rebound_to_its_retained_volume() -> None:
+    old = [
+        make_object("PersistentVolumeClaim", name, spec={"volumeName": f"pv-{name}"}) for name in ("kept", "deleted")
+    ]
+    volume = {"metadata": {"name": "pv-kept"}, "status": {"phase": "Released"}}
+    result = plan(old, [], [volume])
+    assert [item["spec"] for item in result.objects] == [{}, {"volumeName": "pv-kept"}]
+    assert result.left == [
+        "PersistentVolumeClaim deleted: its volume pv-deleted was also deleted, so it gets a new, empty volume"
+    ]
+    assert released(result.objects, [volume]) == ["pv-kept"]
+
+
+def test_statefulset_claim_is_recreated_with_its_deleted_retained_volume() -> None:
+    owned = {
+        "ownerReferences": [{"kind": "StatefulSet", "controller": True}],
+        "annotations": {"pv.kubernetes.io/bind-completed": "yes"},
+    }
+    kept = {"persistentVolumeReclaimPolicy": "Retain", "claimRef": {"name": "data", "uid": "u"}}
+    old = [make_object("PersistentVolumeClaim", "data", spec={"volumeName": "pv"}, metadata=owned)]
+    volume, claim = plan([*old, make_object("PersistentVolume", "pv", spec=kept)], [], []).objects
+    assert volume["spec"]["claimRef"] == {"name": "data"}
+    assert (claim["spec"], claim["metadata"]["annotations"]) == ({"volumeName": "pv"}, {})
+    assert plan(old, [], []).objects == []
+
+
+def test_no_claim_is_bound_to_a_volume_that_is_being_deleted() -> None:
+    deleting = make_object(
+        "PersistentVolume", "pv", spec={"persistentVolumeReclaimPolicy": "Delete"}, status={"phase": "Released"}
+    )
+    (claim,) = plan([make_object("PersistentVolumeClaim", "data", spec={"volumeName": "pv"})], [], [deleting]).objects
+    assert claim["spec"] == {}
+
+
+def test_endpoints_are_recreated_only_for_services_without_a_selector() -> None:
+    services = [
+        make_object("Service", "web", spec={"selector": {"app": "web"}}),
+        make_object("Service", "database", spec={}),
+    ]
+    result = plan([*services, make_object("Endpoints", "web"), make_object("Endpoints", "database")], services, [])
+    assert [item["metadata"]["name"] for item in result.objects] == ["database"]
+
+
+def test_custom_kinds_are_not_confused_with_built_in_kinds() -> None:
+    old = [make_object(kind, "a", apiVersion="example.com/v1", spec={}) for kind in ("Job", "Service")]
+    assert plan(old, [make_object("Service", "a")], []).counts == "1 Job.example.com, 1 Service.example.com"
+
+
+def test_only_changed_objects_are_overwritten_and_keep_their_finalizers() -> None:
+    old = [
+        make_object("ConfigMap", "same"),
+        make_object("ConfigMap", "other", data={"k": "v"}),
+        make_object("Pod", "p", spec={"a": 1}),
+    ]
+    now = {"uid": "another", "finalizers": ["f"]}
+    live = [
+        make_object("ConfigMap", "same", metadata=now),
+        make_object("ConfigMap", "other", metadata=now),
+        make_object("Pod", "p", spec={}),
+    ]
+    (item,) = changed(old, live)
+    assert (item["data"], item["metadata"]["finalizers"]) == ({"k": "v"}, ["f"])
+
+
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [("deployments/shop/web", ("shop", "deployments/web")), ("ns/shop", ("shop", "")), ("node/a", ("", "node/a"))],
+)
+def test_object_names_from_the_changes_command_are_accepted(typed: str, meant: tuple[str, str]) -> None:
+    assert UndeleteOptions(object=typed).normalized() == UndeleteOptions(*meant)
+
+
+def test_missing_object_that_was_terminating_in_the_snapshot_is_reported() -> None:
+    ending = {"deletionTimestamp": "2026-01-01T00:00:00Z"}
+    old = [make_object("Secret", name, metadata=ending) for name in ("gone", "there")]
+    live = [make_object("Secret", "there", data={"k": "dg=="})]
+    result = plan([*old, make_object("Pod", "web-1", owner=True, metadata=ending)], live, [])
+    assert result.left == [
+        "Secret gone: it was already being deleted at that time. Pass an earlier time with --at to recover it"
+    ]
+    assert result.objects == changed(old, live) == []
