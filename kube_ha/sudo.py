@@ -1,4 +1,7 @@
-"""Gives the files that a command writes under sudo to the user who ran sudo. Standard library only."""
+"""Make the user who ran sudo the owner of the files that a kube-ha command wrote as root.
+
+This module imports only the standard library.
+"""
 
 import os
 import shutil
@@ -10,7 +13,9 @@ from pathlib import Path
 from typing import Final
 
 CLIENTS: Final = ("kubectl", "etcdctl")
-"""Programs that the user runs without sudo. They are copied because other users cannot read root's cache."""
+"""Client programs that are copied into the project, so that the user can run them without sudo. Other users cannot read
+root's tool cache.
+"""
 
 
 def invoking_user(project: Path) -> tuple[int, int] | None:
@@ -22,12 +27,12 @@ def invoking_user(project: Path) -> tuple[int, int] | None:
 
 
 def user_tools(project: Path) -> Path:
-    """Return the folder with the user's copies of `CLIENTS`."""
+    """Return the project folder that holds copies of kubectl and etcdctl for use without sudo."""
     return project / ".state" / "bin"
 
 
 def copy_clients(installed: Path, project: Path) -> None:
-    """Copy the clients that are in the folder `installed` into the project, unless the copies are current."""
+    """Copy kubectl and etcdctl from the folder `installed` into the project, unless the copies are up to date."""
     for source in filter(Path.exists, (installed / name for name in CLIENTS)):
         copy = user_tools(project) / source.name
         if not copy.exists() or copy.stat().st_mtime_ns != source.stat().st_mtime_ns:
@@ -54,7 +59,10 @@ def descendants(top: Path) -> Iterable[Path]:
 
 
 def run_to_end(command: Sequence[str], env: Mapping[str, str]) -> int:
-    """Run a command and return its exit status. Keep waiting after a signal, so that file owners can be changed."""
+    """Run a command and return its exit status.
+
+    SIGINT, SIGTERM and SIGHUP do not end this process, so the caller can still change the owner of the command's files.
+    """
     with subprocess.Popen(command, env=env) as child:
         # A terminal sends Ctrl-C to the child too.
         signal.signal(signal.SIGINT, lambda *_: None)

@@ -1,4 +1,7 @@
-"""The Pulumi package for other languages: `pulumi package add <this folder>`."""
+"""Entry point of the Pulumi package that offers kube-ha's components to programs in other languages.
+
+Add it to a project with `pulumi package add <this folder>`.
+"""
 
 import sys
 from pathlib import Path

@@ -1,4 +1,8 @@
-"""Look up the declarations of a resource's ancestors, for the scenario and for values that a preview lacks."""
+"""Give policy rules the inputs of the kube-ha components that contain a resource.
+
+These inputs include the scenario (development, production or critical) and values that the resource's own properties
+lack during a preview.
+"""
 
 from typing import Final
 
@@ -11,7 +15,10 @@ COMPONENTS: Final = "kube-ha:*"
 
 
 class Ancestry:
-    """Parents and declarations of the resources seen so far. Pulumi passes a component before its children."""
+    """Records each resource's parent and each kube-ha component's inputs as Pulumi passes them to the policy pack.
+
+    Pulumi passes a component before its children.
+    """
 
     def __init__(self) -> None:
         self._parents: dict[str, str] = {}
@@ -29,7 +36,10 @@ class Ancestry:
         return urn in self._parents
 
     def scenario(self, urn: str) -> Scenario:
-        """Return the scenario of the resource or of its nearest control plane ancestor. The default is production."""
+        """Return the scenario (development, production or critical) of the control plane that a resource belongs to.
+
+        A resource outside any control plane counts as production.
+        """
         return self._scenarios.get(self._nearest(urn, self._scenarios), declared.DEFAULT_SCENARIO)
 
     def component(self, urn: str) -> Properties:

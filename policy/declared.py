@@ -1,4 +1,7 @@
-"""Read a control plane's declaration (kube_ha/control_plane/declaration.py)."""
+"""Read the scenario and the machine placement from the inputs of a control plane component, for policy rules.
+
+kube_ha/control_plane/declaration.py creates these inputs.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -26,7 +29,10 @@ def shape(control_plane: Resource) -> Shape:
 
 
 def self_managed(control_plane: Resource) -> bool:
-    """Return whether the control plane declares its own machines. Rules about machines apply only if it does."""
+    """Return whether the control plane runs on its own machines, and is not a managed service such as EKS.
+
+    The result is also False if the component's inputs have no valid scenario.
+    """
     return scenario(control_plane) is not None and control_plane.properties.text("controlPlane") != "managed"
 
 

@@ -11,7 +11,7 @@ Step = Mapping[str, Any]
 
 
 def steps(events: Iterable[Mapping[str, Any]]) -> list[Step]:
-    """Return the steps for resources that were changed or deleted outside Pulumi."""
+    """Return the result of `pulumi refresh` for each resource that was changed or deleted outside Pulumi."""
     all_steps = [event["resOutputsEvent"]["metadata"] for event in events if "resOutputsEvent" in event]
     return [step for step in all_steps if step["op"] in ("update", "delete")]
 

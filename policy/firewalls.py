@@ -26,15 +26,19 @@ FIREWALLS: Final = (
 EVERY_PORT: Final = (0, 65535)
 ANY_SOURCE: Final = ("*", "any", "internet")
 SHORTEST_PREFIX: Final = {4: 8, 6: 16}
-"""Shortest prefix that counts as restricted, by IP version.
+"""Maps each IP version to the shortest CIDR prefix length that does not count as open to the internet.
 
-No single owner has a larger network, and two /1 ranges are as open as /0.
+No single organization owns a larger network. Rejecting only /0 is not enough, because two /1 ranges cover the same
+addresses.
 """
 
 
 @dataclass(frozen=True)
 class Opening:
-    """A port range and its allowed sources. Sources are read lazily, because they may be unknown in a preview."""
+    """A firewall ingress rule: a port range and the source addresses that may connect.
+
+    `sources` is a function, so that addresses that are unknown in a preview are read only if a policy needs them.
+    """
 
     ports: tuple[int, int]
     sources: Callable[[], Sequence[str]]

@@ -9,10 +9,11 @@ from kube_ha.policy.resources import Resource
 
 
 def document(resource: Resource) -> Any:
-    """Return a resource's `policy`. If it is unknown in a preview, return the `policy` that its component declares.
+    """Return the IAM policy document in a resource's `policy` property.
 
-    A document that contains an ARN is unknown until that resource exists, but the allowed actions are known earlier.
-    The real document is checked when the resource is created.
+    In a preview, a document is unknown if it contains the ARN of a resource that does not exist yet. The `policy` input
+    of the enclosing kube-ha component is then returned, because it already lists the allowed actions. The real document
+    is checked when the resource is created.
     """
     try:
         return resource.properties.any("policy")

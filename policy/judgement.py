@@ -1,4 +1,4 @@
-"""Sort a rule's findings into violations and advice."""
+"""Split the problems that a policy rule finds into violations, which stop an update, and advisory warnings."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -11,13 +11,13 @@ from kube_ha.policy.rule import Level, Rule
 @dataclass
 class Judgement:
     violations: list[str] = field(default_factory=list)
-    """Findings that are reported at the rule's configured enforcement level."""
+    """Problems that stop the update, unless the user has lowered the rule's enforcement level."""
     advice: list[str] = field(default_factory=list)
-    """Findings that are always reported as advisory."""
+    """Problems that are reported as warnings and never stop the update."""
 
 
 def judge(rule: Rule, findings: Iterator[str], scenario: Scenario, *, strict: bool) -> Judgement:
-    """Sort findings by the rule's level in this scenario.
+    """Classify a rule's findings as violations if the rule is mandatory in `scenario`, and otherwise as warnings.
 
     Args:
         strict: Report a violation if a mandatory rule needs a value that is not known yet.

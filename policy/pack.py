@@ -43,13 +43,16 @@ class Pack:
         self.strict = strict
         self.ancestry = Ancestry()
         self.advice: defaultdict[str, list[str]] = defaultdict(list)
-        """Pending advice by URN. The advice policies report it, and the SDK runs them after all other policies."""
+        """Maps each resource's URN to its warnings that are not reported yet. Two advisory policies report them after
+        all other policies have run.
+        """
 
     @property
     def policies(self) -> list[Policy]:
-        """One policy for each rule, and two policies that report advice.
+        """Return one Pulumi policy for each rule, plus two advisory policies that report the warnings of all rules.
 
-        The advice policies are needed because a policy has one enforcement level, but a rule has one per scenario.
+        The extra policies are needed because a Pulumi policy has a fixed enforcement level, but a rule can be mandatory
+        in production and advisory in development.
         """
         return [
             *(self.policy(rule) for rule in self.rules),
@@ -110,12 +113,18 @@ class Pack:
 
 
 def is_strict(environ: Mapping[str, str] = os.environ) -> bool:
-    """Return whether unknown values fail mandatory rules. They do in CI, where advice usually goes unread."""
+    """Return whether a mandatory rule fails if it needs a value that is unknown in a preview.
+
+    This is true in CI (`CI=true`), where warnings usually go unread.
+    """
     return environ.get("CI", "").lower() == "true"
 
 
 def framework(rule: Rule) -> PolicyComplianceFramework | None:
-    """Return the rule's compliance identifiers. The SDK accepts only one framework, so the names are joined."""
+    """Return the compliance checks (CIS, Checkov) that match a rule, in the policy SDK's format.
+
+    The SDK accepts only one framework for each policy, so several names are joined with commas.
+    """
     if not rule.identifiers:
         return None
     return PolicyComplianceFramework(
@@ -125,7 +134,7 @@ def framework(rule: Rule) -> PolicyComplianceFramework | None:
 
 
 def from_validation_args(args: ResourceValidationArgs) -> Resource:
-    """Convert a resource before its creation. The properties are its inputs."""
+    """Convert the policy SDK's arguments for a resource validation to a `Resource` with the resource's inputs."""
     return Resource(
         type=args.resource_type,
         name=args.name,
@@ -137,7 +146,7 @@ def from_validation_args(args: ResourceValidationArgs) -> Resource:
 
 
 def from_policy_resource(resource: PolicyResource) -> Resource:
-    """Convert a resource after the program has run. The properties are its outputs."""
+    """Convert a resource from the policy SDK's stack validation to a `Resource` with the resource's outputs."""
     return Resource(
         type=resource.resource_type,
         name=resource.name,
@@ -152,7 +161,10 @@ def from_policy_resource(resource: PolicyResource) -> Resource:
 
 
 def mark_unknowns(value: Any) -> Any:
-    """Copy the SDK's properties, replacing unknown values with UNKNOWN. The SDK raises an error when it reads them."""
+    """Return a copy of resource properties in which each value that a preview does not know is `UNKNOWN`.
+
+    The policy SDK's own objects raise an error when such a value is read.
+    """
     if isinstance(value, Mapping):
         return {key: read_item(value, key) for key in value}
     if isinstance(value, Sequence) and not isinstance(value, str):

@@ -59,14 +59,14 @@ class Properties:
         return value if isinstance(value, str) else ""
 
     def flag(self, path: str) -> bool | None:
-        """Return the boolean, or None. Some providers pass booleans as strings."""
+        """Return the property at `path` as a boolean, or None. Accept "true" and "false", which some providers send."""
         value = self.any(path)
         if isinstance(value, str):
             return {"true": True, "false": False}.get(value.lower())
         return value if isinstance(value, bool) else None
 
     def number(self, path: str) -> float | None:
-        """Return the number, or None. Some providers pass numbers as strings."""
+        """Return the property at `path` as a number, or None. Accept numeric strings, which some providers send."""
         value = self.any(path)
         if isinstance(value, bool):
             return None
@@ -81,7 +81,7 @@ class Properties:
         return Properties(value if isinstance(value, Mapping) else {}, self.full_path(path))
 
     def items(self, path: str) -> Sequence[Any]:
-        """Return the list, or an empty sequence. All items must be known."""
+        """Return the list at `path`, or an empty sequence. Raise UndecidedError if an item is not known yet."""
         value = self.any(path)
         if isinstance(value, str) or not isinstance(value, Sequence):
             return ()

@@ -1,4 +1,7 @@
-"""Resources and stacks as rules see them. They do not depend on Pulumi, so rules can also run on recorded data."""
+"""The `Resource` and `Stack` types that policy rules check.
+
+The types do not depend on Pulumi, so rules can also run on recorded data.
+"""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -11,7 +14,9 @@ from kube_ha.policy.properties import Properties, UndecidedError
 CONTROL_PLANE: Final = "kube-ha:*:ControlPlane"
 """Type pattern that matches kube-ha's control plane component on every cloud."""
 WRAPPER: Final = "kube-ha:index:ControlPlane"
-"""The public component that wraps a control plane. Rules check the inner component, as they do for a stack file."""
+"""Type token of the public `ControlPlane` component. Policy rules skip it and check the cloud-specific control plane
+component inside it.
+"""
 
 VERSIONED: Final = re.compile(r"^(azure-native:[a-z]+)/v\d+[a-z0-9]*:")
 
@@ -41,7 +46,9 @@ class Resource:
     component: Properties = field(default_factory=lambda: Properties({}))
     """Inputs of the kube-ha component that created the resource. They are known even in a preview."""
     dependencies: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    """Map from property to the URNs of the resources that its value came from. It is only set for stack rules."""
+    """Maps each property name to the URNs of the resources that its value depends on. Set only for rules that check the
+    whole stack.
+    """
 
     def is_a(self, *patterns: str) -> bool:
         return matches(self.type, patterns)
@@ -57,7 +64,7 @@ class Resource:
 
     @property
     def label(self) -> str:
-        """The resource's names, tags and labels in lower case. Rules search this text to infer its purpose."""
+        """The resource's names, tags and labels as one lower-case string. Rules search it for words such as `etcd`."""
         words = [self.name]
         for path in ("name", "bucket", "tags", "labels"):
             try:
@@ -76,7 +83,7 @@ class Stack:
         return (resource for resource in self.resources if resource.is_a(*patterns))
 
     def inside(self, component: Resource, *patterns: str) -> Iterator[Resource]:
-        """Yield the resources of these types that are descendants of a component."""
+        """Yield the descendants of `component` whose type matches one of `patterns`."""
         parents = {resource.urn: resource.parent for resource in self.resources}
         for resource in self.of_type(*patterns):
             ancestor = resource.parent
@@ -86,7 +93,10 @@ class Stack:
                 yield resource
 
     def sources(self, resource: Resource, path: str, *patterns: str) -> Iterator[Resource]:
-        """Return the resources of these types that a property's value came from, even if the value is unknown."""
+        """Return the resources that the property `path` of `resource` depends on, if their type matches `patterns`.
+
+        This works even if the property's value is not known yet.
+        """
         urns = {
             urn
             for name, source_urns in resource.dependencies.items()
@@ -96,7 +106,10 @@ class Stack:
         return (source for source in self.of_type(*patterns) if source.urn in urns)
 
     def referring_to(self, subject: Resource, path: str, *patterns: str) -> Iterator[Resource]:
-        """Yield the resources of these types whose property refers to `subject`, by dependency, name or ID."""
+        """Yield the resources whose type matches `patterns` and whose property `path` refers to `subject`.
+
+        The reference can be a Pulumi dependency, a name or an ID.
+        """
         for resource in self.of_type(*patterns):
             if subject.urn in resource.dependencies.get(path, ()):
                 yield resource

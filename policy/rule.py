@@ -13,7 +13,9 @@ Config = Mapping[str, Any]
 
 ResourceCheck = Callable[[Resource, Config], Iterator[str]]
 StackCheck = Callable[[Resource, Stack, Config], Iterator[str]]
-"""Both kinds of check yield one line per problem, with the actual value and the value to set instead."""
+"""Type of a function that checks a resource together with the rest of the stack. It yields one message for each
+problem, with the actual value and the value to set instead.
+"""
 
 
 class Severity(StrEnum):
@@ -33,16 +35,20 @@ class Level(StrEnum):
 Levels = Mapping[Scenario, Level]
 
 ALWAYS: Final[Levels] = dict.fromkeys(Scenario, Level.MANDATORY)
-"""Levels for rules that protect privacy or data, which also matter in development."""
+"""Enforcement levels of a rule that is mandatory in every scenario, even development. Use them for rules that protect
+privacy or data.
+"""
 
 NOT_IN_DEVELOPMENT: Final[Levels] = {**ALWAYS, Scenario.DEVELOPMENT: Level.ADVISORY}
-"""Levels for rules that trade cost for availability. In development, low cost has priority."""
+"""Enforcement levels of a rule that is advisory in development and mandatory elsewhere. Use them for availability rules
+that cost money.
+"""
 
 CRITICAL_ONLY: Final[Levels] = {**dict.fromkeys(Scenario, Level.ADVISORY), Scenario.CRITICAL: Level.MANDATORY}
 
 
 class Framework(StrEnum):
-    """A compliance framework that has an equivalent rule."""
+    """An external set of compliance checks, such as a CIS benchmark, that kube-ha's rules refer to."""
 
     CHECKOV = "Checkov"
     CIS_EKS = "CIS Amazon EKS Benchmark 1.5.0"
@@ -116,7 +122,11 @@ def resource_rule(**fields: Any) -> Callable[[ResourceCheck], ResourceRule]:
 
 
 def stack_rule(**fields: Any) -> Callable[[StackCheck], StackRule]:
-    """Turn a function that also takes the stack into a rule, as `resource_rule` does."""
+    """Return a decorator that turns a function into a policy rule that can read the whole stack.
+
+    The function's name is the rule's name, and its docstring is the description. The keyword arguments are fields of
+    `Rule`.
+    """
     return lambda check: StackRule(**identity(check), **fields, check=check)
 
 

@@ -20,7 +20,9 @@ MAX_LENGTH: Final = 24
 """
 
 NAME: Final = re.compile(r"[a-z](-?[a-z0-9])*")
-"""Buckets and storage accounts reject upper case, and key vaults reject consecutive hyphens."""
+"""Pattern of a valid stack name. Buckets and storage accounts reject upper case, and key vaults reject consecutive
+hyphens.
+"""
 
 RESERVED_PREFIX: Final = "internal-"
 """Prefix that AWS reserves for the DNS names of internal load balancers."""

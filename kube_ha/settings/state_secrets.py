@@ -9,7 +9,9 @@ from kube_ha.settings import text_files
 from kube_ha.settings.stack import NAMESPACE, SettingsError
 
 KNOWN_PASSPHRASES: Final = {"": "an empty passphrase", "local": "the publicly known passphrase `local`"}
-"""`kube-ha env` sets the passphrase `local` for local stacks (kube_ha/toolchain/environment.py)."""
+"""Maps each publicly known Pulumi passphrase to its description in error messages. `kube-ha env` sets the passphrase
+`local` for local stacks (kube_ha/toolchain/environment.py).
+"""
 
 NO_ORGANIZATION: Final = "organization"
 """Organization name that Pulumi reports if the backend is a directory or a bucket."""

@@ -7,10 +7,12 @@ from typing import Any, Final
 import yaml
 
 BYTE_ORDER_MARKS: Final = {codecs.BOM_UTF8: "utf-8-sig", codecs.BOM_UTF16_LE: "utf-16", codecs.BOM_UTF16_BE: "utf-16"}
-"""Encodings by byte order mark. A file without a mark is UTF-8."""
+"""Maps each byte order mark to the text encoding that it indicates. A file without a mark is UTF-8."""
 
 MAX_VALUES: Final = 100_000
-"""Maximum number of values after alias expansion. A stack file has dozens, and a kubeconfig of 100 clusters 3,000."""
+"""Maximum number of values in a YAML file after its aliases are expanded. A stack file has dozens of values, and a
+kubeconfig with 100 clusters has 3,000.
+"""
 
 MERGE: Final = "tag:yaml.org,2002:merge"
 
@@ -23,7 +25,7 @@ class Loader(yaml.SafeLoader):
     """A YAML loader for JSON-compatible data. It keeps dates as strings and rejects duplicate keys."""
 
     def compose_mapping_node(self, anchor: Any) -> yaml.MappingNode:
-        """Reject duplicate keys before merge keys are resolved."""
+        """Parse a YAML mapping, and reject duplicate keys. The check runs before merge keys (`<<`) are resolved."""
         node = super().compose_mapping_node(anchor)
         lines: dict[tuple[str, str], int] = {}
         for key, _ in node.value:
@@ -86,7 +88,7 @@ def no_break_space_hint(text: str) -> str:
 
 
 def count_values(node: yaml.Node, counts: dict[int, int]) -> int:
-    """Count a node's values after alias expansion, visiting each node only once."""
+    """Count the values in a YAML node with its aliases expanded. `counts` caches the result for each node."""
     if id(node) not in counts:
         parts = node.value if isinstance(node, yaml.CollectionNode) else []
         flat = (part for item in parts for part in (item if isinstance(item, tuple) else (item,)))

@@ -28,7 +28,7 @@ EFFECTS: Final = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 RESERVED: Final = ("kubernetes.io", "k8s.io")
 """Label domains that a kubelet may not set on its own Node (NodeRestriction admission plugin)."""
 ALLOWED: Final = ("node.kubernetes.io", "kubelet.kubernetes.io")
-"""Exceptions to the reserved label domains."""
+"""Subdomains of the reserved label domains (kubernetes.io and k8s.io) that worker labels may still use."""
 
 
 class WorkerGroup(Group):

@@ -42,7 +42,9 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
 
 
 def instance_type(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
-    """Describe every instance type as large enough. Graviton families, such as m7g and t4g, are arm64."""
+    """Mock the `getInstanceType` lookup. Every type has 8 GiB of memory. Graviton families, such as m7g and t4g, are
+    arm64.
+    """
     family = args["instanceType"].partition(".")[0]
     is_arm = family.lstrip("abcdefghijklmnopqrstuvwxyz").lstrip("0123456789").startswith("g")
     return {
@@ -69,7 +71,7 @@ def subnet(args: Properties, provider: Properties, inventory: Inventory) -> Prop
 
 
 def route_table(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
-    """Return a separate route table for every subnet."""
+    """Mock the `getRouteTable` lookup. Every subnet gets its own route table."""
     table = args["subnetId"].replace("subnet", "rtb", 1)
     return {
         "routeTableId": table,

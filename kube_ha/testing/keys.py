@@ -1,4 +1,4 @@
-"""Mocks of the tls, random and local resources that kube-ha uses."""
+"""Mocks of the resources that kube-ha uses from the `tls`, `random` and `local` Pulumi providers."""
 
 from datetime import UTC, datetime, timedelta
 from functools import cache

@@ -1,4 +1,4 @@
-"""Pulumi mocks that answer the lookups of kube-ha's components."""
+"""Pulumi mocks for the resources and the lookups (provider function calls) of kube-ha's components."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -38,7 +38,9 @@ class Mocks(pulumi.runtime.Mocks):
         self._existing = Inventory()
 
     def add(self, type_: str, id_: str, /, **properties: Any) -> None:
-        """Describe a resource that exists outside the program, such as a subnet. Properties are camelCase."""
+        """Add a mock resource that the program does not create, such as an existing subnet, so that lookups can find
+        it. Property names are camelCase.
+        """
         self._existing.append(Resource(type_, id_, id_, properties, properties))
 
     def new_resource(self, args: MockResourceArgs) -> tuple[str, dict[str, Any]]:

@@ -1,4 +1,4 @@
-"""The mocked resources and the inventory that lookups search."""
+"""Types for a mocked Pulumi resource and for the list of resources that mocked lookups search."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -35,4 +35,6 @@ class Inventory(list[Resource]):
 
 
 Lookup = Callable[[Properties, Properties, Inventory], Properties]
-"""Function that returns a lookup's result from its arguments, its provider's settings and the inventory."""
+"""Type of a function that mocks a Pulumi lookup, such as `getSubnet`. It takes the lookup's arguments, the provider's
+settings and the mocked resources, and returns the lookup's result.
+"""

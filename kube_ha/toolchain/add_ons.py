@@ -1,7 +1,9 @@
-"""Add-on programs that run in pods, in addition to those that kubeadm installs.
+"""Pinned versions and installation methods of the add-on programs that kubeadm does not install, such as
+metrics-server.
 
 Their projects publish container images, so a local stack extracts each program from its official image. Without
-internet access, they are built in Kubernetes' Go module, so that shared libraries are compiled only once.
+internet access, the programs are built from source in the same Go module as Kubernetes, so that shared libraries are
+compiled only once.
 """
 
 from typing import Final
@@ -10,7 +12,7 @@ from kube_ha.toolchain.tool import DOCKER_HUB, GoModules, ImageFile, ImageFiles,
 
 NETWORK_POLICIES: Final = "0.8.0"
 METRICS_SERVER: Final = "0.9.0"
-"""The newest version that Go 1.26.6 can build."""
+"""Pinned version of metrics-server: the newest version that Go 1.26.6 can build."""
 LOCAL_PATH_PROVISIONER: Final = "0.0.37"
 
 KUBERNETES_REGISTRY: Final = "https://registry.k8s.io"
@@ -35,7 +37,10 @@ LOCAL_PATH_IMAGE: Final = ImageFile(
 def add_on(
     name: str, version: str, registry: str, file: ImageFile, package: str, *, stamp: str = "", patched: str = ""
 ) -> Tool:
-    """Return the tool definition of an add-on. `stamp` is the Go variable that holds its version."""
+    """Return a `Tool` that extracts an add-on's program from its official image, or builds it from source.
+
+    `stamp` is the Go variable that the linker sets to the add-on's version.
+    """
     ldflags = f"-s -w -X {stamp}=v{version}" if stamp else GoModules.ldflags
     build = GoModules(module="kubernetes", packages={name: package}, ldflags=ldflags, patched=patched)
     ways = (ImageFiles(url=registry, files={name: file}), build)

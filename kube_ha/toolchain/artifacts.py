@@ -1,4 +1,8 @@
-"""The manifest of the files that machines need, `<cache>/artifacts.json`, with their source and target paths."""
+"""Read and write `<cache>/artifacts.json`, the manifest that lists the artifacts.
+
+An artifact is a file that machines need, such as a binary or a container image. The manifest has each file's path on
+the workstation and on the machine.
+"""
 
 import json
 from collections.abc import Iterable
@@ -17,7 +21,7 @@ AGENT_LIBRARIES: Final = "agent-libraries"
 
 
 NOT_DOWNLOADED: Final = Path("not downloaded")
-"""Placeholder source path of an artifact in a preview."""
+"""Placeholder for an artifact's source path during a Pulumi preview, which downloads no files."""
 UNKNOWN_SHA256: Final = "0" * 64
 
 
@@ -48,15 +52,16 @@ class Artifact:
 
     @property
     def key(self) -> str:
-        """Content-addressed key in the stack's bucket."""
+        """Object key of this file in the stack's bucket. The key contains the file's SHA-256."""
         return f"artifacts/{self.sha256}/{self.name}"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Artifacts:
     image: Path
-    """Directory of the local machine image. `root/` is the lower directory of each overlay. `containerd/` is copied to
-    each machine's /var/lib/containerd with hard links, except for the `*.db` files.
+    """Directory of the machine image for local stacks. Its `root/` is the read-only lower layer of each machine's
+    overlay file system. Its `containerd/` is copied to each machine's /var/lib/containerd with hard links, except for
+    the `*.db` files.
     """
     artifacts: tuple[Artifact, ...]
 
@@ -127,7 +132,7 @@ def write(path: Path, entries: Iterable[Artifact], **extra_fields: object) -> No
 
 
 def prune_manifests() -> None:
-    """Delete the manifests of versions that are no longer supported."""
+    """Delete the cached artifact manifests of Kubernetes and etcd versions that are no longer supported."""
     kept = {f"artifacts-{release(supported.kubernetes, etcd).label}.json" for supported in RELEASES for etcd in ETCD}
     for old in cache.root().glob("artifacts-*.json"):
         if old.name not in kept:

@@ -31,7 +31,7 @@ def root() -> Path:
 
 
 def bin_dir() -> Path:
-    """Return the directory of links to put on PATH."""
+    """Return the cache directory that holds symbolic links to the installed tools. It is meant to be on PATH."""
     return root() / "bin"
 
 
@@ -56,7 +56,7 @@ def atomic_write(path: Path) -> Iterator[Path]:
 
 
 def binary(name: str) -> Path:
-    """Return the resolved path of an executable, such as `kubelet` or `bridge`, in the selected version.
+    """Return the resolved path of an installed executable, such as `kubelet`, for the selected Kubernetes release.
 
     Raises:
         MissingToolError: The executable is not installed. The message names the command that installs it.
@@ -76,7 +76,7 @@ def binary(name: str) -> Path:
 
 
 def pinned(name: str) -> Path:
-    """Return the pinned build of an executable. Unlike `binary`, this never returns a program from PATH.
+    """Return the path of an executable's pinned version in the tool cache, never a copy that was found on PATH.
 
     Raises:
         MissingToolError: The executable is not installed.

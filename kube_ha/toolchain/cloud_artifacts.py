@@ -34,19 +34,21 @@ from kube_ha.toolchain.progress import console, print_error, print_info
 from kube_ha.toolchain.substitutes import Substitutes
 
 FORMAT: Final = 2
-"""Increment this when the same tool versions produce different files."""
+"""Version number that is part of the cache key of the machines' files. Increment it when a code change makes the same
+tool versions produce different files.
+"""
 
 ARCHITECTURES: Final = ("amd64", "arm64")
 
 
 def provide(cloud: str, architecture: str, *, substitutes: bool = False, download: bool = True) -> tuple[Artifact, ...]:
-    """Return the files that machines of an architecture need, and download the missing files.
+    """Return the files that a cloud's machines need at boot, and download the files that are not cached.
 
-    Official files are the same on every workstation. With `substitutes`, unreachable files are built locally. With
-    `download=False`, return `planned()` unless the cache has all files.
+    Official files are the same on every workstation. With `substitutes`, a file is built locally if its download host
+    is unreachable. With `download=False`, the result is a list of placeholders unless all files are cached.
 
     Raises:
-        InstallMethodError: A download failed, or its host is unreachable and substitutes are not allowed.
+        InstallMethodError: A download failed, or its host is unreachable and `substitutes` is false.
     """
     installer = Installer(substitutes=Substitutes(allowed=substitutes))
     files = read_manifest(cloud, architecture, installer)
@@ -61,7 +63,10 @@ def provide(cloud: str, architecture: str, *, substitutes: bool = False, downloa
 
 
 def planned(cloud: str) -> tuple[Artifact, ...]:
-    """Return placeholders, without sources or checksums, for the files that `fetch_all` returns, in the same order."""
+    """Return a placeholder for each file that a cloud's machines need, for a Pulumi preview.
+
+    Placeholders have no source path or checksum. Their order must match the result of `fetch_all`.
+    """
     pulled = [
         image_ref
         for image_ref in cloud_images.release_images(versions.selected_release.get())
@@ -93,7 +98,10 @@ def planned(cloud: str) -> tuple[Artifact, ...]:
 
 
 def fetch_all(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...]:
-    """Fetch the missing files and write their manifest. The caller must hold the cache's lock."""
+    """Download or build the missing files for a cloud's machines, list all files in a manifest, and return them.
+
+    The caller must hold the tool cache's lock.
+    """
     binary = installer.for_machines(architecture)
     # Some workstations cannot build runc. Get it first, so that a failure comes before the long builds.
     binary("runc")
@@ -130,7 +138,10 @@ def read_manifest(cloud: str, architecture: str, installer: Installer) -> tuple[
 
 
 def write_manifest(cloud: str, architecture: str, files: Sequence[Artifact], unreachable: Iterable[str] = ()) -> None:
-    """Write the manifest, including the unreachable official hosts whose files were substituted."""
+    """Save the list of the files that a cloud's machines need, so that a later run can reuse the files.
+
+    `unreachable` lists the download hosts that did not respond, so that their files were built locally or left out.
+    """
     artifacts.write(
         manifest_path(cloud, architecture),
         files,
@@ -141,7 +152,7 @@ def write_manifest(cloud: str, architecture: str, files: Sequence[Artifact], unr
 
 
 def file_identities(files: Iterable[Artifact]) -> list[list[str | int]]:
-    """Return file metadata that detects changes without reading the files."""
+    """Return the path, size and modification time of each file, to detect changes without reading the files."""
     return [list(file_identity(artifact.source)) for artifact in files]
 
 

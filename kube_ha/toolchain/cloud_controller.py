@@ -18,17 +18,17 @@ from kube_ha.toolchain.tool import Tool
 from kube_ha.toolchain.versions import tool
 
 TOOLS: Final = {"aws": "aws-cloud-controller-manager"}
-"""Tool name in the version table, by cloud."""
+"""Maps each cloud to the name of its cloud controller manager in the table of tools (versions.py)."""
 
 REPOSITORIES: Final = {"aws": "registry.k8s.io/provider-aws/cloud-controller-manager"}
-"""Official image repository, by cloud."""
+"""Maps each cloud to the official image repository of its cloud controller manager."""
 
 
 def build(cloud: str, architecture: str = "", installer: Installer | None = None) -> Artifact:
-    """Return the image for an architecture (default: the host's). Pull or build the image if it is missing.
+    """Return the cloud controller manager image for an architecture (default: this host's). Pull or build it if needed.
 
     Raises:
-        InstallMethodError: The pull failed, or the registry is unreachable and substitutes are not allowed.
+        InstallMethodError: The pull failed, or the registry is unreachable and local builds are not allowed.
     """
     architecture, installer = architecture or host_platform().architecture, installer or Installer()
     reference = f"{REPOSITORIES[cloud]}:v{controller_tool(cloud).version}"

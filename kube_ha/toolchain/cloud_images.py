@@ -1,7 +1,7 @@
 """Official container images for a cloud's machines. All are pinned by digest, except those of the EBS CSI driver.
 
-If the registry is unreachable and substitutes are allowed, the images are built locally (plain_images.py), and the
-images in `NEVER_BUILT` are omitted.
+If the registry is unreachable and the stack allows local builds, the images are built on the workstation
+(plain_images.py). The images of the EBS CSI driver and cluster-autoscaler are then left out.
 """
 
 from collections.abc import Mapping
@@ -53,14 +53,16 @@ distributions, and Kubernetes' image promotions (kubernetes/k8s.io, registry.k8s
 CONTROLLERS: Final = "cloud-controller-manager"
 
 NEVER_BUILT: Final = (ebs.DRIVER_IMAGE, *ebs.SIDECARS.values(), autoscaler.IMAGE)
-"""Images that are never built locally. A control plane runs without them, so the first `pulumi up` need not wait."""
+"""Add-on images that are not built locally when their registry is unreachable. A control plane runs without them, and
+building them would delay the first `pulumi up`.
+"""
 
 
 def build(architecture: str, installer: Installer) -> list[Artifact]:
-    """Return the images for control plane nodes.
+    """Return the container images for control plane nodes. Pull or build the images that are not cached.
 
     Raises:
-        InstallMethodError: A pull failed, or the registry is unreachable and substitutes are not allowed.
+        InstallMethodError: A pull failed, or the registry is unreachable and local builds are not allowed.
     """
     fetcher, substitutes = installer.fetcher, installer.substitutes
     references = [
@@ -120,7 +122,10 @@ def pull_official(reference: str, architecture: str, fetcher: Fetcher) -> Path:
 
 
 def artifact(reference: str, archive: Path, name: str = "") -> Artifact:
-    """Return the artifact for an image archive. `name` defaults to the image's short name."""
+    """Describe a container image archive as a file for control plane nodes.
+
+    `name` defaults to the last part of the image's repository name, such as `kube-proxy`.
+    """
     name = name or short_name(reference)
     return Artifact(
         name=f"image-{name}",

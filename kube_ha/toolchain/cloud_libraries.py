@@ -20,13 +20,15 @@ from kube_ha.toolchain.progress import step
 LOCK_FILE: Final = shipped_path("requirements.lock")
 
 SDKS: Final[Mapping[str, tuple[str, ...]]] = {"aws": ("boto3",)}
-"""Additional packages that the agent needs on each cloud."""
+"""Maps each cloud to the Python SDK packages that the node agent needs on that cloud."""
 
 ROLES: Final = ("master", "member")
 
 
 def build(cloud: str, architecture: str = "") -> Artifact:
-    """Return the libraries for an architecture (default: this host's), and build the archive if it is missing.
+    """Return the archive of the node agent's Python libraries, and build it if it is missing.
+
+    `architecture` defaults to this host's architecture.
 
     Raises:
         InstallMethodError: The packages could not be installed.

@@ -1,8 +1,9 @@
-"""Lock files for the Debian packages of cloud machines, pinned by SHA-256: `kube_ha/toolchain/debian/<architecture>`.
+"""Read and update the lock files that pin the Debian packages of cloud machines by SHA-256.
 
-Each file is a Debian package index of everything that `PURPOSES` needs, so every workstation gets the same packages
-regardless of its own system. To update the files, run `python -m kube_ha.toolchain.debian_lock` on a host with apt. Do
-this after a package fix and before every kube-ha release.
+Each file, `kube_ha/toolchain/debian/<architecture>`, is a Debian package index of the needed packages and their
+dependencies. Every workstation therefore gets the same packages. To update the files, run `python -m
+kube_ha.toolchain.debian_lock` on a host with apt. Do this after Debian fixes a package and before every kube-ha
+release.
 """
 
 import re
@@ -29,10 +30,12 @@ PURPOSES: Final[Mapping[str, tuple[str, ...]]] = {
     "images": ("ca-certificates", "catatonit", "conntrack", "iptables", "nftables"),
     "nginx": ("nginx", "libnginx-mod-stream"),  # for local load balancers that run Nginx
 }
-"""Directly requested packages by purpose."""
+"""Maps each use of Debian packages, such as building images, to the packages that it needs, without dependencies."""
 
 STANDALONE_PURPOSE: Final = "nginx"
-"""The purpose whose dependencies are all in the machine image already."""
+"""Name of the package group whose dependencies are left out of the lock file. The local machine image already contains
+them.
+"""
 
 REQUIRED_PRIORITY: Final = "required"
 """Priority of the packages that every Debian system has."""
@@ -44,7 +47,7 @@ INDEX_FIELDS: Final = (
 """Index fields that apt needs to resolve dependencies and locate the file."""
 
 PURPOSE: Final = "Purpose"
-"""Custom index field that lists a package's purposes."""
+"""Name of an extra field in the lock file. It lists what each package is used for: `machines`, `images` or `nginx`."""
 
 MERGED: Final = "usr-is-merged"
 """Package that declares /usr as merged. Without it, apt would install the usrmerge converter and all of Perl."""
@@ -92,7 +95,7 @@ def parse_index(index: str) -> Iterator[Package]:
 
 
 class Apt:
-    """apt with an empty package database for an architecture. It uses this host's mirrors and needs no root."""
+    """Runs apt for one architecture as if no package were installed. It uses this host's mirrors and needs no root."""
 
     def __init__(self, folder: Path, architecture: str) -> None:
         for name in ("lists/partial", "cache/archives/partial"):
@@ -122,7 +125,7 @@ class Apt:
 
 
 def resolve_latest(architecture: str) -> list[Package]:
-    """Resolve the packages of all purposes against the current Debian archive. apt verifies the signatures.
+    """Return the latest versions of all Debian packages that belong in the lock file. apt verifies the signatures.
 
     Raises:
         InstallMethodError: apt is not installed, or failed.

@@ -19,7 +19,7 @@ from kube_ha.toolchain.platforms import host_platform
 PURPOSE: Final = "nginx"
 
 FILES: Final = {nginx.PROGRAM: "usr/sbin/nginx", nginx.MODULE: "usr/lib/nginx/modules/ngx_stream_module.so"}
-"""Path inside the packages, by path on the machine."""
+"""Maps the path of each Nginx file on the machine to its path inside the Debian packages."""
 
 
 def build(fetcher: Fetcher | None = None) -> tuple[Artifact, ...]:

@@ -27,7 +27,8 @@ from kube_ha.toolchain.substitutes import Substitutes
 PACKAGES: Final = PURPOSES["machines"]
 
 OFFICIAL: Final = ("https://deb.debian.org/{archive}", "https://snapshot.debian.org/archive/{archive}/{date}")
-"""Debian's official archives: the current archive, and the snapshot archive with all earlier versions."""
+"""URL templates of Debian's official archives: the current archive, and the snapshot archive with all earlier versions.
+"""
 
 SECURITY: Final = "pool/updates/"
 """Path prefix of the files in the security archive. All other files are in the main archive."""
@@ -35,17 +36,19 @@ SECURITY: Final = "pool/updates/"
 NAME: Final = "debian-packages"
 
 PATH: Final = "/opt/kube-ha/packages/debian.tar"
-"""Path of the archive on a machine."""
+"""Path on a machine of the tar file that contains the bundled Debian packages."""
 
 ROLES: Final = ("master",)
 
 INDEX: Final = "Packages"
 WANTED: Final = "wanted"
-"""File in the archive that lists `PACKAGES`, one per line."""
+"""Name of the text file in the package bundle that lists the Debian packages to install, one per line."""
 
 
 def build(architecture: str = "", fetcher: Fetcher | None = None, substitutes: Substitutes | None = None) -> Artifact:
-    """Return the archive for an architecture (default: this host's), and create the archive if it is missing.
+    """Return the tar file of Debian packages for cloud machines, and create it if it is missing.
+
+    `architecture` defaults to this host's architecture.
 
     Raises:
         InstallMethodError: A package could not be downloaded.
@@ -80,7 +83,9 @@ def archive_path(architecture: str) -> Path:
 def fetch(
     architecture: str, purpose: str, into: Path, fetcher: Fetcher, substitutes: Substitutes | None = None
 ) -> list[Path]:
-    """Download all packages of a purpose. If `substitutes` is None, as for a local stack, newer versions are allowed.
+    """Download the Debian packages that the lock file lists for `purpose`, such as `machines` or `nginx`.
+
+    If no reachable mirror has the locked versions, newer versions are downloaded, unless `substitutes` forbids this.
 
     Raises:
         InstallMethodError: A package could not be downloaded.
@@ -145,7 +150,10 @@ def from_first_mirror(package: Package, urls: Sequence[str], path: Path, fetcher
 
 
 def host_mirrors() -> list[str]:
-    """Return this host's Debian mirrors in the format of `OFFICIAL`, or an empty list on another distribution."""
+    """Return URL templates, with an `{archive}` placeholder, for the Debian mirrors that this host's apt uses.
+
+    The list is empty if the host does not run Debian.
+    """
     if not shutil.which("apt-get"):
         return []
     command = ("apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages")

@@ -15,7 +15,7 @@ ARCHIVES = (".tar.gz", ".tgz")
 
 
 def obtain(way: Download, tool: Tool, into: Path, fetcher: Fetcher) -> str:
-    """Download, verify and unpack a tool into a directory. Return its origin for the tool list.
+    """Download, verify and unpack a tool into a directory. Return a line for the user that says where it came from.
 
     Raises:
         InstallMethodError: The download, the verification or the unpacking failed.
@@ -70,7 +70,7 @@ def expand_url(template: str, tool: Tool) -> str:
 
 
 def unpack(archive: tarfile.TarFile, way: Download, into: Path) -> None:
-    """Extract the members that match `way.members`, without their leading path components."""
+    """Extract the files that match the glob patterns in `way.members`, dropping `way.strip` leading directories."""
     for member in archive:
         path = PurePosixPath(member.name)
         if not member.isfile() or not any(fnmatch.fnmatch(str(path), pattern) for pattern in way.members):

@@ -14,7 +14,9 @@ REPOSITORY = find_project()
 LOCAL_PASSPHRASE = "local"  # noqa: S105 - see variables()
 NO_DOWNLOADS = "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"
 DEFAULT_CIDR = "10.77.0.0/16"
-"""Copy of the `network.cidr` default. The settings are too slow to import here. A test compares the two values."""
+"""Default address range of a local stack. It duplicates the default of the `network.cidr` setting, because importing
+the settings is slow. A test checks that both values are equal.
+"""
 
 
 def state(repository: Path = REPOSITORY) -> Path:
@@ -25,9 +27,10 @@ def state(repository: Path = REPOSITORY) -> Path:
 def variables(
     environ: Mapping[str, str] = os.environ, repository: Path = REPOSITORY, *, mocks: bool = True
 ) -> dict[str, str]:
-    """Return the variables to set on top of `environ`, and create the state directory.
+    """Return the environment variables, such as PATH and PULUMI_HOME, that Pulumi needs in addition to `environ`.
 
-    With `mocks=False`, the engine uses the official plugins even if the clone has mock providers.
+    This also creates the `.state` directory. With `mocks=False`, Pulumi uses the official provider plugins even if mock
+    providers are installed in `repository`.
     """
     state(repository).mkdir(mode=0o700, exist_ok=True)
     # The second directory has `kube-ha` itself and, in an installed package, the local provider.
@@ -70,7 +73,7 @@ def no_proxy_variables(environ: Mapping[str, str], networks: Iterable[str]) -> d
 
 
 def local_networks() -> Iterator[str]:
-    """Yield the address range of every local stack file. A proxy cannot reach these addresses."""
+    """Yield the CIDR range of each local stack, for NO_PROXY. An HTTP proxy cannot reach these addresses."""
     for file in sorted(workstation.STACKS.glob("Pulumi.*.yaml")):
         stack = file.name.removeprefix("Pulumi.").removesuffix(".yaml")
         if workstation.is_local(stack):
@@ -79,7 +82,7 @@ def local_networks() -> Iterator[str]:
 
 
 def is_managed_backend(url: str) -> bool:
-    """Return whether kube-ha may set the backend: no backend is set, or it is the state directory of any clone."""
+    """Return whether kube-ha may override this Pulumi backend URL: it is empty or names a `.state` directory."""
     return not url or (url.startswith("file://") and url.rstrip("/").endswith("/.state"))
 
 

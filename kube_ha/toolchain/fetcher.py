@@ -1,7 +1,7 @@
 """HTTP client for downloads, with retries. It distinguishes an unreachable host from a failed download.
 
-Only `UnreachableError` permits a substitute (see substitutes.py). A host that has responded once counts as reachable,
-so a failure in the middle of a run is reported and never changes what is installed.
+kube-ha falls back to a local build only after `UnreachableError` (see substitutes.py). A host that has responded once
+counts as reachable, so a failure in the middle of a run is reported and never changes what is installed.
 """
 
 import hashlib
@@ -26,16 +26,16 @@ OFFLINE: Final = "KUBE_HA_OFFLINE"
 """Environment variable that declares the official download hosts unreachable, without trying them."""
 
 PROBE_SECONDS: Final = (4.0, 8.0, 16.0)
-"""Timeout of each attempt to reach a host for the first time."""
+"""Timeouts, in seconds, of the successive attempts to check whether a download host is reachable."""
 PROBE_PAUSE_SECONDS: Final = 1.0
 PAUSES: Final = (1.0, 2.0, 4.0, 8.0)
 """Seconds before each retry of a download."""
 READ_SECONDS: Final = 30.0
 CHUNK: Final = 1 << 20
 USER_AGENT: Final = "kube-ha"
-"""Some content delivery networks refuse Python's default user agent."""
+"""User-Agent header of all requests. Some content delivery networks refuse Python's default value."""
 RETRIED: Final = (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
-"""Client errors that are retried, in addition to all server errors."""
+"""HTTP 4xx statuses after which a download is retried. All 5xx statuses are also retried."""
 
 
 class UnreachableError(InstallMethodError):
@@ -71,11 +71,13 @@ class RefusedError(InstallMethodError):
 
 
 class Fetcher:
-    """File downloader. Each instance probes each host only once."""
+    """Downloads files with retries. It checks once whether each host is reachable, and remembers the result."""
 
     def __init__(self) -> None:
         self._probed: dict[str, str] = {}
-        """Reason why each origin is unreachable. Empty if the origin responded."""
+        """Maps the base URL of each checked host to the reason why it is unreachable, or to an empty string if it
+        responded.
+        """
         self._quick_probes: dict[str, bool] = {}
 
     def read(self, url: str) -> bytes:
@@ -123,17 +125,19 @@ class Fetcher:
             raise UnreachableError(url, self._probed[origin])
 
     def reach_official(self, url: str) -> None:
-        """Call `reach`, but fail immediately if `KUBE_HA_OFFLINE` is set. Package mirrors use `reach` and are always
-        tried.
+        """Raise `UnreachableError` if a project's official download host does not respond, or if `KUBE_HA_OFFLINE` is
+        set.
+
+        For a package mirror, use `reach`, which ignores that variable.
         """
         if declared_offline():
             raise UnreachableError(url, f"{OFFLINE} is set")
         self.reach(url)
 
     def is_online(self, url: str) -> bool:
-        """Return whether an official host responds to a single quick attempt.
+        """Return whether an official download host responds to a single quick request.
 
-        Use this when a substitute is already installed, so that offline runs do not wait for retries.
+        Use this when a locally built copy is already installed, so that offline runs do not wait for retries.
         """
         origin = origin_of(url)
         if origin not in self._quick_probes:

@@ -15,7 +15,7 @@ from kube_ha.toolchain.tool import ImageFiles, Tool
 
 
 def obtain(way: ImageFiles, tool: Tool, into: Path, fetcher: Fetcher) -> str:
-    """Extract a tool's binaries into a directory, and return their origin for the tool list."""
+    """Extract a tool's binaries from its container images. Return text that says where they came from."""
     for name, file in way.files.items():
         with tempfile.TemporaryDirectory(dir=into) as folder:
             archive = Path(folder) / "image.tar"

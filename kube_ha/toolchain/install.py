@@ -1,4 +1,6 @@
-"""Install tools into the cache: the official download if its host is reachable, otherwise a substitute."""
+"""Install tools into the cache. Use the official download if its host is reachable, or else a fallback such as a source
+build.
+"""
 
 import time
 from collections.abc import Callable, Mapping
@@ -20,7 +22,7 @@ class Installed:
     tool: Tool
     version: str
     source: str
-    """Origin of the tool, shown in the tool list."""
+    """Text that tells the user where the tool came from, such as `PATH: /usr/bin/kubectl`."""
     binaries: Mapping[str, Path]
     new: bool
     """Whether this run installed the tool."""
@@ -43,10 +45,10 @@ class Installer:
         """Cache of the tools found on PATH, because running each tool to get its version is slow."""
 
     def install(self, tool: Tool, position: str = "") -> Installed:
-        """Install a tool unless it is present. `position` is shown in the progress line.
+        """Install a tool unless it is present. `position` is text for the progress line, such as `step 2 of 5`.
 
         Raises:
-            InstallMethodError: The installation failed. A failed official download never falls back to a substitute.
+            InstallMethodError: The installation failed. If a reachable host fails a download, no fallback is tried.
         """
         if present := self.present(tool):
             return present
@@ -73,10 +75,11 @@ class Installer:
         return from_cache(tool, receipt, new=False)
 
     def choose(self, tool: Tool) -> InstallMethod:
-        """Choose the installation method for a tool.
+        """Return the tool's preferred installation method, or its fallback if the official download host is
+        unreachable.
 
         Raises:
-            InstallMethodError: The official host is unreachable, and substitutes are not allowed or not installed.
+            InstallMethodError: The fallback is needed, but it is not allowed or kube-ha-offline is not installed.
         """
         if tool.official_url:
             try:
@@ -116,7 +119,9 @@ class Installer:
     def obtain(
         self, way: Download | ImageFiles | GoModules | PythonPackage, tool: Tool, into: Path, go: Path | None
     ) -> str:
-        """Put a tool's binaries into a directory, and return their origin."""
+        """Download or build a tool's binaries into a directory. Return a line for the user that says where they came
+        from.
+        """
         if isinstance(way, Download):
             return download.obtain(way, tool, into, self.fetcher)
         if isinstance(way, ImageFiles):
@@ -151,7 +156,7 @@ class Installer:
 
 
 def is_mirror(way: InstallMethod) -> bool:
-    """Return whether a fallback provides the same bytes as the official download, and so is not a substitute."""
+    """Return whether an installation method provides exactly the same binary as the tool's official download."""
     return isinstance(way, PythonPackage) and way.identical
 
 

@@ -9,7 +9,9 @@ TAIL_LINES = 8
 """Number of output lines of a failed command to include in the error message."""
 
 DEFAULT_ENV = {"UV_SYSTEM_CERTS": "true"}
-"""Default environment. uv trusts only its bundled CAs by default, but a corporate proxy's CA is in the system store."""
+"""Default environment variables of installation commands. They make uv trust the system's CAs, which include a
+corporate proxy's CA. By default, uv trusts only its bundled CAs.
+"""
 
 
 class InstallMethodError(Exception):

@@ -1,6 +1,7 @@
-"""Check for kube-ha-offline, the optional distribution that contains `kube_ha.offline`. A clone always has it.
+"""Check that the optional Python package kube-ha-offline is installed. A git clone of kube-ha always includes it.
 
-Call `require` before you import `kube_ha.offline`, and import it only inside the function that uses a substitute.
+The package provides `kube_ha.offline`, which builds tools and images when their downloads are unreachable. Import that
+module only inside the function that needs it, and call `require` first.
 """
 
 import json
@@ -16,11 +17,11 @@ from kube_ha.toolchain.install_method import InstallMethodError
 
 NAME: Final = "kube-ha-offline"
 SUBDIRECTORY: Final = "kube_ha/offline"
-"""Directory of the distribution's pyproject.toml in the repository."""
+"""Directory in the repository that holds the pyproject.toml of kube-ha-offline."""
 
 
 def require(reason: str) -> None:
-    """Raise `InstallMethodError` if kube-ha-offline is not installed. `reason` explains why a substitute is needed."""
+    """Raise `InstallMethodError` if the package kube-ha-offline is not installed. The message starts with `reason`."""
     # Look for a file, because an uninstall can leave directories that Python imports as empty packages.
     if (PACKAGE / "offline/tools/go_build.py").is_file():
         return

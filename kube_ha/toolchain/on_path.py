@@ -76,7 +76,7 @@ def find_executable(name: str) -> Path:
 
 
 def find_sibling(first: Path, name: str) -> Path:
-    """Return the executable `name` from the same installation as `first`: next to `first` or to its link target."""
+    """Return the executable `name` from the directory of `first`, or from the directory that `first` links into."""
     for folder in (first.parent, first.resolve().parent):
         if os.access(folder / name, os.X_OK):
             return folder / name

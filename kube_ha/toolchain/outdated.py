@@ -25,7 +25,9 @@ from kube_ha.toolchain.versions import TOOLS
 REPOSITORY: Final = Path(__file__).parents[2]
 RELEASED: Final = re.compile(r"v?(\d+)\.(\d+)\.(\d+)")
 ARCHITECTURE: Final = "amd64"
-"""Only one architecture is checked, because both Debian lock files are generated together."""
+"""Architecture whose Debian lock file is checked for updates. One is enough, because the amd64 and arm64 lock files are
+generated together.
+"""
 
 UPGRADE_HELP: Final = """\
 To upgrade:
@@ -41,13 +43,17 @@ class Upgrade:
     name: str
     pinned: str
     fix: str
-    """Newest patch release of the pinned minor version. Empty if that release is pinned or there are no minor versions.
+    """Newest patch release of the pinned minor version. Empty if there is no newer patch release, and for Python
+    libraries.
     """
     newest: str
 
 
 def find_upgrade(name: str, pinned: str, released: Iterable[str]) -> Upgrade | None:
-    """Return the releases newer than `pinned`, or None if there are none. Pre-releases are ignored."""
+    """Return the newest patch release and the newest release after `pinned`, or None if `pinned` is the newest.
+
+    Pre-releases are ignored.
+    """
     numbers = sorted(version_tuple(match) for version in released if (match := RELEASED.fullmatch(version)))
     pinned_match = RELEASED.fullmatch(pinned)
     if pinned_match is None or not numbers or numbers[-1] <= version_tuple(pinned_match):
@@ -121,7 +127,7 @@ def outdated_libraries() -> Iterator[Upgrade]:
 
 
 def outdated_packages() -> Iterator[Upgrade]:
-    """Yield the outdated Debian packages. Within a Debian release, every update is a fix."""
+    """Yield the pinned Debian packages that have a newer version. Every update counts as a patch release."""
     pinned = {
         package.fields["Package"]: package.fields["Version"]
         for package in debian_lock.parse_index((debian_lock.FOLDER / ARCHITECTURE).read_text())
@@ -135,7 +141,7 @@ def outdated_packages() -> Iterator[Upgrade]:
 def main() -> int:
     """Print the outdated dependencies. Return 1 if a registry could not be queried, and 2 outside a clone."""
     if is_installed():
-        print_error("outdated reads the pinned sources, which are not installed. Run it in a git clone of kube-ha")
+        print_error("`kube-ha outdated` needs kube-ha's source tree. Run it in a git clone of kube-ha")
         return 2
     upgrades: list[Upgrade] = []
     status = 0

@@ -13,13 +13,15 @@ from kube_ha.toolchain.tool import DebianPackage, PythonPackage, Tool
 
 SYSTEMD_RUNS = Path("/run/systemd/system")
 SOURCE = "Python package"
-"""Prefix of the origin in the receipt of a tool that was installed from a wheel."""
+"""Start of the text that records where a tool came from, for a tool that was installed from a Python wheel."""
 WAIT_FOR_LOCK = "-oDPkg::Lock::Timeout=600"
-"""On a new machine, unattended-upgrades holds dpkg's lock for minutes."""
+"""Option that makes apt-get wait up to 10 minutes for dpkg's lock. On a new machine, unattended-upgrades holds the lock
+for minutes.
+"""
 
 
 def obtain_python(way: PythonPackage, tool: Tool, into: Path) -> str:
-    """Install a hash-checked wheel into a directory. Return its origin for the tool list.
+    """Install a tool from a wheel and verify its hash. Return a line for the user that says where the tool came from.
 
     Raises:
         InstallMethodError: The installation failed.

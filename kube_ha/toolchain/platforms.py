@@ -5,12 +5,12 @@ from dataclasses import dataclass
 from typing import Final
 
 ARCHITECTURES: Final = {"x86_64": "amd64", "amd64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
-"""Architecture names of Go, OCI and Debian, by the names that operating systems report."""
+"""Maps each architecture name that an operating system reports to the name that Go, OCI and Debian use."""
 
 
 @dataclass(frozen=True)
 class Platform:
-    """An operating system and an architecture, with Go's names."""
+    """An operating system and a CPU architecture, named as in Go, such as `linux` and `amd64`."""
 
     system: str
     architecture: str

@@ -39,12 +39,15 @@ def versions() -> dict[str, str]:
 
 
 def shared_home() -> Path:
-    """Return the `PULUMI_HOME` with official plugins, which all clones share."""
+    """Return the `PULUMI_HOME` directory with the official provider plugins. All of the user's projects share it."""
     return cache.root() / "pulumi"
 
 
 def mock_home(repository: Path) -> Path:
-    """Return the `PULUMI_HOME` for a clone's mock providers. They run that clone's code, so they are not shared."""
+    """Return the `PULUMI_HOME` directory that holds the mock tls and random providers of one git clone.
+
+    The mock providers run the code in that clone, so other clones cannot share them.
+    """
     return repository / ".state" / "pulumi"
 
 
@@ -67,7 +70,7 @@ def home(repository: Path) -> Path:
 
 
 def stacks_with_keys(repository: Path) -> list[str]:
-    """Return the stacks in the clone's own state that have resources of the tls provider."""
+    """Return the names of the stacks in `<repository>/.state` that contain resources of the tls provider."""
     files = (repository / ".state/.pulumi/stacks").glob("**/*.json")
     return sorted(file.stem for file in files if b'"tls:index/' in file.read_bytes())
 
@@ -137,7 +140,7 @@ def folder(pulumi_home: Path, name: str, version: str) -> Path:
 
 
 def install_mock(repository: Path, name: str, version: str) -> None:
-    """Install a mock provider in the plugin directory. A plugin on PATH would cause a warning in every run."""
+    """Install a mock provider in Pulumi's plugin directory. If it were on PATH, Pulumi would warn in every run."""
     path = launcher(repository, name, version)
     for other in path.parents[1].glob(f"resource-{name}-v*/"):
         if other != path.parent:

@@ -1,4 +1,4 @@
-"""Show the progress of long steps: a spinner on a terminal, plain lines in logs, or a program's own display."""
+"""Show the progress of long tasks: as a spinner on a terminal, as plain lines in logs, or through a callback."""
 
 import contextvars
 import json
@@ -19,14 +19,14 @@ HEARTBEAT_SECONDS = 30.0
 """Seconds between progress lines when there is no terminal. CI systems stop jobs that are silent for too long."""
 
 DISPLAY_SECONDS = 3.0
-"""Seconds between updates of a program's display, which shows only the latest message."""
+"""Seconds between progress updates when they are redirected to a callback, such as Pulumi's status line."""
 
 NAMED_STEPS = 3
 """Number of remaining steps that a progress line lists by name."""
 
 
 class MessageConsole(Console):
-    """Console that adapts commands in messages to the way kube-ha is installed."""
+    """Console that rewrites the commands suggested in messages, so that they work in this installation of kube-ha."""
 
     def print(self, *objects: Any, **options: Any) -> None:
         super().print(*(adapt_commands(item) if isinstance(item, str) else item for item in objects), **options)
@@ -39,7 +39,7 @@ MessageSink = Callable[[str], None]
 
 
 class ProgressState:
-    """Progress state of this process, which runs one step at a time."""
+    """The current progress text and where to show it. A process shows the progress of only one task at a time."""
 
     def __init__(self) -> None:
         self.display: MessageSink | None = None
@@ -63,7 +63,9 @@ def print_info(message: str) -> None:
 
 
 def warn(message: str) -> None:
-    """Print a warning that stays visible, even in a program's display."""
+    """Print a warning, or pass it to the warning callback if `redirect_to` set one. Progress updates do not overwrite
+    it.
+    """
     if running.warn:
         running.warn(message)
     else:
@@ -89,7 +91,7 @@ def update_progress(progress_text: str) -> None:
 
 @contextmanager
 def redirect_to(display: MessageSink, warnings: MessageSink | None = None) -> Iterator[None]:
-    """Send progress and warnings to a program's own display instead of the console."""
+    """Send progress messages to `display` and warnings to `warnings`, instead of the console, while the block runs."""
     running.display, running.warn = display, warnings
     try:
         yield
@@ -98,7 +100,7 @@ def redirect_to(display: MessageSink, warnings: MessageSink | None = None) -> It
 
 
 def position(names: Sequence[str], index: int) -> str:
-    """Describe a step's position in a list of steps, and name the next steps."""
+    """Return progress text for the item at `index` in `names`, such as `step 2 of 4; then etcd, runc`."""
     remaining = names[index + 1 :]
     more = f" and {len(remaining) - NAMED_STEPS} more" if len(remaining) > NAMED_STEPS else ""
     then = f"; then {', '.join(remaining[:NAMED_STEPS])}{more}" if remaining else ""

@@ -63,21 +63,23 @@ def install_tools(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = Tru
 
 
 def is_engine_built_from_source(item: Installed) -> bool:
-    """Return whether a tool is a source build of the Pulumi CLI. Such a build has no Python language host."""
+    """Return whether the tool is a Pulumi CLI built from source. Such a build lacks `pulumi-language-python`."""
     return item.tool.name == "pulumi" and item.source.startswith(GoModules.source)
 
 
 def is_language_host_ready(item: Installed) -> bool:
-    """Return whether a tool needs no substitute language host, or already has the current version.
+    """Return False only if `item` is a Pulumi CLI built from source whose Python language host is missing or outdated.
+
+    For such a build, the package kube-ha-offline provides a replacement for `pulumi-language-python`.
 
     Raises:
-        InstallMethodError: The substitute is needed, but kube-ha-offline is not installed.
+        InstallMethodError: The replacement is needed, but kube-ha-offline is not installed.
     """
     if not is_engine_built_from_source(item):
         return True
     offline_package.require(
-        f"cannot download pulumi {item.version}: {host_of(item.tool.official_url)} is unreachable, and the cached"
-        " source build needs a substitute language host"
+        f"cannot download pulumi {item.version}: {host_of(item.tool.official_url)} is unreachable, and the"
+        " cached source build needs a substitute for Pulumi's Python language host"
     )
     from kube_ha.offline.plugins import python_host  # noqa: PLC0415 - optional package
 

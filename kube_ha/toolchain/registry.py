@@ -34,7 +34,7 @@ Descriptor = Mapping[str, Any]
 
 
 class Registry:
-    """A registry that allows anonymous pulls, such as registry.k8s.io, which redirects clients to nearby storage."""
+    """Client for a container registry that allows anonymous pulls, such as registry.k8s.io. It follows redirects."""
 
     def __init__(self, address: str, fetcher: Fetcher) -> None:
         self.address = address

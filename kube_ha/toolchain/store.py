@@ -1,4 +1,4 @@
-"""The tool cache on disk: tool directories, receipts, symbolic links and the installation lock."""
+"""Manage the tool cache on disk: tool directories, installation records, symbolic links and the installation lock."""
 
 import fcntl
 import json
@@ -25,7 +25,7 @@ class Receipt:
 
 
 def read_receipt(tool: Tool) -> Receipt | None:
-    """Return the tool's receipt, or None if the tool is not cached."""
+    """Return the record of where a cached tool came from, or None if the tool is not cached."""
     try:
         return Receipt(**json.loads((cache.folder(tool) / RECEIPT).read_text()))
     except FileNotFoundError:
@@ -34,7 +34,7 @@ def read_receipt(tool: Tool) -> Receipt | None:
 
 @contextmanager
 def staging_directory(tool: Tool) -> Iterator[Path]:
-    """Yield an empty directory to install a tool in. Delete the directory afterwards unless it was published."""
+    """Yield an empty temporary directory to install a tool in. Delete it afterwards, unless `publish` moved it."""
     path = cache.folder(tool).with_name(f".{tool.name}-{tool.version}.partial")
     # Delete files left by an interrupted run. This process holds the lock, so no other process is using them.
     shutil.rmtree(path, ignore_errors=True)
@@ -46,7 +46,7 @@ def staging_directory(tool: Tool) -> Iterator[Path]:
 
 
 def publish(tool: Tool, directory: Path, tool_receipt: Receipt) -> None:
-    """Write the receipt, then move the finished directory into the cache with an atomic rename."""
+    """Save the installation record in `directory`, then move the directory into the tool cache atomically."""
     (directory / RECEIPT).write_text(json.dumps(asdict(tool_receipt)))
     shutil.rmtree(cache.folder(tool), ignore_errors=True)
     directory.rename(cache.folder(tool))

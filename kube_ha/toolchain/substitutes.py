@@ -1,7 +1,8 @@
-"""Policy for substitutes: source builds, locally built images and mock providers that replace official downloads.
+"""Decide whether a run may use substitutes for official downloads.
 
-A substitute is used only if the official host is unreachable, and only for a local stack, an emulated run, or a cloud
-stack that sets `allowSubstitutes`. The run then prints a one-line warning.
+Substitutes are source builds, locally built images and mock providers. A substitute is used only if the official host
+is unreachable, and only for a local stack, an emulated run, or a cloud stack that sets `allowSubstitutes`. The run then
+prints a one-line warning.
 """
 
 from typing import Final
@@ -14,16 +15,20 @@ SETTING: Final = "allowSubstitutes"
 
 
 class Substitutes:
-    """The substitute policy of one run, and the unreachable hosts that made substitutes necessary."""
+    """Records whether local builds may replace official downloads in this run, and which hosts were unreachable."""
 
     def __init__(self, *, allowed: bool) -> None:
         self.allowed = allowed
         self.origins: set[str] = set()
-        """Official hosts, as URLs, whose files are substituted."""
+        """Base URLs of the unreachable hosts whose downloads were replaced, for example by source builds."""
         self._announced = False
 
     def permit(self, download: str, error: UnreachableError) -> None:
-        """Record that `download` is substituted. Raise `InstallMethodError` if this run does not allow substitutes."""
+        """Record that a fallback, such as a source build, replaces an unreachable download.
+
+        Raises:
+            InstallMethodError: This run allows only official downloads.
+        """
         if not self.allowed:
             raise InstallMethodError(
                 f"cannot download {download}: {error}. Check your connection and HTTPS_PROXY. A cloud stack uses only"
@@ -32,7 +37,7 @@ class Substitutes:
         self.origins.add(error.origin)
 
     def announce(self) -> None:
-        """Print a warning, at most once, if any substitute is used."""
+        """Warn, at most once, if source builds or mock providers replace any official download."""
         if self.origins and not self._announced:
             self._announced = True
             warn(

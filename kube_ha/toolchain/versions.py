@@ -29,14 +29,14 @@ from kube_ha.toolchain.tool import (
 )
 
 KUBERNETES: Final = NEWEST.kubernetes
-"""Version of the workstation's kubectl, and the default for new stacks. See `selected_release` for the current stack.
+"""Newest supported Kubernetes version. It is the version of the workstation's kubectl and the default for new stacks.
 """
 CONTAINERD: Final = "2.4.2"
 RUNC: Final = "1.5.2"
 CNI_PLUGINS: Final = "1.9.1"
 ENVOY: Final = "1.40.2"
 VICTORIA_METRICS: Final = "1.151.0"
-"""The last version that builds with Go 1.26."""
+"""Pinned version of VictoriaMetrics: the last version that builds with Go 1.26."""
 PULUMI: Final = "3.259.0"
 """CLI version. It must equal the Python SDK version in requirements.lock, because both use the same protocol."""
 
@@ -45,7 +45,7 @@ ENVOY_RELEASE: Final = Download(
 )
 
 selected_release: Final[ContextVar[Release]] = ContextVar("release", default=NEWEST)
-"""The Kubernetes and etcd release that tool lookups use."""
+"""The Kubernetes and etcd versions whose tools and images are used. `use_release` changes them temporarily."""
 
 
 @contextmanager

@@ -15,15 +15,18 @@ AZURE_STORAGE: Final = "azure-native:storage:StorageAccount"
 BUCKETS: Final = (LOCAL_BUCKET, *S3, GCS, AZURE_STORAGE)
 VERSIONING: Final = ("aws:s3/bucketVersioning:BucketVersioning", "aws:s3/bucketVersioningV2:BucketVersioningV2")
 ISSUER: Final = "kube-ha:aws:Issuer"
-"""The kube-ha component whose bucket is publicly readable. The bucket contains only public keys."""
+"""Type token of the component that publishes the cluster's OIDC discovery documents. Its bucket is publicly readable,
+but holds only public keys and no snapshots.
+"""
 BUCKET_POLICY: Final = "aws:s3/bucketPolicy:BucketPolicy"
 BLOB_SERVICE: Final = "azure-native:storage:BlobServiceProperties"
 
 
 def keeps_snapshots(bucket: Resource) -> bool:
-    """Return whether a bucket holds snapshots.
+    """Return whether a bucket holds etcd snapshots.
 
-    All control plane buckets do, except the issuer's. Other buckets do if their name or tags suggest it.
+    Every bucket of a control plane does, except the public bucket for OIDC discovery. Any other bucket does if its name
+    or tags contain `etcd`, `backup` or `snapshot`.
     """
     if bucket.within(ISSUER):
         return False
@@ -33,7 +36,7 @@ def keeps_snapshots(bucket: Resource) -> bool:
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.CRITICAL,
-    satisfy="Keep the scenario's snapshot plan.",
+    satisfy="Keep the scenario's default snapshot interval.",
     schema={
         "seconds": {
             "type": "integer",
@@ -58,10 +61,10 @@ def snapshots_keep_the_pace(control_plane: Resource, config: Config) -> Iterator
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Keep the scenario's snapshot plan.",
+    satisfy="Keep the scenario's default snapshot retention.",
 )
 def snapshots_are_kept(control_plane: Resource, config: Config) -> Iterator[str]:
-    """If data loss is noticed late, only a snapshot from before the loss can recover the data."""
+    """Keep etcd snapshots long enough. If data loss is noticed late, only a snapshot from before the loss helps."""
     required = max(tier.keep.total_seconds() for tier in declared.shape(control_plane).snapshots.tiers)
     kept = control_plane.properties.number("snapshots.keptSeconds")
     if declared.self_managed(control_plane) and kept is not None and kept < required:
@@ -71,10 +74,10 @@ def snapshots_are_kept(control_plane: Resource, config: Config) -> Iterator[str]
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Keep the scenario's snapshot plan. The critical scenario locks snapshots.",
+    satisfy="Keep the scenario's default snapshot settings. The critical scenario locks snapshots.",
 )
 def snapshots_are_locked(control_plane: Resource, config: Config) -> Iterator[str]:
-    """An attacker who takes over a critical cluster must not be able to delete its backups."""
+    """In the critical scenario, lock etcd snapshots so that an attacker in the cluster cannot delete them."""
     locked = control_plane.properties.flag("snapshots.locked")
     if declared.self_managed(control_plane) and declared.shape(control_plane).snapshots.locked and locked is not True:
         yield "snapshots are not locked against deletion; set snapshots.locked."
@@ -91,7 +94,7 @@ def snapshot_buckets_outlive_the_stack(bucket: Resource, config: Config) -> Iter
     if not keeps_snapshots(bucket):
         return
     if not bucket.protect:
-        yield "not protected; set protect."
+        yield "the bucket is not protected against deletion; set ResourceOptions(protect=True)."
     # A test stack can declare that its snapshots are deleted with it.
     if bucket.properties.flag("forceDestroy") and bucket.component.flag("outlivesTheStack") is not False:
         yield "forceDestroy deletes every snapshot with the bucket; remove it."

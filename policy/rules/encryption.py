@@ -76,7 +76,10 @@ def cluster_secrets_have_their_own_key(cluster: Resource, config: Config) -> Ite
     identifiers=checkov("CKV_AWS_149", "CKV_AWS_337"),
 )
 def stored_secrets_have_their_own_key(secret: Resource, config: Config) -> Iterator[str]:
-    """If the account's default key is used, permission to read secrets also exposes the cluster's CA keys."""
+    """Encrypt AWS secrets with your own KMS key.
+
+    With the account's default key, anyone who may read secrets can also read the cluster's CA keys.
+    """
     properties = secret.properties
     if secret.is_a(SECRET):
         if not properties.has("kmsKeyId"):

@@ -48,7 +48,9 @@ def nobody_has_ssh_from_everywhere(firewall: Resource, config: Config) -> Iterat
     levels=ALWAYS,
 )
 def etcd_is_not_exposed(firewall: Resource, config: Config) -> Iterator[str]:
-    """etcd has no user accounts or audit log here. An attacker with a stolen certificate can change every object."""
+    """Do not open etcd's ports to the internet. etcd runs without user accounts or an audit log, so a stolen
+    certificate can change every object.
+    """
     yield from open_ports(firewall, *ETCD_PORTS)
 
 

@@ -97,7 +97,9 @@ def clusters_know_who_connects(cluster: Resource, config: Config) -> Iterator[st
     levels=ALWAYS,
 )
 def secrets_have_few_readers(secret: Resource, config: Config) -> Iterator[str]:
-    """Load balancers are exposed to every client and need no secrets. Any machine with etcd's peer CA can join etcd."""
+    """Load balancer machines face every client, so they must not read secrets. Only etcd machines may read etcd's peer
+    CA, which lets a machine join etcd.
+    """
     readers = secret.properties.texts("readers")
     if "balancer" in readers:
         yield "load balancers may read this secret; remove them from readers."

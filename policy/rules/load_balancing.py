@@ -28,7 +28,9 @@ class HealthCheck:
     interval: float | None
     threshold: float | None
     by_agent: bool = False
-    """Whether the node's agent answers the check, combining API server readiness and the user's probe."""
+    """Whether the health check goes to the kube-ha agent on the node instead of the API server. The agent combines the
+    API server's readiness with a user-defined probe.
+    """
 
     @property
     def detection_seconds(self) -> float | None:
@@ -67,7 +69,7 @@ def parse_health_check(group: Properties, protocol: str, path: str, interval: st
 
 
 def gcp_checks(properties: Properties) -> Iterator[HealthCheck]:
-    """Yield GCP health checks, which have one nested object with a port for each protocol."""
+    """Yield the checks in a GCP health check resource that probe the API server's port."""
     for protocol in ("https", "http", "tcp", "ssl"):
         group = properties.group(f"{protocol}HealthCheck")
         if group.number("port") == API_PORT:
@@ -99,16 +101,21 @@ def health_checks_ask_for_readiness(resource: Resource, config: Config) -> Itera
             "type": "number",
             "exclusiveMinimum": 0,
             "default": 10,
-            "description": "Maximum of interval times threshold. The default is the slowest cloud's minimum.",
+            "description": "Maximum seconds to detect a failure. The default is the lowest that all clouds allow.",
         }
     },
 )
 def dead_masters_leave_in_time(resource: Resource, config: Config) -> Iterator[str]:
-    """One in three new connections fails until the load balancer removes a failed API server."""
+    """Detect a failed API server quickly. With three API servers, one in three new connections fails until the load
+    balancer removes the failed one.
+    """
     for health_check in api_checks(resource):
         seconds = health_check.detection_seconds
         if seconds is not None and seconds > config["seconds"]:
-            product = f"{health_check.interval:g} s times {health_check.threshold:g} is {seconds:g} s"
+            product = (
+                f"detecting a failure takes {seconds:g} s ({health_check.threshold:g} checks,"
+                f" {health_check.interval:g} s apart)"
+            )
             yield f"{product}; the maximum is {config['seconds']:g} s."
 
 
@@ -135,7 +142,7 @@ def shutdowns_outlast_health_checks(control_plane: Resource, config: Config) -> 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.CRITICAL,
-    satisfy="Use the scenario's load balancer.",
+    satisfy="Keep the scenario's default load balancer.",
 )
 def several_masters_have_a_balancer(control_plane: Resource, config: Config) -> Iterator[str]:
     """Clients use one address. Without a load balancer, only one control plane node receives their requests."""
@@ -180,6 +187,9 @@ def balancers_span_zones(balancer: Resource, config: Config) -> Iterator[str]:
     identifiers=checkov("CKV_AWS_150"),
 )
 def balancers_refuse_deletion(balancer: Resource, config: Config) -> Iterator[str]:
-    """Every kubeconfig and kubelet uses the load balancer's DNS name, and a new load balancer gets a new name."""
+    """Protect the load balancer from deletion.
+
+    Every kubeconfig and kubelet uses its DNS name, and a new load balancer gets a new name.
+    """
     if balancer.properties.flag("enableDeletionProtection") is not True and not balancer.protect:
         yield "enableDeletionProtection is not set; set it to true."

@@ -60,7 +60,10 @@ def keeps_audit(setting: Properties) -> bool:
 
 
 def missing_gke_components(cluster: Properties, path: str) -> Iterator[str]:
-    """Report missing GKE control plane components. By default, GKE includes only the system pods."""
+    """Yield a message if the GKE logging or monitoring list at `path` lacks SYSTEM_COMPONENTS or APISERVER.
+
+    By default, GKE collects data only from the system pods.
+    """
     missing = [part for part in ("SYSTEM_COMPONENTS", "APISERVER") if part not in cluster.texts(path)]
     if missing:
         yield f"{path} lacks {', '.join(missing)}; add them."
@@ -73,7 +76,7 @@ def missing_gke_components(cluster: Properties, path: str) -> Iterator[str]:
     identifiers=(*checkov("CKV_GCP_8"), Identifier(Framework.CIS_GKE, "5.7.1")),
 )
 def clusters_report_metrics(cluster: Resource, config: Config) -> Iterator[str]:
-    """Metrics show that an API server is slowing down hours before users notice."""
+    """Enable control plane metrics. They can show that an API server is slowing down hours before users notice."""
     if cluster.is_a(AKS):
         if cluster.properties.flag("azureMonitorProfile.metrics.enabled") is not True:
             yield "azureMonitorProfile.metrics.enabled is not set; set it to true."
@@ -87,6 +90,6 @@ def clusters_report_metrics(cluster: Resource, config: Config) -> Iterator[str]:
     satisfy="Add a cloud alarm to the program, such as on healthy targets, API errors or etcd's leader.",
 )
 def somebody_is_told(control_plane: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """High availability hides the first failure. Without an alarm, it goes unnoticed until a second failure."""
+    """A control plane needs an alarm. Otherwise redundancy hides the first failure until a second one occurs."""
     if not control_plane.is_a(LOCAL_PLANE) and not any(stack.of_type(*ALARMS)):
         yield "the program has no alarm; add one."

@@ -12,7 +12,8 @@ from kube_ha.policy.rule import ALWAYS, Config, Severity, resource_rule
 
 CRITICAL_MACHINES: Final = 5
 HEARTBEATS_PER_ELECTION: Final = 5
-"""etcd does not start if `--election-timeout` is less than this multiple of `--heartbeat-interval`."""
+"""Minimum ratio of etcd's `--election-timeout` to its `--heartbeat-interval`. etcd does not start with a lower ratio.
+"""
 
 
 @resource_rule(
@@ -22,7 +23,9 @@ HEARTBEATS_PER_ELECTION: Final = 5
     levels=ALWAYS,
 )
 def control_planes_declare_themselves(control_plane: Resource, config: Config) -> Iterator[str]:
-    """The rules for zones and members read a control plane's declaration. Without a declaration they cannot run."""
+    """A control plane component must list its scenario, zones and machines in its inputs. The rules about zones and
+    etcd members need these inputs.
+    """
     if declared.scenario(control_plane) is None:
         got = control_plane.properties.text("scenario") or "none"
         yield f"declares scenario {got}; expected one of {', '.join(Scenario)}."
@@ -42,7 +45,7 @@ def control_planes_declare_themselves(control_plane: Resource, config: Config) -
     },
 )
 def members_are_odd(control_plane: Resource, config: Config) -> Iterator[str]:
-    """An even number of members tolerates no more failures than one member fewer, and adds a member that can fail."""
+    """Use an odd number of etcd members. Four members tolerate only one failure, the same as three."""
     count, maximum = len(declared.members(control_plane)), config["most"]
     if not declared.self_managed(control_plane):
         return
@@ -71,7 +74,7 @@ def no_zone_holds_a_majority(control_plane: Resource, config: Config) -> Iterato
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Do not set kube-ha:masters or kube-ha:etcd.members. The critical scenario defaults to 3 and 5.",
+    satisfy="Do not set kube-ha:masters or kube-ha:etcd.members. The defaults are 3 nodes and 5 etcd members.",
 )
 def critical_has_five_machines(control_plane: Resource, config: Config) -> Iterator[str]:
     """A critical control plane must survive two simultaneous failures, so it needs external etcd and five machines."""

@@ -23,7 +23,9 @@ PAID_TIERS: Final = ("Standard", "Premium")
     satisfy="AWS: healthCheckType EC2. GCP: no autoHealingPolicies on control plane and etcd nodes.",
 )
 def groups_trust_the_machines_own_check(group: Resource, config: Config) -> Iterator[str]:
-    """If a group checks health through the API, a loss of etcd quorum makes it replace all nodes and their data."""
+    """Scaling groups must not replace control plane nodes that fail an API health check. A loss of etcd quorum would
+    then replace all nodes and their data.
+    """
     if not group.in_control_plane:
         return
     if group.is_a(AWS_GROUP):
@@ -55,7 +57,10 @@ def what_cannot_be_remade_refuses_deletion(resource: Resource, config: Config) -
     levels=CRITICAL_ONLY,
 )
 def clusters_leave_a_sick_zone(cluster: Resource, config: Config) -> Iterator[str]:
-    """A partly failed zone does more harm than a fully failed zone. A zonal shift moves traffic away from it."""
+    """Enable EKS zonal shift, which moves traffic away from an impaired zone.
+
+    A partly failed zone does more harm than a fully failed zone.
+    """
     if cluster.properties.flag("zonalShiftConfig.enabled") is not True:
         yield "zonalShiftConfig.enabled is not set; set it to true."
 

@@ -16,7 +16,7 @@ AWS_SUBNET: Final = "aws:ec2/subnet:Subnet"
 AKS_POOL: Final = "azure-native:containerservice:AgentPool"
 
 GCP_ZONE: Final = re.compile(r"-[a-z]$")
-"""A GCP zone name is the region name plus a letter, such as europe-west1-b."""
+"""Pattern that tells a GCP zone from a region. A zone name ends with a letter suffix, as in europe-west1-b."""
 
 ZONES_SCHEMA: Final = {
     "zones": {
@@ -60,10 +60,13 @@ def every_member_zone_has_a_master(control_plane: Resource, config: Config) -> I
 @stack_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.CRITICAL,
-    satisfy="Let kube_ha.control_plane.topology place the machines; do not move a group's subnet or slot by hand.",
+    satisfy="Let kube-ha place the machines. Do not change the subnet or zone of a machine group by hand.",
 )
 def machines_stand_where_declared(control_plane: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """The declared zones give no protection unless the program's machine groups really run in them."""
+    """A control plane's machines must run in exactly the zones that its `zones` input lists.
+
+    Otherwise the listed zones give no protection against a zone failure.
+    """
     expected = set(control_plane.properties.texts("zones"))
     actual = {zone for zones in machine_zones(control_plane, stack) for zone in zones}
     if not actual:
@@ -115,7 +118,10 @@ def eks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
 
 
 def declared_zones(cluster: Resource, stack: Stack) -> set[str]:
-    """Return the zones declared by a cluster's control plane component, which verifies existing subnets' zones."""
+    """Return the `zones` input of the kube-ha control plane component that contains an EKS cluster.
+
+    The component itself verifies that existing subnets are in these zones.
+    """
     control_planes = (
         control_plane for control_plane in stack.of_type(CONTROL_PLANE) if cluster in stack.inside(control_plane, EKS)
     )

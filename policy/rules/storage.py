@@ -20,14 +20,16 @@ FAST_DISK_TYPES: Final = {
     GCP_DISK: ("hyperdisk-balanced", "hyperdisk-extreme", "pd-ssd"),
     AZURE_DISK: ("Premium_LRS", "Premium_ZRS", "PremiumV2_LRS", "UltraSSD_LRS"),
 }
-"""SSD types whose latency does not depend on burst credits."""
+"""Maps each cloud's disk resource type to the SSD types that are fast enough for etcd. Their latency does not depend on
+burst credits.
+"""
 
 SIZE_PATH: Final = {EBS: "size", GCP_DISK: "size", AZURE_DISK: "diskSizeGB", LOCAL_VOLUME: "sizeMb"}
 QUOTA_GIB: Final = Etcd.model_fields["quota_bytes"].default / 1024**3
 
 
 def token(volume: Resource) -> str:
-    """Return the type token under which the tables in this module list a volume."""
+    """Return the entry of `VOLUMES` that matches the volume's Pulumi type, ignoring any Azure API version."""
     return next(kind for kind in VOLUMES if volume.is_a(kind))
 
 
@@ -81,6 +83,6 @@ def member_volumes_hold_the_quota(volume: Resource, config: Config) -> Iterator[
     satisfy="ResourceOptions(protect=True).",
 )
 def member_volumes_are_protected(volume: Resource, config: Config) -> Iterator[str]:
-    """A volume holds a member's identity and data. Replacing volumes by mistake can destroy all members."""
+    """Protect etcd volumes. Each holds a member's identity and data, so replacing them can destroy the cluster."""
     if holds_etcd_data(volume) and not volume.protect:
-        yield "not protected; set protect."
+        yield "the volume is not protected against deletion; set ResourceOptions(protect=True)."

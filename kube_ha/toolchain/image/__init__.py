@@ -1,1 +1,1 @@
-"""The machine image of the local cloud, and the artifacts that machines of every cloud need."""
+"""Build the operating system image for the machines of local stacks, and list the files that all machines need."""

@@ -41,10 +41,11 @@ ARCHITECTURES: Final = {"x86_64": "amd64", "aarch64": "arm64"}
 
 
 def build() -> Artifacts:
-    """Build the missing stages and record the result in `<cache>/artifacts.json`.
+    """Build the parts of the local machine image that are not cached, and record the result in
+    `<cache>/artifacts.json`.
 
     Raises:
-        InstallMethodError: The user is not root, or a stage failed.
+        InstallMethodError: The user is not root, or a build stage failed.
         MissingToolError: The toolchain is not installed.
     """
     if built := find_existing_build():
@@ -55,10 +56,10 @@ def build() -> Artifacts:
 
 
 def install_and_build() -> Artifacts:
-    """Install the tools for the selected Kubernetes and etcd versions, then build like `build`.
+    """Install the tools for the selected Kubernetes and etcd versions, then build the local machine image.
 
     Raises:
-        InstallMethodError: The user is not root, a tool cannot be installed, or a stage failed.
+        InstallMethodError: The user is not root, a tool cannot be installed, or a build stage failed.
     """
     if built := find_existing_build():
         return built
@@ -72,7 +73,7 @@ def install_and_build() -> Artifacts:
 
 
 def find_existing_build() -> Artifacts | None:
-    """Return the finished build for the current inputs, or None. Do not wait for a running build."""
+    """Return the cached machine image and its artifacts if they are up to date, or None. Never build or wait."""
     token = stage.lookup_only.set(True)
     try:
         return run_stages()
@@ -92,7 +93,7 @@ def check_root() -> None:
 
 
 def run_stages() -> Artifacts:
-    """Build each stage that is not cached, and delete outdated stages."""
+    """Run each stage of the machine image build whose result is not cached, and delete outdated results."""
     debian_root = base_debian()
     archives = image_archives(debian_root)
     dependencies = agent_libraries()
@@ -115,7 +116,10 @@ def run_stages() -> Artifacts:
 
 
 def load_or_save_artifacts(image: Path, contents: Callable[[], Sequence[Artifact]]) -> Artifacts:
-    """Return the artifact list for `image`. Reuse the saved list, because checksums of a gigabyte take seconds."""
+    """Return the list of the files in the machine image, with their checksums.
+
+    A saved list is reused if it belongs to `image`, because hashing a gigabyte of files takes seconds.
+    """
     try:
         saved = artifacts.load()
     except artifacts.MissingArtifactsError:

@@ -17,7 +17,9 @@ LIBRARIES: Final = "/opt/kube-ha/libraries"
 
 MASTER: Final = ("master",)
 ETCD: Final = ("master", "member")
-"""Roles that run etcd. With stacked etcd, members run on control plane nodes."""
+"""Machine roles that can run etcd: control plane nodes (`master`) with stacked etcd, and dedicated etcd machines
+(`member`).
+"""
 ALL_ROLES: Final = ("master", "member", "balancer")
 
 ROLES: Final = {
@@ -28,10 +30,12 @@ ROLES: Final = {
     "containerd": MASTER,
     "runc": MASTER,
 }
-"""Machine roles that need each tool, by tool name."""
+"""Maps each tool's name to the machine roles that need the tool."""
 
 PROGRAMS: Final = {"api-failover": failover, "worker-drain": draining}
-"""kube-ha programs for workers, each as the module that holds its source and path. They are too large for user data."""
+"""Maps the name of each kube-ha program for workers to the Python module that defines its source code and install path.
+Workers download these programs, because they are too large for user data.
+"""
 WORKER_IMAGES: Final = (
     "pause", "kube-proxy", "kube-network-policies", "coredns", "aws-ebs-csi-driver", "csi-node-driver-registrar",
 )  # fmt: skip
@@ -46,7 +50,7 @@ WORKER_ARTIFACT_PATHS: Final = {
     **{f"image-{name}": f"{IMAGES}/{name}.tar" for name in WORKER_IMAGES},
     **{name: program.PROGRAM for name, program in PROGRAMS.items()},
 }
-"""Path of each artifact on a worker, by artifact name."""
+"""Maps the name of each file that workers need to its path on a worker."""
 
 
 def binary_artifacts(locate: Callable[[str], Path] = cache.pinned) -> list[Artifact]:
@@ -75,7 +79,7 @@ def binary_artifact(artifact: str, version: str, path: str, source: Path, roles:
 
 
 def binary_sources() -> list[Path]:
-    """Return the host paths of the binaries.
+    """Return the workstation paths of all binaries that are installed on machines, such as etcd and the kubelet.
 
     Raises:
         MissingToolError: A binary is not installed.

@@ -128,9 +128,10 @@ def kubeadm_images() -> list[str]:
 
 
 def aliases(references: Sequence[str]) -> dict[str, str]:
-    """Map the kube-proxy and CoreDNS references of other releases to this release's images.
+    """Map the kube-proxy and CoreDNS image names of other Kubernetes releases to the matching images in `references`.
 
-    During an upgrade, a worker and these add-ons can have different versions, and no registry may be reachable.
+    During an upgrade, a worker can be asked to run another release's kube-proxy or CoreDNS. The extra names let these
+    pods start even if no registry is reachable.
     """
     targets = {}
     for release in RELEASES:

@@ -44,7 +44,7 @@ INHERITED_APT_PREFIXES: Final = ("Acquire::http::", "Acquire::https::", "Acquire
 """Prefixes of the host's apt settings that affect access to mirrors: proxies, certificates and date checks."""
 
 KEYRING: Final = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
-"""Signing keys of the Debian archive. On Ubuntu, no other package installs them as a dependency."""
+"""File with the signing keys of the Debian archive. On Ubuntu, it must be installed explicitly."""
 
 TARGET_FORMAT: Final = "$(CREATED_BY) $(ORIGIN) $(REPO_URI) $(RELEASE) $(COMPONENT)"
 
@@ -52,7 +52,7 @@ TARGET_FORMAT: Final = "$(CREATED_BY) $(ORIGIN) $(REPO_URI) $(RELEASE) $(COMPONE
 def bootstrap(folder: Path, packages: Iterable[str] = PACKAGES, excluded: Iterable[str] = EXCLUDED_PATHS) -> None:
     """Create a Debian root file system in `folder`, without the files that match `excluded`.
 
-    The packages come from this host's Debian mirrors. Another distribution uses mmdebstrap's default mirror.
+    The packages come from this host's Debian mirrors, or from mmdebstrap's default mirror if the host has none.
 
     Raises:
         InstallMethodError: mmdebstrap or the keyring is missing, or mmdebstrap failed.
@@ -89,10 +89,11 @@ def apt_output(*command: str) -> str:
 
 
 def mirrors(targets: str) -> list[str]:
-    """Return sources.list lines for Debian's suite, updates and security fixes, given lines in `TARGET_FORMAT`.
+    """Return sources.list lines for this host's Debian 12 mirrors, including updates and security fixes.
 
-    Vendors such as Docker also publish a suite called bookworm, signed with their own keys. These suites are skipped.
-    The result is empty if the host has no mirror of Debian's main suite.
+    `targets` is the output of `apt-get indextargets`. Vendors such as Docker also publish a suite called bookworm,
+    signed with their own keys. These suites are skipped. The result is empty if the host has no mirror of Debian's main
+    suite.
     """
     suites = (SUITE, f"{SUITE}-updates", f"{SUITE}-security")
     sources = {

@@ -1,6 +1,6 @@
-"""Build a machine's /var/lib/containerd directory, with every image imported and unpacked.
+"""Build a machine's /var/lib/containerd directory, with every container image already imported and unpacked.
 
-Unpacking six images takes seconds. A machine gets this directory through hard links and can use the images immediately.
+Each machine gets a hard-linked copy of this directory, which saves the seconds that unpacking would take at boot.
 """
 
 import subprocess

@@ -18,7 +18,9 @@ PYTHON: Final = "3.11"
 """Python version of Debian 12."""
 
 PLATFORM: Final = f"{platform.machine()}-manylinux_2_28"
-"""Wheel platform. It selects wheels for glibc 2.28 or older. Debian 12 has glibc 2.36."""
+"""Platform name that uv uses to choose Python wheels for the machines. It selects wheels that need at most glibc 2.28.
+Debian 12 has glibc 2.36.
+"""
 
 MTIME: Final = 0
 
@@ -102,6 +104,6 @@ def is_library_file(path: Path) -> bool:
 
 
 def fingerprint(archive: Path) -> str:
-    """Return the SHA-256 of the archive, which machines use as its name."""
+    """Return the SHA-256 of an archive. Machines unpack the Python libraries into a directory with this name."""
     with archive.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()

@@ -10,7 +10,7 @@ from kube_ha.toolchain.image.container_images import Component, executable_file
 from kube_ha.toolchain.image.oci import Image, Link
 
 PROGRAMS: Final = ("usr/bin/dash", "usr/bin/mkdir", "usr/bin/rm")
-"""A shell and the programs that the helper scripts call."""
+"""Programs that the helper pods of local-path-provisioner need to create and delete volume directories."""
 
 
 def component(root: Path, architecture: str) -> Component:

@@ -21,7 +21,9 @@ SELF_TEST: Final = {
     "kubelet": ("--version",),
     "runc": ("--version",),
 }
-"""One binary of each build, run inside the image to detect binaries that need newer libraries than the image has."""
+"""Maps binaries to arguments that print their version. The build runs each command inside the new image, to detect a
+binary that needs newer shared libraries than the image has.
+"""
 
 
 def build_root(root: Path, debian: Path, artifacts: Iterable[Artifact]) -> None:

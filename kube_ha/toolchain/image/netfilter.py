@@ -23,8 +23,9 @@ LINKS: Final = tuple(Link(path=f"usr/sbin/{name}", target=Path(XTABLES).name) fo
 PROGRAMS: Final = ("usr/sbin/nft", XTABLES, "usr/sbin/conntrack")
 
 PROTOCOLS: Final = "etc/protocols"
-"""Without this file, nft lists `6` where kube-proxy wrote `tcp`. kube-proxy then treats every Service's rules as stale
-and deletes them at each restart and hourly full sync.
+"""Path of the file that maps IP protocol numbers to names. The kube-proxy image needs it. Without this file, nft lists
+`6` where kube-proxy wrote `tcp`. kube-proxy then treats every Service's rules as stale and deletes them at each restart
+and hourly full sync.
 """
 
 

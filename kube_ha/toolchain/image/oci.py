@@ -12,7 +12,9 @@ from typing import Any, Final
 MANIFEST: Final = "application/vnd.oci.image.manifest.v1+json"
 CONFIG: Final = "application/vnd.oci.image.config.v1+json"
 LAYER: Final = "application/vnd.oci.image.layer.v1.tar"
-"""Layers are not compressed, because decompression takes a booting machine longer than reading the larger file."""
+"""Media type of an uncompressed image layer. On a booting machine, decompression would take longer than reading the
+larger file.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)

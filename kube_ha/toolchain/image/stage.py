@@ -18,23 +18,25 @@ FINGERPRINT_LENGTH: Final = 16
 """Length of the hash in a directory name, in hex digits. 64 bits are enough for a few directories."""
 
 LOCAL_CLOUD: Final = Path(os.environ.get("KUBE_HA_LOCAL_ROOT", "/var/lib/kube-ha/local"))
-"""State directory of the local cloud's supervisor."""
+"""State directory of the local cloud, the service that runs the machines of local stacks on this host."""
 
 PARTIAL: Final = ".partial"
 TRASH: Final = ".trash"
 
 
 def folder() -> Path:
-    """Return the directory that holds the results of all stages."""
+    """Return the cache directory that holds the output of each stage of the machine image build."""
     return cache.root() / "image"
 
 
 class NotBuiltError(Exception):
-    """A stage is not cached, and building is disabled by `lookup_only`."""
+    """The output of an image build stage is not cached, and the caller asked only for a cache lookup."""
 
 
 lookup_only: Final = ContextVar("looking", default=False)
-"""Whether stages are only looked up and never built. A lookup needs neither root nor the cache lock."""
+"""Whether the image build only looks for cached output and builds nothing. Such a lookup needs neither root nor the
+cache lock.
+"""
 
 
 def cached(name: str, description: str, inputs: Mapping[str, Any], build: Callable[[Path], None]) -> Path:
@@ -69,13 +71,18 @@ def fingerprint(inputs: Mapping[str, Any]) -> str:
 
 
 def file_identity(path: Path) -> tuple[str, int, int]:
-    """Return a cheap substitute for a content hash. This is safe because the cache never modifies files in place."""
+    """Return a file's path, size and modification time, which are faster to get than a content hash.
+
+    These values are enough to detect changes, because the cache never modifies files in place.
+    """
     status = path.stat()
     return (str(path), status.st_size, status.st_mtime_ns)
 
 
 def outdated_results(kept: Iterable[Path], references: str) -> list[Path]:
-    """Return the results that are not in `kept` and not mentioned in `references`."""
+    """Return the cached build directories that are not in `kept` and whose paths do not appear in the text
+    `references`.
+    """
     kept_names = {path.name for path in kept}
     return [
         path
@@ -85,10 +92,10 @@ def outdated_results(kept: Iterable[Path], references: str) -> list[Path]:
 
 
 def references_in_use() -> str:
-    """Return text that mentions every result that is in use.
+    """Return text that contains the path of every cached build directory that is still in use.
 
-    The text combines all mount tables (a machine's overlay mount names its lower directory), the local cloud's state
-    (stopped machines restart from the image named there), and the artifact lists of other Kubernetes and etcd versions.
+    The text combines all mount tables (running machines mount their image), the local cloud's state file (it names the
+    images of stopped machines), and the artifact manifests of all Kubernetes and etcd versions.
     """
     texts = [*mount_tables(), *(file.read_text() for file in cache.root().glob("artifacts*.json"))]
     with contextlib.suppress(FileNotFoundError):
@@ -109,7 +116,7 @@ def mount_tables() -> list[str]:
 
 
 def remove(paths: Iterable[Path]) -> None:
-    """Delete results. Each is renamed first, so that an interrupted deletion leaves no incomplete result."""
+    """Delete cached build directories. Rename each one first, so that a partly deleted directory is never reused."""
     for path in paths:
         if not path.exists():
             continue

@@ -37,7 +37,7 @@ MASKED_UNITS: Final = (
 
 
 def build() -> Path:
-    """Return the directory that holds the file system in `root`, and build it if it is missing.
+    """Return the directory of the EC2-like Debian image, and build it if needed. The files are in its `root/` folder.
 
     Raises:
         ImageError: mmdebstrap is not installed or failed.
@@ -57,7 +57,7 @@ def image_directory() -> Path:
 
 
 def bootstrap(directory: Path) -> None:
-    """Build the file system, after deleting unused results of interrupted or outdated builds."""
+    """Build the EC2-like Debian root file system in `directory`. First delete earlier builds that are not in use."""
     directory.parent.mkdir(parents=True, exist_ok=True)
     references = stage.references_in_use()
     stage.remove(other for other in directory.parent.iterdir() if str(other) not in references)
