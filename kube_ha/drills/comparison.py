@@ -11,12 +11,15 @@ from kube_ha.drills.fault import Fault
 from kube_ha.drills.summary import Row, summarize
 
 RESOLUTION: Final = 0.1
-"""Seconds between two requests of a stream. Shorter outages are not measurable, so ratios use this as a minimum."""
+"""Smallest outage in seconds that a drill can measure: the interval between two test requests of a client.
+
+Ratios use this value in place of any shorter outage.
+"""
 
 
 @dataclass(frozen=True)
 class Comparison:
-    """The results of both setups for one fault or heal event."""
+    """The outages of kube-ha and of the kubeadm reference setup after one fault is injected or reverted."""
 
     fault: str
     kube_ha: Row
@@ -24,12 +27,15 @@ class Comparison:
 
     @property
     def last_failure(self) -> float:
-        """Ratio of the median times to the last failed new request: reference setup to kube-ha."""
+        """Median time from the event to the last failed request on kubeadm's setup, divided by the same on kube-ha.
+
+        Only requests that open a new connection count.
+        """
         return ratio(self.reference.last_failure.middle, self.kube_ha.last_failure.middle)
 
     @property
     def longest_gap(self) -> float:
-        """Ratio of the median longest write gaps: reference setup to kube-ha."""
+        """Median of the longest time without a successful write on kubeadm's setup, divided by the same on kube-ha."""
         return ratio(self.reference.longest_gap.middle, self.kube_ha.longest_gap.middle)
 
 
@@ -42,7 +48,10 @@ def compare(
     kube_ha: Mapping[str, Sequence[DrillResult]],
     reference: Mapping[str, Sequence[DrillResult]],
 ) -> Iterator[Comparison]:
-    """Yield a comparison for each event of the faults that ran on both setups."""
+    """Compare the outages of kube-ha and the kubeadm reference setup, for the faults that ran on both.
+
+    Yield one comparison for each point at which a fault was injected or reverted.
+    """
     for fault in faults:
         if fault.name in kube_ha and fault.name in reference:
             rows = [

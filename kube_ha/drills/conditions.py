@@ -1,4 +1,7 @@
-"""The conditions of a run. Only runs with equal conditions are aggregated."""
+"""Identify the setup of a drill run: the stack, the machine configuration, the fault and the load.
+
+Results are combined only for runs with the same setup.
+"""
 
 import hashlib
 import json
@@ -23,11 +26,11 @@ class Conditions:
 
     stack: str
     program: str
-    """Hash of the machines' user data, which includes the agent's hash."""
+    """Hash of the machines' cloud-init user data. It also changes when the kube-ha node agent changes."""
     fault: str
-    """Hash of the fault's steps, without their expectations."""
+    """Hash of the steps that inject the fault, excluding each step's `expect` limits."""
     load: str
-    """Hash of the probe's streams and the background load."""
+    """Hash of the types and rates of the drill's test requests, and of the background load."""
 
 
 def conditions(

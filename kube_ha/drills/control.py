@@ -19,9 +19,13 @@ class Symptom(StrEnum):
 
     LOST_WRITES = "lost-writes"
     LAST_FAILURE = "last-failure"
-    """Seconds from the fault to the last failed new request through the endpoint, even if other requests succeeded."""
+    """Seconds from the fault to the last failed request on a new connection to the API endpoint.
+
+    The failure counts even if other requests succeeded in between.
+    """
     LONGEST_GAP = "longest-gap"
-    """Longest time in seconds without an acknowledged write on new connections through the endpoint."""
+    """Longest time in seconds without a successful write, for clients that open a new connection to the API endpoint.
+    """
 
 
 class ExpectedSymptom(BaseModel):
@@ -44,7 +48,7 @@ def load(folder: Path = DECLARATIONS) -> Mapping[str, Control]:
 
 
 def measure(run: Run, symptom: Symptom) -> float:
-    """Return the value of a symptom after the run's first mark."""
+    """Return the number of lost writes, or the seconds of outage after the first fault, depending on `symptom`."""
     if symptom is Symptom.LOST_WRITES:
         return len(set().union(*run.durability.lost.values()))
     windows = [run.windows("endpoint", "new", operation)[0] for operation in ("create", "read")]

@@ -16,9 +16,12 @@ DRILL_CRDS: Final = f"{COLLECTION}?labelSelector={LABEL}"
 GROUPS: Final = 40
 
 REQUEST_SECONDS: Final = 60.0
-"""Timeout for one request. Slow responses are expected."""
+"""Time limit for one request that creates or deletes CRDs. The limit is long, because slow responses are expected."""
 DELETE_SECONDS: Final = 900.0
-"""Timeout without progress. Deleting all definitions can take longer on an overloaded cluster."""
+"""Time after which the deletion of the drill's CRDs fails if it makes no progress.
+
+The whole deletion can take longer than this on an overloaded cluster.
+"""
 RETRY_SECONDS: Final = 2.0
 
 

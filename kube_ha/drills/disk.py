@@ -21,17 +21,17 @@ BLKIO_HIERARCHY: Final = Path("/sys/fs/cgroup/blkio")
 SLOW_WRITES: Final = 20
 """Writes per second of a slow disk. One etcd WAL sync then takes about 0.2 s instead of the recommended 0.01 s."""
 UNIFIED_HIERARCHY: Final = Path("/sys/fs/cgroup")
-"""The cgroup v2 hierarchy, on a host that has no v1 hierarchy."""
+"""Mount point of the cgroup v2 hierarchy on a host that does not use cgroup v1."""
 WRITES_PER_SYNC: Final = 4
-"""Number of writes per etcd WAL sync, as measured on cgroup v1 with `SLOW_WRITES`.
+"""Number of disk writes in one sync of etcd's write-ahead log, measured on cgroup v1 at `SLOW_WRITES` per second.
 
-cgroup v2 cannot throttle the kernel's journal thread. The limit is therefore divided by this number, so that a single
-write takes as long as a sync on v1.
+cgroup v2 cannot throttle the kernel's file system journal thread. On v2 the write limit is therefore divided by this
+number, so that a single write takes as long as a whole sync on v1.
 """
 LOOP_MAJOR: Final = 7
 """Major device number of loop devices, which back the local cloud's volumes."""
 CGROUP_GONE_ERRORS: Final = frozenset({errno.ENODEV, errno.ENOENT})
-"""Error numbers for the cgroup of a pod that has exited."""
+"""Error numbers that the kernel returns for a cgroup file after the pod has exited and its cgroup was removed."""
 
 
 def lose_unsynced(mount: Path) -> None:

@@ -1,4 +1,7 @@
-"""Run one drill: start the probe, inject the fault, heal, wait for full redundancy, and verify the written data."""
+"""Run one drill: inject a fault while test requests are sent, and measure the outage.
+
+The drill also reverts the fault, waits until the whole control plane is healthy again, and verifies the written data.
+"""
 
 import json
 import random
@@ -46,23 +49,29 @@ from kube_ha.waiting import wait_until, wait_until_empty
 
 BASELINE_SECONDS: Final = 3.2
 TAIL_SECONDS: Final = 2.0
-"""How long the probe continues after full redundancy is restored."""
+"""Time for which test requests continue after the whole control plane is healthy again."""
 START_SECONDS: Final = 30.0
-"""Time for a child process to create its output file. If it does not, its error is reported when it is stopped."""
+"""Time to wait for a child process of the drill to create its output file.
+
+A timeout raises no error. The child's own error is reported later, when the drill stops the child.
+"""
 START_POLL_SECONDS: Final = 0.02
 POLL_SECONDS: Final = 0.5
 NOTICE_SECONDS: Final = 1.0
 """Delay before the first health check, because a target may still look healthy just after the fault."""
 LEADER_SECONDS: Final = 1.0
 STOPPING_SECONDS: Final = 120.0
-"""Time to wait for a machine to stop. A cloud API returns earlier, while the cluster still looks healthy."""
+"""Time to wait for the cluster to become unhealthy after a cloud machine is killed or shut down.
+
+The cloud's API call returns before the machine has stopped.
+"""
 BACKGROUND_API_PACE: Final = 4.0
-"""Factor by which API request intervals are lengthened when a drill measures application clients."""
+"""Multiplier for the interval between Kubernetes API requests, in drills that measure an application on the workers."""
 
 
 @dataclass
 class Trace:
-    """The drill's actions and observations, apart from the request records. Times are monotonic seconds."""
+    """The timeline of one drill: injected faults, etcd leaders and alerts. Times are seconds on the monotonic clock."""
 
     start: float = 0.0
     end: float = 0.0
@@ -73,9 +82,9 @@ class Trace:
     alerts: list[fired_alerts.FiredAlert] = field(default_factory=list)
     redundancy_seconds: float | None = None
     probe_cpu: float = 0.0
-    """CPU usage of the probe, as a fraction of one core."""
+    """CPU usage of the process that sends the test requests, as a fraction of one core."""
     probe_late: float = 0.0
-    """The probe's largest delay behind its schedule, in seconds."""
+    """Longest time in seconds by which a test request was sent later than scheduled."""
     taken: float = 0.0
     """CPU utilization of the host before the fault, from 0 to 1."""
 
@@ -89,14 +98,14 @@ class DrillResult:
     at: float
     """Finish time as a Unix timestamp."""
     scenario: str = "production"
-    """The cluster's scenario, which determines the SLOs that apply."""
+    """The cluster's `scenario` setting (development, production or critical), which determines the SLOs that apply."""
 
 
 def recompute(result: DrillResult) -> DrillResult:
-    """Return the result with its outages and latencies recomputed from the saved records.
+    """Return the result with its outages and latencies computed again from the drill's saved request log.
 
     Raises:
-        OSError: The records cannot be read.
+        OSError: The request log cannot be read.
     """
     stream_results, latencies = _client_results(record.read(result.records), result.trace)
     return replace(result, run=replace(result.run, felt=stream_results, latency=latencies))
@@ -119,14 +128,14 @@ class Drill:
     rng: random.Random
     log: Callable[[str], None]
     pace: int = 1
-    """Factor by which the probe's request intervals are lengthened."""
+    """Multiplier for the interval between test requests. A value of 2 halves the request rate."""
 
     def run(self, fault: Fault, folder: Path) -> DrillResult:
-        """Run `fault` once and write the records to `folder`.
+        """Run one drill with `fault`, and write the log of its test requests to `folder`.
 
         Raises:
-            UnreadyError: The cluster lacks full redundancy, or write access is denied. No fault was injected.
-            DrillError, InjectionError: A step failed. Earlier steps are reverted.
+            UnreadyError: Part of the control plane is unhealthy, or write access is denied. No fault was injected.
+            DrillError, InjectionError: A step of the fault failed. Earlier steps are reverted.
         """
         self._require_redundancy()
         run_conditions = self.conditions(fault)
@@ -170,10 +179,10 @@ class Drill:
         return conditions(self.stack, self.injector.program(), fault, streams, self.load)
 
     def replace(self, machine: str) -> None:
-        """Shut down a machine gracefully, then wait for its replacement and for full redundancy.
+        """Shut down a machine gracefully, then wait until it is replaced and the whole control plane is healthy.
 
         Raises:
-            UnhealthyError: The replacement or full redundancy did not arrive in time.
+            UnhealthyError: The machine was not replaced, or the control plane did not become healthy, in time.
             InjectionError: The machine cannot be shut down or queried.
         """
         before, seconds = self.injector.incarnation(machine), self.injector.recovery_seconds
@@ -182,10 +191,12 @@ class Drill:
         if not wait_until(lambda: self.injector.incarnation(machine) not in {before, ""}, seconds, POLL_SECONDS):
             raise UnhealthyError(f"{machine} was shut down but was not replaced")
         if problems := self.wait_for_redundancy():
-            raise UnhealthyError(f"no full redundancy after {machine} was shut down: " + "; ".join(problems))
+            raise UnhealthyError(
+                f"the control plane did not fully recover after {machine} was shut down: " + "; ".join(problems)
+            )
 
     def wait_for_redundancy(self, *, with_application: bool = False) -> list[str]:
-        """Wait for full redundancy. Return the problems that remain at the timeout, or an empty list."""
+        """Wait until the whole control plane is healthy. Return the problems left at the timeout, or an empty list."""
         return wait_until_empty(
             lambda: (
                 self.cluster.redundancy_problems()
@@ -201,7 +212,9 @@ class Drill:
             self.log("waiting for full redundancy: " + "; ".join(problems))
             problems = self.wait_for_redundancy()
         if problems:
-            raise UnreadyError("no full redundancy before the drill: " + "; ".join(problems))
+            raise UnreadyError(
+                "cannot start the drill, because the control plane is not fully healthy: " + "; ".join(problems)
+            )
 
     def _sleep(self, seconds: float, activity: str) -> None:
         self.log(f"{activity}, {seconds:g} s")
@@ -285,9 +298,10 @@ class Drill:
         )
 
     def _final_problems(self, trace: Trace) -> list[str]:
-        """Return the final redundancy problems. Wait once more if redundancy was restored and then lost again.
+        """Return the control plane's health problems at the end of the drill.
 
-        A controller manager that lost its lease during the fault exits a few seconds after the heal.
+        If the cluster recovered and then became unhealthy again, wait for a second recovery. This happens because a
+        controller manager that lost its lease during the fault exits a few seconds after the fault is reverted.
         """
         problems = self.cluster.redundancy_problems()
         if problems and trace.redundancy_seconds is not None:

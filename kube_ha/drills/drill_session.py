@@ -33,10 +33,11 @@ class DrillSession:
     log: Callable[[str], None]
 
     def run(self, fault: Fault, folder: Path, *, alteration: Alteration | None = None) -> DrillResult:
-        """Run one drill, with an optional alteration, and save the result in `folder`.
+        """Run one drill and save the result in `folder`. If `alteration` is given, apply that configuration change
+        first.
 
         Raises:
-            DrillError, InjectionError, UnhealthyError, ApiError: See `Drill.run` and `Alterer`.
+            DrillError, InjectionError, UnhealthyError, ApiError: The configuration change or the drill failed.
         """
         if alteration:
             self.alterer.apply(alteration)
@@ -45,14 +46,15 @@ class DrillSession:
         return result
 
     def repeat(self, selected: Sequence[Fault], times: int, output: Path) -> list[str]:
-        """Run drills until each fault has `times` valid runs in `output`, starting with the fault that has the fewest.
+        """Run drills until each fault has `times` conclusive runs in `output`. The fault with the fewest runs goes
+        first.
 
-        Earlier runs under the same conditions count. An aborted run is logged and retried later. Return the names of
-        the faults that did not get enough valid runs.
+        Earlier runs with the same stack, configuration and load count. An aborted run is logged and retried later.
+        Return the names of the faults that did not get enough conclusive runs.
 
         Raises:
             StoreError: `output` cannot be read or written.
-            UnhealthyError, InjectionError: The cluster does not reach full redundancy, or write access is denied.
+            UnhealthyError, InjectionError: Part of the control plane stays unhealthy, or write access is denied.
         """
         possible = {item.name: item for item in self.supported_faults(selected)}
         valid: Counter[str] = Counter()
@@ -97,7 +99,7 @@ class DrillSession:
         consecutive drills would distort the measurement of a single fault.
 
         Raises:
-            UnhealthyError, InjectionError: See `repeat`.
+            UnhealthyError, InjectionError: A node could not be replaced, or the cluster did not recover in time.
         """
         for name in self.cluster.backed_off_nodes():
             self.log(f"replacing {name}, whose containers were restarted too often")
@@ -134,7 +136,7 @@ def next_fault(names: Sequence[str], valid: Mapping[str, int], wasted: Mapping[s
 def drill_session(
     kubeconfig: Path, place: ClusterLocation, declaration: Declaration | None, log: Callable[[str], None], pace: int = 1
 ) -> Iterator[DrillSession]:
-    """Yield a drill session. Revert all faults and alterations afterwards, also on Ctrl-C.
+    """Yield a session for running drills. Afterwards, also on Ctrl-C, revert all faults and configuration changes.
 
     Raises:
         DrillError, InjectionError, ApiError, UnhealthyError: The cluster cannot be used for drills.

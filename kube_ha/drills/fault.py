@@ -1,4 +1,4 @@
-"""Fault declarations, which are lists of steps in YAML, and the selection of their targets."""
+"""Load the YAML files that define each fault as a list of steps, and select the machines or zones for each step."""
 
 import random
 from collections.abc import Callable, Mapping, Sequence
@@ -18,17 +18,17 @@ DECLARATIONS: Final = Path(__file__).parent / "faults"
 
 
 class TargetSelector(StrEnum):
-    """A target selector. It is resolved when the step runs."""
+    """A rule that selects the machines or the zone to inject a fault into. The rule is evaluated when the step runs."""
 
     MASTER = "master"
     FIRST_MASTER = "first-master"
-    """The first control plane node by name. It is the only backend in the `one-master` control."""
+    """The first control plane node by name. In the `one-master` drill, the load balancer uses only this node."""
     ETCD_LEADER = "etcd-leader"
     ETCD_FOLLOWER = "etcd-follower"
     TWO_MEMBERS = "two-members"
-    """The leader and one member in another zone."""
+    """The etcd leader and one etcd member in another zone."""
     MAJORITY = "majority-of-members"
-    """A majority of the members, including the leader."""
+    """A majority of the etcd members, including the leader."""
     MASTERS = "masters"
     """All control plane nodes."""
     ACTIVE_BALANCER = "active-balancer"
@@ -39,12 +39,12 @@ class TargetSelector(StrEnum):
     MACHINES_IN_ZONE_OF_LEADER = "machines-in-zone-of-etcd-leader"
     WORKER = "worker"
     ZONE_OF_WORKER = "zone-of-worker"
-    """A zone with a worker, other than the zone of the clients' entry node (see `entry_node`)."""
+    """A zone that has a worker, except the zone of the node through which clients reach the test application."""
     EVERYTHING = "everything"
 
 
 WORKER_TARGETS: Final = frozenset({TargetSelector.WORKER, TargetSelector.ZONE_OF_WORKER})
-"""Targets that run applications. Faults with these targets are measured with application clients."""
+"""Selectors that choose workers. For these faults, a drill measures requests to a test application on the workers."""
 
 
 class Step(BaseModel):
@@ -52,11 +52,11 @@ class Step(BaseModel):
 
 
 class Inject(Step):
-    """A step that injects a fault and starts a measurement window."""
+    """A drill step that injects a fault. The outage is measured from the start of this step."""
 
     target: TargetSelector
     expect: Target | None = None
-    """Goal that replaces the default goal for faults."""
+    """Outage limits for this step, or None to use the default limits in `thresholds.TARGETS`."""
 
 
 class Kill(Inject):
@@ -138,11 +138,11 @@ class Heal(Step):
 
 
 class Wait(Step):
-    """Wait for a fixed time.
+    """A drill step that waits for a fixed time, for example while a machine is disconnected.
 
-    Most network cuts last 7 s. This is longer than the 6 s after which the kernel closes unacknowledged connections,
-    and shorter than the 8 to 10 s after which an isolated controller manager or scheduler loses its lease and exits.
-    The 20 s cut in `second-fault` covers the lost lease.
+    Most faults disconnect a machine for 7 s. This is longer than the 6 s after which the kernel closes unacknowledged
+    connections. It is shorter than the 8 to 10 s after which an isolated controller manager or scheduler loses its
+    lease and exits. The fault named `second-fault` waits 20 s, to test the loss of the lease.
     """
 
     do: Literal["wait"]
@@ -167,7 +167,7 @@ class Needs(BaseModel):
 
 
 class Declared(BaseModel):
-    """A named declaration that is loaded from a YAML file."""
+    """Base class for drill definitions, such as faults, that have a name and are loaded from YAML files."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -176,10 +176,10 @@ class Declared(BaseModel):
 
     @classmethod
     def load(cls, folder: Path) -> Mapping[str, Self]:
-        """Return all declarations in a directory by name, ordered by file name.
+        """Load every YAML file in `folder`. Return a mapping from each name to its definition, in file name order.
 
         Raises:
-            DrillError: A declaration is invalid. The message names the file and the key.
+            DrillError: A file is invalid. The message names the file and the key.
         """
         declarations: dict[str, Self] = {}
         for path in sorted(folder.glob("*.yaml")):
@@ -202,15 +202,18 @@ class Fault(Declared):
 
     needs: Needs = Needs()
     outage: bool = False
-    """Whether an outage is expected. If so, only durability and recovery are evaluated."""
+    """Whether this fault is expected to cause an outage. If so, the drill checks only for data loss and for recovery.
+    """
     named: bool = False
     """Whether the fault runs only when it is selected by name, because it takes a long time."""
     steps: tuple[AnyStep, ...]
-    """Steps to run in order. After the last step, the drill heals and waits for full redundancy."""
+    """Steps to run in order. Afterwards, the drill reverts the fault and waits until the control plane is healthy."""
 
     @property
     def clients(self) -> str:
-        """The clients that measure this fault: `APPLICATION` if it targets workers, otherwise `ENDPOINT`."""
+        """Where the measured requests go: `APPLICATION` (a test application) for worker faults, else `ENDPOINT` (the
+        API).
+        """
         targets = {step.target for step in self.steps if isinstance(step, Inject)}
         return APPLICATION if targets & WORKER_TARGETS else ENDPOINT
 
@@ -219,7 +222,7 @@ class Fault(Declared):
 class Machine:
     name: str
     role: str
-    """One of master, member, balancer or worker."""
+    """The machine's role: `master` (control plane node), `member` (dedicated etcd machine), `balancer` or `worker`."""
     zone: str
     address: str
     member: bool
@@ -228,7 +231,7 @@ class Machine:
 
 @dataclass(frozen=True)
 class View:
-    """The state of the cluster at the moment when a step runs."""
+    """The cluster's machines, etcd leader and active load balancer at the moment when a drill step runs."""
 
     machines: Sequence[Machine]
     leader: str | None
@@ -287,7 +290,9 @@ def resolve_target(target: TargetSelector, view: View, rng: random.Random) -> tu
     """
     names = _RESOLVERS[target](view, rng)
     if not names:
-        raise DrillError(f"nothing matches target {target} at the moment (etcd leader: {view.leader}).")
+        raise DrillError(
+            f"cannot inject the fault: no machine or zone matches the target {target} now (etcd leader: {view.leader})."
+        )
     return names
 
 

@@ -30,7 +30,7 @@ def firing(stack: str) -> set[str]:
 
 
 def alert_delays(fault_time: float, seen: Iterable[FiredAlert]) -> Mapping[str, float]:
-    """Return the seconds from the fault to each alert, by name. Alerts that fired before the fault are omitted."""
+    """Map each alert's name to the seconds from the fault until the alert fired. Omit alerts that fired earlier."""
     return {name: at - fault_time for at, name in seen if at > fault_time}
 
 

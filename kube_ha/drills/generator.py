@@ -1,6 +1,6 @@
-"""The load generator. It sends the requests of a load declaration at the declared rate and records the outcomes.
+"""Generate background load during a drill: send the API requests of a load file at its rate, and record the outcomes.
 
-Like the probe, it is a separate process (`python -m kube_ha.drills.generator`) that runs until standard input closes.
+The generator is a separate process (`python -m kube_ha.drills.generator`) that runs until standard input closes.
 """
 
 import asyncio
@@ -91,7 +91,10 @@ async def run(config: Path, declaration: Declaration, output: Path) -> None:
 
 
 def main() -> None:
-    """Read the plan from standard input as one JSON line with `kubeconfig`, `declaration` and `output`, and run it."""
+    """Run the load generator with the settings on the first line of standard input.
+
+    The line is a JSON object with `kubeconfig` (a path), `declaration` (the load to generate) and `output` (a path).
+    """
     plan = json.loads(sys.stdin.readline())
     declaration = Declaration.model_validate(plan["declaration"])
     asyncio.run(run(Path(plan["kubeconfig"]), declaration, Path(plan["output"])))

@@ -20,7 +20,7 @@ from kube_ha.drills.location import ClusterLocation
 
 DONE: Final = "done"
 API_TIMEOUT: Final = 60.0
-"""API timeout in seconds. A cluster that was just healed needs time to respond again."""
+"""Timeout in seconds for Kubernetes API requests. A cluster needs time to respond again after a fault is reverted."""
 
 
 @contextmanager
@@ -44,14 +44,14 @@ def guarded(place: ClusterLocation, kubeconfig: Path) -> Iterator[None]:
 
 
 def main() -> None:
-    """Wait for the drill to send `DONE`. Revert all faults if the pipe closes without it."""
+    """Wait for the drill process to close standard input. Revert all faults unless that process first wrote `DONE`."""
     if sys.stdin.read() != DONE:
         kubeconfig, stack, *inventory_args = sys.argv[1:]
         undo(ClusterLocation(stack, *map(Path, inventory_args)), Path(kubeconfig))
 
 
 def undo(place: ClusterLocation, kubeconfig: Path) -> None:
-    """Revert all faults and alterations. Exit with an error message if some may remain."""
+    """Revert all faults and configuration changes that a drill made. Exit with an error message if some may remain."""
     injector = place.injector(kubeconfig)
     try:
         injector.heal()
@@ -61,7 +61,7 @@ def undo(place: ClusterLocation, kubeconfig: Path) -> None:
     try:
         Alterer(Cluster(kubeconfig, injector), injector, print).undo()
     except (InjectionError, UnhealthyError) as error:
-        sys.exit(f"machines may still have a drill's configuration: {error}")
+        sys.exit(f"cannot revert the drill's configuration changes, so some machines may still have them: {error}")
 
 
 if __name__ == "__main__":

@@ -19,11 +19,14 @@ from kube_ha.drills.transport import Channel, HttpConnection, Message, Pool, Res
 
 READ_IDLE_SECONDS: Final = 30.0
 PING_SECONDS: Final = 15.0
-"""Time to wait for a reply to the ping that is sent after `READ_IDLE_SECONDS` (apimachinery's pkg/util/net)."""
+"""Time to wait for the reply to an HTTP/2 ping, which is sent after `READ_IDLE_SECONDS` without incoming data.
+
+The value is the same as in client-go (k8s.io/apimachinery/pkg/util/net).
+"""
 CHUNK: Final = 64 * 1024
 FRAME_HEADER: Final = 9
 GOAWAY: Final = 7
-"""Frame type (RFC 9113)."""
+"""Type code of the HTTP/2 GOAWAY frame (RFC 9113)."""
 
 
 class StreamClosedError(OSError):

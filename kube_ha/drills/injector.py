@@ -14,13 +14,13 @@ class Injector(Protocol):
     """Injects faults into one cluster. Every method raises `InjectionError` on failure. `heal` reverts all faults."""
 
     inside: bool
-    """Whether commands can run on machines. If not, etcd data is verified only through the API servers."""
+    """Whether commands can be run on the machines. If not, etcd data is verified only through the API servers."""
     recovery_seconds: float
-    """Time limit for the cluster to return to full redundancy."""
+    """Time limit for the whole control plane to become healthy again after a fault."""
 
     @property
     def probe_pace(self) -> float:
-        """Factor that lengthens the probe's request intervals, so that the probe does not overload the host."""
+        """Multiplier for the interval between test requests, so that a drill does not overload the host."""
 
     def machines(self) -> Sequence[Machine]:
         """Return all machines of the cluster, including stopped machines."""
@@ -41,7 +41,11 @@ class Injector(Protocol):
         """Request a graceful shutdown and return without waiting for it."""
 
     def cut(self, target: str, how: str) -> None:
-        """Cut off a machine or zone. `how` is `link`, `silent`, `one-way`, or `peers` (etcd members only)."""
+        """Disconnect a machine or zone from the network.
+
+        `how` is `link` (take the link down), `silent` (drop all packets), `one-way` (drop packets to the target), or
+        `peers` (drop only packets between an etcd member and the other members).
+        """
 
     def signal(self, machine: str, program: str, signal: str) -> None:
         """Send a signal to every process of a program on a machine."""

@@ -1,4 +1,4 @@
-"""The durability check: every etcd member must contain every acknowledged journal entry."""
+"""Check for lost writes: every etcd member must contain every ConfigMap that a drill created successfully."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -10,9 +10,10 @@ from kube_ha.drills.record import Operation, Record
 class Durability:
     acknowledged: int
     lost: Mapping[str, tuple[str, ...]]
-    """Acknowledged entries that are missing, by member. Members without missing entries are omitted."""
+    """Maps each etcd member to the successfully created ConfigMaps that it lacks. Members that lack none are omitted.
+    """
     hashes: Mapping[str, int]
-    """HashKV of each member at one common revision."""
+    """Maps each etcd member to the hash of its key-value store (HashKV), all taken at the same revision."""
 
     @property
     def intact(self) -> bool:

@@ -1,4 +1,4 @@
-"""Evaluate the measurements of drill runs against SLOs and targets."""
+"""Evaluate the measurements of drill runs against the SLOs, and against stricter targets that do not fail a run."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -30,7 +30,8 @@ class Verdict(StrEnum):
     MISSED = "missed a target"
     """All SLOs were met, but a stricter target was missed."""
     VOID = "void"
-    """The run is inconclusive, because the load before the fault was not valid."""
+    """The run is inconclusive: before the fault, the host was too busy, or too few requests succeeded or were measured.
+    """
     FAILED = "failed"
 
 
@@ -47,23 +48,23 @@ class Run:
     """The measurements and final checks of one run of a fault."""
 
     targets: tuple[str, ...]
-    """The machines or zones that were targeted, in the order of the marks."""
+    """The machines or zones that faults were injected into, in the order of injection."""
     marks: tuple[Mark, ...]
     baseline_seconds: float
     felt: tuple[StreamResult, ...]
     latency: Mapping[str, Latency]
-    """Latency through the endpoint, by operation."""
+    """Maps each request type (create, write or read) to its latency through the API endpoint."""
     durability: Durability
     broken_registers: tuple[str, ...]
-    """Registers whose history is not linearizable."""
+    """Names of the test ConfigMaps whose reads and writes were not linearizable."""
     redundancy_seconds: float | None
-    """Seconds from the last mark until full redundancy, or None if it was not restored in time."""
+    """Seconds from the last injection or revert until the whole control plane was healthy, or None after a timeout."""
     missing: tuple[str, ...]
-    """Redundancy problems that remained at the end."""
+    """Health problems of the control plane that remained at the end of the drill."""
     load_share: float | None
-    """Fraction of the declared load that was achieved before the fault, or None if there was no load."""
+    """Fraction of the background load's requests that succeeded before the fault, or None without background load."""
     probe_late: float
-    """The probe's largest delay behind its schedule, in seconds."""
+    """Longest time in seconds by which a test request was sent later than scheduled."""
     taken: float = 0.0
     """CPU utilization of the whole host before the fault, from 0 to 1."""
     load_qps: int = 0
@@ -72,17 +73,24 @@ class Run:
     """Requests that the API servers handled during the drill, by verb."""
 
     def windows(self, via: str, connection: str, operation: str) -> tuple[Window, ...]:
-        """Return the windows of one stream, one per mark."""
+        """Return the request statistics of one test client, for each period after a fault was injected or reverted."""
         return next(result.windows for result in self.felt if result.stream == f"{via}/{connection}/{operation}")
 
     def windows_after(self, index: int, via: str, *connections: str) -> list[Window]:
-        """Return the window after mark `index` for each stream with one of these connection types."""
+        """Return the request statistics after event number `index`, which injected or reverted a fault.
+
+        The list has one item for each test client that sends to `via` and uses one of the connection types
+        `connections`.
+        """
         prefixes = tuple(f"{via}/{connection}" for connection in connections)
         return [result.windows[index] for result in self.felt if result.stream.startswith(prefixes)]
 
 
 def common_label(runs: Sequence[Run], index: int) -> str:
-    """Return the leading words that a mark's labels share in all runs. Targets can differ between runs."""
+    """Return the first words that the label of event number `index` has in all runs.
+
+    For example, "kill master-0" and "kill master-1" give "kill".
+    """
     words = []
     for variants in zip(*(run.marks[index].label.split() for run in runs), strict=False):
         if len(set(variants)) > 1:
@@ -121,7 +129,7 @@ def _check_run(fault: Fault, run: Run, floor: SloLimits | None) -> Iterator[Find
     if len(set(run.durability.hashes.values())) > 1:
         yield Finding(Verdict.FAILED, f"etcd members have different data: HashKV {dict(run.durability.hashes)}")
     for register in run.broken_registers:
-        yield Finding(Verdict.FAILED, f"the history of {register} is not linearizable")
+        yield Finding(Verdict.FAILED, f"the reads and writes of the test ConfigMap {register} are not linearizable")
     for problem in run.missing:
         yield Finding(Verdict.FAILED, f"full redundancy is not restored: {problem}")
     # Skip the outage limits if requests already failed before the fault. Lost writes always count.
@@ -137,13 +145,14 @@ def inconclusive_findings(run: Run) -> Iterator[Finding]:
     if run.baseline_seconds < MIN_BASELINE_SECONDS:
         yield Finding(
             Verdict.VOID,
-            f"the baseline before the fault lasted only {run.baseline_seconds:.1f} s (minimum"
+            f"requests were measured for only {run.baseline_seconds:.1f} s before the fault (minimum"
             f" {MIN_BASELINE_SECONDS} s)",
         )
     if run.probe_late > MAX_LATE_SECONDS:
         yield Finding(
             Verdict.VOID,
-            f"the host is too busy: the probe was {run.probe_late:.2f} s late (maximum {MAX_LATE_SECONDS} s)",
+            f"the host is too busy: test requests were sent up to {run.probe_late:.2f} s late (maximum"
+            f" {MAX_LATE_SECONDS} s)",
         )
     if run.taken > MAX_CPU_UTILIZATION:
         yield Finding(
@@ -175,7 +184,7 @@ def _check_slos(run: Run, floor: SloLimits) -> Iterator[Finding]:
 
 
 def _check_latency_slo(run: Run) -> Iterator[Finding]:
-    """Check the latency SLO over its five-minute window."""
+    """Yield a failure for each request type whose p99 latency over five minutes violates the SLO."""
     slo_text = f"{SLO_SECONDS * 1000:.0f} ms"
     for operation, latency in run.latency.items():
         if latency.budget_used > 1:
@@ -187,7 +196,10 @@ def _check_latency_slo(run: Run) -> Iterator[Finding]:
 
 
 def _check_drill_latency(runs: Sequence[Run]) -> Iterator[Finding]:
-    """Check p99 latency over the drill. The drill is shorter than the SLO window, so this is only a target."""
+    """Yield a finding for each request type whose p99 latency after the fault is above the SLO's limit.
+
+    The finding does not fail the run, because a drill is shorter than the five minutes over which the SLO is defined.
+    """
     for operation in Operation:
         p99s = [run.latency[operation].p99 for run in runs if operation in run.latency]
         over = sum(seconds > SLO_SECONDS for seconds in p99s)
@@ -201,9 +213,10 @@ def _check_drill_latency(runs: Sequence[Run]) -> Iterator[Finding]:
 
 
 def mark_targets(fault: Fault, marks: int) -> list[Target]:
-    """Return the target for each mark of a run: the declared target, or the default for the kind of mark.
+    """Return the outage limits for each of the `marks` events in a run that inject or revert a fault.
 
-    A roll step has one mark per machine, all with the same target.
+    An event uses the `expect` limits of its step, or else the defaults. A `roll` step produces one event per machine,
+    all with the same limits.
     """
     marked_steps = [step for step in fault.steps if isinstance(step, Inject | Heal)]
     kinds = [MarkKind.HEAL if isinstance(step, Heal) else MarkKind.FAULT for step in marked_steps]

@@ -22,11 +22,14 @@ unverified = ssl.create_default_context()
 unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
 urllib.request.urlopen("https://localhost:{API_PORT}/healthz", timeout=2, context=unverified)
 """
-"""Equivalent of the sample's check_apiserver.sh. It fails unless the local HAProxy reaches a healthy API server."""
+"""Python version of check_apiserver.sh from the kubeadm HA guide.
+
+The script fails unless the local HAProxy reaches a healthy API server.
+"""
 
 
 def haproxy(machine: Machine) -> str:
-    """Return the sample's haproxy.cfg."""
+    """Return haproxy.cfg as shown in the kubeadm HA guide."""
     servers = "\n".join(
         f"    server {master.name} {master.address}:{API_PORT} check verify none"
         for master in _balancing(machine).masters
@@ -66,7 +69,10 @@ backend apiserverbackend
 
 
 def keepalived(machine: Machine) -> str:
-    """Return the sample's keepalived.conf. The first load balancer is the VRRP master and advertises every second."""
+    """Return keepalived.conf as shown in the kubeadm HA guide.
+
+    The first load balancer is the VRRP master and advertises every second.
+    """
     balancing = _balancing(machine)
     is_first = machine.name == balancing.balancers[0].name
     peers = "\n".join(
@@ -111,5 +117,8 @@ vrrp_instance VI_1 {{
 
 def _balancing(machine: Machine) -> Balancing:
     if machine.balancing is None:
-        raise ValueError(f"{machine.name} ({machine.role}) is not a load balancer: its document has no `balancing`")
+        raise ValueError(
+            f"{machine.name} ({machine.role}) is not a load balancer: its machine configuration has no"
+            " `balancing` section"
+        )
     return machine.balancing

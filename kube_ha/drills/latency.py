@@ -29,10 +29,10 @@ ALLOWED_SHARE: Final = 0.01
 
 @dataclass(frozen=True)
 class Latency:
-    """Latency of one operation through the endpoint, across all client types."""
+    """Latency of one request type (create, write or read) through the API endpoint, across all test clients."""
 
     p99: float
-    """p99 latency in seconds of the acknowledged requests from the first mark to the end of the drill."""
+    """p99 latency in seconds of the successful requests, from the first fault to the end of the drill."""
     slow: int
     """Number of requests that were slower than the SLO or unacknowledged, in the worst five minutes of the drill."""
     allowed: float
@@ -40,15 +40,19 @@ class Latency:
 
     @property
     def budget_used(self) -> float:
-        """Fraction of the five-minute latency budget that was used. The SLO is met up to 1.
+        """Number of slow requests divided by the number that the SLO allows in five minutes. Above 1, the SLO is
+        violated.
 
-        For a shorter drill, the rest of the five minutes is assumed to have no slow requests.
+        If the drill is shorter than five minutes, the remaining time is assumed to have no slow requests.
         """
         return self.slow / self.allowed
 
 
 def latencies(records: Iterable[Record], first_mark: float) -> Mapping[str, Latency]:
-    """Return latencies through the endpoint by operation. `first_mark` is the fault's start in monotonic seconds."""
+    """Map each request type to its latency through the API endpoint.
+
+    `first_mark` is the time of the first fault, in seconds on the monotonic clock.
+    """
     by_operation: dict[str, list[Record]] = defaultdict(list)
     for record in records:
         if record.via == ENDPOINT:

@@ -1,9 +1,11 @@
-"""Check that a register's history is linearizable, with the zone algorithm of Gibbons and Korach.
+"""Check that the reads and writes of a register are linearizable. A register is a ConfigMap that holds one value.
 
 A register starts as `None`, and every write uses a unique value. A write with an unknown outcome may have taken effect
-at any time after it was sent, or never. Because values are unique, each read identifies the write that it saw, and the
-check needs only sorting (see "Testing Shared Memories"). A search over all orders, such as Wing and Gong's, takes
-exponential time in the number of overlapping operations, and an outage makes hundreds of writes overlap.
+at any time after it was sent, or never.
+
+The check uses the zone algorithm of Gibbons and Korach ("Testing Shared Memories"). Because values are unique, each
+read identifies the write that it saw, and the check needs only sorting. A search over all orders, such as Wing and
+Gong's, takes exponential time in the number of overlapping operations, and an outage makes hundreds of writes overlap.
 """
 
 from bisect import bisect_left
@@ -18,17 +20,20 @@ from kube_ha.drills.record import APPLICATION, Operation, Outcome, Record
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """An operation on one register that took effect at some moment between `start` and `end`."""
+    """A read or write of one test ConfigMap, which took effect at some moment between `start` and `end`."""
 
     start: float
     end: float
-    """End time, or `inf` for a write with an unknown outcome. A write that never happens counts as happening last."""
+    """Time when the response arrived, or `inf` for a write with an unknown outcome.
+
+    `inf` also covers a write that never took effect, because the check can order that write after all other operations.
+    """
     value: int | None
     write: bool
 
 
 def histories(records: Iterable[Record]) -> Mapping[str, Sequence[Event]]:
-    """Return each register's history: the acknowledged reads, and the writes that took effect or may have."""
+    """Map each test ConfigMap to its successful reads, and to the writes that took effect or may have taken effect."""
     by_register: dict[str, list[Event]] = defaultdict(list)
     for record in records:
         if record.operation is Operation.CREATE or record.sent is None or record.via == APPLICATION:
@@ -45,16 +50,17 @@ def histories(records: Iterable[Record]) -> Mapping[str, Sequence[Event]]:
 
 @dataclass(frozen=True, slots=True)
 class Zone:
-    """The time bounds within which the register held one value, derived from the operations on that value."""
+    """A time interval in which a test ConfigMap held one value, derived from the write and the reads of that value."""
 
     first_end: float
-    """Earliest end of an operation on the value. The value was written by this time."""
+    """Earliest time at which a read or the write of this value finished. The value was written by this time."""
     last_start: float
-    """Latest start of an operation on the value. The value was not yet overwritten at this time."""
+    """Latest time at which a read or the write of this value started. The value was not yet overwritten at this time.
+    """
 
     @property
     def forward(self) -> bool:
-        """Whether the register held the value throughout the zone. Otherwise it held it at some moment in the zone."""
+        """Whether the ConfigMap must have held the value for this whole interval, and not only at one moment in it."""
         return self.first_end < self.last_start
 
 
@@ -75,7 +81,7 @@ def is_linearizable(history: Iterable[Event]) -> bool:
 
 
 def _compatible(zones: Iterable[Zone]) -> bool:
-    """Return whether the zones never require the register to hold two values at once."""
+    """Return whether the time intervals in `zones` never require one ConfigMap to hold two values at the same time."""
     all_zones = list(zones)
     forward = sorted((zone for zone in all_zones if zone.forward), key=lambda zone: zone.first_end)
     if any(later.first_end < earlier.last_start for earlier, later in pairwise(forward)):

@@ -1,6 +1,7 @@
-"""Background load in the style of kube-burner: object templates, iterations, a rate with a burst, and churn.
+"""Describe the background load of a drill: API objects that are created and deleted repeatedly at a fixed rate.
 
-The same declaration drives the built-in generator (`kube_ha.drills.generator`) and can be exported for kube-burner.
+The format follows kube-burner. A load file drives the built-in generator (`kube_ha.drills.generator`), and can also be
+exported for kube-burner.
 """
 
 import json
@@ -18,7 +19,10 @@ from kube_ha.settings.text_files import UnreadableError, read_yaml
 
 
 class ObjectTemplate(BaseModel):
-    """A template for objects that each iteration creates. Use `${iteration}` and `${replica}` to make names unique."""
+    """A template for the Kubernetes objects that the background load creates.
+
+    Use the placeholders `${iteration}` and `${replica}` to make object names unique.
+    """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -35,14 +39,14 @@ class ObjectTemplate(BaseModel):
 
 
 class Declaration(BaseModel):
-    """A load declaration: the objects to create and the request rate."""
+    """The background load of a drill: the Kubernetes objects to create and the request rate."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: str = Field(pattern=r"^[a-z0-9-]+$")
     namespace: str
     iterations: int = Field(ge=1)
-    """Number of object sets that exist at the same time."""
+    """Number of copies of the whole `objects` list that exist in the cluster at the same time."""
     qps: int = Field(gt=0)
     """Requests per second."""
     burst: int = Field(ge=1)
@@ -73,7 +77,7 @@ def scale(declaration: Declaration, factor: int) -> Declaration:
 
 
 def requests(declaration: Declaration) -> Iterator[Request]:
-    """Yield requests forever: create all iterations, then delete and recreate them, oldest first."""
+    """Yield API requests forever: first create all objects of the load, then delete and recreate them, oldest first."""
     for turn in count():
         iteration = turn % declaration.iterations
         for kind in declaration.objects:
@@ -85,7 +89,10 @@ def requests(declaration: Declaration) -> Iterator[Request]:
 
 
 def kube_burner(declaration: Declaration, seconds: float) -> dict[str, str]:
-    """Return kube-burner configuration files for the load, by file name. The job churns for `seconds`."""
+    """Export the load for kube-burner, as a mapping from file name to content.
+
+    The kube-burner job deletes and recreates objects for `seconds`.
+    """
     templates = {
         f"{declaration.name}-{number}.yml": yaml.safe_dump(kind.fill("{{.Iteration}}", "{{.Replica}}"))
         for number, kind in enumerate(declaration.objects)

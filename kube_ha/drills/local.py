@@ -20,7 +20,8 @@ from kube_ha.node.agent.step import Paths
 from kube_ha.node.balancers.keepalived import INTERFACE
 
 SLOW_LINK: Final = ("rate", "1mbit", "burst", "10kb", "latency", "200ms")
-"""Token bucket parameters (tc-tbf(8)) for a machine's outgoing traffic. Packets that wait longer are dropped."""
+"""Arguments for tc-tbf(8) that limit a machine's outgoing traffic to 1 Mbit/s. Packets queued over 200 ms are dropped.
+"""
 FILLER: Final = Paths().etcd_volume / "drill-filler"
 FILL: Final = f"""
 fallocate --length "$(df --output=avail --block-size=1 {FILLER.parent} | tail -n 1)" {FILLER}
@@ -36,7 +37,7 @@ PROGRAMS: Final = (
     "keepalived",
 )
 PROCESS_PATTERNS: Final = {"haproxy": "haproxy|nginx|envoy"}
-"""Process name patterns. The program `haproxy` matches any proxy that a load balancer may run."""
+"""Maps a program name in a fault to a pkill pattern. `haproxy` matches any proxy that a load balancer may run."""
 CROWDED_PACE: Final = 2.5
 PATH_VARIABLE: Final = f"PATH={Paths().binaries}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -50,7 +51,10 @@ class LocalInjector:
         self._client = Client()
         self._faults = Faults(stack, self._client)
         self._affected: set[str] | None = None
-        """Machines on which `heal` must run commands. None means all, because an earlier drill may have left faults."""
+        """Machines that may have a fault which `heal` must revert from inside the machine.
+
+        None means all machines. This is the initial value, because an earlier drill may have left faults.
+        """
 
     def machines(self) -> Sequence[Machine]:
         views = self._views()

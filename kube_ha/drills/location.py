@@ -14,7 +14,10 @@ from kube_ha.settings.text_files import UnreadableError, read_yaml
 
 
 class Inventory(BaseModel):
-    """A cloud cluster in the account that the environment's credentials give access to."""
+    """The content of an inventory file, which names the cloud cluster to run drills on.
+
+    The cloud credentials in the environment determine the account.
+    """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -60,10 +63,12 @@ class ClusterLocation:
 
 
 def resolve_location(stack: str, inventory: Path | None, harm: str | None) -> ClusterLocation:
-    """Return the cluster selected by the command-line options. With an inventory, `harm` must name its cluster.
+    """Return the cluster to run drills on: the local `stack`, or the cloud cluster in the `inventory` file.
+
+    For a cloud cluster, the user must confirm by passing the cluster's name as `harm` (the --harm option).
 
     Raises:
-        DrillError: `harm` does not match, or the inventory is invalid.
+        DrillError: `harm` is not the cluster's name, or the inventory file is invalid.
     """
     if inventory is None:
         return ClusterLocation(stack)

@@ -24,7 +24,10 @@ EMPTY_CELL: Final = "\N{EN DASH}"
 
 
 def page(summaries: Sequence[Summary]) -> str:
-    """Return the table and its totals. Seconds are shown as min / median / max, and p99 is from the worst run."""
+    """Return the drill results as a Markdown table, followed by totals.
+
+    Durations are shown as min / median / max seconds. The p99 latency is from the worst run.
+    """
     lines = [_line(COLUMNS), "|---" * len(COLUMNS) + "|"]
     for summary in summaries:
         for number, (fault, heal) in enumerate(fault_heal_pairs(summary.rows)):
@@ -41,7 +44,7 @@ def page(summaries: Sequence[Summary]) -> str:
 
 
 def fault_heal_pairs(rows: Sequence[Row]) -> Iterator[tuple[Row, Row | None]]:
-    """Yield each fault row with the heal row that follows it, or with None."""
+    """Yield the results of each fault injection, paired with those of the revert that follows it, or with None."""
     for number, row in enumerate(rows):
         if row.kind is MarkKind.FAULT:
             following = rows[number + 1] if number + 1 < len(rows) else None
@@ -58,7 +61,10 @@ def _seconds(spread: Spread) -> str:
 
 
 def _heal_cell(heal: Row | None, summary: Summary) -> str:
-    """Format the number of runs in which a new request failed after healing, and the latest such failure."""
+    """Return a table cell for the requests on new connections that failed after a fault was reverted.
+
+    The cell shows how many runs had such a failure, and the seconds from the revert to the latest failure.
+    """
     if heal is None:
         return EMPTY_CELL
     return (
@@ -73,7 +79,10 @@ def _failed(row: Row) -> str:
 
 
 def _run_cells(summary: Summary) -> list[str]:
-    """Return the cells that cover whole runs: run count, p99, latency budget, time to redundancy and lost writes."""
+    """Return the table cells that summarize all runs of a fault.
+
+    The cells are the run count, p99 latency, share of the allowed slow requests, recovery time and lost writes.
+    """
     p99 = {operation: seconds.high for operation, seconds, _ in summary.latency}
     redundancy = summary.redundancy
     return [

@@ -38,7 +38,10 @@ EXIT_INCONCLUSIVE: Final = 2
 DEFAULT_REFERENCE_FAULTS: Final = (
     "master-kill", "leader-kill", "balancer-kill", "master-cut", "leader-cut", "balancer-silent", "zone-cut",
 )  # fmt: skip
-"""Default faults of `reference`: kills and network cuts for each machine role, and a zone cut."""
+"""Faults that the comparison with kubeadm's HA setup runs by default.
+
+They kill or disconnect a control plane node, the etcd leader or a load balancer, or disconnect a zone.
+"""
 
 
 def list_faults(*, as_json: bool = False) -> None:
@@ -170,7 +173,10 @@ def _default_output_dir() -> Path:
 
 @contextmanager
 def _report_errors(output_dir: Path) -> Iterator[None]:
-    """Print expected errors without a traceback. Exit unless there are finished runs to report on."""
+    """Catch expected errors and print them without a traceback. Then exit, unless `output_dir` has finished runs.
+
+    A StoreError always exits.
+    """
     try:
         yield
         return
@@ -186,7 +192,10 @@ def _report_errors(output_dir: Path) -> Iterator[None]:
 
 
 def _write_reports(output_dir: Path) -> int:
-    """Print the results of the comparable runs, write the reports, and return the exit code."""
+    """Print the drill results in `output_dir`, write the HTML and Markdown reports, and return the exit code.
+
+    Runs whose setup differs from that of the newest run are left out.
+    """
     declared, results = faults.load(), store.comparable(store.load(output_dir))
     if not results:
         console.print("[red]no drill was run.")

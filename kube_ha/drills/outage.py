@@ -12,7 +12,7 @@ from typing import Final
 from kube_ha.drills.record import Record
 
 IN_FLIGHT_SECONDS: Final = 1.0
-"""Longest time that a request with a short timeout can be in flight."""
+"""Timeout of most test requests, and so the longest time that such a request can be in flight."""
 
 
 class MarkKind(StrEnum):
@@ -22,35 +22,39 @@ class MarkKind(StrEnum):
 
 @dataclass(frozen=True)
 class Mark:
-    """The moment of a fault or a heal. Each mark starts a new measurement window."""
+    """The moment when a drill injects or reverts a fault. The outage is measured separately after each such moment."""
 
     at: float
-    """Monotonic time just before the injection call. No effect of the fault can be earlier."""
+    """Monotonic time just before the call that injects or reverts the fault. The call has no effect before this time.
+    """
     done: float
-    """Monotonic time when the injection call returned."""
+    """Monotonic time when the call that injects or reverts the fault returned."""
     kind: MarkKind
     label: str
 
 
 @dataclass(frozen=True)
 class Window:
-    """The results of one stream between a mark and the next mark."""
+    """Request statistics of one test client, from the injection or revert of a fault until the next such event."""
 
     requests: int
     failed: int
     in_a_row: int
-    """Largest number of consecutive failed requests. A client that retries once notices two or more."""
+    """Largest number of consecutive failed requests. With two or more, even a client that retries once sees an error.
+    """
     longest_gap: float
-    """Longest time in seconds between two acknowledgements. The gap may extend beyond the window."""
+    """Longest time in seconds between two successful responses. The gap may start before this window or end after it.
+    """
     last_failure: float
-    """Seconds from the mark to the scheduled time of the last failed request, or 0 if none failed."""
+    """Seconds from the start of this window to the scheduled time of the last failed request, or 0 if none failed."""
     in_flight: float
-    """Longest duration in seconds of a request that was in flight at the mark, or 0 if there was none."""
+    """Longest duration in seconds of a request that was in flight when this window started, or 0 if there was none."""
     in_flight_failed: int
     p50: float
     p99: float
     slowest: float
-    """Maximum latency of acknowledged requests, or 0. All latencies are seconds from the scheduled send time."""
+    """Highest latency of a successful request, in seconds from its scheduled send time, or 0 if no request succeeded.
+    """
 
     @property
     def share_failed(self) -> float:
@@ -59,7 +63,7 @@ class Window:
 
 @dataclass(frozen=True)
 class Baseline:
-    """The results of one stream before the first mark."""
+    """Request rates and latencies of one test client before the first fault."""
 
     intended_rate: float
     achieved_rate: float
@@ -73,7 +77,7 @@ class StreamResult:
     stream: str
     baseline: Baseline
     windows: tuple[Window, ...]
-    """One window per mark, in order."""
+    """Request statistics for each period after a fault was injected or reverted, in chronological order."""
 
 
 def percentile(values: Sequence[float], share: float) -> float:
@@ -82,10 +86,10 @@ def percentile(values: Sequence[float], share: float) -> float:
 
 
 def longest_gap(acknowledged: Sequence[float], begin: float, end: float, horizon: float) -> float:
-    """Return the longest time in seconds without an acknowledgement that overlaps [begin, end].
+    """Return the length in seconds of the longest gap between successful responses that overlaps [begin, end].
 
-    `acknowledged` holds the sorted end times of acknowledged requests. A gap with no earlier acknowledgement starts at
-    `begin`. A gap with no later acknowledgement lasts until `horizon`, the end of the records.
+    `acknowledged` holds the sorted times of the successful responses. A gap with no earlier response starts at `begin`.
+    A gap with no later response lasts until `horizon`, the time when the last request ended.
     """
     inside = acknowledged[bisect_right(acknowledged, begin) : bisect_left(acknowledged, end)]
     before = acknowledged[: bisect_right(acknowledged, begin)][-1:] or [begin]
@@ -95,10 +99,13 @@ def longest_gap(acknowledged: Sequence[float], begin: float, end: float, horizon
 
 
 def stream_results(records: Iterable[Record], marks: Sequence[Mark], end: float) -> list[StreamResult]:
-    """Return the results of each stream, sorted by name. The last window ends at `end`.
+    """Return the request statistics of each test client, sorted by client name.
+
+    `marks` are the moments when a fault was injected or reverted. They divide the drill into periods, and the last
+    period ends at `end`.
 
     Raises:
-        ValueError: There are no marks, or the marks are out of order.
+        ValueError: `marks` is empty or not in chronological order.
     """
     if not marks or any(later.at < earlier.at for earlier, later in pairwise(marks)):
         raise ValueError(f"expected one or more marks in chronological order, got {[mark.at for mark in marks]}")
@@ -116,9 +123,9 @@ def _stream(name: str, records: Sequence[Record], marks: Sequence[Mark], end: fl
 
 
 def _unaffected_by(record: Record, fault: float) -> bool:
-    """Return whether a request's outcome is independent of a fault at time `fault`.
+    """Return whether a request's outcome was already decided when a fault was injected at time `fault`.
 
-    A request in flight may have failed because of the fault, unless it is so old that it had already failed.
+    This is true if the request had ended, or was scheduled more than `IN_FLIGHT_SECONDS` before the fault.
     """
     return record.end < fault or record.intended < fault - IN_FLIGHT_SECONDS
 
@@ -169,7 +176,7 @@ def _latencies(records: Iterable[Record]) -> list[float]:
 
 
 def achieved_rates(results: Iterable[StreamResult]) -> Mapping[str, float]:
-    """Return the fraction of its scheduled rate that each stream achieved before the first mark."""
+    """Map each test client to the fraction of its scheduled requests that succeeded before the first fault."""
     return {
         result.stream: result.baseline.achieved_rate / result.baseline.intended_rate
         if result.baseline.intended_rate

@@ -18,7 +18,9 @@ def page(
     scenario: str,
     limit: SloLimits | None,
 ) -> str:
-    """Return the report for `results`, which holds the runs by fault. `summaries` are in the same order."""
+    """Return the HTML drill report. `results` maps each fault's name to its runs, and `summaries` has one item per
+    fault.
+    """
     all_results = [result for runs in results.values() for result in runs]
     cpu = max((result.trace.probe_cpu for result in all_results), default=0.0)
     qps = max((result.run.load_qps for result in all_results), default=0)

@@ -1,4 +1,4 @@
-"""Draw one drill as an SVG: stream availability, latency, etcd leaders and fault events on a shared time axis."""
+"""Draw one drill as an SVG chart over time: each test client's availability, latency, etcd leaders and faults."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -20,7 +20,7 @@ MILLISECONDS: Final = (1, 10, 100, 1000, 10000)
 
 
 class Axis:
-    """Maps monotonic seconds to x coordinates. Labels are relative to the first mark."""
+    """The chart's time axis, which maps monotonic seconds to x coordinates. Labels count from the first fault."""
 
     def __init__(self, start: float, end: float, zero: float) -> None:
         self.start, self.end, self.zero = start, end, zero
@@ -30,7 +30,7 @@ class Axis:
         return round(LEFT + share * (WIDTH - LEFT), 1)
 
     def ticks(self) -> Iterator[tuple[float, str]]:
-        """Yield the positions and labels of about ten round times."""
+        """Yield the x position and label of about ten tick marks on the time axis, at round numbers of seconds."""
         length = self.end - self.start
         step = next((step for step in (1, 2, 5, 10, 20, 30, 60, 120) if length / step <= 14), 300)
         first = int((self.start - self.zero) // step) + 1
@@ -45,7 +45,7 @@ def draw(
     start: float,
     end: float,
 ) -> str:
-    """Return the drill as an SVG element. The containing page provides the styles."""
+    """Return a chart of one drill as an SVG element. The HTML page that contains the chart provides the CSS."""
     axis = Axis(start, end, marks[0].at)
     streams: dict[str, list[Record]] = defaultdict(list)
     for record in records:

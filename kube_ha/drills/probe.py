@@ -1,7 +1,8 @@
-"""The open-loop probe. It sends requests on a fixed schedule, without waiting for earlier responses.
+"""The probe, which sends a drill's test requests on a fixed schedule, without waiting for earlier responses.
 
 The probe is a separate process (`python -m kube_ha.drills.probe`), so the drill's own work never delays a request. It
-reads its plan as one JSON line on standard input and runs until standard input closes, so it cannot outlive the drill.
+reads its settings as one JSON line on standard input. It runs until standard input closes, so it cannot outlive the
+drill.
 """
 
 import asyncio
@@ -24,19 +25,28 @@ from kube_ha.drills.transport import Channel, ConnectError, Message, Pool, Respo
 
 NAMESPACE: Final = "kube-ha-drill"
 REGISTERS: Final = 4
-"""Number of registers: few enough that clients share them, and enough that patches rarely conflict."""
+"""Number of ConfigMaps that the test clients read and overwrite for the linearizability check.
+
+The number is small enough that clients share ConfigMaps, and large enough that patches rarely conflict.
+"""
 LABEL: Final = "kube-ha.dev/drill"
-"""Label that groups a drill's objects."""
+"""Key of the Kubernetes label on the ConfigMaps that a drill creates."""
 HEALTH: Final = "/health"
-"""The path that the application's clients request."""
+"""URL path that test clients request from the test application on the workers."""
 JOURNALS: Final = 4
-"""Number of journal partitions. They allow parallel cleanup, because an API server deletes a set sequentially."""
+"""Number of label values over which the ConfigMaps created during a drill are spread.
+
+An API server deletes the objects of one request sequentially, so cleanup sends one request per value in parallel.
+"""
 
 STAGGER_SECONDS: Final = 0.004
-"""Offset between streams, so that streams with the same interval do not send at the same moment."""
+"""Delay between the start times of the test clients, so that clients with the same interval do not send together."""
 
 PRIORITY: Final = -15
-"""Nice value, applied if permitted. A real client would not compete with the cluster's processes for CPU."""
+"""Nice value of the process that sends the test requests, applied if permitted.
+
+The priority is high because a real client would not compete with the cluster's processes for CPU.
+"""
 
 TIMEOUTS: Final = {Connection.NEW: 1.0, Connection.KEPT: 1.0, Connection.PATIENT: 60.0}
 
@@ -63,12 +73,14 @@ class Plan:
 
 
 def streams(endpoint: tuple[str, int], masters: dict[str, tuple[str, int]], pace: float = 1.0) -> tuple[Stream, ...]:
-    """Return the request streams of a drill.
+    """Return the test clients of a drill, each as a stream of identical requests.
 
-    Clients with new and with kept connections each alternate a write and a read through the endpoint every 50 ms.
-    Diagnostic streams (patient clients, and direct requests to each control plane node) are slower. Twice this rate
-    would saturate a two-core host that runs the whole cluster, and the drill would then measure the host. For the same
-    reason, `pace` lengthens all intervals for larger clusters.
+    The main clients open a new connection for each request, or reuse connections. Both kinds alternate a write and a
+    read through the API endpoint, with one request every 50 ms. Diagnostic clients send less often: they behave like
+    client-go, or send directly to one control plane node.
+
+    Twice this rate would saturate a two-core host that runs the whole cluster, and the drill would then measure the
+    host. For the same reason, larger clusters use `pace` to multiply all intervals.
     """
     host, port = endpoint
     endpoint_streams = [
@@ -113,7 +125,9 @@ class Probe:
         self._values: Iterator[int] = itertools.count(1)
         self._running: set[asyncio.Task[None]] = set()
         self.late = 0.0
-        """The largest delay behind the schedule, in seconds. This is the error that the probe itself adds."""
+        """Longest time in seconds by which this process sent a request later than scheduled. This is a measurement
+        error.
+        """
 
     async def drive(self, stream: Stream, first: float) -> None:
         """Start one request of `stream` at each scheduled time from `first` onward, until cancelled."""
@@ -178,7 +192,7 @@ class Probe:
 
 
 def register_value(configmap: dict[str, Any]) -> int | None:
-    """Return the value in a register's ConfigMap, or None before the first write."""
+    """Return the integer stored in a test ConfigMap, or None if no value has been written yet."""
     value = configmap.get("data", {}).get("value")
     return None if value is None else int(value)
 
@@ -193,7 +207,10 @@ class Attempt:
         self.sent: float | None = None
 
     async def run(self, message: Message, seconds: float) -> tuple[Outcome, str, Response | None]:
-        """Return the outcome, a detail text, and the response if it was successful."""
+        """Send the request, with a timeout of `seconds`.
+
+        Return the outcome, the HTTP status or error text, and the response (None unless the request succeeded).
+        """
         try:
             async with asyncio.timeout(seconds):
                 response = await self._exchange(message)
@@ -226,7 +243,10 @@ class Attempt:
 
 
 async def run(plan: Plan) -> Probe:
-    """Run the probe until standard input closes, and return it. Pending requests are recorded as unknown."""
+    """Send test requests until standard input closes, and return the finished `Probe`.
+
+    Requests that are still in flight at the end are recorded with an unknown outcome.
+    """
     with Path(plan.records).open("w", encoding="utf-8", buffering=1) as output:
         probe = Probe(kubeconfig.load(Path(plan.kubeconfig)), output)
         start = time.monotonic() + 0.1
@@ -260,7 +280,11 @@ def decode(line: str) -> Plan:
 
 
 def main() -> None:
-    """Run the plan from standard input. Print the CPU usage, excluding interpreter startup, and the largest delay."""
+    """Send test requests as specified by the JSON line on standard input.
+
+    At the end, print this process's CPU usage (excluding interpreter startup) and its longest delay in sending a
+    request.
+    """
     plan = decode(sys.stdin.readline())
     begin, started = time.monotonic(), time.process_time()
     with contextlib.suppress(OSError):

@@ -30,12 +30,12 @@ CATCH_UP_SECONDS: Final = 20.0
 
 
 def read_back(records: Iterable[Record], cluster: Cluster, injector: Injector) -> Durability:
-    """Check that every member has all acknowledged entries and that all members have the same data.
+    """Check that every etcd member has every ConfigMap that the drill created, and that all members have equal data.
 
     If commands cannot run on the machines, query each API server instead.
 
     Raises:
-        InjectionError, ApiError: A member or API server cannot be queried.
+        InjectionError, ApiError: An etcd member or API server cannot be queried.
     """
     entries = journal.acknowledged(records)
     if not injector.inside:
@@ -57,13 +57,16 @@ def _entries_from_api(master: Machine, cluster: Cluster) -> frozenset[str]:
 
 
 def _entries_from_member(injector: Injector, member: Machine) -> frozenset[str]:
-    """Return the entries in this member's own data, using a serializable read."""
+    """Return the names of the drill's created ConfigMaps in one etcd member's local data, using a serializable read."""
     output = _etcdctl(member, injector, "get", PREFIX, "--prefix", "--keys-only", "--consistency=s")
     return frozenset(line.rsplit("/", 1)[1] for line in output.splitlines() if line)
 
 
 def _hashes(members: list[Machine], injector: Injector, pool: ThreadPoolExecutor) -> dict[str, int]:
-    """Return each member's HashKV at a common revision. Retry until all have the same compaction revision."""
+    """Return the hash of each etcd member's key-value store (HashKV), all taken at the same revision.
+
+    Retry until all members report the same compaction revision, for at most `CATCH_UP_SECONDS`.
+    """
     deadline = time.monotonic() + CATCH_UP_SECONDS
     revision = max(status["header"]["revision"] for status in pool.map(partial(_status, injector), members))
     while True:

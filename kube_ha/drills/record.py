@@ -1,4 +1,4 @@
-"""The probe's output: one record per request, written to disk when the request ends."""
+"""The log of a drill's test requests: one record per request, written to disk when the request ends."""
 
 import json
 from collections.abc import Iterator
@@ -17,9 +17,9 @@ class Outcome(StrEnum):
     """The outcome of a request, as seen by the client."""
 
     ACKNOWLEDGED = "acknowledged"
-    """The response was 2xx. A write must be durable from this point on."""
+    """The response was 2xx. If the request was a write, the data must never be lost."""
     REFUSED = "refused"
-    """The request was never sent, or the response was 4xx. A write did not happen."""
+    """The request was never sent, or the response was 4xx. If the request was a write, it had no effect."""
     TIMED_OUT = "timed out"
     """No response arrived before the timeout. A write that was sent may have happened or may still happen."""
     UNKNOWN = "unknown"
@@ -28,9 +28,9 @@ class Outcome(StrEnum):
 
 class Operation(StrEnum):
     CREATE = "create"
-    """Create a journal entry. Every etcd member must contain its key afterwards."""
+    """Create a new ConfigMap. After the drill, every etcd member must contain it."""
     WRITE = "write"
-    """Set a register to a unique value."""
+    """Overwrite a shared test ConfigMap with a unique value, for the linearizability check."""
     READ = "read"
 
 
@@ -55,7 +55,8 @@ class Record:
     operation: Operation
     key: str
     value: int | None
-    """The value written or read. None for a failed read or for a register that was never written."""
+    """The integer written to or read from a test ConfigMap. None if the read failed or the ConfigMap had no value yet.
+    """
     intended: float
     """Scheduled send time. Latency is measured from this time."""
     sent: float | None

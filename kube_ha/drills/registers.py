@@ -1,4 +1,8 @@
-"""Create, read and delete the ConfigMaps that a drill uses as registers and journal entries."""
+"""Create, read and delete a drill's test ConfigMaps.
+
+A register is a ConfigMap that clients read and overwrite, to check linearizability. A journal entry is a ConfigMap that
+is created once, to check for lost writes.
+"""
 
 import http.client
 import time
@@ -15,19 +19,25 @@ from kube_ha.waiting import retry_call
 
 CONFIGMAPS: Final = f"/api/v1/namespaces/{probe.NAMESPACE}/configmaps"
 REGISTER: Final = "register"
-"""Label value of the registers."""
+"""Value of the drill label on the ConfigMaps that test clients read and overwrite."""
 PARTS: Final = (REGISTER, *map(probe.journal_label, range(probe.JOURNALS)))
 FORBIDDEN: Final = frozenset({http.client.UNAUTHORIZED, http.client.FORBIDDEN})
 RETRY_SECONDS: Final = 0.5
 READ_SECONDS: Final = 60.0
 REQUEST_SECONDS: Final = 60.0
-"""The API server's own request timeout. One delete request removes journal entries one at a time."""
+"""Timeout for one request that deletes a set of test ConfigMaps. It equals the API server's own request timeout.
+
+The request is slow, because the API server deletes the ConfigMaps one at a time.
+"""
 CLEAR_SECONDS: Final = 300.0
-"""Time limit for all delete attempts. On a busy host, deleting thousands of entries takes several requests."""
+"""Time limit for deleting the test ConfigMaps, including retries.
+
+On a busy host, deleting thousands of ConfigMaps takes several requests.
+"""
 
 
 def prepare(api: Api) -> None:
-    """Create the drill's namespace with empty registers and an empty journal.
+    """Create the drill's namespace, delete old test ConfigMaps, and create the empty ConfigMaps that clients overwrite.
 
     Raises:
         UnreadyError: The credentials lack permission.
@@ -55,10 +65,10 @@ def _clear(api: Api, part: str) -> None:
 
 
 def final_reads(cluster: Cluster) -> Sequence[Record]:
-    """Read every register from every control plane node after the drill, to complete the histories.
+    """Read the final value of each shared test ConfigMap from every API server, for the linearizability check.
 
     Raises:
-        ApiError: A node did not respond within a minute.
+        ApiError: An API server did not respond within a minute.
     """
     reads = []
     for master in cluster.with_role("master"):

@@ -74,7 +74,7 @@ class FaultSection:
 
 
 def render(title: str, facts: Sequence[str], sections: Sequence[FaultSection]) -> str:
-    """Return the HTML page. `facts` describe the whole session, such as the stack, the time and the load."""
+    """Return the HTML report. `facts` are short texts below the heading, such as the stack, time and load."""
     return PAGE.substitute(
         title=escape(title),
         style=STYLE,

@@ -7,7 +7,10 @@ from typing import Final
 
 METRIC: Final = "apiserver_request_duration_seconds"
 BUCKET_SECONDS: Final = 0.4
-"""The largest histogram bucket below the 0.5 s SLO. There is no bucket at 0.5 s."""
+"""Upper bound of the API server's latency histogram bucket that counts fast requests.
+
+The SLO is 0.5 s, but the histogram has no bucket at 0.5 s, so the next lower bucket is used.
+"""
 LONG_RUNNING: Final = frozenset({"WATCH", "WATCHLIST", "CONNECT", "PROXY"})
 """Verbs of long-running requests, whose duration depends on the client."""
 START_TIME_METRIC: Final = "process_start_time_seconds"
@@ -53,7 +56,10 @@ def parse_counts(metrics: str) -> Counts:
 
 
 def served_between(before: Mapping[str, Counts], after: Mapping[str, Counts]) -> tuple[Served, ...]:
-    """Return the requests between two samples, by verb. Processes that exited in between are not counted."""
+    """Return, for each verb, how many requests the API servers handled between two readings of their metrics.
+
+    Requests handled by an API server process that exited between the readings are not counted.
+    """
     requests: Counter[str] = Counter()
     quick: Counter[str] = Counter()
     for name, current in after.items():

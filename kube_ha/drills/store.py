@@ -44,10 +44,10 @@ def save(result: DrillResult) -> None:
 
 
 def load(output: Path) -> Mapping[str, Sequence[DrillResult]]:
-    """Return the finished drills by fault, oldest first.
+    """Map each fault's name to its finished drill runs in `output`, oldest first.
 
     Raises:
-        StoreError: A run was written by an incompatible version.
+        StoreError: A run was written by an incompatible version of kube-ha.
     """
     runs = [(file.parent.parent.name, _read(file)) for file in output.glob(f"*/*/{RUN_FILE}")]
     results: dict[str, list[DrillResult]] = {}
@@ -57,9 +57,9 @@ def load(output: Path) -> Mapping[str, Sequence[DrillResult]]:
 
 
 def comparable(results: Mapping[str, Sequence[DrillResult]]) -> Mapping[str, Sequence[DrillResult]]:
-    """Return the runs that have the same conditions as their fault's newest run.
+    """Return, for each fault, the runs that used the same stack, configuration and load as its newest run.
 
-    Faults are omitted unless their stack and program match the newest run overall.
+    A fault is omitted if its stack or machine configuration differs from that of the newest run of all faults.
     """
     if not results:
         return {}

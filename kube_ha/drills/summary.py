@@ -37,7 +37,7 @@ def spread(values: Sequence[float]) -> Spread:
 
 @dataclass(frozen=True)
 class Client:
-    """The outage for one client type after a mark, over all runs. Times are in seconds."""
+    """The outage that one type of test client saw after a fault was injected or reverted, over all runs, in seconds."""
 
     connection: str
     operation: str
@@ -49,23 +49,29 @@ class Client:
     longest_gap: Spread
     """Longest time between acknowledged requests."""
     in_flight: Spread
-    """Duration of the slowest request that was in flight at the mark."""
+    """Duration of the slowest request that was in flight when the fault was injected or reverted."""
 
 
 @dataclass(frozen=True)
 class Row:
-    """The results for one mark (a fault or a heal), over all runs. Times are in seconds."""
+    """The outage after one event that injects or reverts a fault, over all runs. Times are in seconds."""
 
     kind: MarkKind
     label: str
     last_failure: Spread
-    """Time from the mark to the last failed new request to the endpoint, or to the application for worker faults."""
+    """Seconds from the injection or revert of the fault to the last failed request on a new connection.
+
+    The requests go to the API endpoint, or to the test application if the fault affects workers.
+    """
     failing: int
-    """Number of runs in which a new request failed."""
+    """Number of runs in which at least one request on a new connection failed."""
     longest_gap: Spread
-    """Longest time between acknowledged writes on new connections. For worker faults, between application responses."""
+    """Longest time in seconds between two successful writes on new connections.
+
+    If the fault affects workers, responses from the test application are measured instead of writes.
+    """
     failed: tuple[tuple[str, float], ...]
-    """Fraction of failed requests over all runs, by client type."""
+    """Pairs of a connection type and the fraction of its requests that failed, over all runs."""
     clients: tuple[Client, ...]
 
 
@@ -83,13 +89,19 @@ class Summary:
     acknowledged: int
     lost: int
     latency: tuple[tuple[str, Spread, Spread], ...]
-    """Tuples of an operation, its p99 in seconds from the fault onward, and the latency budget that it used."""
+    """One tuple per request type: its name, its p99 latency, and its share of the slow requests that the SLO allows.
+
+    The p99 latency is in seconds, measured from the fault onward.
+    """
     used: Spread
-    """Fraction of the five-minute latency budget that the worst operation of each run used."""
+    """Slow requests as a fraction of the number that the SLO allows in five minutes, for each run's worst request type.
+    """
     served: tuple[Served, ...]
     """Requests that the API servers handled in all runs, by verb."""
     redundancy: Spread | None
-    """Seconds from the last mark until full redundancy, or None if any run did not reach it."""
+    """Seconds from the last injection or revert until the whole control plane was healthy, or None if any run timed
+    out.
+    """
 
     @property
     def p99(self) -> float:

@@ -27,16 +27,17 @@ NARROW_COLUMNS: Final = (
     "latency budget used",
     "lost",
 )
-"""Columns for a narrow terminal. Marks then appear in the fault column."""
+"""Columns to show in a narrow terminal. The `mark` column is left out, and event labels go in the `fault` column."""
 MIN_WIDE_WIDTH: Final = 150
 """Minimum terminal width for the full table."""
 STYLES: Final = {Verdict.PASSED: "green", Verdict.MISSED: "yellow", Verdict.VOID: "magenta", Verdict.FAILED: "red"}
 
 
 def table(summaries: Sequence[Summary], width: int) -> Table:
-    """Return a table with one row per mark of each fault, for a terminal that is `width` columns wide.
+    """Return the drill results as a table for a terminal that is `width` columns wide.
 
-    p99 and the latency budget are from the worst run and operation.
+    The table has one row for each event that injects or reverts a fault. The latency columns show the worst run and
+    request type.
     """
     wide = width >= MIN_WIDE_WIDTH
     columns = COLUMNS if wide else NARROW_COLUMNS
@@ -54,7 +55,10 @@ def table(summaries: Sequence[Summary], width: int) -> Table:
 
 
 def _cells(summary: Summary, row: Row, *, first: bool) -> dict[str, str]:
-    """Return a row's cells by column. Values that cover whole runs appear only in a fault's first row."""
+    """Map each column name to its text for one table row.
+
+    Values for the whole drill, such as the verdict, are filled in only if this is the fault's `first` row.
+    """
     mark_cells = (
         row.label,
         str(row.last_failure),

@@ -9,17 +9,21 @@ from kube_ha.drills.errors import DrillError
 from kube_ha.drills.outage import MarkKind
 
 MIN_ACHIEVED: Final = 0.9
-"""Fraction of its scheduled rate that every stream must achieve before the fault. Otherwise the run is inconclusive."""
+"""Minimum fraction of each test client's requests that must succeed before the fault, or the run is inconclusive."""
 
 MIN_BASELINE_SECONDS: Final = 3.0
-"""Minimum measuring time before the fault. A shorter baseline cannot confirm the load."""
+"""Minimum time for which requests are measured before the fault. A shorter time cannot confirm the request rate."""
 
 MAX_LATE_SECONDS: Final = 0.25
-"""Maximum probe delay, one sixth of the 1.5 s target. With longer delays, the probe measures its own host."""
+"""Longest acceptable delay in sending a test request: one sixth of the 1.5 s failover target.
+
+With longer delays, the drill would measure the overloaded host instead of the cluster.
+"""
 
 MAX_CPU_UTILIZATION: Final = 0.9
-"""Maximum host CPU utilization before the fault. On a saturated host, clients notice a killed node until its
-replacement has booted (docs/measurements.md).
+"""Highest CPU utilization of the host before the fault at which a run is still conclusive.
+
+On a saturated host, clients are affected by a killed node until its replacement has booted (docs/measurements.md).
 """
 
 MIN_REQUESTS_FOR_P99: Final = 100
@@ -29,21 +33,31 @@ MIN_REQUESTS_FOR_P99: Final = 100
 @dataclass(frozen=True)
 class SloLimits:
     failover_seconds: float
-    """Limit for the longest write gap through the endpoint, and for the time to the last failed new request."""
+    """Longest outage that the SLO allows at the API endpoint.
+
+    The limit applies to the gap between successful requests, and to the time from the fault to the last failed request.
+    """
 
 
 class Target(BaseModel):
-    """The project's goal for one window, for clients that open a new connection per request."""
+    """Outage limits for the period after a fault is injected or reverted. Exceeding them does not fail the drill.
+
+    The time limits apply to clients that open a new connection for each request.
+    """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     last_failure_median: float | None = None
-    """Limit in seconds for the time from the mark to the last failed new request, as a median over all runs."""
+    """Limit in seconds for the median time from the injection or revert to the last failed request on a new connection.
+    """
     last_failure_max: float | None = None
     failed: int | None = None
-    """Maximum number of failed requests, summed over the endpoint streams with a 1 s timeout."""
+    """Maximum number of failed requests, summed over the test clients that have a 1 s timeout."""
     in_a_row: int | None = None
-    """Maximum number of consecutive failures in one such stream. A client that retries once tolerates 1."""
+    """Maximum number of consecutive failed requests of any test client that has a 1 s timeout.
+
+    With a limit of 1, a client that retries once sees no error.
+    """
 
 
 SLO_LIMITS: Final = {
@@ -51,7 +65,9 @@ SLO_LIMITS: Final = {
     "production": SloLimits(failover_seconds=30.0),
     "critical": SloLimits(failover_seconds=30.0),
 }
-"""SLO limits by scenario. A development cluster has one node and no failover, so only durability is checked. The p99
+"""Maps each value of the `scenario` setting to its SLO limits.
+
+A development cluster has one node and no failover, so it has no limits and is checked only for data loss. The p99
 latency SLO of 500 ms is defined in kube_ha/drills/latency.py.
 """
 
@@ -59,7 +75,7 @@ TARGETS: Final = {
     MarkKind.FAULT: Target(last_failure_median=0.5, last_failure_max=1.5),
     MarkKind.HEAL: Target(failed=0),
 }
-"""Default targets for steps that declare none."""
+"""Default outage limits after a fault is injected or reverted, for drill steps that do not set `expect`."""
 
 
 def slo_limits(scenario: str) -> SloLimits | None:

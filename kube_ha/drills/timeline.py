@@ -1,4 +1,4 @@
-"""Convert records to data for plots: intervals of equal availability, and latency over time."""
+"""Compute chart data from a drill's request log: periods of equal availability, and latency over time."""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -10,7 +10,7 @@ from kube_ha.drills.outage import percentile
 from kube_ha.drills.record import Record
 
 AVAILABILITY_SECONDS: Final = 0.2
-"""Resolution of availability. One bucket holds two requests of the fastest streams."""
+"""Length of the time buckets in the availability chart. One bucket holds two requests of the fastest test clients."""
 LATENCY_SECONDS: Final = 0.5
 
 
@@ -24,7 +24,7 @@ class Availability(StrEnum):
 
 @dataclass(frozen=True)
 class Stretch:
-    """An interval with constant availability, in monotonic seconds."""
+    """A period in which all, some or none of the requests succeeded. Times are seconds on the monotonic clock."""
 
     begin: float
     end: float

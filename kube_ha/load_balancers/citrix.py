@@ -8,7 +8,7 @@ from kube_ha.node.health import API_PORT
 
 INTERVAL_SECONDS: Final = 3
 TIMEOUT_SECONDS: Final = 2
-"""Health check timeout. `/readyz` responds within one second. NITRO requires a value below the interval."""
+"""Timeout of one health check. `/readyz` responds within one second, and NetScaler requires less than the interval."""
 PROBES: Final = 2
 """Number of consecutive failed checks that mark a node down."""
 

@@ -9,7 +9,7 @@ from kube_ha.node.balancers import envoy
 from kube_ha.node.balancers.envoy import TYPES, seconds
 
 CHECKS: Final = {"for": "checks"}
-"""Selects the TLS transport for health checks only. Clients' TLS is passed through unchanged."""
+"""Envoy `transport_socket_matches` criteria that enable TLS for health checks only. Client TLS is passed through."""
 
 
 def render(front: Front) -> str:

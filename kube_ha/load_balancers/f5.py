@@ -7,7 +7,7 @@ from kube_ha.load_balancers.front import IDLE_SECONDS, READINESS, Front
 from kube_ha.node.health import API_PORT
 
 SCHEMA_VERSION: Final = "3.0.0"
-"""AS3 schema version. A device rejects a schema that is newer than its own AS3."""
+"""Version of the F5 AS3 schema. It is old, because a BIG-IP rejects a schema newer than its installed AS3 version."""
 
 INTERVAL_SECONDS: Final = 1
 TIMEOUT_SECONDS: Final = 3 * INTERVAL_SECONDS + 1
@@ -15,7 +15,10 @@ TIMEOUT_SECONDS: Final = 3 * INTERVAL_SECONDS + 1
 
 
 def render(front: Front) -> str:
-    """Return the declaration to post to /mgmt/shared/appsvcs/declare. Posting it again also removes old nodes."""
+    """Return the F5 AS3 JSON document to post to /mgmt/shared/appsvcs/declare.
+
+    Posting a newer document also removes the nodes that it no longer lists.
+    """
     declaration = {
         "class": "ADC",
         "schemaVersion": SCHEMA_VERSION,
@@ -29,7 +32,7 @@ def render(front: Front) -> str:
 
 
 def application(front: Front) -> dict[str, Any]:
-    """Return a layer 4 service. Clients' TLS is terminated by the API server."""
+    """Return the F5 AS3 objects of a layer 4 service for the Kubernetes API. TLS passes through to the API servers."""
     return {
         "api": {
             "class": "Service_L4",

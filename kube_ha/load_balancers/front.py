@@ -1,4 +1,4 @@
-"""Product-independent description of the API backends, for a load balancer that the user runs."""
+"""Describe the API servers behind a load balancer that the user runs, independently of the load balancer product."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -14,10 +14,10 @@ IDLE_SECONDS: Final = 3600
 """
 
 TIMINGS: Final = replace(FRONT, timeout_connect=500)
-"""Timings of kube-ha's own load balancers, with a longer connect timeout.
+"""Health check intervals and timeouts for a load balancer that the user runs.
 
-HAProxy counts a check's TLS handshake as part of connecting, so the usual 100 ms is too short for a distant or busy
-node.
+They are the same as on kube-ha's own load balancers, except for a longer connect timeout. HAProxy counts a check's TLS
+handshake as part of connecting, so the usual 100 ms is too short for a distant or busy node.
 """
 
 READINESS: Final = "/readyz"
@@ -32,7 +32,10 @@ class Front:
     nodes: Sequence[Peer] = ()
     """Control plane nodes. A replaced node keeps its address."""
     can_reach_agents: bool = True
-    """Whether the load balancer can ask the agents about etcd's leader. A cloud's firewall blocks that port."""
+    """Whether the load balancer can reach the port on which each node's agent reports whether etcd has a leader.
+
+    In a cloud, the firewall blocks that port.
+    """
 
     @property
     def header(self) -> str:

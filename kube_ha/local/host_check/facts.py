@@ -26,7 +26,7 @@ KERNEL_FEATURES: Final = {
     "nf_conntrack": "NF_CONNTRACK",
     "nf_nat": "NF_NAT",
 }
-"""Kernel configuration option for each module that local machines need."""
+"""Maps each kernel module that local machines need to its kernel build option, without the `CONFIG_` prefix."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,7 +36,7 @@ class Facts:
     system: str = "Linux"
     architecture: str = "x86_64"
     distributions: tuple[str, ...] = ("debian",)
-    """`ID` and `ID_LIKE` of os-release."""
+    """Names of the host's Linux distribution and its relatives: `ID` and `ID_LIKE` from /etc/os-release."""
     kernel: str = ""
     is_root: bool = True
     missing_modules: tuple[str, ...] = ()
@@ -46,11 +46,13 @@ class Facts:
     """Debian names of the required packages that are not installed."""
     memory_mb: int = 1 << 20
     disk_mb: int = 1 << 20
-    """Free space on the file system of `cache`."""
+    """Free space in MiB on the file system that holds kube-ha's cache directory."""
     cache: Path = Path()
     has_image: bool = False
     is_running: bool = False
-    """Whether the stack already has machines. Their memory is not included in `memory_mb`."""
+    """Whether the stack's machines already run on this host. If so, their memory is already subtracted from
+    `memory_mb`.
+    """
 
 
 def collect(stack: str) -> Facts:

@@ -12,11 +12,14 @@ from kube_ha.toolchain.platforms import ARCHITECTURES
 SUPPORTED: Final = "Debian 12 or newer, or Ubuntu 24.04 or newer"
 
 SCENARIO_MB: Final = {"development": 2048, "production": 6144, "critical": 8704}
-"""Total memory limit of the control plane nodes and etcd machines in each scenario."""
+"""Maps each `scenario` setting to the MiB of memory that its control plane nodes and etcd machines need in total."""
 BALANCERS_MB: Final = 512
 WORKER_MB: Final = 1024
 FIRST_RUN_DISK_MB: Final = 6 * 1024
-"""Disk space for tools, images and machines. A build from source needs more and has its own check."""
+"""Free disk space that the first deployment needs for tools, images and machines.
+
+Building tools from source needs more space, which is checked separately.
+"""
 DISK_MB: Final = 1024
 
 INSTALLERS: Final[Mapping[str, tuple[str, Mapping[str, str]]]] = {
@@ -25,7 +28,7 @@ INSTALLERS: Final[Mapping[str, tuple[str, Mapping[str, str]]]] = {
     "arch": ("pacman -S", {"systemd-container": "systemd", "procps": "procps-ng"}),
     "suse": ("zypper install", {}),
 }
-"""Install command of each distribution family, and its package names that differ from Debian's."""
+"""Maps each Linux distribution family to its install command and to its own names for Debian packages."""
 
 
 @dataclass(frozen=True)
@@ -35,7 +38,7 @@ class Problem:
 
 
 def find(facts: Facts, stack: str, stack_file: str) -> Iterator[Problem]:
-    """Yield every problem of the host. `stack_file` is the content of the stack's configuration file."""
+    """Yield each problem that prevents this host from running the stack. `stack_file` is the text of its YAML file."""
     if facts.system != "Linux":
         name = "macOS" if facts.system == "Darwin" else facts.system
         yield Problem(f"local stacks need Linux, but this host runs {name}", f"use a virtual machine with {SUPPORTED}")

@@ -10,7 +10,10 @@ from kube_ha.places import adapt_commands, find_project
 
 
 def check_host(stack: str, known: Iterable[problems.Problem] = ()) -> bool:
-    """Print every problem and its fix, including the `known` problems. Return True if there are none."""
+    """Check whether this host can run the stack, and print each problem with its fix. Return True if there are none.
+
+    `known` holds additional problems that the caller has already found.
+    """
     all_problems = [*problems.find(facts.collect(stack), stack, read_stack_file(stack)), *known]
     try:
         processors.scale_timeout(1)

@@ -1,11 +1,14 @@
-"""Entry point of the provider plugin and its supervisor. Other arguments run the `kube-ha` command of that name."""
+"""Entry point of the local cloud's Pulumi plugin and of its supervisor, the daemon that runs the machines.
+
+The argument `supervise` starts the supervisor. Other command names are passed to the `kube-ha` CLI.
+"""
 
 import sys
 from pathlib import Path
 
 
 def main() -> None:
-    """Run the plugin if the engine's address is given, otherwise run the command line."""
+    """Run the Pulumi plugin if Pulumi passed an engine address. Otherwise run the local cloud's daemon or the CLI."""
     # When Python runs this directory, it puts the directory on sys.path, where its modules would shadow the standard
     # library.
     if not __package__:
@@ -32,7 +35,10 @@ def supervise() -> None:
 
 
 def plugin() -> None:
-    """Serve the Pulumi engine at the given address. This is the entry point of `pulumi-resource-local`."""
+    """Run the provider plugin for the Pulumi engine whose address is on the command line.
+
+    This is the entry point of `pulumi-resource-local`.
+    """
     from kube_ha.local.provider.interrupts import exit_on_signal  # noqa: PLC0415 - must come before slow imports
 
     exit_on_signal()

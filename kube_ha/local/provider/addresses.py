@@ -1,7 +1,7 @@
-"""Compute a network's IP addresses, namespace names and interface names.
+"""Compute the IP addresses, namespace names and interface names of a network in the local cloud.
 
-x.y.0.0/24     edge segment, router at .1
-x.y.i.0/24     zone number i (from 1), router at .1
+x.y.0.0/24     the `edge` subnet, which machines of all zones can share; router at .1
+x.y.i.0/24     zone number i (from 1); router at .1
 x.y.254.0/24   link to the internet, with NAT for the router's address
 x.y.255.0/30   link to the host: router .1, host .2
 """
@@ -19,14 +19,14 @@ HOST_LINK_NUMBER = 255
 
 @dataclass(frozen=True)
 class Segment:
-    """A bridge in its own network namespace, connected to the router by a veth pair."""
+    """A subnet: a Linux bridge in its own network namespace, connected to the network's router by a veth pair."""
 
     name: str
-    """`edge`, or the zone's name."""
+    """Name of the zone that this subnet belongs to, or `edge` for the subnet that all zones share."""
     cidr: IPv4Network
     namespace: str
     router_interface: str
-    """The router's end of the veth pair. The segment's end is always named `wan`."""
+    """Name of the router's end of the veth pair that leads to this subnet. The subnet's end is always named `wan`."""
 
     @property
     def gateway(self) -> IPv4Address:
@@ -65,7 +65,7 @@ def port(slot: Slot) -> str:
 
 
 def host_interface(network: str) -> str:
-    """Return the host's interface to a network. The name is a hash, because the limit is 15 characters."""
+    """Return the name of the host's interface to a network. It is a hash, to fit Linux's 15-character limit."""
     return "kha-" + hashlib.sha256(network.encode()).hexdigest()[:10]
 
 

@@ -27,7 +27,7 @@ class BucketClient:
         return self._call("GET", f"{self._path}/{quote(key)}")
 
     def put(self, key: str, content: bytes, headers: Mapping[str, str]) -> str:
-        """Write an object and return its ETag. `headers` takes the same preconditions as the machine API."""
+        """Write an object and return its ETag. `headers` may set `If-Match: <etag>` or `If-None-Match: *`."""
         return self._call("PUT", f"{self._path}/{quote(key)}", content, headers)[1]
 
     def delete(self, key: str) -> None:
@@ -47,7 +47,7 @@ class BucketClient:
             response.read()
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """Decrypt data that a machine on this host encrypted with the wrapping key."""
+        """Decrypt data that a local machine encrypted with the local cloud's key (`POST /v1/wrap`)."""
         return self._call("POST", "/v1/unwrap", wrapped)[0]
 
     def _call(

@@ -14,12 +14,12 @@ from pathlib import Path
 PARENT = "kube-ha"
 
 HEAVY, DEFAULT = 800, 100
-"""CPU weights (cgroup v2 `cpu.weight`) of the parent cgroup of all machines.
+"""The two CPU weights (cgroup v2 `cpu.weight`) that the parent cgroup of all machines can have.
 
-The weight is normally `HEAVY`, so that other processes on the host cannot starve the machines. While any machine has
-idle priority, the weight is `DEFAULT`. The kernel threads that write to the machines' disks run outside the cgroup, and
-they wait for a heavy cgroup even if it runs only idle-priority tasks. That delays flushes by up to 220 ms
-(docs/timeouts.md).
+The weight is normally `HEAVY`, so that other processes on the host cannot starve the machines. It is `DEFAULT` while
+any machine has idle CPU priority. The reason is that the kernel threads that write to the machines' disks run outside
+the cgroup. They wait for a cgroup with a high weight even if that cgroup runs only idle-priority tasks, which delays
+disk flushes by up to 220 ms (docs/timeouts.md).
 """
 
 REQUIRED = ("cpu", "cpuset", "memory", "pids")
@@ -117,10 +117,10 @@ def _delegate(group: Path) -> None:
 
 
 def set_idle_priority(name: str, *, only_idle: bool) -> None:
-    """Give a machine idle or normal CPU priority. Do nothing for a machine that is not running.
+    """Set a machine's CPU priority to idle (`cpu.idle`) or to normal. Do nothing if the machine is not running.
 
-    A low weight is not enough: a running task finishes its time slice first, so a request that passes through ten
-    processes waits ten times (docs/timeouts.md).
+    A low `cpu.weight` would not protect the other machines, because a running task first finishes its time slice. A
+    request that passes through ten processes would wait ten times (docs/timeouts.md).
     """
     with _weight_lock:
         for hierarchy in hierarchies():
@@ -131,7 +131,7 @@ def set_idle_priority(name: str, *, only_idle: bool) -> None:
 
 
 def set_weight(name: str, weight: int) -> None:
-    """Set the CPU weight of a cgroup that has normal priority. Other cgroups have the weight `DEFAULT`."""
+    """Set the CPU weight of the cgroup `name`, which must not have idle priority. The default weight is 100."""
     for hierarchy in hierarchies():
         _write_weight(hierarchy / PARENT / name, weight)
 

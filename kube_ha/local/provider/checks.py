@@ -13,10 +13,13 @@ Failure = tuple[str, str]
 """A property name and the reason why its value is invalid."""
 
 RESERVED_HOSTS = frozenset({0, 1, 255})
-"""Last address bytes that machines cannot use: network, router and broadcast."""
+"""Values of the last byte of an IPv4 address that machines cannot use: the network, router and broadcast addresses."""
 
 WRITTEN_MB = 2 * 1024
-"""Free disk space required for a new volume. Its file grows to this size only when etcd nears its quota."""
+"""Free disk space in MiB that a new volume needs on the host.
+
+The volume's sparse file grows to this size only when etcd nears its storage quota.
+"""
 
 
 def first_conflict(resource: Resource, existing: Sequence[Resource]) -> str | None:
@@ -70,7 +73,7 @@ def new_memory_mb(groups: Iterable[Resource], existing: Iterable[Resource]) -> i
 
 
 def new_disk_mb(volumes: Iterable[Resource], existing: Iterable[Resource]) -> int:
-    """Return the disk space that new or enlarged volumes will soon use."""
+    """Return the host disk space in MiB to allow for new or enlarged volumes, at most `WRITTEN_MB` for each volume."""
     current_sizes = {o.identity: o.spec.size_mb for o in existing if isinstance(o.spec, specs.Volume)}
     return sum(
         min(WRITTEN_MB, max(0, volume.spec.size_mb - current_sizes.get(volume.identity, 0)))

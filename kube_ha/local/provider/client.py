@@ -1,4 +1,4 @@
-"""Client for the supervisor's control API. It starts the supervisor if none is running."""
+"""Client for the supervisor, the daemon that runs the local cloud. The client starts the supervisor if necessary."""
 
 import http.client
 import json
@@ -22,9 +22,10 @@ SOURCE: Final = PACKAGE.resolve().parent
 START_TIMEOUT: Final = 60.0
 """Seconds to wait for the supervisor to start. After a reboot, it must first recreate the machines' networks."""
 REQUEST_TIMEOUT: Final = 180.0
-"""Seconds to wait for a response.
+"""Seconds to wait for a response from the supervisor, the daemon that runs the local cloud.
 
-Deleting a group waits for its machines, and a PUT waits for the deletion of a resource with the same name.
+Some requests are slow. Deleting a machine group waits until its machines have stopped. Creating a resource waits until
+an old resource with the same name is deleted.
 """
 
 
@@ -71,11 +72,14 @@ class Client:
         return dict(self._call("PUT", f"/v1/resources/{resource_id}", body))
 
     def confirm(self, resource_id: str) -> None:
-        """Confirm that the provider received the created resource, so that the resource outlives the provider."""
+        """Confirm that the provider plugin received the result of creating a resource.
+
+        The local cloud deletes an unconfirmed resource after the plugin that requested it exits.
+        """
         self._call("POST", f"/v1/resources/{resource_id}/confirm")
 
     def mark_recorded(self, resource_id: str) -> None:
-        """Record that the Pulumi engine knows the resource."""
+        """Report to the local cloud that Pulumi has recorded the resource in the stack's state."""
         self._call("POST", f"/v1/resources/{resource_id}/settle")
 
     def read(self, resource_id: str) -> dict[str, Any] | None:
@@ -107,14 +111,16 @@ class Client:
     # -- faults --------------------------------------------------------------------------------------------------
 
     def send_order(self, stack: str, machine: str, order: str) -> None:
-        """Send `kill` or `power-off` to a machine."""
+        """Kill a machine or shut it down gracefully. `order` is `kill` or `power-off`."""
         self._call("POST", f"/v1/stacks/{stack}/machines/{machine}/{order}")
 
     def cut(self, stack: str, target: str, kind: str) -> None:
         self._call("POST", f"/v1/stacks/{stack}/cut", {"target": target, "kind": kind})
 
     def heal(self, stack: str) -> list[str]:
-        """Undo all network cuts and return their targets."""
+        """Reconnect all machines and zones of the stack that were disconnected from the network, and return their
+        names.
+        """
         return list(self._call("POST", f"/v1/stacks/{stack}/heal"))
 
     def wipe(self, stack: str, volume: str) -> None:

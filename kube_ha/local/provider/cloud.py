@@ -1,4 +1,7 @@
-"""The local cloud's resource records and the operations on them. The `hardware` module applies them to the host."""
+"""Keep the list of the local cloud's resources, and create, update and delete them.
+
+The `hardware` module makes the matching changes on the host.
+"""
 
 import threading
 from collections.abc import Callable
@@ -20,7 +23,7 @@ from kube_ha.local.provider.view import MachineView
 from kube_ha.local.provider.volumes import wipe
 
 REMOVAL_TIMEOUT = 60.0
-"""Seconds that a create waits for the deletion of a resource with the same name."""
+"""Seconds to wait, before creating a resource, until an old resource with the same name is deleted."""
 
 
 class ConflictError(Exception):
@@ -38,7 +41,10 @@ class Cloud:
         self._removing: set[str] = set()
 
     def adopt(self) -> None:
-        """Take over the saved state's resources: keep running machines, and recreate missing machines and networks."""
+        """Resume managing the saved resources after a restart. Keep running machines, and recreate missing ones.
+
+        Missing networks are recreated too.
+        """
         for resource in reversed(self.state.removal_order()):
             self.hardware.adopt(resource.spec)
         for cut in self.state.cuts:
@@ -86,14 +92,17 @@ class Cloud:
             self.save()
 
     def confirm(self, resource_id: str) -> None:
-        """Record that the provider received the created resource, so that the resource outlives the provider."""
+        """Record that the provider plugin received the result of creating a resource.
+
+        An unconfirmed resource is deleted after the plugin that requested it exits.
+        """
         with self.lock:
             resource = self._resource(resource_id)
             self.state.resources[resource_id] = resource.model_copy(update={"creator": None})
             self.save()
 
     def mark_recorded(self, resource_id: str) -> None:
-        """Record that the Pulumi engine knows the resource."""
+        """Note that Pulumi has recorded the resource in the stack's state."""
         with self.lock:
             resource = self._resource(resource_id)
             self.state.resources[resource_id] = resource.model_copy(update={"unseen_by": None})
@@ -123,7 +132,9 @@ class Cloud:
                 return
             using = dependents(resource, self.state.resources.values())
             if using:
-                raise ConflictError(f"{resource.owner.urn} is used by {', '.join(user.owner.urn for user in using)}")
+                raise ConflictError(
+                    f"cannot delete {resource.owner.urn}: it is used by {', '.join(user.owner.urn for user in using)}"
+                )
             self._removing.add(resource_id)
         try:
             self.hardware.delete(resource.spec)
@@ -207,12 +218,15 @@ class Cloud:
         )
 
     def replace_next_outdated(self) -> None:
-        """In each network, replace the next machine that has no agent and an outdated template."""
+        """In each network, replace the next machine whose image or configuration is outdated.
+
+        This applies only to machines without a kube-ha agent, such as workers.
+        """
         views = self.machines() if any(keeper.rolling for keeper in list(self.hardware.keepers.values())) else []
         for name in {view.network for view in views}:
             machine = next_outdated([view for view in views if view.network == name])
             if machine is not None and (keeper := self.hardware.keepers.get((name, machine))):
-                print(f"replacing {machine}: its template is outdated", flush=True)
+                print(f"replacing {machine}: its image, memory or user data is outdated", flush=True)
                 keeper.order(Order.REPLACE)
 
     def cut(self, stack: str, target: str, kind: CutKind) -> None:
@@ -230,7 +244,9 @@ class Cloud:
         self.hardware.cut(cut)
 
     def heal(self, stack: str) -> list[str]:
-        """Undo all network cuts of a stack and return their targets."""
+        """Reconnect all machines and zones of the stack that were disconnected from the network, and return their
+        names.
+        """
         names = self.networks_of(stack)
         with self.lock:
             cuts = [cut for cut in self.state.cuts if cut.network in names]
@@ -280,7 +296,10 @@ class Cloud:
 
 
 def is_unrecorded(old: Resource, new: Resource) -> bool:
-    """Return whether the engine that requests `new` created `old` in its previous operation but never recorded it."""
+    """Return whether `new` repeats the creation of `old`, which an interrupted Pulumi run never saved in its state.
+
+    Both requests must come from the same stack and Pulumi backend.
+    """
     return (
         old.id != new.id
         and old.owner == new.owner

@@ -107,7 +107,7 @@ class ControlApi:
 
     def _order(self, request: Request, stack: str, machine: str, order: str) -> AnyResponse:
         if order not in ORDERS:
-            raise MissingError(f"invalid order {order!r}: expected one of {', '.join(ORDERS)}")
+            raise MissingError(f"invalid machine action {order!r}: expected one of {', '.join(ORDERS)}")
         self._cloud.keeper(stack, machine).order(ORDERS[order])
         return Response()
 

@@ -42,12 +42,12 @@ class Cut(BaseModel):
 
 @dataclass(frozen=True)
 class Cable:
-    """An interface on a segment's bridge."""
+    """A network link that a fault can disconnect: one port of a subnet's Linux bridge."""
 
     namespace: str
     interface: str
     peers: tuple[IPv4Address, ...] = ()
-    """Addresses of the other machines that have a volume. Empty if this machine has no volume."""
+    """Addresses of the other etcd machines (those with a volume). Empty if the machine on this link has no volume."""
 
 
 class UnknownTargetError(Exception):
@@ -55,7 +55,9 @@ class UnknownTargetError(Exception):
 
 
 def cables(addresses: Addresses, slots: Sequence[Slot], target: str) -> list[Cable]:
-    """Return the links that connect a machine or a zone. A zone's links are its uplink and its edge machines' ports.
+    """Return the network links to disconnect in order to isolate a machine or a zone.
+
+    For a zone, these are its link to the router, and the links of its machines in the subnet that all zones share.
 
     Raises:
         UnknownTargetError: The network has no such zone or machine.
@@ -75,7 +77,9 @@ def cables(addresses: Addresses, slots: Sequence[Slot], target: str) -> list[Cab
 
 def validate_cut(target_cables: Sequence[Cable], target: str, kind: CutKind) -> None:
     if kind is CutKind.PEERS and not any(cable.peers for cable in target_cables):
-        raise UnknownTargetError(f"{target!r} has no peers to disconnect from. Choose a machine that has a volume")
+        raise UnknownTargetError(
+            f"{target!r} has no etcd peers to disconnect from. Choose a machine that has an etcd volume"
+        )
 
 
 def cut_commands(cable: Cable, kind: CutKind) -> list[list[str]]:

@@ -17,7 +17,7 @@ IMMUTABLE_PROPERTIES: Final[Mapping[Kind, frozenset[str]]] = {
 
 
 def changed_properties(old: Mapping[str, Any], new: Mapping[str, Any]) -> list[str]:
-    """Return the names of the properties that differ. An unknown value counts as different."""
+    """Return the names of the properties that differ. A value that Pulumi does not know yet counts as different."""
     return sorted(name for name in {*old, *new} if old.get(name) != new.get(name))
 
 

@@ -44,7 +44,9 @@ class Disk:
         self.limit_console()
 
     def limit_console(self) -> None:
-        """Truncate the console log if it is too large. Writers use append mode, so they continue at the start."""
+        """Empty the console log if it is too large. This is safe while the machine runs, because writers use append
+        mode.
+        """
         if self.console.exists() and self.console.stat().st_size > CONSOLE_LIMIT:
             os.truncate(self.console, 0)
 
@@ -81,7 +83,7 @@ def seed_files(slot: Slot, instance: str, gateway: str, user_data: str) -> dict[
 
 
 def copy_container_store(template: Path, target: Path) -> None:
-    """Copy a container store with hard links. Databases get real copies, because containerd writes to them."""
+    """Copy containerd's data directory using hard links. Databases get real copies, because they are modified."""
     try:
         run("cp", "-a", "--link", str(template), str(target))
     except CommandError:
@@ -109,7 +111,7 @@ def mounts_below(folder: Path) -> list[Path]:
 
 
 def sweep(folder: Path) -> None:
-    """Unmount and remove everything under a directory, regardless of the recorded state."""
+    """Unmount and remove everything under a directory, including mounts that the local cloud has no record of."""
     for point in mounts_below(folder):
         with contextlib.suppress(CommandError):
             run("umount", "--lazy", str(point))

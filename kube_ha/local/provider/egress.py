@@ -20,7 +20,7 @@ from kube_ha.local.provider.processes import Process, arguments, process
 
 COMMAND: Final = "slirp4netns"
 INTERFACE: Final = "outside"
-"""The router's outbound interface, which exists while slirp4netns runs."""
+"""Name of the router's network interface towards the internet. The interface exists only while slirp4netns runs."""
 STOP_TIMEOUT: Final = 5.0
 
 

@@ -10,7 +10,7 @@ class NotRunningError(Exception):
 
 
 class Faults:
-    """Fault injector for one stack. Network cuts last until `heal` is called."""
+    """Injects faults into one local stack. A disconnected machine or zone stays disconnected until `heal` is called."""
 
     def __init__(self, stack: str = "local", client: Client | None = None) -> None:
         self.stack = stack
@@ -20,18 +20,18 @@ class Faults:
         return self._client.machines(stack=self.stack)
 
     def kill(self, machine: str) -> None:
-        """Kill a machine to simulate a power failure. Its group boots a replacement immediately."""
+        """Kill a machine to simulate a power failure. The local cloud boots a replacement immediately."""
         self._client.send_order(self.stack, machine, "kill")
 
     def power_off(self, machine: str) -> None:
-        """Shut down a machine gracefully. Its group boots a replacement."""
+        """Shut down a machine gracefully. The local cloud then boots a replacement."""
         self._client.send_order(self.stack, machine, "power-off")
 
     def cut(self, target: str, kind: CutKind = CutKind.LINK) -> None:
         self._client.cut(self.stack, target, kind)
 
     def heal(self) -> list[str]:
-        """Undo all network cuts and return their targets."""
+        """Reconnect all machines and zones that were disconnected from the network, and return their names."""
         return self._client.heal(self.stack)
 
     def wipe(self, volume: str) -> None:
@@ -39,7 +39,9 @@ class Faults:
         self._client.wipe(self.stack, volume)
 
     def command(self, machine: str, *argv: str) -> list[str]:
-        """Return a host command that runs `argv` inside a machine. The command also works during a network cut."""
+        """Return a host command that runs `argv` inside a machine. The command works even if the machine has no
+        network.
+        """
         init = self._init_pid(machine)
         return ["nsenter", f"--target={init}", "--mount", "--uts", "--ipc", "--net", "--pid", "--", *argv]
 

@@ -1,4 +1,4 @@
-"""Apply resource specs to the host: networks in the kernel, keeper threads for machines, volumes and buckets."""
+"""Create the local cloud's resources on the host: networks, machines, volumes and buckets."""
 
 import shutil
 import threading
@@ -27,7 +27,9 @@ class MissingError(Exception):
 
 
 class Hardware:
-    """The networks, machines, volumes and buckets on the host. The caller owns the desired state, `state`."""
+    """Manages the networks, machines, volumes and buckets on the host, to match the desired state that the caller
+    keeps.
+    """
 
     def __init__(self, root: Path, state: State, lock: threading.Condition, save: Callable[[], None]) -> None:
         self.root = root
@@ -69,7 +71,7 @@ class Hardware:
     # -- creation and deletion -----------------------------------------------------------------------------------
 
     def apply(self, spec: AnySpec) -> None:
-        """Create or update the host's objects so that they match `spec`."""
+        """Create or update the network, volume, machine group, bucket or bucket object on the host, to match `spec`."""
         match spec:
             case specs.Network():
                 # The directory identifies the network's owner if the state has no record of the network.
@@ -88,7 +90,9 @@ class Hardware:
                 pass
 
     def adopt(self, spec: AnySpec) -> None:
-        """Take over a resource after a supervisor restart. Missing volumes, buckets and objects are not recreated."""
+        """Resume managing a resource after the local cloud restarts. Missing volumes, buckets and objects are not
+        recreated.
+        """
         match spec:
             case specs.Bucket():
                 if self._bucket_folder(spec).is_dir():
@@ -225,7 +229,7 @@ class Hardware:
             self._save()
 
     def _stop_machine(self, name: str, keeper: Keeper) -> None:
-        """Stop a machine permanently. A worker shuts down gracefully as long as a control plane node exists."""
+        """Stop a machine without replacing it. A worker shuts down gracefully, unless no control plane node is left."""
         if keeper.rolling:
             keeper.order(Order.LEAVE)
             until = time.monotonic() + POWER_OFF_TIMEOUT

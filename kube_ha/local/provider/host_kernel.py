@@ -15,7 +15,10 @@ from kube_ha.node.kubernetes.kernel import MODULES
 
 SETTINGS: Final = Path("/proc/sys")
 SAVED: Final = Path("/run/kube-ha/host-kernel.json")
-"""File with the host's original values, shared by all local clouds. A reboot resets the file and the settings."""
+"""File that stores the host's original sysctl values, so that they can be restored after kubelets change them.
+
+All local clouds on the host share this file. A reboot deletes the file and also resets the values.
+"""
 
 CHANGED_BY_KUBELET: Final = (
     "kernel/keys/root_maxbytes",
@@ -25,7 +28,7 @@ CHANGED_BY_KUBELET: Final = (
     "vm/overcommit_memory",
     "vm/panic_on_oom",
 )
-"""Settings that `setupKernelTunables` in the kubelet's container manager changes."""
+"""The sysctls that a kubelet changes at startup (`setupKernelTunables` in its container manager)."""
 
 BRIDGE_FILTER: Final = "net/bridge/bridge-nf-call-iptables"
 
@@ -66,7 +69,7 @@ def load_modules() -> None:
 
 
 def restore() -> None:
-    """Restore the saved settings, unless a machine of any local cloud is still running."""
+    """Restore the host's original sysctl values, unless a machine of any local cloud is still running."""
     with _lock, suppress(FileNotFoundError):
         if not cgroups.names():
             for name, value in json.loads(SAVED.read_text()).items():

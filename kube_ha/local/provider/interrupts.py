@@ -1,4 +1,4 @@
-"""SIGINT and SIGTERM handling. A plugin must exit silently, because the engine prints all plugin output."""
+"""Handle SIGINT and SIGTERM. A Pulumi plugin must exit silently, because Pulumi shows all plugin output to the user."""
 
 import os
 import signal
@@ -15,11 +15,11 @@ def exit_on_signal() -> None:
 
 
 class Interrupts:
-    """Signal queue for a process that shuts down gracefully.
+    """A queue of received SIGINT and SIGTERM signals, which a process can wait on in order to shut down gracefully.
 
-    A threading.Event can deadlock here. It holds a lock in `set` and at the start of `wait`, and a signal handler that
-    runs at that moment waits forever for its own thread's lock. This happens when Ctrl-C and the engine's signal arrive
-    together.
+    A threading.Event could deadlock. It holds a lock in `set` and at the start of `wait`, and a signal handler that
+    runs at that moment waits forever for its own thread's lock. This happens when Ctrl-C and a signal from the Pulumi
+    engine arrive together.
     """
 
     def __init__(self) -> None:

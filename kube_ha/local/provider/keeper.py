@@ -1,4 +1,4 @@
-"""Keep one machine running in each slot: boot the machine, watch it, and boot a replacement when it stops."""
+"""Keep each local machine running: boot the machine, watch it, and boot a replacement when it stops."""
 
 import contextlib
 import math
@@ -24,24 +24,25 @@ POWER_OFF_TIMEOUT = 120.0
 """Seconds allowed for a graceful shutdown. The drain hook of a control plane node may take about 70 seconds."""
 POWERING_OFF = "powering off"
 QUICK_DEATH = 10.0
-"""A machine that stops within this many seconds counts as a failed boot."""
+"""Minimum uptime in seconds for a successful boot. If a machine stops unexpectedly sooner, the boot counts as failed.
+"""
 MAX_BACK_OFF = 30.0
 BOOT_IDLE_SECONDS = 60.0
-"""Seconds for which a booting machine that is not ready has idle CPU priority.
+"""Longest time for which a booting machine runs at idle CPU priority while it is not yet ready.
 
-Without a limit, the machine would never become ready on a busy host. A control plane node needs 10 to 30 seconds. With
-a lower limit, a slow node gets normal priority just as its API server starts, which clients notice. On an overloaded
-host the machine gets normal priority immediately, because a running but starved node delays a third of all clients
-(docs/timeouts.md).
+Without a limit, the machine would never become ready on a busy host. A control plane node needs 10 to 30 seconds to
+boot. With a lower limit, a slow node would get normal priority just as its API server starts, and would slow down
+clients. On an overloaded host the machine gets normal priority immediately, because a running node without CPU time
+delays a third of all clients (docs/timeouts.md).
 """
 HEAL_IDLE_SECONDS = 2.0
-"""Seconds for which a machine keeps idle CPU priority after a network cut ends.
+"""Time for which a machine stays at idle CPU priority after it is reconnected to the network.
 
-Reopening its watches and catching up its etcd member take 2 s of CPU time, which would delay clients
-(docs/timeouts.md).
+The machine needs 2 s of CPU time to reopen its watches and to let its etcd member catch up. At normal priority, this
+work would delay the clients of the other machines (docs/timeouts.md).
 """
 WATCH_STARTED = 0.1
-"""Seconds between checks for the start of cloud-init. After that, the keeper waits for events."""
+"""Seconds between checks of whether cloud-init has started on a booting machine. The checks end once it has started."""
 WATCH_CONSOLE = 300.0
 """Seconds between checks of the console log's size."""
 
@@ -60,10 +61,10 @@ class Order(Enum):
     NONE = auto()
     KILL = auto()
     WIPE = auto()
-    """Like KILL, but also erase the volume before the next boot."""
+    """Kill the machine, and erase its volume before the replacement boots."""
     REPLACE = auto()
     LEAVE = auto()
-    """Like REPLACE, but do not boot a replacement."""
+    """Shut down the machine gracefully, and do not boot a replacement."""
 
 
 @dataclass(frozen=True)
@@ -73,9 +74,9 @@ class Hooks:
     reported: Callable[[Incarnation, Status], None]
     """Called when a machine reports a changed status."""
     plugged: Callable[[], None]
-    """Called after the machine's link is recreated, so that active network cuts can be applied again."""
+    """Called after the machine's network interface is recreated, so that active network faults can be applied again."""
     cut_off: Callable[[], bool]
-    """Return whether a network cut affects the machine."""
+    """Function that returns whether an injected network fault currently disconnects the machine."""
 
 
 def back_off(quick_deaths: int) -> float:
@@ -84,17 +85,18 @@ def back_off(quick_deaths: int) -> float:
 
 
 def needs_idle_priority(*, cut_off: bool, seconds_since_heal: float, ready: bool, age: float, crowded: bool) -> bool:
-    """Return whether a machine should have idle CPU priority.
+    """Return whether a machine should run at idle CPU priority, so that it does not slow down the other local machines.
 
-    Local machines share the host's CPUs, so these machines must not slow down those that serve clients: a booting
-    machine, a disconnected machine (its API server reopens watches in a loop while etcd has no leader), and a machine
-    that is catching up after a cut. `seconds_since_heal` and `age` are in seconds.
+    A machine gets idle priority in three cases:
+    - It is disconnected (`cut_off`). Its API server then reopens watches in a loop, because etcd has no leader.
+    - It was just reconnected (`seconds_since_heal`) and is catching up.
+    - It started recently (`age`, in seconds) and is not `ready`, unless the host is overloaded (`crowded`).
     """
     return cut_off or seconds_since_heal < HEAL_IDLE_SECONDS or (not ready and age < BOOT_IDLE_SECONDS and not crowded)
 
 
 class Keeper(threading.Thread):
-    """Thread that keeps a machine running in one slot."""
+    """Thread that keeps one local machine running. It boots a replacement whenever the machine stops."""
 
     def __init__(
         self,
@@ -108,7 +110,8 @@ class Keeper(threading.Thread):
         super().__init__(name=f"keeper {place.label}", daemon=True)
         self.place = place
         self.rolling = rolling
-        """Whether the machine has no agent, so that the cloud must manage its graceful shutdown."""
+        """Whether the local cloud, instead of a kube-ha agent on the machine, manages the machine's graceful shutdown.
+        """
         self.volume = volume
         self.incarnation = last
         self.status: Status | None = None
@@ -153,7 +156,7 @@ class Keeper(threading.Thread):
             cgroups.set_idle_priority(self.place.label, only_idle=only_idle)
 
     def heal(self) -> None:
-        """Record that a network cut ended, and wake the thread to update the CPU priority."""
+        """Record that the machine was reconnected to the network, and wake this thread to update its CPU priority."""
         self._healed_at = time.monotonic()
         os.eventfd_write(self._wake, 1)
 
@@ -199,7 +202,7 @@ class Keeper(threading.Thread):
         number = self.incarnation.number + 1 if self.incarnation else 1
         self.incarnation = machines.boot(self.place, self._hooks.group(), number)
         self._hooks.booted(self.incarnation)
-        self._log(f"incarnation {number}, {self.incarnation.id}, is up")
+        self._log(f"machine started (boot {number}, instance {self.incarnation.id})")
         self.phase = "running"
         return self.incarnation
 
@@ -248,7 +251,7 @@ class Keeper(threading.Thread):
 
     def _record_exit(self, incarnation: Incarnation) -> None:
         was_requested = self._stopping or self._order is not Order.NONE
-        self._log(f"incarnation {incarnation.number} stopped {'on request' if was_requested else 'unexpectedly'}")
+        self._log(f"machine stopped {'on request' if was_requested else 'unexpectedly'} (boot {incarnation.number})")
         quick = time.time() - incarnation.booted < QUICK_DEATH
         self.quick_deaths = self.quick_deaths + 1 if quick and not was_requested else 0
         self.message = "" if was_requested else f"stopped unexpectedly after {time.time() - incarnation.booted:.0f} s"
@@ -265,7 +268,7 @@ class Keeper(threading.Thread):
 
 
 def sweep(network_name: str, folder: Path) -> None:
-    """Remove all machines, volumes and links of a network from the host, regardless of the recorded state."""
+    """Remove all machines, volumes and links of a network from the host, even those missing from the saved state."""
     label = f"kha-{network_name}."
     machines.sweep(label)
     deadline = time.monotonic() + 10

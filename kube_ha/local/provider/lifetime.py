@@ -1,7 +1,7 @@
-"""Keep a plugin running for as long as its Pulumi engine runs.
+"""Keep a provider plugin running for as long as its Pulumi engine runs.
 
-The plugin cannot follow its parent process. An interrupt stops the language host first, while the engine still calls
-its plugins. A language host can also exit while the plugin is still starting.
+The plugin must not exit together with its parent process, the Pulumi language host. An interrupt stops the language
+host first, while the engine still calls its plugins. A language host can also exit while the plugin is still starting.
 """
 
 import socket

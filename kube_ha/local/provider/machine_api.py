@@ -58,7 +58,7 @@ STATUSES: dict[type[Exception], int] = {PreconditionError: 412, RetainedError: 4
 
 
 class CloudView(Protocol):
-    """The machine API's view of the cloud."""
+    """The parts of the local cloud that are needed to serve HTTP requests from machines."""
 
     state: State
     keepers: dict[tuple[str, str], Keeper]

@@ -37,16 +37,16 @@ class BootError(Exception):
 
 
 class Incarnation(BaseModel):
-    """One boot of a slot's machine. Each replacement is a new incarnation."""
+    """One instance of a local machine, from boot until it stops. A replacement is a new instance with the same name."""
 
     model_config = ConfigDict(frozen=True)
 
     id: str
     number: int
-    """Sequence number within the slot, starting at 1."""
+    """How many times a machine with this name has booted, including this boot."""
     template: str
     booted: float
-    """Unix time."""
+    """Time when the machine booted, as a Unix timestamp."""
     container: Process
     """The systemd-nspawn process, which runs in the host's namespaces."""
     init: Process

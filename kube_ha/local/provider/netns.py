@@ -12,8 +12,10 @@ from kube_ha.local.provider.commands import run
 FOLDER = Path("/run/netns")
 CLONE_NEWNET = 0x40000000
 CONNECTIONS = 16384
-"""Size of a machine's TCP hash table, as on a real machine with 2 GiB of memory. The agent scans the whole table
-several times a second, and the host's table is sixteen times larger.
+"""Number of buckets in a local machine's TCP connection hash table, as on a real machine with 2 GiB of memory.
+
+The kube-ha agent scans the whole table several times a second. Sharing the host's table, which is sixteen times larger,
+would make these scans slow.
 """
 
 T = TypeVar("T")

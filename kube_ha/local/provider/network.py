@@ -18,7 +18,7 @@ from kube_ha.local.provider.cuts import UPLINK, Cable
 from kube_ha.local.provider.specs import Slot
 
 METADATA_ADDRESS = "169.254.169.254"
-"""Address of the machine API, the same as that of the public clouds' metadata services."""
+"""Address at which local machines reach the local cloud's API. Public clouds use the same one for instance metadata."""
 
 
 def ensure(addresses: Addresses) -> None:
@@ -92,7 +92,7 @@ def _create_segment(addresses: Addresses, segment: Segment) -> None:
 
 
 def plug(addresses: Addresses, slot: Slot) -> None:
-    """Create a new namespace for a slot's machine, with `eth0`, an address and a default route."""
+    """Create a machine's network namespace, with `eth0`, the machine's address and a default route."""
     unplug(addresses, slot.machine)
     segment, machine = addresses.segment(slot), addresses.machine_namespace(slot.machine)
     netns.add(machine)
@@ -114,7 +114,7 @@ def plug(addresses: Addresses, slot: Slot) -> None:
 
 
 def hardware_address(slot: Slot) -> str:
-    """Return a slot's MAC address. It never changes, so ARP caches stay valid when the machine is replaced."""
+    """Return a machine's MAC address. A replacement machine gets the same address, so ARP caches stay valid."""
     return ":".join(["02", "6b", *(f"{byte:02x}" for byte in slot.address.packed)])
 
 
@@ -128,10 +128,10 @@ def unplug(addresses: Addresses, machine: str) -> None:
 
 
 def rewire(cable: Cable, commands: Sequence[Sequence[str]]) -> None:
-    """Run the commands that cut or restore a link.
+    """Run the commands that disconnect or reconnect a network link.
 
     A missing link is not an error, because a machine has no link between two boots. The next boot creates a connected
-    link, and active cuts are then applied again.
+    link, and active network faults are then applied again.
     """
     for command in commands:
         try:
@@ -149,12 +149,15 @@ def route(addresses: Addresses, cidr: IPv4Network, slot: Slot) -> None:
 
 
 def blackhole(addresses: Addresses, cidr: IPv4Network) -> None:
-    """Drop packets to `cidr` that have no more specific route. The host's network may use the same addresses."""
+    """Make the router drop packets to `cidr` that have no more specific route.
+
+    Otherwise these packets would leave for the host's network, which may use the same addresses.
+    """
     ip(addresses.router_namespace, [f"route replace blackhole {cidr}"])
 
 
 def routes(addresses: Addresses) -> dict[IPv4Network, IPv4Address]:
-    """Return the router's routes to machines, as gateway addresses by CIDR."""
+    """Map the CIDR of each route on the network's router to the address of the machine that is its next hop."""
     entries = json.loads(run("ip", "-n", addresses.router_namespace, "-json", "-4", "route", "show"))
     return {
         IPv4Network(entry["dst"]): IPv4Address(entry["gateway"])

@@ -1,4 +1,4 @@
-"""HTTP routes for bucket objects, shared by the machine API and the control API."""
+"""HTTP handlers that list, read, write and delete bucket objects, for clients on local machines and on the host."""
 
 from collections.abc import Callable, Mapping
 from datetime import datetime
@@ -8,7 +8,7 @@ from kube_ha.local.provider.objects import Bucket, Condition
 from kube_ha.local.provider.web import AnyResponse, Download, HttpError, Request, Response, Route
 
 FindBucket = Callable[..., Bucket]
-"""Function that returns a bucket for a request and its path parameters, or raises if the caller has none."""
+"""Function that returns the bucket named in a request's path, or raises an error if the caller cannot access it."""
 Permit = Callable[[Request, Action, str], None]
 """Function that raises if the caller may not perform the action on a key or prefix."""
 

@@ -40,11 +40,11 @@ class Entry(BaseModel):
     """SHA-256 of the content, in hexadecimal."""
     size: int
     modified: float
-    """Unix time."""
+    """Time when the object was last written, as a Unix timestamp."""
     retain_until: float = 0
     """Unix time until which the object cannot be deleted or overwritten."""
     content: str
-    """Name of the content file."""
+    """Name of the file that holds the object's data, in the bucket's `contents` directory."""
 
 
 @dataclass(frozen=True)
@@ -77,7 +77,7 @@ class Bucket:
             return sorted((e for key, e in self._entries.items() if key.startswith(prefix)), key=lambda e: e.key)
 
     def open(self, key: str) -> tuple[Entry, IO[bytes]]:
-        """Return an object's entry and its open content file, which the caller must close.
+        """Return an object's metadata and an open file with its data. The caller must close the file.
 
         Raises:
             KeyError: The object does not exist.
@@ -97,7 +97,7 @@ class Bucket:
             ValueError: The key is too long.
         """
         if len(quote(key, safe="")) > MAX_FILE_NAME:
-            raise ValueError(f"key {key!r} is longer than {MAX_FILE_NAME} bytes when quoted")
+            raise ValueError(f"key {key!r} is longer than {MAX_FILE_NAME} bytes when URL-encoded")
         name = secrets.token_hex(12)
         file = self._folder / "contents" / name
         digest, size = hashlib.sha256(), 0

@@ -42,7 +42,8 @@ def test_unknown_target_error_lists_the_known_targets() -> None:
 
 @pytest.mark.parametrize("target", ["zone-a", "b1"])
 def test_peer_cut_is_refused_for_a_target_without_peers(target: str) -> None:
-    with pytest.raises(UnknownTargetError, match=f"'{target}' has no peers .* Choose a machine that has a volume"):
+    expected = f"'{target}' has no etcd peers .* Choose a machine that has an etcd volume"
+    with pytest.raises(UnknownTargetError, match=expected):
         validate_cut(cables(ADDRESSES, SLOTS, target), target, CutKind.PEERS)
 
 

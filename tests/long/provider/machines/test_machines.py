@@ -153,7 +153,7 @@ def test_peer_cut_blocks_only_peers_and_lowers_cpu_priority(stack: Stack) -> Non
     assert not answers("10.199.1.21", namespaces["b2"])
     assert not answers("10.199.0.11", namespaces["m1"])
     assert (has_idle_priority("m1"), has_idle_priority("m2")) == (True, False)
-    with pytest.raises(CloudRefusalError, match="'m2' has no peers"):
+    with pytest.raises(CloudRefusalError, match="'m2' has no etcd peers"):
         stack.faults.cut("m2", CutKind.PEERS)
     stack.faults.heal()
     assert reached("10.199.1.21", namespaces["b2"])
