@@ -25,7 +25,7 @@ RELEASE_0_2: Final = {
     "kube_ha.control_plane.pki": "kube_ha.components.pki",
     "kube_ha.policy.resource": "kube_ha.policy.resources",
 }
-"""Old name → new name. An entry also covers the modules below it."""
+"""Maps each module name of kube-ha 0.2 to its current name. An entry also covers the module's submodules."""
 
 RELEASE_0_1: Final = {
     "bench": "kube_ha.bench",
@@ -49,17 +49,20 @@ RELEASE_0_1: Final = {
     "rehearsal": "tests.emulation.runs",
     "toolchain": "kube_ha.toolchain",
 }
-"""The top-level names of 0.1.0. They work only in a clone, because users' projects have such names too."""
+"""Maps each module name of kube-ha 0.1.0 to its current name.
+
+These aliases work only in a git clone, because top-level names such as `cli` could clash with a user's modules.
+"""
 
 
 class AliasLoader:
-    """Loads the module of a new name under an old name."""
+    """Import loader that returns a renamed module when its old name is imported."""
 
     def __init__(self, target: str) -> None:
         self.target = target
 
     def create_module(self, spec: ModuleSpec) -> None:
-        """Let Python create the module, which `exec_module` replaces."""
+        """Return None, so that Python creates a default module. `exec_module` replaces it with the renamed one."""
 
     def exec_module(self, module: ModuleType) -> None:
         # The import statement returns whatever is in sys.modules afterwards.
@@ -72,7 +75,10 @@ class AliasLoader:
 
 
 class AliasFinder:
-    """Finds old names. It must come first, or Python would load a second copy of each module in a renamed package."""
+    """Import finder that resolves old module names.
+
+    It must be first in `sys.meta_path`, or Python would load a second copy of each module in a renamed package.
+    """
 
     def __init__(self) -> None:
         self.names: dict[str, str] = {}
@@ -103,7 +109,7 @@ FINDER: Final = AliasFinder()
 
 
 def install(names: Mapping[str, str]) -> None:
-    """Make a release's names importable."""
+    """Make old module names importable. `names` maps each old name to its current name."""
     FINDER.names.update(names)
     if FINDER not in sys.meta_path:
         sys.meta_path.insert(0, FINDER)

@@ -15,9 +15,10 @@ def is_installed(package: Path = PACKAGE) -> bool:
 
 
 def find_project(package: Path = PACKAGE, cwd: Path | None = None) -> Path:
-    """Return the directory with Pulumi.yaml: the clone, or else the nearest one at or above the working directory.
+    """Return the directory of the Pulumi project.
 
-    Return the working directory if there is none.
+    If kube-ha runs from a git clone, this is the clone. Otherwise it is the nearest directory with Pulumi.yaml at or
+    above the working directory, or the working directory if there is none.
     """
     clone, cwd = package.parent, cwd or Path.cwd()
     return next((folder for folder in (clone, cwd, *cwd.parents) if (folder / FILE).is_file()), cwd)
@@ -30,5 +31,8 @@ def shipped_path(name: str, package: Path = PACKAGE) -> Path:
 
 
 def adapt_commands(message: str, package: Path = PACKAGE) -> str:
-    """In a clone, write `bin/kube-ha` where PATH does not have the program: under sudo, and before `env` has run."""
+    """Return the message with `sudo kube-ha` and `$(kube-ha` changed to use `bin/kube-ha`, if run from a git clone.
+
+    A clone's `kube-ha` is not on PATH under sudo, or before the user has set up the shell's environment.
+    """
     return message if is_installed(package) else NOT_ON_PATH.sub(r"\1bin/kube-ha ", message)

@@ -55,7 +55,11 @@ def run() -> None:
 
 
 def guard_upgrade(target: str, component: str = "") -> None:
-    """Check the cluster and take a snapshot, as `kube-ha upgrade` does. Raise `RunError` if that fails."""
+    """Check the cluster's health and take a snapshot before a Kubernetes version change, as `kube-ha upgrade` does.
+
+    Raises:
+        RunError: The check or the snapshot failed.
+    """
     if os.environ.get(kubernetes_version.CHECKS, "").strip().lower() not in ("no", "false", "0"):
         from kube_ha.cli import upgrade_guard  # noqa: PLC0415 - slow to import, and most runs do not need it
 
@@ -87,12 +91,12 @@ def control_plane(
     inputs: Resolved | None = None,
     state: Mapping[str, Any] | None = None,
 ) -> base.ControlPlane:
-    """Validate the settings, compare them with the saved settings, and create the platform's control plane.
+    """Validate the settings, compare them with those of the last update, and create the platform's control plane.
 
     Args:
         file: The stack file, which specifies how Pulumi encrypts secrets.
-        guard: Function that is called with a new Kubernetes version before the control plane is registered.
-        inputs: The settings of a public component. In that case, `opts` has the component as its parent.
+        guard: Function that checks a Kubernetes version change. It runs before the control plane is registered.
+        inputs: The arguments of the kube-ha component, if a user's program created one. It is then `opts.parent`.
         state: The stack's resources, if they were already read.
 
     Raises:

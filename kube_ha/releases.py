@@ -1,7 +1,7 @@
 """The Kubernetes and etcd versions that a self-managed control plane supports, and the matching component versions.
 
-To add a version, add a row here, its checksums and digests (`toolchain/checksums.py`, `toolchain/cloud_images.py`), and
-its Go modules under `offline/tools/go`. The tests report anything that is missing.
+To add a version, add an entry to `RELEASES`, its checksums and digests (`toolchain/checksums.py`,
+`toolchain/cloud_images.py`), and its Go modules under `offline/tools/go`. The tests report anything that is missing.
 """
 
 from dataclasses import dataclass, replace
@@ -21,11 +21,11 @@ class Release:
     end_of_life: date
     """Date after which the minor version gets no security fixes. See kubernetes.io/releases."""
     coredns: str
-    """CoreDNS version that this release's kubeadm expects and can migrate the configuration of."""
+    """CoreDNS version that this release's kubeadm installs. kubeadm can migrate the Corefile of this version."""
     aws_cloud_controller_manager: str
     """Version of the AWS cloud controller manager. Its project requires the same minor version as Kubernetes."""
     modules: str = ""
-    """Suffix of this release's Go module folders."""
+    """Suffix of the folders under `offline/tools/go` that pin this release's Go modules, such as "-1.36"."""
     etcd: str = NEWEST_ETCD
     """etcd minor version. Every supported Kubernetes version works with every supported etcd version."""
 
@@ -72,7 +72,7 @@ def release(kubernetes: str, etcd: str = NEWEST_ETCD) -> Release:
 
 
 def default_version(running: str) -> str:
-    """Return the version for a running cluster whose stack does not set one.
+    """Return the Kubernetes version to use for a running cluster if the stack's settings specify no version.
 
     This is the newest patch of the running minor version. If that is no longer supported, it is the newest release.
     """

@@ -21,7 +21,7 @@ LEADER_PORT: Final = 2383
 """Port on which a node reports whether load balancers should skip it because its etcd has no leader."""
 
 LEADER_CHECK_MILLISECONDS: Final = 200
-"""Interval at which load balancers query `LEADER_PORT`."""
+"""Interval at which load balancers ask each control plane node, on `LEADER_PORT`, whether its etcd has a leader."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -50,7 +50,10 @@ class Haproxy:
     timeout_connect: int
     retries: int
     errors: int | None = None
-    """Consecutive failed connections that mark a server down without waiting for a check. None disables this."""
+    """Number of consecutive failed connections after which HAProxy marks a server down without waiting for a check.
+
+    With None, only health checks mark a server down.
+    """
 
 
 FRONT: Final = Haproxy(
@@ -67,12 +70,12 @@ FRONT: Final = Haproxy(
     # This detects a dead node before a check does, so its clients are disconnected after 0.5 s instead of 1.5 s.
     errors=3,
 )  # fmt: skip
-"""Checks from the load balancer to the control plane nodes, using `GET /readyz`."""
+"""HAProxy settings for the load balancer's health checks of the control plane nodes, which use `GET /readyz`."""
 
 ETCD_PROXY: Final = Haproxy(
     inter=300, fastinter=150, downinter=300, rise=3, fall=2, timeout_check=250, timeout_connect=250, retries=3
 )
-"""Checks from each local etcd proxy to the etcd members, using a serializable read.
+"""HAProxy settings for the local etcd proxy's health checks of the etcd members, which use a serializable read.
 
 Requests fail for about 1 s after a fault, compared with 10 s when `--etcd-servers` lists all members (measured).
 """
@@ -88,10 +91,11 @@ LOAD_BALANCER: Final[Mapping[str, Check]] = {
     "azure": Check(interval_seconds=5, threshold=2),
     "gcp": Check(interval_seconds=2, threshold=2),
 }
-"""`/readyz` check of each cloud's load balancer."""
+"""Maps each cloud to the interval and threshold of its load balancer's `/readyz` check."""
 
 PROBE: Final = Check(interval_seconds=5, threshold=2)
-"""Check settings for the user's probe. The interval is also the probe's timeout."""
+"""Interval and threshold for the user's health check script (`loadBalancer.probe`). The interval is also its timeout.
+"""
 
 VRRP_ADVERTISEMENT_SECONDS: Final = 0.15
 """VRRP advertisement interval.
@@ -104,14 +108,14 @@ DRAIN_SECONDS: Final = 60
 """Time that a stopping API server allows for requests in progress: its default `--request-timeout`."""
 
 STOPPED_API_SERVER_SECONDS: Final = 10
-"""Time that a system shutdown waits for the API server after its shutdown delay.
+"""Time that a system shutdown waits for the API server to exit after its `--shutdown-delay-duration` has passed.
 
-The API server exits 2 s after its last request (measured). Longer requests are lost, as they are on clouds that wait no
-longer than this.
+The API server exits 2 s after its last request (measured). Requests that outlast this wait are lost. Some clouds would
+not wait longer before they power off the machine.
 """
 
 ETCD_READY_SECONDS: Final = 1
-"""Time that an API server's `/readyz` waits for etcd. A leader election takes less.
+"""Time that an API server's `/readyz` waits for etcd. An etcd leader election is shorter than this.
 
 With the default of 2 s, plus 2 s for the `etcd` check, a node with a partitioned etcd member stays in service for up to
 10 s (measured).
@@ -139,7 +143,9 @@ NODE_GONE_SECONDS: Final = 3600
 
 
 def shutdown_delay_seconds(cloud: str) -> int:
-    """Return how long a stopping API server keeps serving with a failing `/readyz`: the detection time plus 5 s.
+    """Return how long a stopping API server keeps serving while its `/readyz` fails.
+
+    This is the time that the cloud's load balancer needs to detect the failure, plus 5 s.
 
     Raises:
         ValueError: The cloud has no known load balancer check.

@@ -5,7 +5,10 @@ from typing import Final
 from kube_ha.node.etcd.record import Stored
 
 REPEAT_SECONDS: Final = 60.0
-"""Interval for rewriting an unchanged report. Each write is a billed request and a new object version."""
+"""Interval at which an agent rewrites its status report in the bucket even if nothing changed.
+
+Each write is a billed request and creates a new object version.
+"""
 STALE_SECONDS: Final = 2.5 * REPEAT_SECONDS
 
 
@@ -17,19 +20,19 @@ class EtcdMember(Stored):
 
 class Heartbeat(Stored):
     time: float
-    """Unix time on the machine's clock."""
+    """Unix time of this status report, on the machine's clock."""
     instance: str
     """The cloud's ID of the instance, which changes when the machine is replaced."""
     ready: bool
     phase: str
     message: str
     warnings: dict[str, str] = {}  # noqa: RUF012 - pydantic copies defaults
-    """Messages by subject."""
+    """The agent's current warnings. Maps the subject of each warning to its message."""
     kubernetes_version: str = ""
     etcd: EtcdMember | None = None
-    """None if the machine has no etcd member, or if the member does not respond."""
+    """Version and role of the machine's etcd member. None if the machine has no member, or if it does not respond."""
     certificate_expiry: float | None = None
-    """Unix time at which the machine's first certificate expires."""
+    """Unix time of the earliest expiry among the machine's certificates."""
 
 
 def key(uid: str, machine: str) -> str:

@@ -1,4 +1,4 @@
-"""Description of a platform as its machines see it. Each module in `platforms/` provides one."""
+"""What machines need to know about the cloud that they run on. Each module in `platforms/` describes one cloud."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -8,16 +8,19 @@ from kube_ha.node.agent.cloud import Cloud
 
 @dataclass(frozen=True, kw_only=True)
 class Platform:
-    """A platform's adapter, boot commands and capabilities. By default, a platform has no capabilities."""
+    """How a machine uses one cloud: the agent's cloud client, the boot commands, and the features that the cloud has.
+
+    Every feature is off by default.
+    """
 
     connect: Callable[[str], Cloud] | None = None
-    """Function that returns the agent's cloud adapter for a bucket. Only this function may import the cloud's SDK."""
+    """Function that takes a bucket name and returns the agent's cloud client. Only this function may import the SDK."""
     fetch: str = ""
     """Shell command that downloads object `$KEY` from `$BUCKET` to `$FILE`, using only tools in the stock image."""
     worker_boot: str = ""
-    """Shell commands that set `$TOKEN` (from the secret `$SECRET`), `$ZONE` and `$PROVIDER_ID`.
+    """Shell commands with which a booting worker sets `$ZONE`, `$PROVIDER_ID` and its bootstrap token `$TOKEN`.
 
-    Empty if workers cannot read secrets.
+    The token comes from the cloud secret named `$SECRET`. Empty if workers cannot read secrets on this cloud.
     """
     region: Callable[[str], str] = lambda zone: zone.rpartition("-")[0]
     health_check: tuple[float, int] | None = None
@@ -26,11 +29,11 @@ class Platform:
     has_cloud_controller: bool = False
     """Whether a cloud controller manager initializes Nodes and deletes the Nodes of deleted machines."""
     replaces_workers: bool = False
-    """Whether the adapter implements `WorkerGroups`."""
+    """Whether the agent can replace worker machines. If so, its cloud client implements `WorkerGroups`."""
     remembers_ended_machines: bool = False
-    """Whether the adapter implements `TerminationLookup`."""
+    """Whether the agent can ask the cloud if a machine was terminated (`TerminationLookup`)."""
     lists_machines: bool = False
-    """Whether the adapter implements `InstanceLister`."""
+    """Whether the agent can list the cloud's machines. If so, its cloud client implements `InstanceLister`."""
     routes_service_addresses: bool = False
     """Whether the agents assign addresses to Services of type LoadBalancer."""
     has_ebs: bool = False

@@ -43,17 +43,17 @@ GRACE_SECONDS: Final[Mapping[Part, float]] = {
     Part.CONTROLLER_MANAGER: START_SECONDS + 120,
     Part.SCHEDULER: START_SECONDS + 120,
 }
-"""Time that a component must be unhealthy before the agent acts."""
+"""Seconds that each component must be unhealthy before the agent restarts it."""
 
 INITIAL_BACKOFF_SECONDS: Final = 120.0
-"""Back-off after the first restart in a window. It doubles with each further restart."""
+"""Wait after the agent's first restart of a component. It doubles with each further restart within `WINDOW_SECONDS`."""
 
 WINDOW_SECONDS: Final = 3600.0
 MAX_RESTARTS: Final = 3
-"""Maximum restarts per window. If the component still fails, restarting does not fix the cause."""
+"""Maximum number of restarts of one component within `WINDOW_SECONDS`. After that, the machine is replaced instead."""
 
 OWN_REPLACEMENT_SECONDS: Final = 6 * 3600.0
-"""Minimum time between two replacements of the same machine. An earlier second replacement would not help either."""
+"""Minimum time between two replacements of the same machine. If one replacement did not help, a second would not."""
 
 OTHERS_REPLACEMENT_SECONDS: Final = 3600.0
 """Minimum time between replacements of different machines, so that a shared cause cannot remove every node in turn."""

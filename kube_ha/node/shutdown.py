@@ -14,7 +14,8 @@ from kube_ha.node.kubernetes import containerd
 UNIT: Final = "kube-ha-leave.service"
 
 MARGIN_SECONDS: Final = 5
-"""Extra time for the command to start and for the other pods to stop."""
+"""Time added to the shutdown unit's stop timeout, for its stop command to start and for the other static pods to stop.
+"""
 
 
 def seconds(machine: Machine) -> int:
@@ -28,10 +29,11 @@ def longest_seconds(cloud: str) -> int:
 
 
 def service(machine: Machine, command: str) -> str:
-    """Render the unit. `command` must stop the control plane only if the whole system is shutting down.
+    """Render the systemd unit that runs `command` when the unit stops, in order to drain the API server.
 
-    The unit has no ordering with the kubelet. The kubelet therefore stops as the command begins, and cannot restart the
-    components that the command stops.
+    `command` must stop the control plane only if the whole system is shutting down. The unit is not ordered before or
+    after the kubelet. The kubelet therefore stops as the command begins, and cannot restart the components that the
+    command stops.
     """
     return f"""\
 [Unit]

@@ -1,4 +1,4 @@
-"""Derive the typed components' arguments from the settings."""
+"""Derive the arguments of kube-ha's typed Pulumi components from the definitions of the stack settings."""
 
 import ast
 import inspect
@@ -16,8 +16,10 @@ from kube_ha.settings.group import Group
 from kube_ha.settings.stack import Settings, not_applicable
 
 NO_ARGUMENTS: Final = ("cloud", "controlPlane", "network.existing")
-"""Settings that are not arguments. The component class determines the first two, and each platform has its own
-arguments for an existing network.
+"""Stack settings that have no matching component argument.
+
+The component's class determines `cloud` and `controlPlane`. Each platform has its own arguments for an existing
+network.
 """
 
 
@@ -30,11 +32,11 @@ class Argument:
 
 
 Groups = dict[type[Group], list[Argument]]
-"""Nested groups of arguments. Each group comes after the groups that it contains."""
+"""Maps each nested settings class to its component arguments. A class comes after the classes that it contains."""
 
 
 def platform_arguments(cloud: Cloud, management: Management, groups: Groups) -> list[Argument]:
-    """Return a component's arguments, and add the groups that they use to `groups`."""
+    """Return the arguments of a platform's component. Add the nested settings classes that they use to `groups`."""
     _, excluded = not_applicable(cloud, management)
     if cloud is Cloud.LOCAL:
         excluded = (*excluded, "region", "allow_substitutes")
@@ -62,7 +64,7 @@ def group_arguments(
 
 
 def annotation_of(hint: Any, path: str, groups: Groups) -> str:
-    """Return the source code of an argument's type, for the type of the setting at `path`."""
+    """Convert `hint`, the type of the setting at `path`, to the source code of its component argument's annotation."""
     origin, parts = get_origin(hint), get_args(hint)
     if origin in (Annotated, Union, UnionType):
         return annotation_of(next(part for part in parts if part is not NoneType), path, groups)

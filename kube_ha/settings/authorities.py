@@ -1,4 +1,4 @@
-"""Settings for the generations of a stack's CAs and keys. They record the current step of a rotation."""
+"""Settings that record the progress of a CA or key rotation. Each rotation creates a numbered generation of keys."""
 
 from typing import Final, Self
 
@@ -18,13 +18,13 @@ class AuthoritySettings(Group):
     """
 
     signing: int = Field(default=FIRST, ge=FIRST)
-    """The generation that signs and encrypts."""
+    """Number of the key generation that signs and encrypts. Each rotation creates the next generation."""
     trusted: tuple[int, ...] = (FIRST,)
-    """The generations that are accepted: one, or two consecutive ones."""
+    """Numbers of the key generations that machines accept: one number, or two consecutive numbers during a rotation."""
 
     @model_validator(mode="after")
     def validate_rotation_step(self) -> Self:
-        """Require one generation or two consecutive generations, including the signing generation."""
+        """Require `trusted` to be one number or two consecutive numbers, and to include `signing`."""
         first = min(self.trusted, default=0)
         if self.trusted not in ((first,), (first, first + 1)) or first < FIRST:
             raise ValueError(
@@ -40,7 +40,9 @@ class AuthoritySettings(Group):
 
     @property
     def next_step(self) -> "AuthoritySettings":
-        """The next rotation step. After the last step, this is the first step of a new rotation."""
+        """The settings for the next step of the key rotation. If no rotation is in progress, that step starts a new
+        one.
+        """
         newest = self.trusted[-1]
         if len(self.trusted) == 1:
             return AuthoritySettings(signing=newest, trusted=(newest, newest + 1))
@@ -49,5 +51,8 @@ class AuthoritySettings(Group):
         return AuthoritySettings(signing=newest, trusted=(newest,))
 
     def reachable_from(self, before: "AuthoritySettings") -> bool:
-        """Return whether this state is at most one step ahead of or behind `before`, so that the two are compatible."""
+        """Return whether these settings are at most one rotation step ahead of or behind `before`.
+
+        Only then do machines with the two settings accept each other's certificates.
+        """
         return self in (before, before.next_step) or before == self.next_step

@@ -17,7 +17,7 @@ def today() -> date:
 
 
 def end_of_life_message(version: str, by: date) -> str | None:
-    """Return a message with the next step if the version is past its end of life on the date `by`, or None."""
+    """Return a message that says how to upgrade if the version's end of life is before the date `by`, or None."""
     version_release = release(version)
     if by <= version_release.end_of_life:
         return None
@@ -32,10 +32,10 @@ def end_of_life_message(version: str, by: date) -> str | None:
 def check(settings: Settings) -> str | None:
     """Return a warning if the Kubernetes version is within 90 days of its end of life, or past it.
 
-    Local stacks only get the warning. Managed control planes are skipped, because the cloud upgrades them.
+    Managed control planes are skipped, because the cloud upgrades them.
 
     Raises:
-        SettingsError: The version is past its end of life and `allowEndOfLife` is not set.
+        SettingsError: The version is past its end of life, the stack is not local, and `allowEndOfLife` is not set.
     """
     version = settings.kubernetes_version
     if settings.control_plane is Management.MANAGED or not (

@@ -58,7 +58,10 @@ def describe_problem(problem: Any, settings: type[Group]) -> str:
 
 
 def describe_unquoted(value: Any) -> str:
-    """Describe a value that YAML did not read as a string: it reads 00420 as 272, 1.10 as 1.1 and yes as true."""
+    """Return the error message for a string setting that YAML read as another type, because it has no quotes.
+
+    For example, YAML reads 00420 as 272, 1.10 as 1.1 and yes as true.
+    """
     if value is None:
         return 'got no value; write "" for an empty string'
     return f"without quotes YAML reads it as {json.dumps(value)}; put it in quotes"

@@ -9,7 +9,7 @@ from kube_ha.settings.kubernetes_version import minor
 from kube_ha.settings.stack import Settings
 
 VERSION: Final = "etcd.version"
-"""Key of the etcd version in the saved settings."""
+"""Key of the etcd version in the settings that each update saves in the stack's state."""
 LEGACY_VERSION: Final = "3.7"
 """etcd version of stacks created by kube-ha releases that did not save the version."""
 

@@ -19,10 +19,10 @@ CONTROL_PLANE: Final = "controlPlane"
 VPC: Final[Mapping[Cloud, tuple[re.Pattern[str], str]]] = {
     cloud: spec.network_id for cloud, spec in CLOUDS.items() if spec.network_id
 }
-"""Pattern and example of a network ID on each cloud."""
+"""Maps each cloud to a regular expression for its network IDs and an example ID for error messages."""
 
 SUBNET: Final = re.compile(r"[\w.-]+")
-"""A subnet name or ID. Paths are not accepted."""
+"""Pattern of a subnet's short name or ID. A full resource path with slashes does not match."""
 
 UNSUPPORTED_KEYS: Final[Mapping[Cloud, tuple[str, ...]]] = {
     Cloud.AWS: ("pod_range", "service_range"),
@@ -34,7 +34,9 @@ UNSUPPORTED_KEYS: Final[Mapping[Cloud, tuple[str, ...]]] = {
 def validation_errors(
     network: NetworkSettings, cloud: Cloud, management: Management, zones: Sequence[str], *, public: bool
 ) -> Iterator[str]:
-    """Yield an error for each problem with the existing network. Each error starts with a key below `network`.
+    """Yield an error for each problem with the existing network.
+
+    Each error starts with the name of the setting, without the prefix `network.`.
 
     Args:
         zones: The stack's zones.
@@ -75,7 +77,10 @@ def zone_subnet_errors(existing: ExistingNetworkSettings, zones: Sequence[str], 
 
 
 def purpose_subnet_errors(subnets: Mapping[str, str], cloud: Cloud) -> Iterator[str]:
-    """Check the subnets for nodes and for the API. Without an API subnet, GKE puts its endpoint in the node subnet."""
+    """Yield errors for the `nodes` and `controlPlane` subnets on Azure or Google Cloud.
+
+    On GKE the `controlPlane` subnet is optional. Without it, GKE puts the API endpoint in the node subnet.
+    """
     key = "existing.privateSubnets"
     needed = (NODES, CONTROL_PLANE) if cloud is Cloud.AZURE else (NODES,)
     if missing := [purpose for purpose in needed if purpose not in subnets]:

@@ -13,19 +13,31 @@ from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 RESTORE_HINT: Final = "create another stack and restore a snapshot of this stack into it (docs/snapshots.md)"
 MOVE_HINT: Final = "create another stack and deploy the workloads there"
 STORED_IN_ETCD: Final = ("network.podCidr", "network.serviceCidr")
-"""Ranges that are stored in Node and Service objects, so a restored snapshot cannot change them either."""
+"""Address range settings whose values end up in Node and Service objects.
+
+Restoring a snapshot into a new stack therefore cannot change them.
+"""
 
 COUNTS: Final = ("masters", "etcd.members")
-"""Settings that count the machines that run an etcd member."""
+"""Names of the settings that determine the number of etcd members."""
 
 ENDPOINT: Final = "loadBalancer.endpoint"
-"""The endpoint is part of certificates, kubeconfigs and every kubelet's configuration."""
+"""Name of the setting for the user's own API endpoint.
+
+It cannot change, because it is part of certificates, kubeconfigs and every kubelet's configuration.
+"""
 
 MEMBER_NAMES: Final = "members"
-"""Key of the etcd member names. If it was saved, the machines can remove members from etcd (`node/size.py`)."""
+"""Key of the etcd member names in the saved settings.
+
+If the key is missing, the machines run an older kube-ha that cannot remove members from etcd (`node/size.py`).
+"""
 
 POD_IDENTITY: Final = "addOns.podIdentity"
-"""If this key was saved, the control plane nodes accept tokens from both issuers (`node/kubernetes/pod_identity.py`).
+"""Name of the setting that enables IAM roles for service accounts.
+
+If the last update did not save it, the control plane nodes run an older kube-ha that rejects tokens from the public
+issuer (`node/kubernetes/pod_identity.py`).
 """
 
 SavedSettings = Mapping[str, Any]
@@ -56,7 +68,10 @@ def settings_to_save(settings: Settings, topology: Topology) -> dict[str, Any]:
 
 
 def network_placement(settings: Settings) -> dict[str, str]:
-    """Return a managed cluster's subnets and ranges in an existing network. Self-managed machines can move."""
+    """Return the subnets and ranges of an existing network that cannot change on a managed cluster.
+
+    The result is empty for a self-managed cluster, whose machines can move to other subnets.
+    """
     existing = settings.network.existing
     if existing is None or settings.control_plane is Management.SELF_MANAGED:
         return {}
@@ -71,7 +86,10 @@ def etcd_settings(settings: Settings) -> dict[str, str]:
 
 
 def scenario_layout(settings: Settings, topology: Topology) -> str:
-    """Describe the part of the scenario that cannot change on a running stack. The text is saved and compared."""
+    """Return a text for the part of the `scenario` setting that cannot change, such as where etcd runs.
+
+    The text is saved in the stack's state and compared at the next update.
+    """
     if settings.control_plane is Management.SELF_MANAGED:
         return "etcd on machines of its own" if topology.external_etcd else "etcd on the masters"
     # The zone or region is part of a GKE cluster's resource name.

@@ -11,7 +11,7 @@ from kube_ha.settings.stack import Settings
 VERSION: Final = "kubernetesVersion"
 WORKERS: Final = "workersVersion"
 HIGHEST: Final = "highestVersion"
-"""Keys in the saved settings: the control plane's version, the workers' version, and the highest version so far."""
+"""Key in the saved settings for the highest Kubernetes version that the control plane has run. It limits downgrades."""
 SKEW: Final = 3
 """Maximum number of minor versions that a kubelet may be older than an API server."""
 CHECKS: Final = "KUBE_HA_UPGRADE_CHECKS"
@@ -44,7 +44,11 @@ def configured_version(settings: Settings) -> str:
 
 
 def requested_change(settings: Settings, before: SavedSettings) -> str | None:
-    """Return the stack file's version if the control plane or the workers run another version, or else None."""
+    """Return the Kubernetes version that the stack's settings request, if the control plane or the workers differ from
+    it.
+
+    Otherwise return None.
+    """
     if VERSION not in before or "kubernetes_version" not in settings.model_fields_set:
         return None
     target = configured_version(settings)
@@ -52,11 +56,11 @@ def requested_change(settings: Settings, before: SavedSettings) -> str | None:
 
 
 def versions_to_deploy(settings: Settings, before: SavedSettings) -> Versions:
-    """Return the versions to deploy in this update.
+    """Return the Kubernetes versions of the control plane and of the workers for this update.
 
-    A kubelet must not be newer than an API server. A minor upgrade therefore changes the control plane first, and a
-    downgrade changes the workers first. The next update changes the other part. A local stack upgrades both in one
-    update, because the local provider replaces workers after control plane nodes.
+    A kubelet must not be newer than an API server. A minor upgrade therefore changes the control plane in one update
+    and the workers in the next. A downgrade changes the workers first. A local stack upgrades both in one update,
+    because the local provider replaces workers after control plane nodes.
     """
     target = settings.kubernetes_version
     running = before.get(VERSION) or target

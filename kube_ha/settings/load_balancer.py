@@ -15,7 +15,10 @@ from kube_ha.settings.group import Group
 from kube_ha.settings.network import NetworkSettings, validate_range
 
 HOST_ON_LOCAL: Final = 255 * 256 + 2
-"""Index of the workstation's address in a local stack's network (`kube_ha/local/provider/addresses.py`)."""
+"""Offset of the workstation's IP address in a local stack's /16 network, which gives x.x.255.2.
+
+See `kube_ha/local/provider/addresses.py`.
+"""
 
 EXTERNAL_KINDS: Final = ("f5", "citrix")
 """Load balancers that kube-ha can generate a configuration for but does not run (`kube_ha/cli/balancer.py`)."""
@@ -130,7 +133,10 @@ class LoadBalancerSettings(Group):
 def endpoint_error(
     settings: LoadBalancerSettings, network: NetworkSettings, cloud: Cloud, management: Management, scenario: Scenario
 ) -> str | None:
-    """Return an error for an unsupported load balancer, or None. The error starts with a key below `loadBalancer`."""
+    """Return an error if `endpoint` or another load balancer setting does not apply to this stack, or None.
+
+    The error starts with the name of the setting, without the prefix `loadBalancer.`.
+    """
     local = cloud is Cloud.LOCAL
     if local and (unsupported := settings.model_fields_set - {"endpoint", "address", "kind", "probe"}):
         return f"{min(unsupported)}: does not apply to cloud local; remove it"
@@ -166,9 +172,10 @@ def options_error(
 
 
 def endpoint_address_error(host: str, network: NetworkSettings, *, local: bool) -> str | None:
-    """Return an error if the endpoint is in a range reserved for the stack, or None.
+    """Return an error if the endpoint's IP address is in one of the stack's own ranges, or None.
 
-    In a cloud, the endpoint may be in the machines' network.
+    The pod and Service ranges are never allowed. The machines' range is allowed in a cloud. In a local stack, only the
+    workstation's address in that range is allowed.
     """
     workstation = network.cidr[HOST_ON_LOCAL]
     if not is_ip_address(host) or (local and host == str(workstation)):

@@ -30,7 +30,9 @@ Range = Annotated[IPv4Network, AfterValidator(validate_range)]
 
 
 class ExistingNetworkSettings(Group):
-    """An existing cloud network to use instead of creating one. `existing_network.py` lists the keys of each cloud."""
+    """An existing cloud network to use instead of creating one. `existing_network.py` checks which keys a cloud
+    supports.
+    """
 
     vpc: str
     """ID of the network, in the cloud's own format."""

@@ -22,7 +22,11 @@ class ProviderConfig:
     secrets: Collection[str] = ()
 
     def arguments(self, arguments: type, excluded: Collection[str]) -> dict[str, Any]:
-        """Return the settings as `ProviderArgs` arguments, except those in `excluded`. Secrets stay secret."""
+        """Convert the settings to keyword arguments for the provider's `ProviderArgs` class, except those in
+        `excluded`.
+
+        Secret settings become Pulumi secrets.
+        """
         parameters = inspect.signature(arguments).parameters
         result = {}
         for argument in sorted(parameters.keys() - set(excluded)):

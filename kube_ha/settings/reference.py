@@ -37,7 +37,10 @@ RESTRICTED: Final[Mapping[str, tuple[str, ...]]] = {
     "network.existing.publicSubnets": ("aws",),
     "network.podCidr": tuple(name for name in PLATFORM_NAMES if name != "EKS"),
 }
-"""Nested settings that apply to fewer platforms than their group. A test compares this table with the validators."""
+"""Maps a nested setting to the platforms that support it, if they are fewer than for its parent setting.
+
+A test compares this table with the validators.
+"""
 
 TYPE_NAMES: Final = {
     str: "string",
@@ -91,13 +94,13 @@ def default_sentence(field: FieldInfo) -> str:
 
 
 def top_level_settings(cloud: Cloud, management: Management) -> set[str]:
-    """Return the names of a platform's top-level settings and component arguments."""
+    """Return the names of the top-level settings and component arguments that apply to a platform."""
     stack_only = {name for name, field in Settings.model_fields.items() if field.alias in NO_ARGUMENTS}
     return stack_only | {argument.name for argument in platform_arguments(cloud, management, {})}
 
 
 def entries(group: type[Group], name: str, prefix: str, platforms: tuple[str, ...]) -> Iterator[str]:
-    """Yield the list item of a setting, followed by the items of the settings nested in it."""
+    """Yield the Markdown list item that documents a setting, followed by the items for its nested settings."""
     field = group.model_fields[name]
     path = f"{prefix}{field.alias}"
     platforms = RESTRICTED.get(path, platforms)

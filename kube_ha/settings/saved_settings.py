@@ -10,7 +10,10 @@ from pulumi.runtime import invoke
 STACK: Final = "pulumi:pulumi:Stack"
 STASH: Final = "pulumi:index:Stash"
 SETTINGS: Final = "settings"
-"""Key under which a component's settings are saved as JSON. Commands read it, since a component has no stack file."""
+"""Key in the saved settings that holds the arguments of a kube-ha component as JSON.
+
+CLI commands read the arguments there, because a component's settings are not in a stack file.
+"""
 PARTIAL_STATE_ERROR: Final = "failed to load checkpoint"
 RETRY_DELAYS: Final = (0.1, 0.2, 0.4, 0.8, 1.6)
 """Seconds between attempts to read a state file that is being written."""
@@ -63,7 +66,11 @@ def save(
     parent: pulumi.Resource | None = None,
     protect: bool = True,
 ) -> None:
-    """Save the settings after the control plane is created, so that they can change after a failed first update."""
+    """Save the settings in the stack's state, for comparison at the next update.
+
+    They are saved only after the control plane is created, so that any setting can still change after a failed first
+    update.
+    """
     # A destroy deletes the Stash first. Protecting it keeps the saved settings if the rest of the destroy is refused.
     opts = pulumi.ResourceOptions(depends_on=[control_plane], protect=protect or None)
     if parent is not None:

@@ -51,7 +51,10 @@ KUBERNETES_VERSIONS: Final = tuple(release.kubernetes for release in RELEASES)
 
 
 TRUNCATED_VERSION: Final = re.compile(r"1\.[1-9]")
-"""Matches a version such as 1.30 that YAML read as the number 1.3. The real 1.1 to 1.9 are from 2018 or earlier."""
+"""Pattern of a version that lost its final zero, such as 1.30, which YAML reads as the number 1.3.
+
+The real versions 1.1 to 1.9 are from 2018 or earlier, so nobody means them.
+"""
 
 
 class SettingsError(ValueError):
@@ -298,7 +301,10 @@ class Settings(Group):
 
     @model_validator(mode="after")
     def validate_client_range_count(self) -> Self:
-        """Limit the number of client ranges. On AWS they are security group rules, except for a public EKS endpoint."""
+        """Limit the number of ranges in `loadBalancer.cidrs` to what the cloud accepts.
+
+        On AWS each range is a security group rule, except for a public EKS endpoint.
+        """
         uses_security_group = self.cloud is Cloud.AWS and not (self.on_eks and self.load_balancer.public)
         limit = SECURITY_GROUP_RANGES if uses_security_group else CLIENT_RANGES.get(self.cloud, 0)
         count = len(self.load_balancer.cidrs)
@@ -311,7 +317,10 @@ class Settings(Group):
 
     @model_validator(mode="after")
     def reject_own_network_as_client(self) -> Self:
-        """Reject the stack's own range in `cidrs`. The cloud would reject the duplicate after creating the network."""
+        """Reject `network.cidr` in `loadBalancer.cidrs`, because that range is always allowed.
+
+        The cloud would reject the duplicate rule, but only after it has created the network.
+        """
         if self.network.existing is None and self.network.cidr in self.load_balancer.cidrs:
             raise ValueError(
                 f"loadBalancer.cidrs: got {self.network.cidr}, the stack's own network, which can always"

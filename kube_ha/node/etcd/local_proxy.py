@@ -20,13 +20,17 @@ SOCKET: Final = f"/run/{RUNTIME_FOLDER}/admin.sock"
 BACKEND: Final = "etcd"
 
 CHECK: Final = "/readyz?exclude=linearizable_read&exclude=data_corruption"
-"""Health check that covers only a local read and `non_learner`. A learner is live but rejects API server requests."""
+"""URL path of the proxy's health check on each etcd member.
+
+It checks only that the member can read its own data and is not a learner. A learner rejects API server requests.
+"""
 
 
 def preferred_members(machine: Machine) -> list[Peer]:
-    """Return the members in order of preference: the local member, the same zone, then the following zones.
+    """Return the etcd members in the order in which the local etcd proxy tries them.
 
-    Each zone starts at a different position, so that nodes that lose their member do not all choose the same fallback.
+    The member on this machine comes first, then members in the same zone, then members in the following zones. The
+    order differs between zones, so that nodes that lose their member do not all choose the same fallback.
     """
     zones = machine.kubernetes.zones
     own_zone = zones.index(machine.zone) if machine.zone in zones else 0
@@ -41,11 +45,11 @@ def preferred_members(machine: Machine) -> list[Peer]:
 def render(machine: Machine) -> str:
     """Render the HAProxy configuration of the local etcd proxy.
 
-    The health check is `CHECK` on the metrics port. The full /readyz and /health fail on every member during an
-    election, which would remove all members (measured: an outage of 2.5 s instead of 1.4 s).
+    The health check requests the path `CHECK` on etcd's metrics port. The full /readyz and /health fail on every member
+    during an election, so HAProxy would mark all members down (measured: an outage of 2.5 s instead of 1.4 s).
 
-    When a member comes up, connections to the unchecked backup entries are closed. Those connections were opened while
-    no member was up, and would otherwise last for hours.
+    Each member is also listed as a backup server without a health check, for use while all members are marked down.
+    When a member comes up, HAProxy closes the connections to the backup servers, which would otherwise last for hours.
     """
     return f"""\
 global

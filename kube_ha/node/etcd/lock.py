@@ -1,8 +1,8 @@
-"""Cluster-wide lock that allows one membership change or replacement at a time.
+"""Cluster-wide lock that allows one etcd membership change or machine replacement at a time.
 
-The lock uses conditional writes to the object store and never compares the clocks of two machines. A contender takes
-over when it has seen no write for the lock's duration, measured on its own clock. The holder renews the lock before
-each action, so a holder that has lost the lock stops.
+The lock uses conditional writes to the object store and never compares the clocks of two machines. A waiting machine
+takes over when it has seen no write for the lock's duration, measured on its own clock. The holder renews the lock
+before each action, so a holder that has lost the lock stops.
 """
 
 import secrets
@@ -55,7 +55,9 @@ class ClusterLock:
 
     @contextmanager
     def hold(self, purpose: str, seconds: float) -> Iterator[None]:
-        """Hold the lock for the block. If this machine already holds it for another purpose, it is not released.
+        """Hold the lock during the `with` block, then release it.
+
+        If this machine already held the lock for another purpose, the lock stays held after the block.
 
         Raises:
             LockedError: Another machine holds the lock. The message names the holder and the purpose.
@@ -91,7 +93,11 @@ class ClusterLock:
                 renewer.join()
 
     def acquire(self, purpose: str, seconds: float) -> Lock | None:
-        """Acquire the lock, or raise like `hold`. Return this machine's earlier hold, if any, whose purpose is kept."""
+        """Acquire the lock, or raise `LockedError` if another machine holds it.
+
+        If this machine already held the lock, keep the earlier purpose and return the earlier state of the lock.
+        Otherwise return None.
+        """
         current, etag = self.read()
         held_by_self = current is not None and current.holder == self._holder
         # Do not continue a hold that this machine failed to release.
@@ -139,10 +145,13 @@ class ClusterLock:
         self._left_behind = None
 
     def release_stale(self, keep_purpose: str) -> None:
-        """Release a stale hold, so that other machines need not wait for it to expire. Raises `CloudError`.
+        """Release the lock if this machine holds it by mistake, so that other machines need not wait for it to expire.
 
-        A hold is stale if its release failed, or if an earlier agent with this machine's name acquired it for any
-        purpose except `keep_purpose`.
+        That is the case if a release failed, or if an earlier agent process with this machine's name acquired the lock
+        for any purpose except `keep_purpose`.
+
+        Raises:
+            CloudError: The store is unavailable.
         """
         current, etag = self.read()
         if self._held is not None or current is None or current.holder != self._holder:

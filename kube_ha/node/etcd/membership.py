@@ -1,11 +1,13 @@
-"""Decision table that determines how a machine joins etcd without causing a split brain. The first match wins.
+"""Decision table that determines how a machine joins etcd without causing a split brain.
 
-`decide` maps a `Situation` to a `Decision` and does no I/O. Two rules apply:
+`decide` returns the first `Decision` that matches a `Situation`, and does no I/O. A generation is one etcd cluster:
+each restore from a snapshot starts a new generation. Two rules apply:
 
-- A member votes with only one history per generation. A member with an empty disk may form a cluster only together with
-  all other members, each with a blank disk that is registered in the cluster record. Otherwise it joins as a learner
-  under a new ID, which requires a quorum.
-- Unreadable does not mean absent. Nothing is formed, removed or set aside because a request failed.
+- A member never votes again under its old ID after it has lost its data. Members with empty disks may form a cluster
+  only all together, after each has registered its disk in the cluster's membership record in the bucket. Otherwise a
+  member with an empty disk joins as a learner under a new ID, which requires a quorum.
+- Unreadable does not mean absent. A failed request never causes a machine to form a cluster, remove a member or move
+  its data aside.
 """
 
 from collections.abc import Callable, Mapping
@@ -29,18 +31,18 @@ UNREADABLE: Final = Unreadable.UNREADABLE
 
 
 class Mark(Enum):
-    """Whether the object store records that this member had data in a generation."""
+    """What the object store shows about whether this member already had a data directory in an etcd cluster."""
 
     NONE = "none"
     OURS = "ours"
-    """The mark refers to the directory that is prepared on this volume, and etcd has never run on it."""
+    """The object store lists the data directory that is prepared on this volume, and etcd has never run on it."""
     SPENT = "spent"
-    """The mark refers to a directory on a lost disk, or to a directory that etcd has run on."""
+    """The object store lists a data directory that is on a lost disk, or that etcd has already run on."""
 
 
 @dataclass(frozen=True)
 class Data:
-    """Identity of the etcd data on this member's volume."""
+    """The cluster and the member that the etcd data on this machine's volume belongs to."""
 
     uid: str
     generation: int
@@ -49,7 +51,7 @@ class Data:
 
 @dataclass(frozen=True)
 class Voter:
-    """Entry in etcd's member list, which can also be a learner."""
+    """One entry in etcd's member list: a voting member or a learner."""
 
     member_id: int
     peer_url: str
@@ -61,7 +63,7 @@ class Voter:
 
 @dataclass(frozen=True)
 class Quorum:
-    """Member list that a quorum of the requested generation has just confirmed."""
+    """etcd's member list, which a quorum of the members has just confirmed."""
 
     members: tuple[Voter, ...]
 
@@ -98,14 +100,14 @@ class Situation:
     data: Data | None
     record: Record | Unreadable | None
     joined: Mark
-    """Mark for the record's generation. It is ignored if there is no record."""
+    """Whether this member already had data in the etcd cluster that `record` describes. Ignored if `record` is None."""
     quorum: Quorum | None
-    """Quorum of the record's generation, or None if no quorum responds or there is no record."""
+    """Member list of the etcd cluster that `record` describes, or None if no quorum responds or `record` is None."""
     order: RestoreOrder | None = None
     restored: Mark = Mark.NONE
-    """Mark for the restore order's generation."""
+    """Whether this member has already restored the snapshot of the restore request in `order`."""
     ordered_quorum: Quorum | None = None
-    """Quorum of the restore order's generation."""
+    """Member list of the etcd cluster that the restore request in `order` creates, or None if no quorum responds."""
     stack: frozenset[str] | None = None
     """Names of the desired members, as last written by the Pulumi program, or None if unknown."""
 
@@ -115,13 +117,13 @@ class Situation:
 
 
 class Action(Enum):
-    """Action for a member to take. Some actions are followed by a new decision."""
+    """What a machine does next with its etcd member. After some actions, the machine runs the decision table again."""
 
-    RESTORE = "restore the ordered snapshot, start"
+    RESTORE = "restore the requested snapshot, start"
     SET_ASIDE = "set the data aside, decide again"
     START = "start with the data"
     WAIT = "wait, decide again"
-    CREATE_RECORD = "create the record as forming, decide again"
+    CREATE_RECORD = "create the membership record of a new cluster, decide again"
     FORM = "register the empty disk, and start when all members have registered"
     REPLACE = "remove the previous membership, join as a learner, start, promote"
     JOIN = "join as a learner, start, promote"
@@ -143,7 +145,10 @@ def decide(situation: Situation) -> Decision:
 
 
 def supersedes(order: RestoreOrder, record: Record | Unreadable | None, data: Data | None, uid: str) -> bool:
-    """Return whether a restore order is newer than the local data of `uid` and not older than the record."""
+    """Return whether a restore request still applies to this machine.
+
+    The request must be newer than the machine's data of cluster `uid`, and not older than the membership record.
+    """
     if isinstance(record, Unreadable):
         return False
     data_generation = data.generation if data and data.uid == uid else 0
@@ -156,7 +161,10 @@ def _row_1_restore(situation: Situation) -> Decision | None:
         return None
     if situation.member in order.members and situation.restored is not Mark.SPENT and _is_awaited(order, situation):
         return Decision(
-            1, Action.RESTORE, f"a restore of generation {order.generation} from {order.snapshot} was requested"
+            1,
+            Action.RESTORE,
+            f"a restore from {order.snapshot} was requested, which starts generation {order.generation} of"
+            " the etcd cluster",
         )
     if situation.data is not None:
         reason = (
@@ -169,9 +177,10 @@ def _row_1_restore(situation: Situation) -> Decision | None:
 
 
 def _is_awaited(order: RestoreOrder, situation: Situation) -> bool:
-    """Return whether this member is still in the restored cluster's member list, or no quorum responds yet.
+    """Return whether the restored cluster still lists this member. Also return True if it has no quorum yet.
 
-    A late member has never voted, so it can safely start from the same snapshot as the others and catch up.
+    A member that restores later than the others has never voted, so it can safely start from the same snapshot and
+    catch up.
     """
     return situation.ordered_quorum is None or situation.ordered_quorum.has(order.member_id(situation.member))
 
@@ -238,7 +247,7 @@ def _row_9_removed(situation: Situation) -> Decision | None:
 
 def _row_5_no_record(situation: Situation) -> Decision | None:
     if situation.record is None:
-        return Decision(5, Action.CREATE_RECORD, "no data and no record: a new cluster")
+        return Decision(5, Action.CREATE_RECORD, "no data on this machine and no record in the bucket: a new cluster")
     if isinstance(situation.record, Unreadable) or situation.record.begun or situation.stack is None:
         return None
     if not (removed := situation.record.members.keys() - situation.stack):
@@ -253,7 +262,11 @@ def _row_6_forming(situation: Situation) -> Decision | None:
         return None
     if record.members.get(situation.member) != situation.peer_url:
         return None
-    return Decision(6, Action.FORM, f"generation {record.generation} is forming, and this member has no data from it")
+    return Decision(
+        6,
+        Action.FORM,
+        f"the etcd cluster (generation {record.generation}) is forming, and this member has no data from it",
+    )
 
 
 def _row_7_in_the_list(situation: Situation) -> Decision | None:

@@ -1,7 +1,7 @@
-"""Objects under `clusters/<uid>/`: the cluster record, the restore order and the lock.
+"""Objects under `clusters/<uid>/` in the bucket: the etcd membership record, the restore request and the lock.
 
-Deleting any of these objects must never cause a second cluster to form. A record or order is therefore stored in the
-same object as the list of members that have acted on it.
+Deleting any of these objects must never cause a second etcd cluster to form. The membership record and the restore
+request therefore each contain the list of members that have acted on them.
 """
 
 import hashlib
@@ -13,11 +13,14 @@ from pydantic import BaseModel, ConfigDict, Field, model_validator
 PEER_PORT: Final = 2380
 
 REVISIONS: Final = 1_000_000_000
-"""Revision bump that etcd recommends for Kubernetes restores. It exceeds any realistic number of lost writes."""
+"""Number that a restore adds to the snapshot's revision, as etcd recommends for Kubernetes.
+
+It exceeds any realistic number of lost writes, so revisions never go backwards.
+"""
 
 
 class Stored(BaseModel):
-    """Base class of stored objects. Unknown keys are ignored, so that older agents can read newer objects."""
+    """Base class of JSON objects in the bucket. Unknown keys are ignored, so older agents can read newer objects."""
 
     model_config = ConfigDict(frozen=True, extra="ignore")
 
@@ -27,9 +30,10 @@ class Stored(BaseModel):
 
 class State(StrEnum):
     FORMING = "forming"
-    """Members may form the cluster with the blank disks that they registered in the record."""
+    """The etcd cluster is new. Members may form it with the empty disks that they registered in the membership record.
+    """
     FORMED = "formed"
-    """A member with an empty disk can join only through a quorum."""
+    """The etcd cluster exists. A member with an empty disk can join only if a quorum of the members adds it."""
 
 
 class Static(Stored):
@@ -58,16 +62,23 @@ class Static(Stored):
 
 
 class Record(Static):
-    """Identity of the cluster, stored as `record.json`. Members with data recreate the record if it is lost."""
+    """The etcd cluster's membership record, stored in the bucket as `record.json`.
+
+    It identifies the cluster and its initial members. Members with data recreate the record if it is lost.
+    """
 
     state: State
     joined: dict[str, str] | None = None
-    """Nonce of each member's blank disk, or None if the cluster did not start from blank disks.
+    """Maps each member that has registered its empty disk to a random ID of that disk.
 
-    The cluster starts once all members have registered. A member with data of another cluster never registers.
+    None if the cluster did not start from empty disks. A new cluster starts once all members have registered. A member
+    with data of another cluster never registers.
     """
     cluster: int = 0
-    """Cluster ID of a recreated record, whose `token` differs from the original token. Otherwise 0."""
+    """etcd cluster ID if this record was lost and recreated, otherwise 0.
+
+    A recreated record has a different `token`, so the ID cannot be computed from the token.
+    """
 
     @property
     def cluster_id(self) -> int:
@@ -80,32 +91,38 @@ class Record(Static):
 
     @property
     def missing(self) -> tuple[str, ...]:
-        """Members that have not registered a blank disk."""
+        """Names of the initial members that have not yet registered their empty disk in this record."""
         return tuple(sorted(self.members.keys() - (self.joined or {}).keys()))
 
 
 class RestoreOrder(Static):
-    """Request to start a new generation from a snapshot, stored as `restore.json`."""
+    """Request to start a new etcd cluster from a snapshot, stored in the bucket as `restore.json`."""
 
     snapshot: str = Field(min_length=1)
     sha256: str
     begins_at: int = 0
-    """Revision of the first write after the restore. It is higher than all revisions of earlier generations."""
+    """etcd revision of the first write after the restore. It is higher than all revisions before the restore."""
     bump: int = REVISIONS
     """Amount added to the snapshot's revision to reach `begins_at`."""
     masters: tuple[str, ...] = ()
-    """Control plane nodes whose API servers must stop first."""
+    """Names of the control plane nodes whose API servers must stop before etcd switches to the restored data."""
     time: float = 0
     """Unix time of the request on the requester's clock. It is informational only."""
     withdrawn: str = ""
-    """Reason why the order was cancelled because no majority could restore the snapshot. Empty while it is active."""
+    """Reason why the restore was cancelled, or "" if it was not.
+
+    A restore is cancelled if no majority of the members can restore the snapshot.
+    """
     restored: dict[str, str] = {}
-    """Nonce of the directory into which each member may have restored the snapshot. No member restores twice."""
+    """Maps each member to a random ID of the directory into which it may have restored the snapshot.
+
+    This entry prevents a member from restoring the snapshot twice.
+    """
     finished: bool = False
-    """Whether the new generation has served requests."""
+    """Whether the restored etcd cluster has served requests."""
 
     def record(self) -> Record:
-        """Return the record of the restored generation.
+        """Return the membership record of the etcd cluster that this restore creates.
 
         Its state is FORMED from the start. Otherwise a member with an empty disk could join the initial cluster and
         never receive the snapshot's data, because the restored members' logs begin after the snapshot.
@@ -114,14 +131,14 @@ class RestoreOrder(Static):
 
 
 class Encrypted(Stored):
-    """Proof that one key encrypts all encrypted data in etcd, stored as `encrypted.json`.
+    """Marker that all Secrets in etcd were re-encrypted with one key, stored in the bucket as `encrypted.json`.
 
-    Without this object, API servers keep all retired keys for reading.
+    Without this marker, API servers keep all retired keys for decryption.
     """
 
     key: str
     generation: int
-    """Generation of the last restore before this object was written, or 0 if there was none."""
+    """Number (`RestoreOrder.generation`) of the last restore before this marker was written, or 0 if there was none."""
 
 
 class Lock(Stored):
@@ -131,9 +148,9 @@ class Lock(Stored):
     """Name of the machine that holds the lock, or "" if the lock is free. A replacement machine has the same name."""
     purpose: str
     nonce: str
-    """Random value that changes with every write, so that contenders can see renewals."""
+    """Random value that changes with every write, so that waiting machines can see that the lock was renewed."""
     seconds: float = Field(gt=0)
-    """Time without a renewal after which a contender may take over, measured on the contender's clock."""
+    """Time without a renewal after which a waiting machine may take over the lock, measured on that machine's clock."""
 
     @model_validator(mode="after")
     def free_has_no_purpose(self) -> Self:
@@ -153,19 +170,22 @@ class Keys:
         self.all_settings: Final = f"{self._prefix}/settings/"
 
     def restored(self, generation: int, member: str) -> str:
-        """Return the key that older agents use instead of `RestoreOrder.restored`."""
+        """Return the bucket key at which older agents record that a member has restored a snapshot.
+
+        Current agents use `RestoreOrder.restored` instead.
+        """
         return f"{self._prefix}/restored/{generation}/{member}"
 
     def presence(self, machine: str) -> str:
-        """Return the key of the record that a machine writes about itself."""
+        """Return the bucket key of the JSON object in which a machine describes itself, such as its name and role."""
         return f"{self._prefix}/machines/{machine}.json"
 
     def settings(self, machine: str) -> str:
-        """Return the key of the settings that a machine's components currently use."""
+        """Return the bucket key of the object that lists the settings that a machine's components currently use."""
         return f"{self.all_settings}{machine}.json"
 
     def healed(self, machine: str) -> str:
-        """Return the key that records when and why an unhealthy machine was last replaced."""
+        """Return the bucket key of the object that records when and why an unhealthy machine was last replaced."""
         return f"{self._prefix}/healed/{machine}.json"
 
 

@@ -1,14 +1,20 @@
-"""Progress of a restore across machines. This module does no I/O.
+"""Progress of an etcd restore across machines. This module does no I/O.
 
-1. Each member downloads the snapshot and restores it next to its data (`prepared/<member>`). Nothing has stopped yet,
-so a corrupt snapshot causes no outage.
+The names in parentheses are the objects that machines write under `clusters/<uid>/restores/<generation>/` in the
+bucket.
+
+1. Each member restores the snapshot next to its data (`prepared/<member>`). A corrupt snapshot thus causes no outage.
+
 2. Once a majority is prepared, control plane nodes stop their API servers and controllers (`stopped/<master>`).
+
 3. Members record their last revision and switch to the restored data (`left/<member>`).
-4. Once the new generation has quorum, one member cleans up the restored data (`finished`).
+
+4. Once the restored cluster has quorum, one member cleans up the restored data (`finished`).
+
 5. The control plane nodes start again.
 
-These objects are under `clusters/<uid>/restores/<generation>/`. They only order the steps and show progress. Data is
-protected by the `restored` marks and by row 1 of the membership table.
+These objects only coordinate the steps and show progress. `RestoreOrder.restored` and the first rule in `membership.py`
+protect the data.
 """
 
 from collections.abc import Iterable, Mapping
@@ -18,15 +24,15 @@ from typing import Final, Self
 from kube_ha.node.etcd.record import RestoreOrder, Stored
 
 STOP_SECONDS: Final = 30.0
-"""Time that members wait for control plane nodes to stop once a majority is prepared.
+"""Time that etcd members wait for control plane nodes to stop, after a majority has prepared the snapshot.
 
 A node that is down or cannot reach the object store cannot confirm that it stopped. Such a node is harmless, because
-the revision bump invalidates its caches.
+the restore raises etcd's revision, which invalidates the node's caches.
 """
 
 
 class Preparation(Stored):
-    """Result of a member's preparation, stored as `prepared/<member>`."""
+    """Result of a member's attempt to restore the snapshot next to its current data, stored as `prepared/<member>`."""
 
     error: str = ""
     """Permanent error that prevents this member from restoring the snapshot. Empty on success."""
@@ -36,7 +42,7 @@ class Ended(Stored):
     """A member's last revision before the restore, stored as `left/<member>`."""
 
     revision: int
-    """Last revision, or 0 if the member had no data or etcd did not respond."""
+    """The member's last etcd revision before the restore, or 0 if the member had no data or etcd did not respond."""
 
 
 class Finished(Stored):
@@ -73,7 +79,10 @@ class Progress:
 
     @classmethod
     def read(cls, order: RestoreOrder, uid: str, objects: Mapping[str, bytes]) -> Self:
-        """Parse the objects under the restore's prefix, given by key. The content of `stopped/` objects is ignored."""
+        """Return the progress of a restore. `objects` maps the restore's keys in the bucket to their content.
+
+        The content of `stopped/` objects is ignored.
+        """
         keys = RestoreKeys(uid, order.generation)
         by_name = {key.removeprefix(keys.prefix): content for key, content in objects.items()}
         preparations = {
@@ -98,7 +107,7 @@ class Progress:
 
     @property
     def is_prepared(self) -> bool:
-        """Whether enough members have the snapshot to form the new generation. The restore then always continues."""
+        """Whether a majority of the members has prepared the snapshot. From then on, the restore always continues."""
         return len(self.prepared & self.order.members.keys()) >= self.majority
 
     @property
@@ -136,5 +145,5 @@ def _objects_under(folder: str, by_name: Mapping[str, bytes]) -> dict[str, bytes
 
 
 def masters(presences: Iterable[Mapping[str, str]]) -> tuple[str, ...]:
-    """Return the names of the control plane nodes, given the machines' records (`machines/<machine>.json`)."""
+    """Return the names of the control plane nodes, given the bucket's `machines/<machine>.json` objects."""
     return tuple(sorted(record["machine"] for record in presences if record.get("role") == "master"))

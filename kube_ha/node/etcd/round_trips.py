@@ -9,9 +9,10 @@ from dataclasses import dataclass
 from typing import Final
 
 NEAR_SECONDS: Final = 0.05
-"""Lowest round-trip threshold, because a kernel may delay an ACK by 0.04 s.
+"""Round-trip time up to which a link always counts as fast. It allows for a kernel that delays an ACK by 0.04 s.
 
-Zones of a region are less than 2 ms apart. With 24 busy processes on two CPUs, the maximum is 5 ms (measured).
+Zones of a region are less than 2 ms apart. With 24 busy processes on two CPUs, the longest round trip is 5 ms
+(measured).
 """
 
 CONFIRM_SECONDS: Final = 1.0
@@ -30,7 +31,7 @@ class Stream:
 
 
 def trips(before: Mapping[bytes, Stream], after: Mapping[bytes, Stream]) -> dict[str, float]:
-    """Return the round-trip time to each peer, from the busiest connection between two samples.
+    """Return the round-trip time to each peer, using the connection that sent the most between the two samples.
 
     Peers without traffic are omitted, because the kernel's values for them are stale.
     """
@@ -57,10 +58,10 @@ class Link:
 
     near_seconds: float
     min_peers: int = 2
-    """Minimum number of peers that must be slow."""
+    """Minimum number of peers with slow round trips before this machine's own link counts as slow."""
     before: Mapping[bytes, Stream] | None = None
     known: bool = False
-    """Whether enough peers had traffic in the last sample."""
+    """Whether the last sample had traffic to at least `min_peers` peers, which is needed to assess the link."""
     shortest_round_trip: float = 0.0
     since: float | None = None
     """Time since which all round trips have been slow, or None if any is fast."""

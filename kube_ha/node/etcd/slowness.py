@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from typing import Final
 
 HAND_OVER_SECONDS: Final = 30.0
-"""Minimum time between leadership transfers away from one machine.
+"""Minimum time between two transfers of etcd leadership away from the same machine.
 
-It prevents intermittent slowness from causing repeated elections. Leadership goes to a fast member and rarely returns
-by itself.
+This limit prevents intermittent slowness from causing repeated elections. It is rarely reached, because leadership goes
+to a fast member and usually stays there.
 """
 
 RECOVERY_SECONDS: Final = 10.0
@@ -26,7 +26,7 @@ class SlownessTracker:
     moved_at: float | None = None
 
     def record(self, now: float, *, slow: bool) -> bool:
-        """Record the result of a sampling window, and return whether the member counts as slow."""
+        """Record whether the member was slow in the latest measurement, and return whether it still counts as slow."""
         if slow:
             self.slow_at = now
         elif self.slow_at is not None and now - self.slow_at >= RECOVERY_SECONDS:

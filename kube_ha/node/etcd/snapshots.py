@@ -39,7 +39,7 @@ class Reason(StrEnum):
     SCHEDULE = "schedule"
     REQUEST = "request"
     CHANGE = "change"
-    """Snapshot taken before a membership change or this machine's replacement."""
+    """The snapshot was taken before an etcd membership change or before a machine was replaced."""
     SURVIVOR = "survivor"
     """Snapshot taken from the disk of a member that has lost quorum."""
 
@@ -51,14 +51,14 @@ class Metadata(Stored):
     """ID of the cluster that the snapshot was taken from."""
     generation: int
     time: float
-    """Unix time."""
+    """Unix time at which the snapshot was taken."""
     revision: int
     keys: int
     """Number of keys in the snapshot, excluding deleted keys."""
     bytes: int
     sha256: str
     etcd: str
-    """etcd storage version. An older etcd cannot read the snapshot."""
+    """Storage version of the etcd that wrote the snapshot. An older etcd cannot read the snapshot."""
     kubernetes: str
     member: str
     reason: Reason
@@ -70,14 +70,17 @@ class Proof(Stored):
     """Result of verifying a snapshot by restoring and reading it, stored as `proof.json`."""
 
     time: float
-    """Unix time."""
+    """Unix time of the verification."""
     machine: str
     proven: bool
     message: str
-    """Summary of the comparison, or the error."""
+    """Summary of what the verification found in the restored snapshot, or the error if it failed."""
     seconds: float
     changes: str = ""
-    """Error in the change log that leads to this snapshot. Empty if the log is valid or does not exist."""
+    """Error found in the change log, which is the bucket's copy of the etcd writes before this snapshot.
+
+    Empty if the log is valid or does not exist.
+    """
 
 
 class RequestKind(StrEnum):
@@ -88,10 +91,10 @@ class RequestKind(StrEnum):
 
 
 class Request(Stored):
-    """An operator's request, stored as `requests/<kind>.json`."""
+    """An operator's request to the agents, such as to take a snapshot. It is stored as `requests/<kind>.json`."""
 
     id: str
-    """Random ID that the response repeats."""
+    """Random ID of the request. The response contains the same ID."""
     snapshot: str | None = None
     """Snapshot to verify or to recover objects from. None means the newest."""
     namespace: str = ""
@@ -99,17 +102,17 @@ class Request(Stored):
     object: str = ""
     """Object to recover, as kind/name. Empty means all objects."""
     carry_out: bool = False
-    """Whether to create the objects. If false, they are only counted."""
+    """Whether to recreate the deleted Kubernetes objects. If false, they are only counted, as in a dry run."""
     overwrite: bool = False
-    """Whether to also revert objects that still exist."""
+    """Whether to also revert Kubernetes objects that still exist to their state in the snapshot."""
     revision: int = 0
-    """Last revision of the change log to apply on top of the snapshot, or 0 to apply none."""
+    """etcd revision up to which logged writes are replayed on top of the snapshot, or 0 to use only the snapshot."""
     revisions: tuple[int, ...] = ()
-    """Revisions at which the object's versions are compared."""
+    """etcd revisions at which to read the Kubernetes object, in order to compare its versions."""
 
 
 class Response(Stored):
-    """A machine's response, stored as `requests/<kind>-answer.json`."""
+    """An agent's response to an operator's `Request`, stored as `requests/<kind>-answer.json`."""
 
     id: str
     snapshot: str | None = None
@@ -118,7 +121,10 @@ class Response(Stored):
     report: tuple[str, ...] = ()
     """Lines that describe the objects that were or would be recovered."""
     revision: int = 0
-    """Same as `Request.revision`. Older agents that do not support the change log return 0."""
+    """etcd revision up to which logged writes were replayed, copied from the request.
+
+    Older agents that cannot replay writes return 0.
+    """
 
 
 @dataclass(frozen=True, order=True)
@@ -126,10 +132,13 @@ class Snapshot:
     """Time and revision of a snapshot, as encoded in its name."""
 
     time: int
-    """Unix time in whole seconds."""
+    """Unix time at which the snapshot was taken, in whole seconds."""
     revision: int
     retain_until: float = 0
-    """Same as `Metadata.retain_until`. It is not available from a listing."""
+    """Unix time until which the snapshot is locked against deletion.
+
+    It is 0 if the snapshot is not locked, or if only its name was read from a bucket listing.
+    """
 
     @property
     def name(self) -> str:
@@ -149,7 +158,7 @@ def stamp(time: int) -> str:
 
 
 def time_of(stamp: str) -> int | None:
-    """Parse the timestamp in a name as Unix time, or return None if the date is invalid."""
+    """Convert the timestamp in a snapshot's name to Unix time, or return None if the date is invalid."""
     try:
         return int(datetime.strptime(stamp, _TIME_FORMAT).replace(tzinfo=UTC).timestamp())
     except ValueError:
@@ -176,7 +185,10 @@ class SnapshotKeys:
         return f"{self.prefix}{name}/proof.json"
 
     def brought(self, sha256: str) -> str:
-        """Return the key of an imported snapshot. Retention skips it, so it cannot disappear during a restore."""
+        """Return the bucket key of a snapshot that was imported for a restore.
+
+        The cleanup of old snapshots skips this key, so the snapshot cannot disappear during the restore.
+        """
         return f"{self.all_brought}{sha256}.db"
 
     def request(self, kind: RequestKind) -> str:
@@ -190,14 +202,15 @@ class SnapshotKeys:
         return f"{self._cluster}/clocks/{machine}"
 
     def inventory(self, day: str, file: str) -> str:
-        """Return the key of an inventory file for a day such as 2026-11-22."""
+        """Return the bucket key of a file in the cluster's daily inventory. `day` is a date such as 2026-11-22."""
         return f"{self.inventories}{day}/{file}.yaml"
 
     def recovery_keys(self, month: str, fingerprint: str) -> str:
-        """Return the key of the recovery keys, which the cloud encrypts and which are needed to read snapshots.
+        """Return the object name of the recovery keys, which are needed to read snapshots and are encrypted by the
+        cloud.
 
-        There is one object per key version and month, such as 2026-11, so that each object can be locked for as long as
-        that month's snapshots.
+        There is one object per key version and month, such as 2026-11, so that each object can be locked against
+        deletion for as long as that month's snapshots.
         """
         return f"{self.recovery}{month}/{fingerprint}.wrapped"
 
@@ -211,7 +224,7 @@ class Catalogue:
     proofs: frozenset[str]
     """Names of the snapshots that have a verification result."""
     leftovers: tuple[str, ...]
-    """Names of incomplete uploads."""
+    """Names of the snapshots whose upload is incomplete."""
 
     @property
     def newest(self) -> Snapshot | None:
@@ -219,7 +232,7 @@ class Catalogue:
 
 
 def catalogue(listing: Mapping[str, int], uid: str) -> Catalogue:
-    """Parse a listing of `SnapshotKeys(uid).prefix`, given as the size of each key."""
+    """Return the snapshots in a bucket listing. `listing` maps each key under `snapshots/` to its size in bytes."""
     prefix = SnapshotKeys(uid).prefix
     files: dict[Snapshot, dict[str, int]] = {}
     for key, size in listing.items():
@@ -238,10 +251,10 @@ def catalogue(listing: Mapping[str, int], uid: str) -> Catalogue:
 
 
 def due(known: Sequence[Snapshot], interval: float, now: float) -> bool:
-    """Return whether a new snapshot is due. `known` must be sorted oldest first.
+    """Return whether a new snapshot is due. `known` lists the existing snapshots, oldest first.
 
-    A new cluster changes quickly, so the gap starts at `YOUNG_SECONDS` and doubles until it reaches `interval`. A
-    snapshot dated in the future indicates a wrong clock and does not postpone snapshots indefinitely.
+    A new cluster changes quickly, so the time between snapshots starts at `YOUNG_SECONDS` and doubles until it reaches
+    `interval`. A snapshot dated in the future indicates a wrong clock and does not postpone snapshots indefinitely.
     """
     if not known:
         return True
@@ -252,11 +265,11 @@ def due(known: Sequence[Snapshot], interval: float, now: float) -> bool:
 def surplus(snapshots: Collection[Snapshot], keep: Sequence[Retention], now: float) -> list[Snapshot]:
     """Return the snapshots that may be deleted, oldest first.
 
-    These snapshots are kept:
+    Each retention rule in `keep` has an interval and a maximum age. These snapshots are kept:
 
-    - the newest snapshot and all locked snapshots
-    - all scheduled and manual snapshots within the first tier's retention
-    - for each later tier, the oldest snapshot of each interval within that tier's retention
+    - the newest snapshot, and all snapshots that are locked against deletion
+    - all snapshots younger than the first rule's maximum age
+    - for each later rule, the oldest snapshot of each interval, up to that rule's maximum age
     """
     kept = {max(snapshots)} if snapshots else set()
     kept |= {snapshot for snapshot in snapshots if snapshot.retain_until > now}
@@ -267,7 +280,10 @@ def surplus(snapshots: Collection[Snapshot], keep: Sequence[Retention], now: flo
 
 
 def first_of_slots(snapshots: Iterable[Snapshot], tier: Retention) -> set[Snapshot]:
-    """Return the oldest snapshot in each of the tier's intervals. Later snapshots never change this choice."""
+    """Divide time into periods of `tier.every_seconds`, and return the oldest snapshot of each period.
+
+    Later snapshots never change this choice.
+    """
     first: dict[int, Snapshot] = {}
     for snapshot in sorted(snapshots, reverse=True):
         first[snapshot.time // tier.every_seconds] = snapshot
@@ -275,7 +291,7 @@ def first_of_slots(snapshots: Iterable[Snapshot], tier: Retention) -> set[Snapsh
 
 
 def retention_seconds(new: Snapshot, others: Iterable[Snapshot], keep: Sequence[Retention]) -> float:
-    """Return how long `surplus` will keep a new snapshot, given the existing snapshots."""
+    """Return how many seconds the retention rules in `keep` will keep a new snapshot, given the existing snapshots."""
     present = {*others, new}
     retentions = [
         tier.for_seconds for index, tier in enumerate(keep) if index == 0 or new in first_of_slots(present, tier)
@@ -284,7 +300,7 @@ def retention_seconds(new: Snapshot, others: Iterable[Snapshot], keep: Sequence[
 
 
 def drill_due(proofs: Collection[float], snapshots: Sequence[Snapshot], every: float, first: float, now: float) -> bool:
-    """Return whether a restore drill is due.
+    """Return whether a restore drill is due. A drill verifies a snapshot by restoring and reading it.
 
     Args:
         proofs: Unix times of earlier drills.

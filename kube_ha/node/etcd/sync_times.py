@@ -9,22 +9,32 @@ from dataclasses import dataclass
 from typing import Final, Self
 
 FAST_BUCKET: Final = "0.016"
-"""Histogram bucket, in seconds, for a fast fsync. etcd recommends a 99th percentile below 0.01 s."""
+"""Longest fsync that counts as fast, in seconds, as a bucket label of etcd's histogram.
+
+etcd recommends a 99th percentile below 0.01 s.
+"""
 
 SLOW_BUCKET: Final = "0.064"
-"""Histogram bucket above which heartbeats are late (measured: fsyncs of 0.2 s delay every client)."""
+"""Duration above which an fsync counts as slow, in seconds, as a bucket label of etcd's histogram.
+
+Slower fsyncs delay heartbeats (measured: fsyncs of 0.2 s delay every client).
+"""
 
 MIN_SYNCS: Final = 2
-"""Minimum number of fsyncs in a window for a result.
+"""Minimum number of fsyncs between two samples that is needed to rate a disk as fast or slow.
 
-A 0.5 s window holds two fsyncs of 0.2 s, which is a leader's rate on a disk with 20 IOPS (measured). Followers do not
-sync more often than the leader.
+Samples 0.5 s apart contain two fsyncs of 0.2 s, which is a leader's rate on a disk with 20 IOPS (measured). Followers
+do not sync more often than the leader.
 """
 
 
 @dataclass(frozen=True)
 class Syncs:
-    """Cumulative WAL fsync counts: up to `FAST_BUCKET` (`quick`), up to `SLOW_BUCKET` (`bearable`), and in total."""
+    """Cumulative counts of etcd's WAL fsyncs.
+
+    `quick` counts fsyncs that took at most `FAST_BUCKET` seconds, `bearable` counts fsyncs that took at most
+    `SLOW_BUCKET` seconds, and `total` counts all.
+    """
 
     quick: float
     bearable: float
@@ -38,12 +48,12 @@ class Syncs:
 
     @property
     def are_slow(self) -> bool:
-        """Whether the median is above `SLOW_BUCKET`."""
+        """Whether the median fsync took longer than `SLOW_BUCKET` seconds."""
         return self.total >= MIN_SYNCS and self.bearable < self.total / 2
 
     @property
     def are_quick(self) -> bool:
-        """Whether the median is at most `FAST_BUCKET`."""
+        """Whether the median fsync took at most `FAST_BUCKET` seconds."""
         return self.total >= MIN_SYNCS and self.quick >= self.total / 2
 
 

@@ -7,7 +7,7 @@ from kube_ha.node.boot.machine import Kubernetes
 
 NAMESPACE: Final = "kube-system"
 MARKER: Final = "kube-ha-addons"
-"""ConfigMap that records the Kubernetes version and input hash of the installed add-ons."""
+"""Name of the ConfigMap that records the Kubernetes version and a hash of the settings of the installed add-ons."""
 
 DNS_READINESS_PROBE: Final = {"periodSeconds": 1, "failureThreshold": 30}
 """CoreDNS readiness probe with a 1 s period.
@@ -28,10 +28,10 @@ def replicas(kubernetes: Kubernetes) -> int:
 
 
 def dns_patch(kubernetes: Kubernetes) -> dict[str, Any]:
-    """Return the patch for kubeadm's `corednsdeployment` target.
+    """Return the patch for the CoreDNS Deployment, which sets its replicas, readiness probe and zone anti-affinity.
 
-    Zone anti-affinity is required if a spare zone exists for rescheduling. A preference is not enough, because the
-    first node to start would get both replicas.
+    If there are more zones than replicas, the replicas must run in different zones. Preferred anti-affinity is not
+    enough, because the first node to start would get both replicas.
     """
     count = replicas(kubernetes)
     pod: dict[str, Any] = {"containers": [{"name": "coredns", "readinessProbe": DNS_READINESS_PROBE}]}
@@ -61,7 +61,7 @@ def manifests(kubernetes: Kubernetes) -> list[dict[str, Any]]:
 
 
 def marker(version: str, fingerprint: str) -> dict[str, Any]:
-    """Return the marker ConfigMap, which is written last during installation."""
+    """Return the ConfigMap that records which add-ons are installed. It is written after all other add-on objects."""
     return {
         "apiVersion": "v1",
         "kind": "ConfigMap",
@@ -79,10 +79,11 @@ def parse_version(version: str) -> tuple[int, int, int]:
 
 
 def may_install(version: str, masters: Iterable[str]) -> bool:
-    """Return whether a node of this version may install the add-ons, which requires that no other node is older.
+    """Return whether a node with this Kubernetes version may install the add-ons.
 
-    kube-proxy must not be newer than any API server. The last node of an upgrade therefore installs the new add-ons,
-    and the first node of a downgrade installs the old ones.
+    The node may do so if no control plane node has an older version, because kube-proxy must not be newer than any API
+    server. The last node of an upgrade therefore installs the new add-ons, and the first node of a downgrade installs
+    the old ones.
     """
     own_version = parse_version(version)
     return all(parse_version(master) >= own_version for master in masters)

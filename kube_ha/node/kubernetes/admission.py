@@ -42,5 +42,5 @@ def apply_mutation(expression: str) -> Document:
 
 
 def patch_mutation(expression: str) -> Document:
-    """Return a JSONPatch mutation, which can also write lists that cannot be merged."""
+    """Return a mutation of type JSONPatch. Unlike ApplyConfiguration, it can also change atomic lists."""
     return {"patchType": "JSONPatch", "jsonPatch": {"expression": expression}}

@@ -6,7 +6,7 @@ LOG: Final = "/var/log/kubernetes/audit/audit.log"
 MAX_AGE_DAYS: Final = 30
 MAX_FILES: Final = 10
 MAX_SIZE_MB: Final = 100
-"""Size limit per file. With `MAX_FILES`, the logs use at most 1.1 GB per node."""
+"""Maximum size of one audit log file. With `MAX_FILES` rotated files, the logs use at most 1.1 GB per node."""
 
 CONTROL_PLANE: Final = (
     "system:apiserver",

@@ -23,10 +23,16 @@ from kube_ha.node.kubernetes.workloads import (
 NAME: Final = "kube-ha-cluster-autoscaler"
 IMAGE: Final = "registry.k8s.io/autoscaling/cluster-autoscaler:v1.36.1"
 TAG: Final = "k8s.io/cluster-autoscaler"
-"""Prefix of the tags that identify the groups and describe the Nodes of an empty group."""
+"""Prefix of the Auto Scaling group tags that cluster-autoscaler reads.
+
+The tags identify the worker groups, and describe the Nodes that a group with no machines would create.
+"""
 PORT: Final = 8085
 LEASE: Final = "cluster-autoscaler"
-"""Lease name from the upstream manifests, so that only one autoscaler acts if the user installs a second."""
+"""Name of the autoscaler's leader election Lease.
+
+The upstream manifests use the same name, so only one autoscaler is active if the user installs a second one.
+"""
 STATUS: Final = "cluster-autoscaler-status"
 
 

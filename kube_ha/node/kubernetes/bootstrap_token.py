@@ -13,9 +13,9 @@ NAMESPACE: Final = "kube-system"
 LIFETIME: Final = timedelta(days=1)
 """Token lifetime, which is kubeadm's default."""
 RENEW_BEFORE: Final = timedelta(hours=12)
-"""Minimum remaining lifetime of the token that a booting machine receives."""
+"""Remaining lifetime at which the bootstrap token is renewed, so that a booting machine always gets a valid token."""
 SECRET: Final = "worker-token"  # noqa: S105 - a secret's name, not its value
-"""Name of the cloud secret that holds the token, relative to the cluster's prefix."""
+"""Name of the secret in the cloud's secret store that holds the bootstrap token, without the cluster's name prefix."""
 CLOUDS: Final = tuple(cloud for cloud, platform in platforms.PLATFORMS.items() if platform.worker_boot)
 
 _ALPHABET: Final = string.ascii_lowercase + string.digits

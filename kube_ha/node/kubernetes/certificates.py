@@ -37,7 +37,8 @@ class KeyPair:
     """PEM-encoded certificate and private key."""
 
     certificate: bytes
-    """Certificate. For a CA, the signing certificate comes first, followed by the other trusted generations."""
+    """PEM certificate. For a CA that is being rotated, the signing certificate comes first, then the other trusted one.
+    """
     key: bytes
 
 
@@ -46,7 +47,7 @@ class Request:
     common_name: str
     organization: str | None = None
     names: tuple[str, ...] = ()
-    """DNS names."""
+    """DNS names to put in the certificate's subject alternative names."""
     addresses: tuple[str, ...] = ()
     server: bool = False
     client: bool = False

@@ -28,17 +28,23 @@ IMAGES: Final = {
         for minor, version in {"v1.37": "1.37.0", "v1.36": "1.36.1"}.items()
     }
 }
-"""Controller image by cloud and Kubernetes minor version, preloaded on machines. Other clouds have no controller."""
+"""Image of the cloud controller manager for each cloud and Kubernetes minor version. Machines preload the image.
+
+Clouds that are not listed run no cloud controller manager.
+"""
 
 NAME: Final = "cloud-controller-manager"
 CONFIGURATION: Final = "/etc/kube-ha/cloud.conf"
 PORT: Final = 10258
-"""The controller manager's default port."""
+"""Default HTTPS port of the cloud controller manager."""
 
 CONTROLLERS: Final = ("cloud-node-controller", "cloud-node-lifecycle-controller")
 
 MASTERS: Final[Document] = {"apiGroup": GROUP, "kind": "User", "name": "system:kube-controller-manager"}
-"""User that the agent uses to release the lease. See `agent/kubernetes/leases.py`."""
+"""RBAC subject with which the agent releases the cloud controller manager's leader election Lease.
+
+See `agent/kubernetes/leases.py`.
+"""
 
 
 def manifests(machine: Machine) -> list[Document]:
@@ -92,7 +98,10 @@ def load_balancer_permissions() -> list[Document]:
 
 
 def configuration(machine: Machine) -> Document:
-    """Return the ConfigMap with the cloud configuration. It names the cluster, so instances need no cluster tag."""
+    """Return the ConfigMap with the cloud controller manager's configuration.
+
+    The configuration contains the cluster's name, so EC2 instances do not need a tag with that name.
+    """
     region = kubelet.region(machine.cloud, machine.zone)
     content = f"[Global]\nRegion = {region}\nKubernetesClusterID = {machine.cluster}\n"
     if machine.kubernetes.load_balancers:

@@ -6,7 +6,10 @@ from typing import Any, Final
 BINARIES: Final = "/opt/cni/bin"
 CONFIGURATION: Final = "/etc/cni/net.d/10-kube-ha.conflist"
 TEMPLATE: Final = "/etc/kube-ha/pod-network.template"
-"""Template path. It is outside the CNI configuration directory, because every file there is read."""
+"""Path of the CNI configuration template that containerd fills in on workers.
+
+It is outside /etc/cni/net.d, because containerd would load any file there as a finished configuration.
+"""
 RULES: Final = "/etc/kube-ha/pods.nft"
 METADATA: Final = "169.254.169.254"
 """Address of the instance metadata service, which also provides the credentials of the machine's role."""
@@ -80,9 +83,10 @@ def rules(pod_cidr: str | None, service_cidr: str) -> str:
 
     Traffic that leaves `pod_cidr` is masqueraded. If `pod_cidr` is None, the user's network plugin does that.
 
-    Untranslated Service traffic is dropped. Before kube-proxy writes its rules, the default route would send it out of
-    the cluster. A dropped packet leaves no conntrack entry, so the client's next SYN is translated. The rule covers
-    only the machine's own interfaces (eth0, ens5, enX0), because Calico's eBPF mode routes Services to its own device.
+    Packets to a Service address are dropped until kube-proxy has written its NAT rules. Otherwise the default route
+    would send them out of the cluster. A dropped packet leaves no conntrack entry, so NAT applies to the client's next
+    SYN. Packets are dropped only on the machine's own interfaces (eth0, ens5, enX0), because Calico's eBPF mode routes
+    Services to its own device.
     """
     translation = f"""\
   chain postrouting {{

@@ -5,7 +5,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 HIDDEN: Final = ("data", "stringData", "metadata.annotations")
-"""Secret fields whose values are hidden. Annotations can contain a copy of the whole Secret."""
+"""Fields of a Secret whose values the diff hides. Annotations are included, because they can contain the whole Secret.
+"""
 
 IGNORED_FIELDS: Final = ("metadata.managedFields", "metadata.resourceVersion", "metadata.generation")
 """Fields that change with every update and are left out of the diff."""
@@ -36,7 +37,10 @@ def line(path: str, before: Values, after: Values, *, hidden: bool) -> str:
 
 
 def values(obj: Any, path: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield each leaf value with its path. List items are identified by name if all of them have a unique name."""
+    """Yield the path and value of each leaf in a nested object.
+
+    A path identifies a list item by its `name` if all items have unique names, and otherwise by its index.
+    """
     if path in IGNORED_FIELDS or path.endswith(LAST_APPLIED):
         return
     if isinstance(obj, Mapping) and obj:

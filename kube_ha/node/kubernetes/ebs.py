@@ -37,10 +37,10 @@ SIDECARS: Final = {
         "csi-node-driver-registrar": "v2.18.0-eksbuild.6",
     }.items()
 }
-"""Sidecar images as named in the driver's Helm chart.
+"""Image of each CSI sidecar, as named in the EBS driver's Helm chart.
 
-They have no digests, because multi-architecture digests are published only in the registry. Older releases have
-published digests, but their images trust a revoked CA.
+The images are not pinned by digest, because their multi-architecture digests are published only in the registry. Older
+releases have published digests, but their images trust a revoked CA.
 """
 
 CONTROLLER: Final = "kube-ha-ebs-controller"
@@ -53,7 +53,7 @@ LEASES: Final = tuple(
 )
 """Leader election leases of the provisioner, attacher and resizer sidecars."""
 RESERVED_ATTACHMENTS: Final = 2
-"""Attachment slots reserved for the root volume and the etcd volume."""
+"""Number of a node's EBS attachments that pods cannot use: one for the root volume and one for the etcd volume."""
 
 
 def encrypted(key: str) -> Document:
@@ -61,7 +61,7 @@ def encrypted(key: str) -> Document:
 
 
 def storage_class(machine: Machine) -> Document:
-    """Return the StorageClass for the stack's KMS key, which is referenced by its fixed alias."""
+    """Return the StorageClass that encrypts volumes with the stack's KMS key, named by its fixed alias."""
     return encrypted(f"alias/kube-ha/{machine.cluster}")
 
 

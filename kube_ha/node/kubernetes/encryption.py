@@ -18,12 +18,12 @@ NAME: Final = re.compile(r"key([1-9][0-9]*)")
 
 
 def name(number: int) -> str:
-    """Return the name of a generation's key, as used in the configuration and in etcd."""
+    """Return the name of encryption key `number`, such as key2, as used in the EncryptionConfiguration and in etcd."""
     return f"key{number}"
 
 
 def numbered_keys(secret: Mapping[str, Any]) -> dict[str, str]:
-    """Return the numbered keys by name. The result is empty before the first rotation."""
+    """Return the entries `key1`, `key2`, … of the encryption secret. There are none before the first key rotation."""
     return {field: str(key) for field, key in secret.items() if NAME.fullmatch(field)}
 
 
@@ -32,7 +32,7 @@ def keys_by_name(secret: Mapping[str, Any]) -> dict[str, str]:
 
 
 def generation(secret: Mapping[str, Any]) -> int:
-    """Return the generation number of the write key."""
+    """Return the number of the key that encrypts new data, such as 2 for `key2`."""
     return next(
         int(key_name.removeprefix("key")) for key_name, key in keys_by_name(secret).items() if key == secret["key"]
     )

@@ -12,4 +12,7 @@ SYSCTLS: Final = {
     "net.netfilter.nf_conntrack_tcp_timeout_syn_sent": "3",
 }
 MODULES: Final = ("overlay", "br_netfilter", "nf_tables", "nf_conntrack")
-"""Kernel modules to load. Loading may fail in a container or if they are built in, so only the sysctls are checked."""
+"""Kernel modules that pods need.
+
+Loading can fail in a container or if a module is built in. Such failures are ignored, and only `SYSCTLS` is checked.
+"""

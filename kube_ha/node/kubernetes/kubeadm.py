@@ -27,7 +27,8 @@ ENCRYPTION_FILE: Final = f"{POLICY}/encryption.json"
 AUDIT_FILE: Final = f"{POLICY}/audit.json"
 PKI: Final = "/etc/kubernetes/pki"
 SIGNING_CA: Final = f"{PKI}/signing-ca.crt"
-"""File with only the signing certificate from ca.crt."""
+"""Path of a file with only the CA certificate that signs. During a CA rotation, ca.crt also has a second certificate.
+"""
 
 LEADER_ELECTION: Final = {
     # After a leader is killed, failover takes 17 s on average and 23 s at most. After a graceful stop it is immediate,
@@ -40,10 +41,10 @@ LEADER_ELECTION: Final = {
 STARTUP_PROBE: Final = {
     "initialDelaySeconds": 0, "periodSeconds": 1, "timeoutSeconds": 1, "failureThreshold": START_SECONDS,
 }  # fmt: skip
-"""Startup probe with a 1 s period and timeout.
+"""Startup probe of the control plane components, with a 1 s period and timeout.
 
-kubeadm's 10 s delay and period keep a restarted component unready for 10 to 20 s. With kubeadm's 15 s timeout, this
-failure threshold would give a hung component an hour.
+kubeadm's 10 s delay and period would keep a restarted component unready for 10 to 20 s. With kubeadm's 15 s timeout, a
+hung component would take an hour to reach the failure threshold.
 """
 
 Document = dict[str, Any]
@@ -83,7 +84,10 @@ def init_configuration(machine: Machine, bootstrap_token: str | None) -> Documen
 
 
 def token(secret: str) -> Document:
-    """Return a bootstrap token entry. kubeadm needs one to set up joining, although workers use other tokens."""
+    """Return an entry for kubeadm's `bootstrapTokens`.
+
+    kubeadm needs a token to prepare the cluster for `kubeadm join`, although workers join with other tokens.
+    """
     return {
         "token": secret,
         "ttl": "1h0m0s",
@@ -176,7 +180,7 @@ def proxy(machine: Machine, host: Host) -> Document:
 
 
 def patches(machine: Machine) -> Mapping[str, Document]:
-    """Return the patches by file name, in kubeadm's `target+type.json` format."""
+    """Return kubeadm's patches for the components, keyed by file name. The names have the form `target+type.json`."""
     return {
         "kube-apiserver+strategic.json": {
             "spec": {

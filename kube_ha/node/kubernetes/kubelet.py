@@ -14,7 +14,8 @@ CIPHERS: Final = tuple(
     for key in ("ECDSA", "RSA")
     for cipher in ("AES_128_GCM_SHA256", "AES_256_GCM_SHA384", "CHACHA20_POLY1305_SHA256")
 )
-"""TLS 1.2 cipher suites for kubelets and API servers. All TLS 1.3 suites are strong."""
+"""TLS 1.2 cipher suites that kubelets and API servers allow. TLS 1.3 needs no list, because all its suites are strong.
+"""
 POD_PIDS: Final = 16384
 """PID limit per pod. It is high enough for normal programs, but stops a fork bomb from exhausting the machine."""
 CONFIGURATION: Final = "/var/lib/kubelet/config.yaml"
@@ -22,13 +23,13 @@ REGION_LABEL: Final = "topology.kubernetes.io/region"
 ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 GROUP_LABEL: Final = "kube-ha/worker-group"
 LOCAL_PROVIDER: Final = local.PROVIDER
-"""Prefix of a local worker's provider ID, which is followed by the machine ID."""
+"""Prefix of `spec.providerID` on the worker Nodes of a local stack."""
 CONTAINERD_SOCKET: Final = "unix:///run/containerd/containerd.sock"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Host:
-    """Properties that are detected on the machine because they do not depend on the cloud."""
+    """Properties of the operating system that are detected on the machine itself, such as cgroup version and swap."""
 
     container: bool
     """Whether the machine is a container that shares the host's kernel, disks and limits."""
@@ -67,7 +68,7 @@ def _in_a_container() -> dict[str, Any]:
 
 
 def master_patch() -> dict[str, Any]:
-    """Return the patch for control plane nodes, for kubeadm's `kubeletconfiguration` target."""
+    """Return the kubeadm patch that changes the KubeletConfiguration of control plane nodes."""
     return {
         # The default back-off of up to 5 minutes would keep a component down long after etcd regains quorum.
         "crashLoopBackOff": {"maxContainerRestartPeriod": "5s"},

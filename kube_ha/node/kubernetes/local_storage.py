@@ -21,14 +21,17 @@ from kube_ha.node.kubernetes.workloads import (
 
 VERSION: Final = "0.0.37"
 IMAGE: Final = f"localhost/kube-ha/local-path-provisioner:v{VERSION}"
-"""Preloaded image built by kube-ha. It adds a shell, because the upstream image cannot create directories."""
+"""Image of local-path-provisioner, which kube-ha builds and preloads.
+
+It includes a shell, which is needed to create directories and which the upstream image lacks.
+"""
 
 NAME: Final = "kube-ha-local-path"
-"""Object name. It differs from upstream's, so that a user's own installation is not overwritten."""
+"""Name of the provisioner's Kubernetes objects. It differs from upstream's, so a user's own installation is kept."""
 PROVISIONER: Final = "kube-ha/local-path"
 STORAGE_CLASS: Final = "local-path"
 FOLDER: Final = "/var/lib/volumes"
-"""Volume directory on each machine, which the local cloud preserves."""
+"""Directory that holds the volumes on each machine. It is kept when a machine of a local stack is replaced."""
 
 PORT: Final = 8080
 

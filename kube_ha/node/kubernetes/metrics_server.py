@@ -23,7 +23,7 @@ VERSION: Final = "0.9.0"
 IMAGE: Final = f"registry.k8s.io/metrics-server/metrics-server:v{VERSION}"
 
 NAME: Final = "kube-ha-metrics-server"
-"""Object name. It differs from upstream's, so that a user's own installation is not overwritten."""
+"""Name of metrics-server's Kubernetes objects. It differs from upstream's, so a user's own installation is kept."""
 API: Final = "v1beta1.metrics.k8s.io"
 """Name of the cluster's single metrics APIService, which determines the metrics-server in use."""
 

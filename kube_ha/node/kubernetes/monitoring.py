@@ -1,4 +1,7 @@
-"""Service discovery for etcd metrics. Members may not be Nodes, so a Service without a selector lists them."""
+"""Service discovery for etcd metrics.
+
+etcd can run on machines that are not Kubernetes Nodes, so a Service without a selector lists the members' addresses.
+"""
 
 from typing import Any, Final
 

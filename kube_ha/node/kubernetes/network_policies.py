@@ -1,7 +1,8 @@
 """Manifests for kube-network-policies, which enforces NetworkPolicies on the built-in pod network.
 
-The kernel queues the first packet of each connection of a selected pod for a verdict. The controller fails open: while
-it is not running, all connections are allowed. Otherwise each restart would cut off all selected pods.
+If a policy selects a pod, the kernel holds the first packet of each of its connections until the controller allows or
+denies it. While the controller is not running, all connections are allowed. Otherwise each restart of the controller
+would cut off all selected pods.
 """
 
 from typing import Final
@@ -21,10 +22,13 @@ VERSION: Final = "0.8.0"
 IMAGE: Final = f"registry.k8s.io/networking/kube-network-policies:v{VERSION}"
 
 NAME: Final = "kube-ha-network-policies"
-"""Object name. It differs from upstream's, so that a user's own installation is not overwritten."""
+"""Name of the controller's Kubernetes objects. It differs from upstream's, so a user's own installation is kept."""
 
 RUNTIME: Final = "/var/run/nri"
-"""Directory of containerd's NRI socket, which reports a pod's address before the API does."""
+"""Directory of containerd's Node Resource Interface (NRI) socket.
+
+The controller learns a new pod's address from this socket sooner than from the Kubernetes API.
+"""
 
 FLAGS: Final = {
     "fail-open": "true",

@@ -22,10 +22,13 @@ ORDER: Final = (
     "ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding", "LimitRange", "NetworkPolicy",
     VOLUME, CLAIM, "Service", "PodDisruptionBudget", "*", "ResourceQuota",
 )  # fmt: skip
-"""Creation order. Dependencies come first. Quotas come last, as a new quota rejects everything until it is synced."""
+"""Order in which the kinds of recovered objects are created. `*` stands for all other kinds.
+
+Dependencies come first. ResourceQuotas come last, because a new quota rejects new objects until its usage is computed.
+"""
 
 IMMUTABLE: Final = frozenset({"Pod", "Job", CLAIM, VOLUME})
-"""Kinds that are never overwritten."""
+"""Kinds whose existing objects are never overwritten with the version from a snapshot."""
 
 AUTO_RECREATED: Final = frozenset({"Event", "Lease", "ControllerRevision", "PodMetrics"})
 
@@ -42,7 +45,10 @@ CONTROLLER_UID: Final = ("controller-uid", "batch.kubernetes.io/controller-uid")
 BOUND: Final = (
     "pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller", "volume.kubernetes.io/selected-node",
 )  # fmt: skip
-"""Binding annotations to remove. A new claim with them counts as a second claim of its volume and stays Lost."""
+"""Annotations that are removed from a recovered PersistentVolumeClaim.
+
+With them, Kubernetes would treat it as a second claim on the same volume and leave it in the phase Lost.
+"""
 REVISION: Final = "deployment.kubernetes.io/revision"
 
 
@@ -55,19 +61,23 @@ class Revival:
     left: Sequence[str]
     """Messages about objects that cannot be recovered completely."""
     released: Sequence[str]
-    """Volumes whose reference to a deleted claim must be cleared first."""
+    """Names of the PersistentVolumes whose reference to a deleted claim must be cleared before the claim is recreated.
+    """
     changed: Sequence[Object] = ()
-    """Objects that replace existing objects."""
+    """Objects from the snapshot that overwrite their current versions in the cluster."""
 
     @property
     def counts(self) -> str:
-        """Summary such as `3 Deployment, 1 Service`."""
+        """Number of objects of each kind to create or overwrite, as text such as `3 Deployment, 1 Service`."""
         by_kind = Counter(map(kind, (*self.objects, *self.changed)))
         return ", ".join(f"{count} {name}" for name, count in sorted(by_kind.items())) or "nothing"
 
 
 def selection_error(namespace: str, name: str) -> str:
-    """Return an error message for an invalid selection, or "". This also keeps kubectl options out of the values."""
+    """Return an error message if `--namespace` or `--object` is invalid or both are missing, or else "".
+
+    The check also rejects values that kubectl would read as options.
+    """
     if not (namespace or name):
         return "nothing is selected. Pass --namespace shop, and optionally --object deployment/web"
     if namespace and not NAME.fullmatch(namespace):
@@ -92,7 +102,7 @@ def plan(old: Sequence[Object], live: Iterable[Object], volumes: Sequence[Object
 
 
 def changed(old: Sequence[Object], live: Iterable[Object]) -> list[Object]:
-    """Return the snapshot's objects that differ from the `live` objects, prepared to replace them."""
+    """Return the snapshot's objects (`old`) that differ from their `live` versions, ready to overwrite them."""
     existing, replacements = {identity(obj): obj for obj in live}, []
     for obj in filterfalse(is_terminating, user_objects(old, {})):
         current = existing.get(identity(obj))
@@ -142,10 +152,10 @@ def user_objects(old: Sequence[Object], volumes: Mapping[str, Object]) -> Iterat
 
 
 def is_controller_managed(obj: Object, volumes: Mapping[str, Object]) -> bool:
-    """Return whether a controller recreates the object.
+    """Return whether a controller would recreate the object, so that it need not be recovered from the snapshot.
 
-    A StatefulSet's claim is an exception if its volume still exists, because the controller would create an empty
-    volume.
+    Return False for a StatefulSet's PersistentVolumeClaim whose volume still exists, because the controller would
+    create an empty volume instead.
     """
     owners = [owner["kind"] for owner in obj["metadata"].get("ownerReferences", ()) if owner.get("controller")]
     if owners == ["StatefulSet"] and volume_of(obj) in volumes:
@@ -208,18 +218,18 @@ def without(fields: Object, *names: str) -> dict[str, Any]:
 
 
 def claim(obj: dict[str, Any], volumes: Mapping[str, Object]) -> Object:
-    """Keep the claim's volume name if the volume exists. Otherwise the claim gets a new volume."""
+    """Prepare a PersistentVolumeClaim for recovery. If its volume is gone, remove `volumeName` to get a new one."""
     return obj if volume_of(obj) in volumes else {**obj, "spec": without(obj["spec"], "volumeName")}
 
 
 def volume(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
-    """Reserve the volume for a new claim with the same name as its old claim."""
+    """Prepare a PersistentVolume for recovery. Reserve it for a new claim with the same name as its old claim."""
     reference = without(obj["spec"].get("claimRef", {}), "uid", "resourceVersion")
     return {**obj, "spec": {**obj["spec"], "claimRef": reference or None}}
 
 
 def job(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
-    """Remove the selector and labels that the Job controller generated."""
+    """Prepare a Job for recovery. Remove the selector and labels that Kubernetes generated."""
     if obj["spec"].get("manualSelector"):
         return obj
     template = obj["spec"]["template"]
@@ -229,12 +239,12 @@ def job(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
 
 
 def pod(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
-    """Remove the node assignment and ephemeral containers, so that the Pod is scheduled again."""
+    """Prepare a Pod for recovery. Remove its node name and ephemeral containers, so that it is scheduled again."""
     return {**obj, "spec": without(obj["spec"], "nodeName", "ephemeralContainers")}
 
 
 def namespace(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
-    """Remove the spec, because the API server sets the namespace's finalizer."""
+    """Prepare a Namespace for recovery. Remove its spec, which holds only a finalizer that the API server sets."""
     return without(obj, "spec")
 
 
@@ -242,7 +252,10 @@ CHANGES: Final = {CLAIM: claim, VOLUME: volume, "Job": job, "Pod": pod, "Namespa
 
 
 def released(claims: Iterable[Object], volumes: Iterable[Object]) -> list[str]:
-    """Return the names of retained volumes that must drop the reference to a deleted claim before they can be bound."""
+    """Return the names of the PersistentVolumes that `claims` need and that are in the phase Released.
+
+    Such a volume still refers to its deleted claim, and cannot be bound until that reference is cleared.
+    """
     volume_names = set(map(volume_of, claims))
     return [
         obj["metadata"]["name"]

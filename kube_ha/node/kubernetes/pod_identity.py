@@ -17,7 +17,10 @@ VOLUME: Final = "aws-iam-token"
 FOLDER: Final = "/var/run/secrets/eks.amazonaws.com/serviceaccount"
 TOKEN: Final = "token"  # noqa: S105 - a file name
 TOKEN_SECONDS: Final = 3600
-"""Token lifetime. The kubelet renews tokens in time, and `kube-ha rotate-keys` waits this long to retire a key."""
+"""Lifetime of the service account token that a pod uses to assume its IAM role.
+
+The kubelet renews the token before it expires. `kube-ha rotate-keys` waits this long before it retires a signing key.
+"""
 
 
 def bucket(uid: str) -> str:
@@ -30,9 +33,10 @@ def issuer(uid: str, region: str) -> str:
 
 
 def issuers(machine: Machine) -> list[str]:
-    """Return the issuers that the API server accepts. New tokens use the first issuer.
+    """Return the service account token issuers that the API server accepts. New tokens use the first issuer.
 
-    On AWS both issuers are always accepted, because tokens of both exist for up to an hour after the setting changes.
+    On AWS, both the in-cluster issuer and the public S3 issuer are always accepted, because tokens of both exist for up
+    to an hour after `addOns.podIdentity` changes.
     """
     if not machine.platform.has_pod_identity:
         return []
@@ -76,7 +80,10 @@ def volume() -> str:
 
 
 def containers(region: str) -> str:
-    """Return the CEL expression that gives each container the token and role. Existing variables are kept."""
+    """Return the CEL expression that mounts the token in each container and sets the AWS environment variables.
+
+    Variables that a container already sets are kept.
+    """
 
     def mutate(kind: str) -> str:
         container_type = f"Object.spec.{kind}"

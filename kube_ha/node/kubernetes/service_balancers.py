@@ -17,9 +17,10 @@ NETWORK: Final = "nlb"
 CONTROLLER: Final = "service-lb-controller"
 
 CONFIGURATION: Final = "DisableSecurityGroupIngress = true\nNLBSecurityGroupMode = Managed\n"
-"""Cloud config that gives each load balancer its own security group, which enforces `loadBalancerSourceRanges`.
+"""Lines for the cloud controller manager's configuration that give each load balancer its own security group.
 
-The workers' security group always allows the node ports, and the controller does not change that group.
+That group enforces `loadBalancerSourceRanges`. The workers' security group always allows the node ports, and the
+controller does not change it.
 """
 
 

@@ -39,12 +39,12 @@ def creation_time(request: Object) -> str:
 
 
 def rejection_reason(request: Object, nodes: Iterable[Object], reserved: Mapping[str, str]) -> str | None:
-    """Return the reason to reject a request, or None if the request is valid.
+    """Return the reason to reject a kubelet's certificate request, or None if the request is valid.
 
     Args:
         request: A CertificateSigningRequest. The API server has set its user and groups.
         nodes: All Nodes.
-        reserved: Machine names by address, for the machines of the control plane.
+        reserved: Maps the address of each control plane machine to the machine's name.
     """
     user = request["spec"]["username"]
     name = user.removeprefix(USER)

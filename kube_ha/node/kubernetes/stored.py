@@ -8,10 +8,10 @@ from kube_ha.node.etcd.protobuf import fields
 
 PREFIX: Final = "/registry/"
 PROTOBUF: Final = b"k8s\0"
-"""Prefix of a `runtime.Unknown` message. Custom resources are stored as JSON instead."""
+"""First bytes of a Kubernetes object that etcd stores as protobuf. Custom resources are stored as JSON instead."""
 
 LEGACY_NAMES: Final = {"minions": "nodes", "ingress": "ingresses", "controllers": "replicationcontrollers"}
-"""Current resource names by the legacy names that etcd keys still use."""
+"""Maps each legacy resource name that etcd keys still use to the current name."""
 
 SHORT_NAMES: Final = {
     "cj": "cronjobs", "cm": "configmaps", "crd": "customresourcedefinitions", "deploy": "deployments",
@@ -23,9 +23,9 @@ SHORT_NAMES: Final = {
 }  # fmt: skip
 
 METADATA, DELETION_TIMESTAMP, MANAGED_FIELDS = 1, 9, 17
-"""Protobuf field numbers: `metadata` in every object, and two fields of ObjectMeta."""
+"""Protobuf field numbers of an object's `metadata`, and of `deletionTimestamp` and `managedFields` inside it."""
 MANAGER, TIME = 1, 4
-"""Protobuf field numbers of a ManagedFieldsEntry."""
+"""Protobuf field numbers of `manager` and `time` in a ManagedFieldsEntry."""
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Platform definition for machines of the local cloud."""
+"""Platform definition for the machines of a local stack, which run on the user's workstation."""
 
 from typing import Final
 
@@ -6,7 +6,7 @@ from kube_ha.node.agent.cloud import Cloud
 from kube_ha.node.platform_spec import Platform
 
 MACHINE_API: Final = "http://169.254.169.254/v1"
-"""Base URL of the API that `kube_ha/local/provider/machine_api.py` serves."""
+"""Base URL at which a local stack's machines reach buckets and secrets (`kube_ha/local/provider/machine_api.py`)."""
 PROVIDER: Final = "local://"
 
 

@@ -46,9 +46,10 @@ HELPER_PROGRAMS: Final = (
 
 
 def build(root: Path) -> list[Path]:
-    """Return the image archives, building them if needed. `root` is a Debian tree with the driver's helper programs.
+    """Return the archives of the EBS driver's images, and build them if needed.
 
-    The result is empty if the official images were pulled. Machines then download them from the stack's bucket.
+    `root` is a directory of unpacked Debian packages with the programs that the driver calls. The result is empty if
+    the official images could be pulled, because machines then download those from the stack's bucket.
 
     Raises:
         InstallMethodError: An image can be neither pulled nor built.

@@ -19,7 +19,7 @@ from kube_ha.toolchain.install import Installer
 PURPOSE: Final = "images"
 
 REVISION: Final = 2
-"""Increase this number when the content of an image changes, because archives are cached by name."""
+"""Revision number in the file names of cached image archives. Increase it when the content of an image changes."""
 
 LIBRARY_PATTERNS: Final = ("usr/lib/*.so*", "usr/lib64/*.so*", "usr/lib/*-linux-gnu/*.so*", "usr/lib/*/xtables/*.so")
 """Glob patterns of the dynamic loader and the shared libraries."""
@@ -59,8 +59,9 @@ def archive_path(reference: str, architecture: str) -> Path:
 
 
 def unpack_debian(architecture: str, root: Path, installer: Installer) -> Path:
-    """Unpack the Debian packages into `root`, create the CA bundle that their installation would create, and return
-    `root`.
+    """Unpack the Debian packages into `root`, and return `root`.
+
+    Also create the CA bundle, which a normal installation of the packages would generate.
     """
     with tempfile.TemporaryDirectory() as packages:
         files = debian_packages.fetch(architecture, PURPOSE, Path(packages), installer.fetcher, installer.substitutes)
@@ -73,7 +74,10 @@ def unpack_debian(architecture: str, root: Path, installer: Installer) -> Path:
 
 
 def netfilter_content(root: Path) -> list[File | Link]:
-    """Return kube-proxy's helper programs and all libraries, because the needed ones are known only at run time."""
+    """Return the files for the kube-proxy image: its netfilter programs and all shared libraries.
+
+    All libraries are included, because the programs load some of them only at run time.
+    """
     paths = {
         path for pattern in (*netfilter.PROGRAMS, netfilter.PROTOCOLS, *LIBRARY_PATTERNS) for path in root.glob(pattern)
     }
@@ -92,7 +96,7 @@ def image_entry(root: Path, path: Path) -> File | Link:
 
 
 def write(image: oci.Image, archive: Path) -> None:
-    """Write the archive atomically."""
+    """Write the image to the file `archive` atomically."""
     archive.parent.mkdir(parents=True, exist_ok=True)
     temporary = archive.with_suffix(".new")
     oci.write(image, temporary)

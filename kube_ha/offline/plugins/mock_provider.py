@@ -32,13 +32,17 @@ class Kind:
     inputs: frozenset[str]
     """Names of the supported input properties."""
     make: Callable[[Properties], Properties]
-    """Function that returns the outputs for the inputs, without repeating the inputs. The outputs must include `id`."""
+    """Function that computes a new resource's outputs from its inputs. It must return `id`, and need not repeat inputs.
+    """
     expired: Callable[[Properties], bool] = lambda state: False
     """Function that returns whether a resource with these outputs must be recreated."""
 
 
 class Plugin(provider_pb2_grpc.ResourceProviderServicer):
-    """Base class of all mock providers. `version` is the SDK version, because the SDK warns if the plugin is older."""
+    """Base class of all mock providers.
+
+    `version` must be the version of the provider's Python SDK, because the SDK warns if the plugin is older.
+    """
 
     refusals: tuple[type[Exception], ...] = ()
     """Exception types that mean that the mock cloud rejected a request."""
@@ -68,7 +72,9 @@ class Plugin(provider_pb2_grpc.ResourceProviderServicer):
         return empty_pb2.Empty()
 
     def run_or_abort(self, context: grpc.ServicerContext, action: Callable[[], Any]) -> Any:
-        """Run `action` and return its result. Report a rejection as an error of the resource."""
+        """Run `action` and return its result. If it raises an exception listed in `refusals`, fail the gRPC call with
+        it.
+        """
         try:
             return action()
         except self.refusals as error:
@@ -76,7 +82,10 @@ class Plugin(provider_pb2_grpc.ResourceProviderServicer):
 
 
 def require_supported(known: Mapping[str, Entry], token: str, context: grpc.ServicerContext, message: str) -> Entry:
-    """Return the entry for a type or function token, or abort with `message` and the supported tokens."""
+    """Return `known[token]` for a Pulumi type or function token.
+
+    If the token is unknown, fail the gRPC call with `message` and the list of supported tokens.
+    """
     if token not in known:
         context.abort(grpc.StatusCode.UNIMPLEMENTED, f"{token}: {message} {', '.join(sorted(known))}")
     return known[token]
@@ -114,7 +123,10 @@ def auto_name(name: str) -> str:
 
 
 def with_name(request: Any, name_property: str | None, auto_name: Callable[[str], str]) -> struct_pb2.Struct:
-    """Return the inputs of a Check request. If `name_property` is unset, keep the resource's name or generate one."""
+    """Return the inputs of a Check request, with the resource's name filled in.
+
+    If the inputs lack the property `name_property`, use its previous value, or generate a name for a new resource.
+    """
     inputs = struct_pb2.Struct()
     inputs.CopyFrom(request.news)
     if name_property and name_property not in inputs.fields:
@@ -130,7 +142,7 @@ def invoke_response(properties: Properties) -> provider_pb2.InvokeResponse:
 
 
 class MockProvider(Plugin):
-    """A mock provider for `kinds`, which maps type tokens to types. Every change replaces the resource."""
+    """A mock provider that replaces a resource on every change. `kinds` maps each type token to its implementation."""
 
     def __init__(self, version: str, kinds: Mapping[str, Kind]) -> None:
         super().__init__(version)

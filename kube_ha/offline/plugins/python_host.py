@@ -1,8 +1,9 @@
-"""Install a Python language host next to a Pulumi CLI that was built from Go modules.
+"""Install kube-ha's own Python language host next to a Pulumi CLI that was built from Go modules.
 
-The official download includes a language host. The substitute is `kube_ha/offline/plugins/language_host`, installed in
-its own virtual environment in the cache so that it outlives the checkout. It runs programs through Pulumi's own
-launcher, which the build copies from the SDK source.
+Only the official Pulumi download includes a language host. kube-ha's replacement is
+`kube_ha/offline/plugins/language_host`. It is installed in its own virtual environment in the cache, so that it still
+works after the checkout is deleted. It runs programs through `pulumi-language-python-exec`, which the build copies from
+the SDK source.
 """
 
 import hashlib
@@ -32,7 +33,10 @@ def fingerprint() -> str:
 
 
 def host_tool() -> Tool:
-    """Return the tool entry for the current sources of the language host."""
+    """Return the name and version under which kube-ha's language host is cached.
+
+    The version includes a hash of the language host's sources.
+    """
     return Tool(name=NAME, version=f"{PULUMI}-{fingerprint()}", binaries={NAME: NAME}, match=Match.NEVER)
 
 
@@ -42,7 +46,10 @@ def link_path() -> Path:
 
 
 def uses_official_host() -> bool:
-    """Return whether no substitute is needed: Pulumi is not cached, or it includes its own language host."""
+    """Return whether kube-ha's own language host is unnecessary.
+
+    That is the case if the Pulumi CLI is not in kube-ha's cache, or if it includes the official language host.
+    """
     return not link_path().with_name("pulumi").exists() or (link_path().exists() and not link_path().is_symlink())
 
 
@@ -55,7 +62,7 @@ def is_ready() -> bool:
 
 
 def ensure() -> None:
-    """Install the substitute language host if the cached Pulumi CLI has none.
+    """Install kube-ha's own Python language host if the cached Pulumi CLI has none.
 
     Raises:
         InstallMethodError: The virtual environment cannot be created.
@@ -71,7 +78,7 @@ def ensure() -> None:
 
 
 def build_host(staging: Path, final: Path) -> None:
-    """Build the language host in `staging`. Its launcher refers to the `final` directory."""
+    """Build the language host in the directory `staging`, so that it works after it is moved to `final`."""
     python = staging / "venv/bin/python"
     run([sys.executable, "-m", "uv", "venv", "--quiet", "--python", sys.executable, str(staging / "venv")])
     # Use the lock file as constraints, to pin the versions and hashes of the SDK's dependencies.

@@ -16,13 +16,19 @@ MODULES: Final = Path(__file__).parent / "go"
 SOURCE: Final = GoModules.source
 
 NO_DEBUG_INFORMATION: Final = "-dwarf=false"
-"""The linker drops debug information anyway, so the compiler need not write it."""
+"""Go compiler flag that omits debug information, which the linker would drop anyway."""
 UNOPTIMIZED: Final = f"{NO_DEBUG_INFORMATION} -N -l"
 
 COMPILER_MEMORY: Final = {"GOGC": "800", "GOMEMLIMIT": "1536MiB"}
-"""Settings that make the compiler collect garbage less often. The soft limit applies to each compiler process."""
+"""Environment variables that make the Go compiler collect garbage less often.
+
+`GOMEMLIMIT` is a soft memory limit for each compiler process.
+"""
 MAX_COMPILERS: Final = 4
-"""Parallel compiler processes. With the limit above, they fit into the memory that a production stack needs."""
+"""Maximum number of parallel Go compiler processes.
+
+At `GOMEMLIMIT` each, they fit on a workstation with enough memory for a local stack in the production scenario.
+"""
 
 
 def caches() -> Path:
@@ -43,7 +49,7 @@ def environment() -> dict[str, str]:
 
 
 def command(way: GoModules, go: Path, binary: str, into: Path, *extra_flags: str) -> list[str]:
-    """Return the command that builds one binary. Paths are trimmed, so that all clones share the build cache."""
+    """Return the `go build` command for one binary. It uses -trimpath, so that all git clones share the build cache."""
     flags = ["-trimpath", f"-p={min(MAX_COMPILERS, os.cpu_count() or 1)}", f"-gcflags=all={NO_DEBUG_INFORMATION}"]
     flags += [f"-gcflags={pattern}={UNOPTIMIZED}" for pattern in way.unoptimized]
     if way.tags:
@@ -62,7 +68,7 @@ def command(way: GoModules, go: Path, binary: str, into: Path, *extra_flags: str
 
 
 def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
-    """Build a tool's binaries into a folder, and return their origin for the tool listing.
+    """Build a tool's binaries into the folder `into`, and return a text that says which sources they were built from.
 
     Raises:
         InstallMethodError: The build failed. The message ends with the compiler's output.
@@ -97,7 +103,9 @@ def source_folder(way: GoModules, go: Path, module: str) -> Path:
 
 
 def patched_go_mod(way: GoModules, go: Path, folder: Path) -> Path:
-    """Return a go.mod that replaces the patched module with a copy that includes the files from `_patch`."""
+    """Copy the Go module `way.patched`, add the files from `_patch`, and return the path of a go.mod that uses the
+    copy.
+    """
     module_folder, copy = MODULES / way.module, folder / "module"
     shutil.copytree(source_folder(way, go, way.patched), copy, copy_function=shutil.copyfile)
     shutil.copytree(module_folder / "_patch", copy, dirs_exist_ok=True)

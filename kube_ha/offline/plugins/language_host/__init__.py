@@ -1,6 +1,5 @@
-"""A replacement for `pulumi-language-python`, for a Pulumi CLI that was built from Go modules without the official
-host.
+"""A replacement for Pulumi's Python language host, `pulumi-language-python`.
 
-It supports preview, up, refresh, destroy, about, policy packs and plugins in a local directory. It does not support
-code generation or `pulumi new`.
+A Pulumi CLI that was built from Go modules has no language host and uses this one. It supports preview, up, refresh,
+destroy, about, policy packs and plugins in a local directory. It does not support code generation or `pulumi new`.
 """

@@ -41,7 +41,9 @@ def main() -> None:
 
 
 def follow_engine(host: Host) -> None:
-    """Exit when the engine's process is gone. A killed engine sends no signal."""
+    """Wait until the Pulumi engine's process ends, then exit. Polling is needed, because a killed engine sends no
+    signal.
+    """
     while os.getppid() == ENGINE:
         time.sleep(POLL_SECONDS)
     shut_down(host)

@@ -16,7 +16,10 @@ class Children:
         self._running: set[subprocess.Popen[bytes]] = set()
 
     def run(self, command: Sequence[str], cwd: str, env: Mapping[str, str]) -> int:
-        """Run a command and return its exit status. The command shares the host's output, which the engine displays."""
+        """Run a command and return its exit status.
+
+        The command writes to the language host's stdout and stderr, which the Pulumi engine displays.
+        """
         with self._child(command, cwd, env, None) as child:
             return child.wait()
 

@@ -7,7 +7,10 @@ import sys
 
 
 def main(scope: str) -> None:
-    """Print `[[name, version], …]`. A package is direct if no other package requires it."""
+    """Print the installed packages as JSON: `[[name, version], …]`.
+
+    With the scope `direct`, print only the packages that no other package requires.
+    """
     installed = {dist.metadata["Name"]: dist for dist in importlib.metadata.distributions()}
     required = {
         normalize(re.split(r"[\s<>=!~;\[(]", requirement, maxsplit=1)[0])

@@ -5,9 +5,10 @@ from pathlib import Path
 
 
 def install_commands(options: Mapping[str, object], root: str, directory: str, python: str) -> list[list[str]]:
-    """Return the commands to run in the program's `directory`. `root` is the directory of its Pulumi YAML file.
+    """Return the commands that create a virtual environment and install the requirements.txt of `directory`.
 
-    A directory without requirements.txt, such as that of a local provider, gets only the virtual environment.
+    `root` is the directory of the Pulumi YAML file. A directory without requirements.txt, such as that of a local
+    provider, gets only the virtual environment.
     """
     commands = []
     if virtualenv := options.get("virtualenv"):

@@ -19,7 +19,7 @@ HERE = Path(__file__).parent
 LAUNCHER = "KUBE_HA_PYTHON_EXEC"
 """Environment variable with the path of Pulumi's own launcher, `pulumi-language-python-exec`."""
 ERROR_SHOWN_STATUS = 32
-"""The launcher's exit status for an error that was already shown to the user."""
+"""Exit status with which `pulumi-language-python-exec` reports an error that the user has already seen."""
 # This delay lets the Cancel response reach the engine, which would otherwise report a broken connection.
 EXIT_DELAY_SECONDS = 0.05
 

@@ -10,10 +10,11 @@ from uuid import UUID
 from kube_ha.offline.plugins.mock_provider import Kind, Properties
 
 LEDGER_VARIABLE = "KUBE_HA_LEDGER"
-"""Environment variable that an emulated run sets to the directory of its mock providers' state."""
+"""Environment variable that is set only in runs against an emulated cloud. It names the mock providers' state folder.
+"""
 
 OLD_TIMESTAMP_MS = 1_577_836_800_000
-"""2020-01-01, in milliseconds since the Unix epoch."""
+"""Timestamp (2020-01-01, in Unix milliseconds) of version 7 UUIDs that are created for an emulated cloud."""
 
 
 def make_id(inputs: Properties) -> Properties:
