@@ -41,18 +41,25 @@ PLACEHOLDERS: Final[Mapping[str, str]] = {
     "network.existing.vpc": UNKNOWN,
     "tags.*": UNKNOWN,
 }
-"""Settings that accept an Output, with their placeholders. `*` matches any key or index."""
+"""Maps each setting that accepts an Output to the placeholder that a preview uses while the Output is unknown.
+
+In a setting's name, `*` matches any key or index.
+"""
 
 ASSUMED_RANGE: Final = IPv4Network("10.255.0.0/16")
 """Address range that a preview shows for a network that does not exist yet."""
 
 NETWORK: Final = ("network", "existing")
 IMMUTABLE: Final = (NETWORK, ("loadBalancer", "endpoint"))
-"""Settings for which a preview assumes the last update's value if the new value is unknown. The update checks it."""
+"""Paths of the settings that cannot change on a running stack but may be Outputs.
+
+If such an Output is unknown in a preview, the preview uses the value from the last update. The update then checks the
+real value.
+"""
 
 
 class NetworkSource(Enum):
-    """The origin of an existing network's IDs."""
+    """How the IDs of an existing network were passed: as plain strings, as known Outputs or as unknown Outputs."""
 
     LITERAL = auto()
     PROGRAM = auto()
@@ -62,7 +69,9 @@ class NetworkSource(Enum):
 
 
 def wait(awaitable: Awaitable[T]) -> T:
-    """Wait for a result as the SDK's blocking lookups do. Other resources continue to be created meanwhile."""
+    """Block until `awaitable` has a result, and return the result. Pulumi continues to create other resources
+    meanwhile.
+    """
     result: T = _sync_await(awaitable)
     return result
 
@@ -73,7 +82,7 @@ def unknown() -> pulumi.Output[Any]:
 
 @dataclass
 class Resolved:
-    """Settings without Outputs."""
+    """A component's settings after each Output was replaced by its value, or by a placeholder if it is unknown."""
 
     settings: dict[str, Any] = field(default_factory=dict)
     dependencies: set[pulumi.Resource] = field(default_factory=set)
@@ -81,7 +90,10 @@ class Resolved:
     network: NetworkSource = NetworkSource.LITERAL
 
     def hide(self, value: Any) -> Any:
-        """Return a copy in which every string that contains a placeholder is replaced by an unknown Output."""
+        """Return a copy of `value` in which every string that contains a placeholder is replaced by an unknown Output.
+
+        Placeholders are the dummy values that let unknown settings pass validation in a preview.
+        """
         if not self.placeholders:
             return value
         if isinstance(value, str) and any(placeholder in value for placeholder in (UNKNOWN, *self.placeholders)):
@@ -102,10 +114,11 @@ class Resolved:
 
 
 class Resolver:
-    """Resolver for the Outputs in one component's settings.
+    """Replaces the Outputs in one component's settings with plain values.
 
     Args:
-        placeholders: Cloud-specific entries that override `PLACEHOLDERS`.
+        placeholders: Cloud-specific dummy values for Outputs that are unknown in a preview. They override
+            `PLACEHOLDERS`.
         previous: The settings of the component's last update.
     """
 

@@ -1,4 +1,6 @@
-"""The components as a Pulumi package for TypeScript, Go and YAML. `package/__main__.py` serves them."""
+"""Exposes kube-ha's components as a Pulumi package for TypeScript, Go and YAML. `package/__main__.py` serves the
+package.
+"""
 
 from enum import StrEnum
 from functools import cache
@@ -32,7 +34,7 @@ def components() -> list[type[pulumi.ComponentResource]]:
 
 
 def with_enum(name: str, hint: Any) -> Any:
-    """Return a `Literal` as an enum, because Pulumi's schema inference does not support `Literal`."""
+    """Convert a `Literal` type hint to an enum class, because Pulumi's schema inference does not support `Literal`."""
     if get_origin(hint) is Required:
         return with_enum(name, get_args(hint)[0])
     return enum(name.title().replace("_", ""), get_args(hint)) if get_origin(hint) is Literal else hint
@@ -44,7 +46,10 @@ def enum(name: str, values: tuple[str, ...]) -> Any:
 
 
 def with_args_parameter(component: type[TypedComponent]) -> type[TypedComponent]:
-    """Return a subclass with the name and the constructor that Pulumi's component host expects."""
+    """Return a subclass whose constructor takes one `args` parameter, as Pulumi's component host expects.
+
+    The subclass is named after the component's Pulumi type.
+    """
 
     def construct(self: TypedComponent, name: str, args: Any, opts: pulumi.ResourceOptions | None = None) -> None:
         self._construct(name, args, opts)

@@ -18,11 +18,11 @@ from kube_ha.node.kubernetes import encryption
 from kube_ha.settings.authorities import FIRST, AuthoritySettings
 
 CA_HOURS: Final = 10 * 365 * 24
-"""Ten years, the same CA lifetime as in kubeadm (v1beta4 configuration)."""
+"""Lifetime of a CA certificate: ten years, the same as in kubeadm (v1beta4 configuration)."""
 
 ADMIN_HOURS: Final = 365 * 24
 ADMIN_RENEWAL_HOURS: Final = 60 * 24
-"""An update in the last 60 days of the administrator's certificate renews it."""
+"""Period before the administrator's certificate expires (60 days) in which `pulumi up` renews the certificate."""
 
 CA_NAMES: Final = {
     "kubernetes-ca": "kubernetes",
@@ -30,32 +30,40 @@ CA_NAMES: Final = {
     "etcd-client-ca": "etcd-client-ca",
     "etcd-peer-ca": "etcd-peer-ca",
 }
-"""Map from secret name to the CA's common name."""
+"""Maps the name of the secret that stores each CA to the common name in the CA's certificate."""
 
 
 @dataclass(frozen=True)
 class CertificateAuthority:
     certificate: pulumi.Output[str]
-    """PEM certificate of the signing generation."""
+    """PEM certificate of the CA that currently signs new certificates."""
     key: pulumi.Output[str]
     trusted: pulumi.Output[str]
-    """PEM certificates of all trusted generations, starting with the signing generation."""
+    """PEM bundle of all trusted certificates of this CA, with the signing certificate first.
+
+    During a CA rotation, the bundle holds both the old and the new certificate.
+    """
 
 
 @dataclass(frozen=True, kw_only=True)
 class PkiArgs:
     authorities: AuthoritySettings = field(default_factory=AuthoritySettings)
     keys: AuthoritySettings = field(default_factory=AuthoritySettings)
-    """Generations of the service account keys and of the keys that encrypt Secrets at rest."""
+    """Rotation state of the service account key and of the key that encrypts Secrets at rest.
+
+    It selects which numbered version of the keys is in use, and which versions are still trusted.
+    """
 
 
 class Pki(pulumi.ComponentResource):
     uid: pulumi.Output[str]
     """Unique ID of 16 hexadecimal digits. It identifies the cluster in the object store."""
     secrets: dict[str, pulumi.Output[str]]
-    """Map from secret name to the JSON text that the secret store holds and the agent reads."""
+    """Maps each secret's name to its JSON content. The kube-ha agent on each machine reads it from the secret store."""
     account_keys: pulumi.Output[str]
-    """PEM public keys of all trusted generations of the service account key."""
+    """PEM public keys that verify service account tokens. During a key rotation, both the old and the new key are
+    included.
+    """
 
     def __init__(self, name: str, args: PkiArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:index:Pki", name, None, opts)
@@ -83,14 +91,21 @@ class Pki(pulumi.ComponentResource):
         return tls.PrivateKey(f"{self.name}-{name}", algorithm="ECDSA", ecdsa_curve="P256", opts=self.child)
 
     def create_ca(self, name: str, common_name: str) -> CertificateAuthority:
-        """Create all trusted generations of a CA, and return them as one bundle."""
+        """Create a key and a certificate for each trusted version of a CA, and return them as one bundle.
+
+        A CA has more than one trusted version only during a rotation.
+        """
         by_generation = {number: self.generation(name, common_name, number) for number in self.generations.trusted}
         certificate, key = by_generation.pop(self.generations.signing)
         others = [other for other, _ in by_generation.values()]
         return CertificateAuthority(certificate, key, pulumi.Output.concat(certificate, *others))
 
     def generation(self, name: str, common_name: str, number: int) -> tuple[pulumi.Output[str], pulumi.Output[str]]:
-        """Return the certificate and key of one CA generation. Generation 1 uses the recovery keys, if they are set."""
+        """Return the certificate and private key of version `number` of a CA. Each CA rotation adds a version
+        (generation).
+
+        If the stack restores another cluster from its recovery keys, version 1 is that cluster's CA.
+        """
         if number == FIRST and (recovered_keys := self.recovered.get(name)) is not None:
             return pulumi.Output.from_input(recovered_keys["certificate"]), pulumi.Output.secret(recovered_keys["key"])
         name = generation_name(name, number)
@@ -111,7 +126,10 @@ class Pki(pulumi.ComponentResource):
         return pulumi.Output.secret(pulumi.Output.json_dumps({"certificate": ca.trusted, "key": ca.key}))
 
     def service_accounts(self) -> pulumi.Output[str]:
-        """Return the service account secret: all trusted public keys, signing key first, and its private key."""
+        """Return the JSON secret with the keys for service account tokens.
+
+        The secret holds the private key that signs tokens, and all trusted public keys with the signing key first.
+        """
         by_generation = {number: self.service_account(number) for number in self.keys.trusted}
         public, key = by_generation.pop(self.keys.signing)
         others = [other for other, _ in by_generation.values()]
@@ -120,7 +138,11 @@ class Pki(pulumi.ComponentResource):
         return pulumi.Output.secret(pulumi.Output.json_dumps(document))
 
     def service_account(self, number: int) -> tuple[pulumi.Input[str], pulumi.Input[str]]:
-        """Return the public and private key of one generation. A recovered key keeps its generation number."""
+        """Return the public and private service account key with the version `number`. Each key rotation adds a
+        version.
+
+        A key that was imported from another cluster's recovery keys keeps its version number.
+        """
         recovered_keys = self.recovered.get("service-account")
         if recovered_keys is not None and number == recovery.generation(self.recovered):
             return recovered_keys["public"], recovered_keys["key"]
@@ -128,7 +150,10 @@ class Pki(pulumi.ComponentResource):
         return key.public_key_pem, key.private_key_pem
 
     def encryption_keys(self) -> pulumi.Output[str]:
-        """Return the secret with the encryption keys of all generations, since old snapshots need the old keys."""
+        """Return the JSON secret with the keys that encrypt Kubernetes Secrets at rest.
+
+        Keys from before each rotation are included, because old snapshots need the old keys.
+        """
         recovered_keys = self.recovered.get("encryption-at-rest")
         by_generation: dict[str, pulumi.Input[str]] = dict(
             encryption.keys_by_name(recovered_keys) if recovered_keys else {}
@@ -185,12 +210,18 @@ class Pki(pulumi.ComponentResource):
 
 
 def generation_name(name: str, number: int) -> str:
-    """Return the resource name for a key generation. Generation 1 has no suffix, to keep existing names."""
+    """Return the Pulumi resource name for version `number` of a key or CA.
+
+    Version 1 has no numeric suffix, so that the resources of existing stacks keep their names.
+    """
     return name if number == FIRST else f"{name}-{number}"
 
 
 def load_recovery_keys() -> Mapping[str, Mapping[str, str]]:
-    """Return the recovery keys of the cluster that this stack restores, or an empty mapping."""
+    """Return the CAs and keys of the cluster that this stack restores, from the stack configuration.
+
+    Return an empty mapping if no recovery keys are configured.
+    """
     try:
         return recovery.parse(pulumi.Config(recovery.NAMESPACE).get(recovery.NAME))
     except recovery.RecoveryKeysError as error:

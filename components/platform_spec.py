@@ -1,4 +1,7 @@
-"""Platform descriptions for shared code. Each cloud's `platforms.py` provides them without importing an SDK."""
+"""Data classes that describe a cloud and its kinds of control plane to the cloud-independent code.
+
+Each cloud's `platforms.py` creates instances of these classes without importing the cloud's SDK.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ if TYPE_CHECKING:
     from kube_ha.components.base import ControlPlane
 
 UNKNOWN: Final = "knownafterupdate"
-"""Text in every placeholder for a value that is unknown in a preview (`inputs.py`)."""
+"""Marker text in the placeholders that replace unknown Output values during a preview (see `inputs.py`)."""
 
 
 @dataclass(frozen=True)
@@ -20,26 +23,29 @@ class Tagging:
     key: re.Pattern[str]
     value: re.Pattern[str]
     accepted: str
-    """Description of the rules, for error messages."""
+    """Description of the tag keys and values that the cloud accepts, for error messages."""
 
 
 @dataclass(frozen=True)
 class AccountSource:
-    """The resource output that contains a control plane's account in a stack's state."""
+    """Specifies which resource output in a stack's state contains the ID of the cloud account that the control plane is
+    in.
+    """
 
     noun: str
     """The cloud's term for an account, such as "subscription"."""
     type: str
     name: str
-    """Resource name. `{}` is replaced by the control plane's name."""
+    """Pulumi name of the resource whose output contains the account ID. `{}` is replaced by the control plane's name.
+    """
     output: str
     pattern: str
-    """Regular expression whose first group is the account."""
+    """Regular expression that extracts the account ID from the resource's output. The first group is the ID."""
 
 
 @dataclass(frozen=True)
 class NetworkArgument:
-    """An argument of a typed component that sets one key of `network.existing`."""
+    """An argument of a public component, such as `network_id`, that sets one key of the setting `network.existing`."""
 
     key: str
     description: str
@@ -48,31 +54,41 @@ class NetworkArgument:
 
 @dataclass(frozen=True, kw_only=True)
 class CloudSpec:
-    """Properties that all kinds of control plane in a cloud share."""
+    """Properties of one cloud that apply to both its managed and its self-managed control planes."""
 
     regions: Mapping[str, tuple[str, ...]]
-    """Map from region to its zones, in order of preference."""
+    """Maps each region to its zones. The preferred zones come first."""
     provider: str
     """Name of the Pulumi package, such as `azure-native`."""
     region_key: str = "region"
     """Name of the provider's region setting."""
     machine_type: tuple[re.Pattern[str], str] | None = None
-    """Pattern and example of a machine type. None if the cloud has no types."""
+    """Regular expression for a valid machine type, and an example for error messages. None if the cloud has no types.
+    """
     network_id: tuple[re.Pattern[str], str] | None = None
-    """Pattern and example of a network ID. None if a control plane always creates its network."""
+    """Regular expression for a valid network ID, and an example for error messages.
+
+    None if existing networks cannot be used in this cloud.
+    """
     tagging: Tagging | None = None
     account: AccountSource | None = None
     placeholders: Mapping[str, str] = field(default_factory=dict)
-    """Preview placeholders for the settings whose format depends on the cloud."""
+    """Maps settings with a cloud-specific format to the dummy values that a preview uses while their Outputs are
+    unknown.
+    """
     commands: Callable[[], CloudCommands] | None = None
-    """Function that returns the cloud-specific CLI commands. None if the defaults are enough."""
+    """Function that returns the cloud-specific parts of the CLI commands. None if the default `CloudCommands` is
+    enough.
+    """
 
 
 @dataclass(frozen=True, kw_only=True)
 class Platform:
-    """One kind of control plane in one cloud."""
+    """A supported combination of a cloud and a kind of control plane (managed or self-managed), such as EKS on AWS."""
 
     cloud: CloudSpec
     component: Callable[[], type[ControlPlane]]
-    """Function that returns the class that creates the resources. It imports the cloud's SDK, which is slow."""
+    """Function that imports and returns the platform's control plane class. The import is deferred because SDKs load
+    slowly.
+    """
     network_arguments: Mapping[str, NetworkArgument] = field(default_factory=dict)

@@ -1,4 +1,4 @@
-"""Implement `deletionProtection: false`."""
+"""Pulumi transformation that turns off deletion protection when a stack sets `deletionProtection: false`."""
 
 from copy import copy
 from typing import Final
@@ -10,7 +10,10 @@ PROTECTION_INPUTS: Final = ("deletion_protection", "enable_deletion_protection")
 
 
 def unprotect(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
-    """Remove kube-ha's protections from a resource. It still inherits the caller's `protect`."""
+    """Turn off the `protect` option and the cloud deletion protection that kube-ha sets on a resource.
+
+    The resource still inherits a `protect` option that the user set on the whole component.
+    """
     opts = copy(args.opts)
     if opts.protect and args.type_.rpartition(":")[2] != "ControlPlane":
         opts.protect = None

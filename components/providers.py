@@ -13,7 +13,11 @@ from kube_ha.settings.provider import ProviderConfig
 
 
 def callers_provider(opts: pulumi.ResourceOptions | None, package: str) -> pulumi.ProviderResource | None:
-    """Return a package's provider from the options or their parent, in Pulumi's order of precedence."""
+    """Return the provider for `package` that is set in `opts` or inherited from `opts.parent`, or None if there is
+    none.
+
+    The order of precedence is the same as in Pulumi.
+    """
     if opts is None:
         return None
     listed = opts.providers.values() if isinstance(opts.providers, Mapping) else opts.providers or ()
@@ -24,7 +28,9 @@ def callers_provider(opts: pulumi.ResourceOptions | None, package: str) -> pulum
 
 
 def config_of(provider: pulumi.ProviderResource) -> ProviderConfig:
-    """Return a provider's settings from the engine, which works for providers created in any language."""
+    """Return a provider's settings. They are read from the Pulumi engine, so the provider may be created in any
+    language.
+    """
     resource = pulumi.runtime.invoke("pulumi:pulumi:getResource", {"urn": wait(provider.urn.future())}).value
     state = unwrap_rpc_secret(resource["state"])
     values = {key: unwrap_rpc_secret(value) for key, value in state.items() if value is not None}
@@ -32,7 +38,9 @@ def config_of(provider: pulumi.ProviderResource) -> ProviderConfig:
 
 
 def account_in(state: Mapping[str, Any], name: str, source: AccountSource | None) -> str:
-    """Return the account of the control plane `name` from a stack's state, or an empty string if it is not found."""
+    """Return the ID of the cloud account that the control plane `name` is in, or "" if the stack's state does not have
+    it.
+    """
     if source is None:
         return ""
     for urn, resource in state.items():
@@ -45,7 +53,10 @@ def account_in(state: Mapping[str, Any], name: str, source: AccountSource | None
 def default_tags(
     tags: Mapping[str, str], property_name: str, takes_defaults: Callable[[pulumi.ResourceTransformationArgs], bool]
 ) -> pulumi.ResourceTransformation:
-    """Return a transformation that adds default tags, as kube-ha's own provider does. IAM policies rely on them."""
+    """Return a transformation that adds `tags` to resources when the user supplies the cloud provider.
+
+    A provider that kube-ha creates adds these tags by default. IAM policies rely on the tags.
+    """
 
     def add(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:
         if not takes_defaults(args):

@@ -21,14 +21,14 @@ class Cloud(StrEnum):
 
 
 class Management(StrEnum):
-    """The party that runs the control plane's machines: the user or the cloud."""
+    """Whether the control plane runs on the user's machines (self-managed) or is a cloud service (managed)."""
 
     SELF_MANAGED = "self-managed"
     MANAGED = "managed"
 
     @property
     def module(self) -> str:
-        """Name of this kind's subpackage in a cloud's package."""
+        """Name of each cloud's subpackage for this kind of control plane: `managed` or `self_managed`."""
         return self.replace("-", "_")
 
 
@@ -42,6 +42,6 @@ PLATFORMS: Final[Mapping[tuple[Cloud, Management], Platform]] = {
 
 CLOUDS: Final[Mapping[Cloud, CloudSpec]] = {cloud: platform.cloud for (cloud, _), platform in PLATFORMS.items()}
 OFFERS: Final = {cloud: tuple(kind for kind in Management if (cloud, kind) in PLATFORMS) for cloud in Cloud}
-"""The kinds of control plane in each cloud."""
+"""Maps each cloud to the kinds of control plane (self-managed, managed) that kube-ha supports there."""
 REGIONS: Final = {cloud: spec.regions for cloud, spec in CLOUDS.items()}
 LOCAL_ZONES: Final = local.ZONES

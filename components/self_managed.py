@@ -28,11 +28,17 @@ class SelfManaged(ControlPlane):
             return probe.artifacts(self.settings.load_balancer.probe)
 
     def size_file(self) -> Path:
-        """Write the file that gives machines the cluster's size. The caller uploads it to the bucket at `size.KEY`."""
+        """Write the file with the cluster's desired machine count, etcd members and etcd version, and return its path.
+
+        The caller uploads the file to the bucket under the key `size.KEY`, where the machines read it.
+        """
         return machine_document.size(self.settings, self.topology, self.member_addresses).write(cache.root() / "agent")
 
     def describe(self, uid: str, bucket: str, host: str, names: Sequence[str]) -> machine_document.Cluster:
-        """Return the part of the machine document that all machines share. `names` are the API certificate's SANs."""
+        """Return the part of the machine configuration that is the same on all machines.
+
+        `names` are the subject alternative names of the API server's certificate.
+        """
         return machine_document.Cluster(
             name=self.name,
             uid=uid,
@@ -45,7 +51,10 @@ class SelfManaged(ControlPlane):
         )
 
     def finish(self, host: pulumi.Output[str], backups: pulumi.Output[str]) -> None:
-        """Set the outputs. `host` is the API's host:port, and should resolve only after the API responds."""
+        """Set the component's outputs.
+
+        `host` is the API server's host:port. This Output should get its value only after the API server responds.
+        """
         self.endpoint = pulumi.Output.concat("https://", host)
         self.kubeconfig = self.pki.kubeconfig(self.name, host)
         self.backups = backups

@@ -1,4 +1,7 @@
-"""Base class of the typed components. It translates between their arguments and the settings of a stack file."""
+"""Base class of the public components for one platform, such as `EksControlPlane`.
+
+It translates between a component's keyword arguments and the settings of a stack file.
+"""
 
 import re
 from collections.abc import Mapping
@@ -20,7 +23,9 @@ EXISTING: Final = "network.existing"
 
 
 class TypedComponent(control_plane.Component):
-    """A control plane on one platform."""
+    """Base class of the public components, such as `EksControlPlane`, that each build one kind of control plane in one
+    cloud.
+    """
 
     _resource_type: ClassVar[str]
     _platform: ClassVar[tuple[Cloud, Management]]
@@ -66,7 +71,9 @@ def to_settings(args: Mapping[str, Any], platform: Platform) -> dict[str, Any]:
 
 
 def camel_case(value: Any, path: tuple[str, ...]) -> Any:
-    """Convert the keys of setting groups to camelCase. User-defined keys, such as tag keys, are unchanged."""
+    """Return `value` with the names of nested settings in camelCase. User-defined keys, such as tag keys, are
+    unchanged.
+    """
     if isinstance(value, list | tuple):
         return [camel_case(item, path) for item in value]
     if isinstance(value, Mapping) and group_at(Settings, path):
@@ -75,7 +82,7 @@ def camel_case(value: Any, path: tuple[str, ...]) -> Any:
 
 
 def with_argument_names(message: str, platform: Platform) -> str:
-    """Replace the setting names in a message with the names of the corresponding arguments."""
+    """Replace each setting name in an error message, such as `kube-ha:loadBalancer`, with its argument name."""
     names = {f"{EXISTING}.{argument.key}": name for name, argument in platform.network_arguments.items()}
 
     def argument(setting: re.Match[str]) -> str:

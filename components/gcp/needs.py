@@ -28,7 +28,8 @@ class Requirements:
     machines: Mapping[Machine, int]
     disk_gb: int
     largest_disk_gb: int
-    """Size of the largest node disk. An upgrade creates one extra node before it deletes an old node."""
+    """Size of the largest node disk. The disk quota needs this much spare room, because an upgrade adds one extra node.
+    """
     tier: str
     own_network: bool
 
@@ -68,5 +69,5 @@ def monthly_cost(needs: Requirements, region: str) -> Bill:
     ]
     if needs.own_network:
         nat_cost = (prices.GATEWAY_HOUR * count + prices.ADDRESS_HOUR) * prices.HOURS
-        items.append(Item(f"Cloud NAT and its public address, for nodes: {count}", nat_cost))
+        items.append(Item(f"Cloud NAT and its public address (nodes served: {count})", nat_cost))
     return Bill.of(items, f"Google's price list of {prices.AS_OF} for {region}")

@@ -16,7 +16,7 @@ from kube_ha.components.gcp.ownership import network_description
 
 PODS: Final = "pods"
 SERVICES: Final = "services"
-"""Names of the secondary ranges."""
+"""Name of the subnetwork's secondary IP range for Kubernetes Services."""
 
 NODES_PREFIX: Final = 20
 ENDPOINT_PREFIX: Final = 28

@@ -31,7 +31,10 @@ ROLES: Final[Mapping[str, tuple[str, ...]]] = {
     "roles/resourcemanager.projectIamAdmin": ("resourcemanager.projects.setIamPolicy",),
     "roles/serviceusage.serviceUsageAdmin": ("serviceusage.services.enable",),
 }
-"""Map from the narrowest predefined roles to those of their permissions that the program needs."""
+"""Maps each required IAM role to the permissions that the program needs from it.
+
+Each role is the narrowest predefined role that has these permissions.
+"""
 
 
 def roles(*, own_network: bool) -> Mapping[str, tuple[str, ...]]:

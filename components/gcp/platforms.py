@@ -1,4 +1,4 @@
-"""Platform registry entry for Google Cloud."""
+"""Describes Google Cloud and GKE for the registry of supported platforms (`components/registry.py`)."""
 
 from __future__ import annotations
 

@@ -27,18 +27,21 @@ VCPU_MONTH: Final[Mapping[str, float]] = {
     "c3-standard": 36.79, "c3-highmem": 48.29, "c3-highcpu": 31.04,
     "c4-standard": 36.07, "c4-highmem": 47.57, "c4-highcpu": 31.04,
 }  # fmt: skip
-"""Monthly price per vCPU in us-central1, by machine type without its size.
+"""Maps each machine type without its size, such as `e2-standard`, to the monthly price of one vCPU in us-central1.
 
 The prices of n2 and n2d include the sustained use discount for a full month.
 """
 OLDER_FAMILIES: Final = ("e2", "n2", "n2d")
-"""Machine families whose regional price factor is `Region.older`. In asia-south1, n2d costs less than this estimate."""
+"""Older machine families, whose prices vary between regions by one common factor (`Region.older`).
+
+The factor overestimates the price of n2d in asia-south1.
+"""
 
 
 @dataclass(frozen=True)
 class Region:
     older: float
-    """Price of the older machine families, relative to us-central1."""
+    """Price of the machine families e2, n2 and n2d in this region, as a multiple of their price in us-central1."""
     newer: float
     disk: float
     """Monthly price of one GB of balanced persistent disk."""

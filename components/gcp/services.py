@@ -17,7 +17,10 @@ AGENTS: Final = {
     "gkebackup": "gcp-sa-gkebackup",
     "monitoring": "gcp-sa-monitoring-notification",
 }
-"""Domain of each API's service agent (Google's IAM documentation, "Service agents")."""
+"""Maps each API to the first part of the domain in its service agent's email address.
+
+Source: "Service agents" in Google's IAM documentation.
+"""
 
 AGENT_CREATED_WITH_API: Final = ("compute",)
 """APIs whose service agent is created when the API is enabled. The other agents must be requested explicitly."""
@@ -33,7 +36,10 @@ class ServicesArgs:
 
 
 class Services(pulumi.ComponentResource):
-    """Enabled APIs. They stay enabled when the stack is destroyed, because other resources may use them."""
+    """Enables the required Google Cloud APIs in a project.
+
+    The APIs stay enabled when the stack is destroyed, because other resources may use them.
+    """
 
     def __init__(self, name: str, args: ServicesArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Services", name, None, opts)
@@ -72,7 +78,10 @@ class Services(pulumi.ComponentResource):
 
 
 async def wait_for_apis(since: str) -> str:
-    """Wait until the APIs have propagated, then return `since`, a UUIDv7 that encodes when they were enabled."""
+    """Wait until the newly enabled Google Cloud APIs are usable, then return `since` unchanged.
+
+    `since` is a UUIDv7 whose timestamp is the time when the APIs were enabled.
+    """
     enabled_at = datetime.fromtimestamp(int(since.replace("-", "")[:12], 16) / 1000, UTC)
     await wait_for_propagation(enabled_at, PROPAGATION_SECONDS, "the Google Cloud APIs are available in this project")
     return since

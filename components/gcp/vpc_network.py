@@ -1,7 +1,7 @@
-"""Validate the description of existing subnetworks for a GKE cluster. Makes no API calls.
+"""Check that a user's existing subnetworks suit a GKE cluster. Makes no API calls.
 
-The Pulumi provider and the Google API return the same data. Overlaps are not checked, because Google Cloud does not
-allow overlapping ranges in a network.
+The caller reads the subnetworks' properties from the Pulumi provider or from the Google API, which return the same
+data. Overlaps are not checked, because Google Cloud does not allow overlapping ranges in a network.
 """
 
 from collections.abc import Iterator, Mapping
@@ -14,7 +14,7 @@ from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 RESERVED_ADDRESSES: Final = 4
-"""Number of addresses that Google reserves in each primary range ("Subnets", unusable addresses)."""
+"""Number of addresses that Google reserves in a subnetwork's primary range (Google's page "Subnets")."""
 NODE_PREFIX: Final = 24
 """Prefix length of each node's pod range, which fits the GKE default of 110 pods per node."""
 
@@ -29,7 +29,7 @@ def host_project(network: str) -> str:
 
 
 def subnetworks(settings: Settings, network_settings: ExistingNetworkSettings) -> dict[str, str]:
-    """Return the full resource name of each subnetwork, by purpose."""
+    """Return a mapping from each subnetwork's purpose (`nodes` or `controlPlane`) to its full resource name."""
     prefix = f"projects/{host_project(network_settings.vpc)}/regions/{settings.region}/subnetworks"
     return {use: f"{prefix}/{name}" for use, name in network_settings.private_subnets.items()}
 
@@ -41,7 +41,10 @@ def secondary_ranges(nodes: Properties) -> dict[str, IPv4Network]:
 def find_problems(
     settings: Settings, network_settings: ExistingNetworkSettings, descriptions: Mapping[str, Properties]
 ) -> Iterator[str]:
-    """Yield a message for each problem that makes the network unusable. `descriptions` is keyed by purpose."""
+    """Yield a message for each problem that makes the existing network unusable.
+
+    `descriptions` maps each subnetwork's purpose (`nodes` or `controlPlane`) to its properties.
+    """
     for use, subnetwork in descriptions.items():
         if (
             not subnetwork["network"].endswith(f"/{network_settings.vpc}")

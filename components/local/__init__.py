@@ -1,4 +1,4 @@
-"""Control planes in the local cloud, which runs on this host."""
+"""Control planes in the local cloud, which is kube-ha's emulation of a cloud on a single Linux host."""
 
 from typing import TYPE_CHECKING
 

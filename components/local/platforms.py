@@ -1,4 +1,4 @@
-"""Platform registry entry for the local cloud."""
+"""Describes the local cloud (a cloud emulated on this host) for the registry of supported platforms."""
 
 from __future__ import annotations
 

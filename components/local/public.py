@@ -1,4 +1,4 @@
-"""Public Pulumi component for the local cloud."""
+"""Public Pulumi component that runs a whole control plane on this Linux host."""
 
 from typing import Unpack
 

@@ -61,7 +61,10 @@ def machine_pids(views: Sequence[MachineView]) -> list[int]:
 
 
 def measure_local_stack(engine: Engine, faults: Faults, runs: int) -> list[spread.Row]:
-    """Return the result rows for a local stack. Memory is measured first, because newly replaced machines use less."""
+    """Benchmark a running local stack, and return the rows of the result table.
+
+    Memory is measured before the machine replacement test, because new machines use less memory.
+    """
     with step("memory and CPU"):
         views = replacement.wait_for_machines(faults.machines, replacement.all_ready)
         pid_lists = (machine_pids(views) for _ in range(SAMPLES))
@@ -76,7 +79,7 @@ def measure_local_stack(engine: Engine, faults: Faults, runs: int) -> list[sprea
     rows.append(spread.row(f"pulumi preview, {resources} resources", stack_seconds, "s"))
     rows.append(spread.row(f"pulumi preview, baseline program with {resources} resources", baseline_seconds, "s"))
     with step("replacing control plane nodes"):
-        rows.append(spread.row("control plane node, from kill to ready", replacement.measure(faults, runs), "s"))
+        rows.append(spread.row("time to replace a killed control plane node", replacement.measure(faults, runs), "s"))
     return rows
 
 

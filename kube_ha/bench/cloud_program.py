@@ -38,7 +38,10 @@ for number, (kind, name, custom, inputs) in enumerate(json.load(open("resources.
 """
 ENGINE_TYPES: Final = ("pulumi:pulumi:Stack", "pulumi:providers:")
 MORE_MEMBERS: Final = 7
-"""Larger etcd size, used to show how the time grows with the number of machines. prod-aws has 5 members."""
+"""Number of etcd members in an extra preview that shows how the preview time grows with the number of machines.
+
+The stack prod-aws has 5 members.
+"""
 
 
 ResourceDescription = tuple[str, str, bool, Mapping[str, Any]]
@@ -62,7 +65,11 @@ class Program:
 
 
 def measure_cloud_stack(stack: str, runs: int) -> list[spread.Row]:
-    """Return the result rows. The programs run alternately, so that they see the same host load."""
+    """Time `pulumi preview` of a cloud stack and of a minimal baseline program, and return the rows of the result
+    table.
+
+    The two programs run alternately, so that the host load affects both equally.
+    """
     with ExitStack() as exit_stack:
         folder = exit_stack.enter_context(tempfile.TemporaryDirectory())
         project = Project(Path(folder) / "project", stack)
@@ -100,7 +107,10 @@ def ratios(numerators: Sequence[float], denominators: Sequence[float]) -> list[f
 
 
 def baseline_program(folder: Path, env: Mapping[str, str], steps: Sequence[Mapping[str, Any]]) -> Program:
-    """Write a baseline program with the same imports and resources, but no logic and no dependencies between values."""
+    """Write a minimal Pulumi program that registers the resources in the preview `steps`, for comparing preview times.
+
+    The program has the same imports as the real program, but no logic and no dependencies between values.
+    """
     folder.mkdir()
     all_resources = [describe_resource(step["newState"]) for step in steps]
     resources = [resource for resource in all_resources if not resource[0].startswith(ENGINE_TYPES)]
@@ -117,7 +127,7 @@ def baseline_program(folder: Path, env: Mapping[str, str], steps: Sequence[Mappi
 
 
 def lookups(resources: Sequence[ResourceDescription]) -> list[tuple[str, dict[str, Any]]]:
-    """Return the token and arguments of each AWS lookup that the real program makes."""
+    """Return the Pulumi function token and the arguments of each AWS lookup that kube-ha's Pulumi program makes."""
     types = sorted({inputs["instanceType"] for _, _, _, inputs in resources if "instanceType" in inputs})
     return [
         ("aws:index/getCallerIdentity:getCallerIdentity", {}),
@@ -138,8 +148,8 @@ def describe_resource(state: Mapping[str, Any]) -> ResourceDescription:
 def sdk_class(kind: str) -> tuple[str, str] | None:
     """Return the SDK module and class for a type token: `aws:ec2/vpc:Vpc` gives `pulumi_aws.ec2` and `Vpc`.
 
-    The part after the slash is optional, because Azure's tokens omit it. Importing a class loads its whole namespace,
-    which takes most of a preview's time.
+    The `/vpc` part is optional, because Azure's tokens omit it. The benchmark's baseline program imports these classes,
+    because each import loads a whole SDK module, which takes most of a preview's time.
     """
     match = re.fullmatch(r"(aws|azure-native|gcp):(\w+)(?:/\w+)?:(\w+)", kind)
     return (f"pulumi_{match[1].replace('-', '_')}.{match[2]}", match[3]) if match else None

@@ -20,7 +20,10 @@ PROJECT = "name: bare\nruntime: {{name: python, options: {{virtualenv: {virtuale
 
 
 def measure(engine: Engine, runs: int) -> tuple[int, list[float], list[float]]:
-    """Return the resource count, and the preview durations in seconds of the stack and of the baseline program."""
+    """Time `pulumi preview` of the stack and of a minimal baseline program with the same number of resources.
+
+    Return the number of resources, the stack's durations and the baseline's durations, in seconds.
+    """
     engine.select()
     arguments = [engine.pulumi, "preview", "--json", "--stack", engine.stack, "--non-interactive"]
     preview, _ = run_timed(arguments, engine.repository, engine.env)

@@ -13,9 +13,10 @@ def row(label: str, values: Sequence[float], unit: str) -> Row:
 
 
 def rows_by_name(label: str, samples: Sequence[Counter[str]], top: int, unit: str, divisor: float = 1) -> Iterator[Row]:
-    """Yield a row for each of the `top` largest names, one for all others and one for the total.
+    """Yield table rows for the `top` process names with the highest usage, one row for all others, and one for the
+    total.
 
-    Values are divided by `divisor` to convert them to `unit`.
+    Each sample maps process names to their usage. Values are divided by `divisor` to convert them to `unit`.
     """
     names = [name for name, _ in sum(samples, Counter()).most_common()]
     for name in names[:top]:

@@ -19,7 +19,10 @@ last two hold the CPU time of children that have exited.
 
 
 def by_name(measure: Callable[[Path], int], pids: Iterable[int], proc: Path = PROC) -> Counter[str]:
-    """Sum `measure` over the processes' /proc directories, by process name. Processes that have exited are skipped."""
+    """Call `measure` on the /proc directory of each process, and return the sum for each process name.
+
+    Processes that have exited are skipped.
+    """
     total: Counter[str] = Counter()
     for pid in pids:
         try:
@@ -30,7 +33,9 @@ def by_name(measure: Callable[[Path], int], pids: Iterable[int], proc: Path = PR
 
 
 def memory(process: Path) -> int:
-    """Return the proportional set size in KiB, which counts shared pages once, or 0 if the process has none."""
+    """Return a process's proportional set size (PSS) in KiB, or 0 if none is reported. PSS counts shared pages only
+    once.
+    """
     match = re.search(r"^Pss:\s+(\d+) kB$", (process / "smaps_rollup").read_text(), re.MULTILINE)
     return int(match.group(1)) if match else 0
 

@@ -1,4 +1,4 @@
-"""The released form `python -m kube_ha.cli COMMAND STACK [ARGUMENT]`. It runs the `kube-ha` command of that name."""
+"""Keeps the old syntax `python -m kube_ha.cli COMMAND STACK [ARGUMENT]` working by running `kube-ha COMMAND`."""
 
 import sys
 from collections.abc import Sequence

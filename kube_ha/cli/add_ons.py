@@ -26,7 +26,9 @@ NODE_POOL_TYPE: Final = "gcp:container/nodePool:NodePool"
 
 
 def print_manifests(engine: Engine) -> int:
-    """Print YAML for `kubectl apply --server-side --force-conflicts`.
+    """Print a managed cluster's StorageClass and the manifests that spread its add-ons across zones.
+
+    The output is YAML for `kubectl apply --server-side --force-conflicts`.
 
     Raises:
         RefusedError: The stack is not deployed, or its control plane is self-managed.
@@ -43,10 +45,10 @@ def print_manifests(engine: Engine) -> int:
 
 
 def storage_classes(resources: Sequence[Resource]) -> list[dict[str, Any]]:
-    """Return the StorageClasses that kube-ha must create.
+    """Return the StorageClasses that kube-ha must create in a managed cluster.
 
-    AKS and GKE create their own encrypted default. If a GKE cluster's node disks use the stack's KMS key, its volumes
-    need a StorageClass with that key too.
+    EKS always needs one. AKS and GKE create their own encrypted default StorageClass. But if a GKE cluster's node disks
+    use the stack's KMS key, its volumes need a StorageClass with that key too.
     """
     if any(resource["type"] == EKS for resource in resources):
         return [

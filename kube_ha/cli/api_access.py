@@ -25,7 +25,7 @@ MAX_MISSES: Final = 2
 
 
 class ForwardingSession(Protocol):
-    """One port-forwarding session through one machine."""
+    """A session that forwards a local port to the API server through one of the cluster's machines."""
 
     via: str
     """ID of the machine that forwards the port."""
@@ -40,7 +40,7 @@ class Forwarding(Protocol):
     """A cloud's port-forwarding service. Raises `RefusedError` if no session can be opened."""
 
     def open(self, port: int, *, avoid: str) -> ForwardingSession:
-        """Forward a local port, preferably through a machine other than `avoid`."""
+        """Start forwarding the local `port` to the API server, if possible not through the machine `avoid`."""
 
 
 def is_local(engine: Engine) -> bool:
@@ -80,7 +80,10 @@ def commands(engine: Engine) -> cloud_commands.CloudCommands:
 
 
 def explain_remote_kubectl(engine: Engine, text: str) -> bool:
-    """If kubectl works only through the cloud, test it, print how to use it, and return True.
+    """Print how to run kubectl through the cloud's API, if the API server cannot be reached directly.
+
+    This applies to private AKS clusters (`az aks command invoke`). A test command runs first. `text` is the kubeconfig.
+    Return whether the instructions were printed.
 
     Raises:
         RefusedError: The cloud could not run kubectl.
@@ -89,7 +92,10 @@ def explain_remote_kubectl(engine: Engine, text: str) -> bool:
 
 
 def describe_nodes(engine: Engine) -> str:
-    """Return the cloud's view of the control plane nodes as the start of a sentence, or "" if it is unavailable."""
+    """Return a prefix for an error message that says how many control plane nodes the cloud reports as healthy.
+
+    Return "" if the cloud does not provide this information.
+    """
     try:
         return commands(engine).describe_nodes(engine)
     except RefusedError:
@@ -97,7 +103,10 @@ def describe_nodes(engine: Engine) -> str:
 
 
 def preferred_port(stack: str) -> int:
-    """Return a stable local port, so that the stack's kubeconfig stays valid, or any free port if it is in use."""
+    """Return the local port for a tunnel to the stack's API server.
+
+    A stack always gets the same port, so that its kubeconfig stays valid. If that port is in use, return any free port.
+    """
     preferred = FIRST_PORT + zlib.crc32(stack.encode()) % PORTS
     for port in (preferred, 0):
         with socket.socket() as probe, suppress(OSError):

@@ -20,9 +20,12 @@ from kube_ha.node.kubernetes.stored import Name
 WRITES: Final = frozenset({"create", "update", "patch"})
 DELETIONS: Final = frozenset({"delete", "deletecollection"})
 READS: Final = (b'"verb":"get"', b'"verb":"list"', b'"verb":"watch"')
-"""Markers of read requests. Reads are most of a log, so they are skipped before JSON parsing."""
+"""Byte strings that identify read requests in an audit log. Most lines are reads, so they are skipped unparsed."""
 MAX_SKEW_SECONDS: Final = 10.0
-"""Maximum time between an audit event and the recorded change. Covers slow responses and clock skew."""
+"""Maximum time difference at which an audit event is still matched to a change recorded from etcd.
+
+The margin covers slow responses and clock skew.
+"""
 CONTROLLER_PREFIX: Final = "system:serviceaccount:kube-system:"
 PARALLEL_DOWNLOADS: Final = 8
 
@@ -31,12 +34,15 @@ PARALLEL_DOWNLOADS: Final = 8
 class Request:
     at: float
     effects: frozenset[str]
-    """Possible effects on the object: `created`, `changed` or `deleted`."""
+    """What this API request may have done to its object: one or more of `created`, `changed` and `deleted`."""
     user: str
 
 
 class AuditTrail:
-    """Index of requests by resource, namespace and name. The name is empty for a request on a whole collection."""
+    """Write requests from the API server's audit log, indexed by resource type, namespace and object name.
+
+    The name is empty for a request on a whole collection.
+    """
 
     def __init__(self, events: Iterable[dict[str, Any]] = ()) -> None:
         self._requests: dict[tuple[str, str, str], list[Request]] = defaultdict(list)
@@ -69,10 +75,10 @@ class AuditTrail:
 
 
 def effects(event: dict[str, Any]) -> frozenset[str]:
-    """Return the possible effects of a request.
+    """Return what the request in an audit event may have done to its object: `created`, `changed` or `deleted`.
 
-    A delete request only changes an object that still has finalizers. A request for a subresource, such as a pod's
-    binding, creates nothing.
+    A delete request can count as `changed`, because an object with finalizers is only marked for deletion. A request
+    for a subresource, such as a pod's binding, never counts as `created`.
     """
     if event["verb"] in DELETIONS:
         return frozenset({"changed", "deleted"})
@@ -80,7 +86,7 @@ def effects(event: dict[str, Any]) -> frozenset[str]:
 
 
 def describe_user(event: dict[str, Any]) -> str:
-    """Return a controller's name, or a user and client such as `kubernetes-admin (kubectl)`."""
+    """Return the sender of an audited request: a controller's name, or a user and client such as `admin (kubectl)`."""
     user = str(event["user"].get("username", ""))
     if user.startswith(CONTROLLER_PREFIX):
         return user.removeprefix(CONTROLLER_PREFIX)
@@ -101,7 +107,7 @@ def read(storage: ClusterStorage, begin: float, now: float) -> AuditTrail:
 
 
 def read_events(store: Store, key: str) -> list[dict[str, Any]]:
-    """Return the events of one log file, except reads. Tolerate a deleted file and a truncated last line."""
+    """Return the audit events in one log file, except read requests. A missing file or a truncated line is skipped."""
     parsed = []
     with suppress(NotFoundError):
         for line in gzip.decompress(store.get(key)[0]).splitlines():

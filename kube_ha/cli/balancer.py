@@ -24,7 +24,8 @@ KINDS: Final[Mapping[str, Callable[[Front], str]]] = {
     "citrix": citrix.render,
 }
 KINDS_WITH_ADDRESS: Final = ("f5", "citrix")
-"""Load balancers that serve many virtual addresses, so their configuration must name one."""
+"""Kinds of load balancer whose generated configuration must include an IP address, because they serve many addresses.
+"""
 
 
 def print_configuration(engine: Engine, kind: str, address: str) -> int:
@@ -44,14 +45,13 @@ def print_setup_reminder(engine: Engine) -> None:
 
 
 def build_frontend(stack: str, settings: Settings, kind: str, address: str = "") -> Front:
-    """Return the load balancer's frontend, without nodes.
+    """Return the address and port that the user's load balancer listens on, as a `Front` with no backend nodes yet.
 
     Args:
         address: IP address of the load balancer, for stacks whose endpoint is a DNS name.
 
     Raises:
-        RefusedError: The stack creates its own load balancer, the kind is unknown, or the address is missing or
-            invalid.
+        RefusedError: The stack creates its own load balancer, `kind` is unknown, or the address is missing or invalid.
     """
     endpoint = settings.load_balancer.endpoint
     if endpoint is None:

@@ -22,13 +22,19 @@ from kube_ha.node.health import API_PORT
 
 TIMEOUT_SECONDS: Final = 5.0
 TRIES: Final = 3
-"""Number of attempts. A connection can go to a node that has just stopped."""
+"""Number of attempts to connect through the load balancer, which may pick a node that has just stopped."""
 IDLE_SECONDS: Final = 65.0
-"""Longer than the usual default idle timeouts of 50 or 60 s, and shorter than the API server's own 90 s."""
+"""Time for which a test connection stays idle, to check the load balancer's idle timeout.
+
+It is longer than the usual default timeouts of 50 or 60 s, and shorter than the API server's own timeout of 90 s.
+"""
 CONNECTIONS: Final = 10
-"""Test connections per node."""
+"""Number of test connections to open through the load balancer for each control plane node."""
 DETECTION_SECONDS: Final = 7.0
-"""Time in which the load balancer must remove an unready node. A stopping API server still serves for this long."""
+"""Time within which the load balancer must stop sending connections to a node that is not ready.
+
+An API server that is shutting down keeps serving for this long.
+"""
 
 
 @dataclass(frozen=True)
@@ -66,7 +72,10 @@ class Endpoint:
 def findings(
     text: str, nodes: Sequence[Peer], *, port: int = API_PORT, idle: float = IDLE_SECONDS
 ) -> Iterator[Finding]:
-    """Test the endpoint of a kubeconfig. `port` is the API server port on the nodes."""
+    """Test the load balancer that the kubeconfig `text` points to, and yield the results.
+
+    `port` is the API server port on the nodes.
+    """
     host, endpoint_port = kubeconfig.endpoint(text)
     document = yaml.safe_load(text)
     ca_certificate = kubeconfig.ca_certificates(text).decode()
@@ -173,7 +182,10 @@ def unready_nodes(nodes: dict[str, Endpoint]) -> list[str]:
 
 
 def count_connections(endpoint: Endpoint, nodes: dict[str, Endpoint], times: int) -> tuple[Counter[str], int]:
-    """Open `times` connections. Return the count per node (identified by certificate) and the number of failures."""
+    """Open `times` connections through the load balancer, and return how many reached each node and how many failed.
+
+    The node is identified by the certificate that it presents.
+    """
     counts, failed = Counter[str](), 0
     for _ in range(times):
         try:

@@ -24,7 +24,7 @@ NOISY_RESOURCES: Final = frozenset(
 """Resources that change constantly or as a side effect. They are shown only if `--kind` selects them."""
 
 MAX_DIFFS: Final = 50
-"""Number of most recent diffs that are shown for one object. Each diff costs an API server request."""
+"""Maximum number of diffs shown for one object. The newest are shown. Each diff costs an API server request."""
 
 
 @dataclass(frozen=True)
@@ -52,7 +52,7 @@ class Row:
     last: float
     times: int = 1
     authors: dict[str, None] = field(default_factory=dict)
-    """Authors in order of first appearance. The dict serves as an ordered set."""
+    """Users who made the changes in this table row, in order of first appearance. The dict serves as an ordered set."""
 
     @property
     def cells(self) -> tuple[str, ...]:
@@ -89,7 +89,7 @@ def print_changes(storage: ClusterStorage, options: ChangesOptions) -> int:
 
 
 def parse_since(text: str, now: datetime) -> float:
-    """Return the Unix time for `--since`, which is a duration such as 30m, or a time as for `--at`."""
+    """Return the Unix time for the value of `--since`: a duration such as 30m, or a point in time."""
     try:
         return time_parsing.parse_time(
             f"{text} ago" if time_parsing.AGO.fullmatch(f"{text} ago") else text, now
@@ -127,15 +127,15 @@ def load_audit_trail(storage: ClusterStorage, begin: float) -> AuditTrail:
 
 
 def author(trail: AuditTrail, name: Name | None, change: Change) -> str:
-    """Return the user from the audit log, else the object's field manager, else ""."""
+    """Return who made a change: the user in the audit log, or else the object's last field manager, or else ""."""
     return (trail.author(name, change.time, verb(change)) if name else "") or last_manager(change.value)
 
 
 def print_diffs(storage: ClusterStorage, history: History, options: ChangesOptions, begin: float) -> int:
-    """Print a diff for each change of one object.
+    """Print a diff for each change of one Kubernetes object since the Unix time `begin`.
 
     Raises:
-        RefusedError: `--object` is invalid, or no snapshot covers the changes.
+        RefusedError: `--object` is invalid, or there is no earlier snapshot from which to rebuild the old versions.
     """
     kind, namespace, name = parse_object(options)
     matching = [

@@ -13,7 +13,9 @@ from kube_ha.toolchain.progress import console, print_info, print_json, step
 
 
 def check(engine: Engine, *, as_json: bool = False) -> int:
-    """Print all findings. Return 1 if any finding is a problem, otherwise 0.
+    """Check the stack's cloud account and the user's own load balancer, and print the results.
+
+    Return 1 if there is a problem, otherwise 0.
 
     Raises:
         RefusedError: The stack has neither a cloud account nor an existing load balancer to check.

@@ -15,9 +15,12 @@ from kube_ha.toolchain.progress import print_json, print_table, step
 from kube_ha.waiting import wait_until
 
 STALE_SECONDS: Final = 7200.0
-"""A report that is this much older than the newest report belongs to a machine that no longer exists."""
+"""Age, relative to the newest report, above which a machine's settings report is ignored.
+
+Such an old report comes from a machine that no longer exists.
+"""
 WAIT_SECONDS: Final = 180.0
-"""Maximum wait for the reports. Each agent inspects its machine once a minute."""
+"""Maximum time to wait for all machines to report their settings. Each machine's agent collects them once a minute."""
 PAUSE_SECONDS: Final = 2.0
 
 
@@ -65,7 +68,7 @@ def print_results(storage: ClusterStorage, expected: Collection[str] = (), *, as
 
 
 def unreported(machines: Mapping[str, Facts], expected: Collection[str]) -> list[str]:
-    """Return the machines whose report is missing, or lacks the kubelet's settings."""
+    """Return the machines that have not reported their settings, or whose report lacks the kubelet's settings."""
     if not machines and not expected:
         return ["any machine"]
     missing = [name for name, facts in machines.items() if facts["role"] == Role.MASTER and not facts["kubelet"]]
@@ -73,7 +76,10 @@ def unreported(machines: Mapping[str, Facts], expected: Collection[str]) -> list
 
 
 def is_complete(machines: Mapping[str, Facts], expected: Collection[str]) -> bool:
-    """Return whether all reports are complete. A kube-proxy that has just started does not serve its settings yet."""
+    """Return whether every expected machine has reported all of its settings.
+
+    A report is incomplete if kube-proxy has just started and does not expose its configuration yet.
+    """
     starting = (facts["flags"].get("kube-proxy") is not None and not facts["kube-proxy"] for facts in machines.values())
     return not unreported(machines, expected) and not any(starting)
 
@@ -90,7 +96,7 @@ def read_reports(storage: ClusterStorage) -> Mapping[str, Facts]:
 
 
 def describe_failures(check: Check, machines: Mapping[str, Facts]) -> str:
-    """Describe the failure on each machine. Return "" if the check passes everywhere."""
+    """Return a text that says why a CIS check fails on each failing machine, or "" if it passes on all machines."""
     if check.rule is None:
         return ""
     results = {name: check.rule.violation(facts) for name, facts in machines.items() if check.applies_to(facts)}

@@ -1,4 +1,4 @@
-"""The checks of the CIS Kubernetes Benchmark 1.12, with the reason for each exception.
+"""The checks of the CIS Kubernetes Benchmark 1.12, with the reason for each one that kube-ha does not follow.
 
 Sections 1 to 4 keep the benchmark's order and numbers. Section 5 is omitted because it covers users' workloads.
 """
@@ -9,7 +9,7 @@ from fnmatch import fnmatch
 from typing import Any, Final
 
 Facts = Mapping[str, Any]
-"""The effective settings that a machine's agent reports for its components."""
+"""One machine's report of the flags, configuration and file permissions of its Kubernetes components and etcd."""
 
 
 @dataclass(frozen=True)
@@ -75,7 +75,9 @@ class SettingRule:
         return f"{self.source}: {shown} {self.requirement.description}"
 
     def violation(self, facts: Facts) -> str | None:
-        """Describe the violation, or return None if the value is correct."""
+        """Return a description of how a machine's reported setting violates this rule, or None if the setting is
+        correct.
+        """
         actual: Any = facts
         for name in self.path:
             actual = actual.get(name) if isinstance(actual, Mapping) else None
@@ -131,7 +133,10 @@ class Check:
     """Why kube-ha does not follow the recommendation. Empty if it does."""
 
     def applies_to(self, facts: Facts) -> bool:
-        """Return whether the check applies to a machine. etcd runs on control plane nodes or on dedicated machines."""
+        """Return whether this CIS check applies to the machine that reported `facts`.
+
+        etcd and kube-proxy checks apply to machines that run these programs. All others apply to control plane nodes.
+        """
         if self.number.startswith("4.3."):
             # A network plugin may replace kube-proxy. A running kube-proxy is checked even if it does not respond.
             return bool(facts["kube-proxy"]) or facts["flags"].get("kube-proxy") is not None
@@ -187,7 +192,10 @@ def encrypts_at_rest(facts: Facts) -> bool:
 
 
 def has_dedicated_etcd_ca(facts: Facts) -> bool:
-    """Return whether etcd's client CA differs from the cluster CA. Dedicated etcd machines have neither file."""
+    """Return whether etcd's client CA differs from the cluster CA.
+
+    A machine that runs only etcd has neither CA file, and passes.
+    """
     digests = [facts["files"].get(f"{PKI}/{name}", {}).get("sha256") for name in ("etcd/ca.crt", "ca.crt")]
     return digests == [None, None] or (None not in digests and digests[0] != digests[1])
 
@@ -217,14 +225,14 @@ CHECKS: Final = (
         "1.2.1",
         "Anonymous requests are off",
         api("anonymous-auth", OFF),
-        "Allowed on four exact paths only: health checks, and discovery for kubeadm join.",
+        "Anonymous requests are allowed on only four paths, for health checks and kubeadm join discovery.",
     ),
     Check("1.2.2", "There is no file of static tokens", api("token-auth-file", UNSET)),
     Check(
         "1.2.3",
         "Admission plugin DenyServiceExternalIPs",
         plugins(has("DenyServiceExternalIPs")),
-        "It blocks updates to Services with external IPs. A ValidatingAdmissionPolicy can forbid new ones.",
+        "The plugin blocks updates to Services with external IPs. A ValidatingAdmissionPolicy can forbid new ones.",
     ),
     Check("1.2.4", "The API server has a client certificate for kubelets", api("kubelet-client-certificate")),
     Check("1.2.5", "The API server verifies kubelets' certificates", api("kubelet-certificate-authority")),
@@ -242,7 +250,7 @@ CHECKS: Final = (
         "1.2.11",
         "Admission plugin AlwaysPullImages",
         plugins(has("AlwaysPullImages")),
-        "During a registry outage no pod could start, including the control plane's pods.",
+        "With this plugin, no pod could start during a registry outage, not even the control plane's pods.",
     ),
     Check("1.2.12", "Admission plugin ServiceAccount", plugins(lacks("ServiceAccount"), "disable")),
     Check("1.2.13", "Admission plugin NamespaceLifecycle", plugins(lacks("NamespaceLifecycle"), "disable")),
@@ -270,7 +278,11 @@ CHECKS: Final = (
         CustomRule("the first provider encrypts", encrypts_at_rest),
     ),
     Check("1.2.29", "The API server accepts strong ciphers only", api("tls-cipher-suites", CIPHERS)),
-    Check("1.2.30", "Tokens of pods expire on time", api("service-account-extend-token-expiration", OFF)),
+    Check(
+        "1.2.30",
+        "The expiry of service account tokens is not extended",
+        api("service-account-extend-token-expiration", OFF),
+    ),
     Check("1.3.1", "Terminated pods are garbage-collected", manager("terminated-pod-gc-threshold")),
     Check("1.3.2", "The controller manager's profiling is off", manager("profiling", OFF)),
     Check("1.3.3", "Controllers use service accounts", manager("use-service-account-credentials", ON)),
@@ -282,10 +294,14 @@ CHECKS: Final = (
     Check("1.4.2", "The scheduler listens on loopback", scheduler("bind-address", equals("127.0.0.1"))),
     Check("2.1", "etcd has a serving certificate", etcd("client-transport-security/cert-file")),
     Check("2.2", "etcd verifies clients' certificates", etcd("client-transport-security/client-cert-auth", YES)),
-    Check("2.3", "etcd self-signs no serving certificate", etcd("client-transport-security/auto-tls", NOT_YES)),
+    Check(
+        "2.3",
+        "etcd does not use a self-signed serving certificate",
+        etcd("client-transport-security/auto-tls", NOT_YES),
+    ),
     Check("2.4", "etcd has a peer certificate", etcd("peer-transport-security/cert-file")),
     Check("2.5", "etcd verifies peers' certificates", etcd("peer-transport-security/client-cert-auth", YES)),
-    Check("2.6", "etcd self-signs no peer certificate", etcd("peer-transport-security/auto-tls", NOT_YES)),
+    Check("2.6", "etcd does not use a self-signed peer certificate", etcd("peer-transport-security/auto-tls", NOT_YES)),
     Check(
         "2.7",
         "etcd has a dedicated CA",
@@ -295,15 +311,25 @@ CHECKS: Final = (
         "3.1.1",
         "Users do not authenticate by client certificates",
         None,
-        "Only `kube-ha kubeconfig` has one, for the administrator. Users use kube-ha:authentication.oidc.",
+        "Only the administrator's kubeconfig has a client certificate. For users, set kube-ha:authentication.oidc.",
     ),
-    Check("3.1.2", "Users do not authenticate by service accounts", None, "Your task. The stack issues none."),
-    Check("3.1.3", "Users do not authenticate by bootstrap tokens", None, "Your task. Workers use one to join."),
+    Check(
+        "3.1.2",
+        "Users do not authenticate by service accounts",
+        None,
+        "You must enforce this. kube-ha gives no service account tokens to users.",
+    ),
+    Check(
+        "3.1.3",
+        "Users do not authenticate by bootstrap tokens",
+        None,
+        "You must enforce this. kube-ha uses bootstrap tokens to join nodes.",
+    ),
     Check("3.2.1", "An audit policy is configured", api("audit-policy-file")),
     Check(
         "3.2.2",
         "The audit policy covers secrets and changes",
-        CustomRule("all logged, no Secret content", has_complete_audit_policy),
+        CustomRule("all requests are logged, without the content of Secrets", has_complete_audit_policy),
     ),
     *file_checks("4.1.1", "4.1.2", "Kubelet's unit", "/etc/systemd/system/kubelet.service"),
     # kube-proxy reads its kubeconfig from a ConfigMap.
@@ -334,7 +360,7 @@ CHECKS: Final = (
         "4.2.14",
         "The default seccomp profile is on",
         kubelet("seccompDefault", YES),
-        "It could break running workloads. The Pod Security level `restricted` requires a profile for each pod.",
+        "A default profile could break running workloads. The Pod Security level `restricted` requires one per pod.",
     ),
     Check("4.3.1", "kube-proxy's metrics listen on loopback", SettingRule("kube-proxy", METRICS, LOOPBACK)),
 )

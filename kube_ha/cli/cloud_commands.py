@@ -1,4 +1,7 @@
-"""The cloud-specific parts of the commands. Each cloud's registry entry names its subclass."""
+"""Interface for the cloud-specific parts of the `kube-ha` commands.
+
+Each cloud subclasses `CloudCommands` and registers the subclass in its `platforms.py`.
+"""
 
 from __future__ import annotations
 
@@ -21,14 +24,18 @@ if TYPE_CHECKING:
 
 
 class CloudCommands:
-    """Default behavior for a cloud that needs nothing special. Overrides may raise `RefusedError`."""
+    """Base class for the cloud-specific parts of the `kube-ha` commands. A cloud overrides the methods that it
+    supports.
+
+    The methods may raise `RefusedError`.
+    """
 
     def check_account(self, stack: str, settings: Settings, provider: Mapping[str, str]) -> list[Finding]:
         """Return the problems that would make an update fail, and the stack's estimated cost."""
         return []
 
     def store(self, engine: Engine) -> Store | None:
-        """Return the bucket of a self-managed control plane, or None if the state has none."""
+        """Return a client for a self-managed control plane's bucket, or None if the Pulumi state has no bucket."""
         return None
 
     def instances(self, engine: Engine) -> list[Instance]:
@@ -55,30 +62,39 @@ class CloudCommands:
         )
 
     def describe_nodes(self, engine: Engine) -> str:
-        """Return the cloud's view of the control plane nodes, as the start of a sentence."""
+        """Return a prefix for an error message that says how many control plane nodes the cloud reports as healthy."""
         return ""
 
     def explain_remote_kubectl(self, engine: Engine, kubeconfig: str) -> bool:
-        """Print how to run kubectl through the cloud if that is the only access to the API. Return whether it is."""
+        """Print how to run kubectl through the cloud's API, if the API server cannot be reached in any other way.
+
+        Return whether the instructions were printed.
+        """
         return False
 
     def remote_kubectl(self, engine: Engine) -> AbstractContextManager[Kubectl] | None:
-        """Return a kubectl that runs through the cloud when necessary, or None if the cloud has no such feature."""
+        """Return a kubectl that falls back to the cloud's API, such as `az aks command invoke`, for a private cluster.
+
+        Return None if the cloud has no such feature.
+        """
         return None
 
     def finish_upgrade(self, engine: Engine, version: str) -> None:
-        """Upgrade the node pools that do not follow a managed control plane automatically."""
+        """Upgrade the node pools to `version`, if the cloud does not upgrade them together with its control plane."""
 
     def unlock(self, engine: Engine, resources: Sequence[Resource]) -> list[str]:
-        """Turn off the cloud's deletion protections. Return a line for each resource that outlives the stack."""
+        """Turn off the cloud's deletion protections. Return a message for each resource that will be kept."""
         return []
 
     def sweep(self, engine: Engine) -> list[str]:
-        """Delete the leftovers of an earlier managed cluster of this name. Return a line for each remaining one."""
+        """Clean up the cloud resources that a deleted managed cluster with this stack's name left behind.
+
+        Return a message for each resource that the user must delete by hand.
+        """
         return []
 
     def pod_volumes(self, engine: Engine) -> list[str]:
-        """Return a line for each volume that the pods of a deleted self-managed cluster left behind."""
+        """Return a message for each disk that backed a PersistentVolume of a deleted self-managed cluster."""
         return []
 
 

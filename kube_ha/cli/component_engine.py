@@ -19,7 +19,10 @@ STACK_FILES: Final = re.compile(rb"kube-ha:(cloud|scenario)|name:\W*kube-ha\b")
 
 
 def is_own_program(project: Path) -> bool:
-    """Return whether a project is a user's own program, rather than a clone or a project of stack files."""
+    """Return whether a Pulumi project is the user's own program, which creates kube-ha components in code.
+
+    Return False for a clone of the kube-ha repository, and for a project whose stack files hold kube-ha settings.
+    """
     if not (project / FILE).is_file():
         return False
     # A stack file's keys start with `kube-ha:`, unless the project itself is named kube-ha.
@@ -30,7 +33,10 @@ def is_own_program(project: Path) -> bool:
 
 
 class ComponentEngine(Engine):
-    """An engine that exposes only one component's resources and outputs. Uses the user's own login and passphrase."""
+    """Runs the Pulumi CLI on the user's own program, and exposes only one control plane's resources and outputs.
+
+    It uses the user's own Pulumi login and passphrase.
+    """
 
     def __init__(self, stack: str, repository: Path, cluster: str = "") -> None:
         self.stack, self.repository, self.env = stack, repository, dict(os.environ)
@@ -53,7 +59,11 @@ class ComponentEngine(Engine):
         return dict(next(resource.get("outputs") or {} for resource in resources if resource["type"] in CONTROL_PLANES))
 
     def config(self, namespace: str) -> dict[str, str]:
-        """Return the component's settings or its provider's settings, in the form of a stack file's namespace."""
+        """Return the values of a Pulumi configuration namespace, rebuilt from the stack's state.
+
+        The namespace `kube-ha` gives the component's settings. A namespace such as `aws` gives that provider's
+        settings.
+        """
         if namespace == NAMESPACE:
             return component_state.settings_of(super().resources(), self.cluster)
         provider = component_state.provider_of(super().resources(), self.cluster, namespace)

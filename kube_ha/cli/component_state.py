@@ -26,7 +26,10 @@ def choose_cluster(resources: Sequence[Resource], stack: str, requested: str) ->
 
 
 def resources_of(resources: Sequence[Resource], cluster: str) -> list[Resource]:
-    """Return a cluster's control plane, its descendants and its saved settings. Parents must be listed first."""
+    """Return the resources of one cluster: the control plane component, its descendants, and its saved settings.
+
+    `resources` must list each parent before its children.
+    """
     selected: dict[str, Resource] = {}
     for resource in resources:
         is_root = resource["type"] in (*CONTROL_PLANES, STASH) and resource_name(resource) == cluster

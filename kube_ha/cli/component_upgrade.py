@@ -1,4 +1,7 @@
-"""`kube-ha upgrade` for a component. The version is in the user's code, so `pulumi up` applies the change."""
+"""`kube-ha upgrade` for a control plane that is a component in the user's own Pulumi program.
+
+The Kubernetes version is set in the user's code, so the user must edit it and run `pulumi up`.
+"""
 
 from kube_ha.cli import cloud_commands, configuration, upgrade
 from kube_ha.cli.engine import Engine
@@ -10,7 +13,10 @@ from kube_ha.toolchain.progress import print_info
 
 
 def run(engine: Engine, to: str) -> int:
-    """Run the upgrade checks, or wait for the upgrade in progress. Then print the next step."""
+    """Check that the cluster can be upgraded to version `to`, or wait for an upgrade that is already in progress.
+
+    Then print what the user must do next.
+    """
     if not to:
         return upgrade.upgrade(engine, to)
     desired, target = DesiredVersions.from_state(engine), upgrade.validate_version(engine, to)

@@ -11,7 +11,10 @@ from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, load
 
 
 def read_namespace(engine: Engine, namespace: str) -> dict[str, str]:
-    """Return a namespace's values by unprefixed key. Non-string values are JSON, and secrets are decrypted."""
+    """Return the stack's configuration values in one namespace, such as `aws`, with the prefix removed from the keys.
+
+    Values that are not strings are encoded as JSON, and secrets are decrypted.
+    """
     if isinstance(engine, ComponentEngine):
         return engine.config(namespace)
     config = state_secrets.read(engine.repository / "stacks" / f"Pulumi.{engine.stack}.yaml").get("config") or {}
@@ -29,7 +32,7 @@ def provider_config(engine: Engine, cloud: Cloud) -> dict[str, str]:
 
 
 def encode_value(engine: Engine, key: str, value: Any) -> str:
-    """Return a value as a string. Ask Pulumi to decrypt it if it contains a secret."""
+    """Return a configuration value as a string, in JSON if it is not one. Pulumi decrypts any secrets in the value."""
     if isinstance(value, str):
         return value
     encoded = json.dumps(value, ensure_ascii=False)

@@ -17,7 +17,8 @@ def down(engine: Engine) -> int:
     """Destroy the stack. After a failure, running the command again resumes the deletion.
 
     Raises:
-        RefusedError: The stack belongs to another clone, or the user did not confirm the deletion of a cloud stack.
+        RefusedError: A local stack was created from another clone of the repository, or the user did not confirm the
+            deletion of a cloud stack.
     """
     resources = engine.resources()
     local = stack_state.is_local(resources)

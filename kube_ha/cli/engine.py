@@ -18,7 +18,10 @@ class EngineError(Exception):
 
 
 class Engine:
-    """The Pulumi CLI, in the environment that `kube-ha env` prints. Cloud stacks use the user's own Pulumi login."""
+    """Runs the Pulumi CLI on one stack, with the environment variables that `kube-ha env` prints.
+
+    Stacks in a public cloud use the user's own Pulumi login.
+    """
 
     def __init__(self, stack: str, repository: Path) -> None:
         stacks = sorted(path.name.split(".")[1] for path in (repository / "stacks").glob("Pulumi.*.yaml"))
@@ -35,7 +38,7 @@ class Engine:
 
     @cached_property
     def cluster(self) -> str:
-        """The control plane's name. A stack file's control plane is named like its stack."""
+        """Name of the control plane. For a cluster that is defined in a stack file, this is the stack's name."""
         return self.stack
 
     @cached_property
@@ -44,7 +47,7 @@ class Engine:
         return str(binary("pulumi"))
 
     def run(self, *arguments: str) -> None:
-        """Run a command that prints its own progress. On Ctrl-C, wait for Pulumi to stop by itself.
+        """Run a Pulumi command with its output on the terminal. On Ctrl-C, wait for Pulumi to stop by itself.
 
         Raises:
             EngineError: The command failed.
@@ -70,7 +73,9 @@ class Engine:
         self.read("stack", "select", "--create", self.stack)
 
     def read(self, *arguments: str, typed: str | None = None) -> str:
-        """Run a command and return its output. Pass secrets in `typed` (standard input), never as arguments.
+        """Run a Pulumi command and return its output.
+
+        `typed` is sent to standard input. Use it for secrets, which must never be passed as arguments.
 
         Raises:
             EngineError: The command failed. The message includes its output.

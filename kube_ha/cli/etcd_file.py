@@ -26,10 +26,11 @@ IS_BRANCH, IS_LEAF, IS_BUCKET = 0x01, 0x02, 0x01
 
 SMALLEST_PAGE: Final = 1024
 MAX_DEPTH: Final = 20
-"""Maximum tree depth. The largest etcd database needs only a few levels."""
+"""Depth of the B+ tree above which the file is treated as damaged. The largest etcd database needs only a few levels.
+"""
 
 TOMBSTONE_BYTES: Final = 18
-"""Length of the revision key of a deletion. Other revision keys are one byte shorter."""
+"""Length of the bbolt key of an etcd revision that deletes a key (a tombstone). Other revisions have 17 bytes."""
 
 Buffer = mmap.mmap | bytes
 
@@ -58,7 +59,7 @@ class Summary:
 SECRETS: Final = b"/registry/secrets/"
 API_SERVICE: Final = b"/registry/services/specs/default/kubernetes"
 RAW, SPEC, CLUSTER_IP = 2, 2, 3
-"""Protobuf field numbers in `runtime.Unknown`, Service and ServiceSpec."""
+"""Protobuf field numbers of `runtime.Unknown.raw`, `Service.spec` and `ServiceSpec.clusterIP`."""
 
 KINDS: Final[Mapping[bytes, str]] = {
     b"/registry/minions/": "Nodes",
@@ -67,7 +68,10 @@ KINDS: Final[Mapping[bytes, str]] = {
     b"/registry/persistentvolumes/": "PersistentVolumes",
     b"/registry/daemonsets/": "DaemonSets",
 }
-"""Kinds that depend on the original cluster's environment and may cause problems in another cluster."""
+"""Maps etcd key prefixes to the kinds of object that may cause problems when restored into another cluster.
+
+These objects depend on the original cluster's environment.
+"""
 
 
 def summarize(file: Path) -> Summary:
@@ -99,7 +103,11 @@ def cluster_ip(service: bytes) -> str:
 
 
 def newest_first(file: Path) -> Iterator[Entry]:
-    """Yield the change of each revision, newest first. Raise `DatabaseError` if the file is damaged."""
+    """Yield every write and deletion that an etcd snapshot file holds, newest revision first.
+
+    Raises:
+        DatabaseError: The file is damaged.
+    """
     try:
         with file.open("rb") as opened, mmap.mmap(opened.fileno(), 0, access=mmap.ACCESS_READ) as content:
             tree = _Tree(content)

@@ -11,17 +11,17 @@ ErrorT = TypeVar("ErrorT", bound=Exception)
 
 
 class Kind(StrEnum):
-    """Severity of a finding. The value is the prefix of the printed line."""
+    """Severity of a check result. The enum value is the prefix of the printed line."""
 
     FACT = ""
     NOTE = "note: "
     PROBLEM = "problem: "
-    """The update would fail."""
+    """Severity of a check result that would make the update fail."""
 
 
 @dataclass(frozen=True)
 class Finding:
-    """One line of a report. The text of a problem ends with the fix."""
+    """One result of a check, printed as one line. If it reports a problem, the text ends with the fix."""
 
     kind: Kind
     text: str
@@ -33,7 +33,7 @@ class Finding:
 def run_checks(
     checks: Mapping[str, Iterable[Finding]], error_type: type[ErrorT], describe_error: Callable[[ErrorT], str]
 ) -> Iterator[Finding]:
-    """Yield the findings of each check. If the cloud rejects a check, yield a note with the reason instead."""
+    """Yield the results of each check. If a check raises `error_type`, yield a note that it could not run, and why."""
     for label, findings in checks.items():
         try:
             yield from findings
@@ -42,7 +42,10 @@ def run_checks(
 
 
 def capacity_findings(initial: Iterable[Finding], grown: Iterable[Finding]) -> Iterator[Finding]:
-    """Yield the quota findings for the initial size. A shortage only at the maximum size is a note, not a problem."""
+    """Yield the results of the quota checks for the cluster's initial size and for its maximum size (`grown`).
+
+    A quota that is too low only at the maximum size is reported as a note, which does not block the update.
+    """
     findings = list(initial)
     yield from findings
     if not any(finding.kind is Kind.PROBLEM for finding in findings):

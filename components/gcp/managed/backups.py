@@ -1,4 +1,4 @@
-"""Backup for GKE plans that cover a cluster's objects, Secrets and volumes."""
+"""Create a GKE cluster's backup plans in the service "Backup for GKE". They cover objects, Secrets and volumes."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -30,7 +30,7 @@ REMOTE_REGIONS: Final[Mapping[str, str]] = {
     "us-west1": "us-central1",
     "us-west2": "us-central1",
 }
-"""Destination of each region's cross-region backups, on the same continent where possible."""
+"""Maps each region to the region that stores its cross-region backups, on the same continent where possible."""
 
 HOUR: Final = timedelta(hours=1)
 DAILY_BACKUP_HOUR: Final = 3
@@ -49,13 +49,16 @@ class BackupsArgs:
     cluster_id: pulumi.Input[str]
     tiers: Sequence[BackupTier]
     stores: Mapping[str, Store]
-    """Map from tier name to store."""
+    """Maps the name of each backup tier (a schedule and a retention period) to the region and KMS key of its backups.
+    """
     outlives_the_stack: bool
 
 
 class Backups(pulumi.ComponentResource):
     plans: Mapping[str, pulumi.Output[str]]
-    """Map from tier name to the full resource name of its plan."""
+    """Maps the name of each backup tier (a schedule and a retention period) to the full resource name of its backup
+    plan.
+    """
 
     def __init__(self, name: str, args: BackupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Backups", name, None, opts)
@@ -93,7 +96,9 @@ class Backups(pulumi.ComponentResource):
 
 
 def cron(every: timedelta) -> str:
-    """Return a cron expression. The interval must be one day, or a whole number of hours that divides a day."""
+    """Return a cron expression for the interval `every`, which must be one day or a whole number of hours that divides
+    a day.
+    """
     hours = every // HOUR
     if hours == 1:
         return "0 * * * *"

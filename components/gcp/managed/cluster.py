@@ -1,4 +1,4 @@
-"""GKE control plane, configured with the availability settings of its scenario."""
+"""Create a GKE cluster without nodes, with the availability settings of the stack's scenario, such as production."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -16,10 +16,14 @@ from kube_ha.components.gcp.network import Network
 WEEKEND_WINDOW: Final = container.ClusterMaintenancePolicyRecurringWindowArgs(
     start_time="2026-01-03T00:00:00Z", end_time="2026-01-03T06:00:00Z", recurrence="FREQ=WEEKLY;BYDAY=SA,SU"
 )
-"""Maintenance window in UTC. GKE requires 48 hours in any 32 days, in blocks of at least four hours."""
+"""Weekly GKE maintenance window, in UTC.
+
+GKE requires at least 48 hours of maintenance time in any 32 days, in blocks of at least four hours.
+"""
 
 EXCLUSION_START: Final = "2026-01-01T00:00:00Z"
-"""Start of the maintenance exclusion that lasts until the version's end of support."""
+"""Start time of the GKE maintenance exclusion that blocks automatic minor upgrades until the version's end of support.
+"""
 
 PATCHES_PER_INTERVAL: Final = 4
 """Number of patch upgrades allowed within the interval between two minor upgrades."""
@@ -39,7 +43,7 @@ class ClusterArgs:
     node_account: pulumi.Input[str]
     public: bool
     clients: Mapping[str, str]
-    """CIDR ranges that may reach the API, by display name."""
+    """Maps a display name to each CIDR range that may reach the API server."""
     labels: Mapping[str, str]
 
 
@@ -127,10 +131,10 @@ def private_cluster_config(args: ClusterArgs) -> container.ClusterPrivateCluster
 
 
 def dns_endpoint_config(*, allowed: bool) -> container.ClusterControlPlaneEndpointsConfigArgs:
-    """Return the configuration of the DNS endpoint, which gives access to a cluster without a public address.
+    """Return the configuration of GKE's DNS endpoint, through which clients reach a cluster that has no public address.
 
-    The name resolves publicly to a Google front end. It accepts only Google tokens of principals that have the
-    `container.clusters.connect` permission.
+    The DNS name resolves publicly to a Google front end. The front end accepts only Google tokens of principals that
+    have the `container.clusters.connect` permission.
     """
     return container.ClusterControlPlaneEndpointsConfigArgs(
         dns_endpoint_config=container.ClusterControlPlaneEndpointsConfigDnsEndpointConfigArgs(

@@ -1,4 +1,4 @@
-"""Managed control plane on Google Cloud: a GKE cluster with the settings of its scenario."""
+"""Managed control plane on Google Cloud: a GKE cluster with its network, keys, node pools, backups and alerts."""
 
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -33,7 +33,7 @@ from kube_ha.settings.stack import Settings, SettingsError
 
 BACKUP: Final = "gkebackup"
 ENCRYPTERS: Final = ("container", "compute", BACKUP)
-"""APIs that use the stack's key to encrypt Secrets, disks and backups."""
+"""Google Cloud APIs that use the stack's KMS key to encrypt Secrets, disks and backups."""
 
 RESERVED_PROVIDER_ARGS: Final = frozenset({"project", "region", "default_labels"})
 """Provider arguments that the program sets itself, instead of copying them from the `gcp:` configuration."""
@@ -231,7 +231,10 @@ def takes_labels(args: pulumi.ResourceTransformationArgs) -> bool:
 
 
 def client_ranges(settings: Settings, network: IPv4Network) -> dict[str, str]:
-    """Return the CIDR ranges that may reach the API, by name: the cluster's network and the configured clients."""
+    """Return the CIDR ranges that may reach the API server, keyed by display name.
+
+    These are the cluster's own network and the ranges in the setting `loadBalancer.cidrs`.
+    """
     configured = [cidr for cidr in settings.load_balancer.cidrs if cidr != network]
     ranges = {"network": network, **{f"client-{number}": cidr for number, cidr in enumerate(configured, 1)}}
     return {name: str(cidr) for name, cidr in ranges.items()}

@@ -29,10 +29,10 @@ class MonitoringArgs:
     metrics: Sequence[str]
     scenario: Scenario
     notifier: str
-    """IAM member that Cloud Monitoring uses to publish to the topic."""
+    """IAM member that Cloud Monitoring uses to publish alerts to the Pub/Sub topic."""
     labels: Mapping[str, str]
     emails: Sequence[str] = ()
-    """Email addresses to notify in addition to the topic's subscribers."""
+    """Email addresses that receive alerts. Alerts are also always published to a Pub/Sub topic."""
 
 
 class Monitoring(pulumi.ComponentResource):
@@ -115,9 +115,10 @@ class Monitoring(pulumi.ComponentResource):
 
 
 def failed_backup_condition() -> monitoring.AlertPolicyConditionArgs:
-    """Return a condition that fires on any failed backup.
+    """Return an alert condition that fires on any failed backup.
 
-    The metric is a distribution of durations, which no aligner can count, so any duration above zero is a failure.
+    The metric is a distribution of backup durations, and Cloud Monitoring cannot count its values. The condition
+    therefore selects failed backups and fires on any duration above zero.
     """
     aggregation = monitoring.AlertPolicyConditionConditionThresholdAggregationArgs(
         alignment_period=f"{10 * MINUTE}s", per_series_aligner="ALIGN_PERCENTILE_99"

@@ -10,10 +10,10 @@ from kube_ha.settings.stack import Settings
 
 DISK_GB: Final = 50
 SYSTEM_DISK_GB: Final = 30
-"""Disk size of a system node.
+"""Disk size of a node in the pool for GKE's system pods.
 
-Three system nodes and three ordinary nodes fit a new project's regional SSD quota of 250 GB ("Allocation quotas",
-SSD_TOTAL_GB, which includes balanced disks).
+With this size, three system nodes and three ordinary nodes fit a new project's regional SSD quota of 250 GB (Google's
+page "Allocation quotas": SSD_TOTAL_GB, which includes balanced disks).
 """
 
 SYSTEM_MACHINE_TYPE: Final = "e2-standard-2"
@@ -48,7 +48,11 @@ class Pool:
 
     @property
     def initial_per_zone(self) -> int:
-        """Initial nodes per zone of an autoscaled pool: the minimum rounded up, without exceeding the maximum."""
+        """Initial number of nodes per zone in an autoscaled pool.
+
+        This is `min_size` divided by the number of zones. It is rounded up, unless the total would then exceed
+        `max_size`.
+        """
         return min(-(-self.min_size // len(self.zones)), self.max_size // len(self.zones))
 
 

@@ -1,6 +1,7 @@
 """Compute the IP addresses of a local control plane.
 
-The /16 is divided into /24 networks. Network 0 is the edge segment with the load balancers, and network i is zone i.
+The cluster's /16 range is divided into /24 subnets. The first subnet (called `edge`) holds the load balancers. Each
+zone gets one of the following subnets.
 """
 
 from collections.abc import Iterable, Mapping
@@ -19,16 +20,18 @@ FIRST_BALANCER: Final = 11
 FIRST_MEMBER: Final = 11
 FIRST_MASTER: Final = 21
 FIRST_WORKER: Final = 101
-"""First of the `LOCAL_WORKERS` addresses that each zone reserves for worker groups.
+"""Host number of the first address that each zone's subnet reserves for worker groups.
 
-Machines that users add themselves can use lower addresses.
+The reserved block has `LOCAL_WORKERS` addresses. Machines that users add themselves can use lower addresses.
 """
 BALANCERS: Final = 2
 
 
 @dataclass(frozen=True)
 class Balancer:
-    """Load balancer machine. It belongs to a zone, but its address is on the edge segment."""
+    """A load balancer machine. It runs in one zone, but its address is in a separate subnet that all load balancers
+    share.
+    """
 
     name: str
     zone: str
@@ -73,8 +76,8 @@ def plan(cidr: IPv4Network, topology: Topology) -> Addresses:
 def workers(cidr: IPv4Network, zones: tuple[str, ...], groups: Iterable[WorkerGroup]) -> Mapping[str, list[Worker]]:
     """Return the machines of each worker group, assigned to the group's zones round-robin.
 
-    An address is derived from a hash of the machine's name, so adding or removing a group does not move other machines.
-    On a collision, the later machine takes the next free address.
+    Each IP address is derived from a hash of the machine's name, so adding or removing a group does not change the
+    addresses of other machines. If the address is already taken, the machine gets the next free address.
     """
     networks = dict(zip(zones, islice(cidr.subnets(new_prefix=24), 1, None), strict=False))
     taken: set[str] = set()

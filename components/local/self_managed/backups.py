@@ -1,4 +1,6 @@
-"""Bucket that stores a local control plane's artifacts, membership record and snapshots."""
+"""Bucket of a local control plane. It stores the files that machines need to boot, the list of etcd members and
+snapshots.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -21,14 +23,18 @@ class Upload:
 class BackupsArgs:
     network: pulumi.Input[str]
     uploads: Mapping[str, Upload]
-    """Map from object key to file."""
+    """Files to upload to the bucket, keyed by object key."""
 
 
 class Backups(pulumi.ComponentResource):
     bucket: pulumi.Output[str]
     url: pulumi.Output[str]
     uploads: Sequence[local.BucketObject]
-    """Objects that machines need to boot. Depend on them directly, because they are grandchildren of this component."""
+    """Bucket objects that machines need to boot.
+
+    List these objects in `depends_on` directly. They are children of the bucket, so a dependency on this component does
+    not include them.
+    """
 
     def __init__(self, name: str, args: BackupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:local:Backups", name, None, opts)

@@ -29,11 +29,17 @@ from kube_ha.toolchain.image import build, catalogue
 READY_SECONDS = 600
 """Time that `up` waits for the machines. A cold start takes under a minute, and a rolling update several minutes."""
 WORKER_SECONDS = 180
-"""Additional time per worker. Workers are replaced one at a time, and each drain can take 90 s."""
+"""Time that `up` waits for each worker, in addition to `READY_SECONDS`.
+
+Workers are replaced one at a time, and each drain can take 90 s.
+"""
 
 
 class ControlPlane(SelfManaged):
-    """Network, keys, bucket, machines and load balancers. Creation completes when the API responds."""
+    """A control plane on this host, with its network, keys, bucket, machines and load balancers.
+
+    Creation completes when the API server responds.
+    """
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(name, args, opts)
@@ -180,7 +186,7 @@ class ControlPlane(SelfManaged):
 
 
 def load_balancer_files(proxy: Proxy) -> Sequence[artifacts.Artifact]:
-    """Return the files that load balancers need and the image lacks.
+    """Return the files that the load balancer machines need to run `proxy` and that the machine image does not contain.
 
     Raises:
         RunError: The files could not be obtained. The message lists the attempts.
@@ -192,7 +198,9 @@ def load_balancer_files(proxy: Proxy) -> Sequence[artifacts.Artifact]:
 
 
 def image_artifacts(kubernetes: str, etcd: str = NEWEST_ETCD) -> artifacts.Artifacts:
-    """Return the machine image and its files for a Kubernetes and an etcd version. An update builds missing files.
+    """Return the machine image and its files for the given Kubernetes and etcd versions.
+
+    `pulumi up` builds any files that are missing.
 
     Raises:
         RunError: The build failed.

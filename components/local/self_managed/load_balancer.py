@@ -22,7 +22,9 @@ class LoadBalancerArgs:
     proxy: Proxy
     balancers: Sequence[Balancer]
     user_data: pulumi.Input[str]
-    """User data for both machines. Each machine reads its own name from the instance metadata."""
+    """Cloud-init user data that all load balancer machines share. Each machine reads its name from the instance
+    metadata.
+    """
     needs: Sequence[pulumi.Resource] = ()
     """Resources to create before the machines. See `MachineGroupArgs.needs`."""
 

@@ -17,12 +17,15 @@ MEMORY_MB: Final[Mapping[str, int]] = {Role.MASTER: 2048, Role.MEMBER: 512, Role
 """Memory limit for each role: at least twice the measured usage (docs/measurements.md)."""
 
 VOLUME_MB: Final = 10 * 1024
-"""Space for etcd's 8 GiB quota plus defragmentation. The volume is a sparse file, so only used space is allocated."""
+"""Size of an etcd member's volume: enough for etcd's 8 GiB quota plus defragmentation.
+
+The volume is a sparse file, so only used space is allocated.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Slot:
-    """A fixed name, zone and address for which the group always runs a machine."""
+    """The fixed name, zone and address of one machine in a group. A replacement machine gets the same values."""
 
     machine: str
     zone: str
@@ -34,7 +37,7 @@ class Slot:
 class MachineGroupArgs:
     network: pulumi.Input[str]
     role: str
-    """A `Role`, or `WORKER`. Workers run no agent."""
+    """Role of the group's machines: a `Role` value, or `WORKER` for workers, which do not run the kube-ha agent."""
     image: Path
     user_data: pulumi.Input[str]
     slots: Sequence[Slot]
@@ -42,9 +45,9 @@ class MachineGroupArgs:
     durable: bool = False
     """Whether each machine has a persistent volume. Machines that run an etcd member need a volume."""
     needs: Sequence[pulumi.Resource] = ()
-    """Resources that are created before the first machine boots and deleted after the last machine.
+    """Resources that are created before the first machine boots and deleted after the last machine is deleted.
 
-    Pulumi does not pass a component's `depends_on` to its children.
+    This field is needed because Pulumi does not pass a component's `depends_on` to its children.
     """
 
 
@@ -53,7 +56,7 @@ class MachineGroup(pulumi.ComponentResource):
 
     name: str
     template: pulumi.Output[str]
-    """Fingerprint of the template that the machines should boot from."""
+    """Hash of the group's user data, image and memory size. A machine that booted with another hash is outdated."""
     machines: Sequence[str]
 
     def __init__(self, name: str, args: MachineGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:

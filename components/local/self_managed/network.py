@@ -1,4 +1,4 @@
-"""The network of a local control plane: an edge segment and one subnet per zone, connected by a router."""
+"""The network of a local control plane: one subnet for the load balancers and one per zone, connected by a router."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""The secrets of a local control plane, and the roles that may read them."""
+"""Stores the secrets of a local control plane, and defines which machine roles may read each secret."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -31,9 +31,9 @@ class WorkersArgs:
     """Trusted Kubernetes CA certificates in PEM format, with the signing CA first."""
     machines: Mapping[str, Sequence[Worker]]
     control_plane: Sequence[MachineGroup]
-    """Control plane groups, whose templates must be updated first.
+    """Machine groups of the control plane, which Pulumi must update before the worker groups.
 
-    The provider replaces workers as soon as no machine in these groups is outdated.
+    The order matters because the provider replaces workers as soon as no control plane machine is outdated.
     """
 
 

@@ -1,1 +1,1 @@
-"""AWS-specific parts of the commands. Each cloud's package uses the same module names."""
+"""AWS-specific parts of the `kube-ha` commands. The packages for other clouds use the same module names."""

@@ -20,7 +20,7 @@ NO_BLOCK: Final = "NoSuchPublicAccessBlockConfiguration"
 
 
 def findings(stack: str, settings: Settings, provider: Mapping[str, str]) -> Iterator[Finding]:
-    """Yield all findings. The cost estimate is included even without credentials."""
+    """Check the AWS account and yield the results, then a cost estimate. The estimate needs no credentials."""
     chosen = needs.preferred_types(settings)
     extended = False
     try:
@@ -62,7 +62,10 @@ def findings(stack: str, settings: Settings, provider: Mapping[str, str]) -> Ite
 
 
 def check_instance_types(aws: Aws, settings: Settings, chosen: dict[str, str]) -> Iterator[Finding]:
-    """Report zones that do not offer the stack's instance types. Update `chosen` with types that all zones offer."""
+    """Report zones that do not offer the stack's instance types.
+
+    `chosen` maps each setting name to an instance type. It is updated in place with types that the zones do offer.
+    """
     control_plane_types = (
         (setting, names, settings.topology.zones) for setting, names in needs.candidate_types(settings).items()
     )
@@ -139,7 +142,10 @@ def describe_api_access(stack: str, settings: Settings) -> Finding:
 
 
 def check_public_access_block(aws: Aws, account: str, settings: Settings) -> Iterator[Finding]:
-    """Report an account-wide public access block. Pod identity needs a public bucket as its token issuer."""
+    """Report a problem if pod identity is enabled and the account blocks public access to all S3 buckets.
+
+    Pod identity needs a publicly readable bucket as the OIDC issuer of service account tokens.
+    """
     if not settings.add_ons.pod_identity:
         return
     try:

@@ -41,7 +41,10 @@ def check_zones(aws: Aws, settings: Settings) -> Iterator[Finding]:
 
 
 def check_surge_quota(aws: Aws, stack: str, needs: Requirements) -> Iterator[Finding]:
-    """Check the quota for node updates. EKS starts up to two new nodes per zone before it replaces the first node."""
+    """Warn if the vCPU quota is too low for a rolling update of the nodes.
+
+    EKS starts up to two extra nodes per zone before it replaces the first node.
+    """
     extra_nodes = 2 * len(needs.zones)
     updating = replace(needs, machines={kind: count + extra_nodes for kind, count in needs.machines.items()})
     for finding in quotas.findings(aws, stack, updating, quotas.MACHINES):
@@ -50,7 +53,10 @@ def check_surge_quota(aws: Aws, stack: str, needs: Requirements) -> Iterator[Fin
 
 
 def check_version(aws: Aws, settings: Settings) -> tuple[Finding, bool]:
-    """Return the finding for the Kubernetes version, and whether that version is in paid extended support."""
+    """Check that EKS offers the stack's Kubernetes version.
+
+    Return the result of the check, and whether that version is in paid extended support.
+    """
     try:
         offered = aws.client("eks").describe_cluster_versions()["clusterVersions"]
     except ClientError as error:

@@ -1,6 +1,7 @@
-"""Checks that the fixed addresses of the etcd members are free in an existing VPC.
+"""Checks that the fixed IP addresses of the etcd members are free in an existing VPC.
 
-The stack reserves these addresses, but a reservation does not reclaim an address that is already in use.
+The stack creates a subnet CIDR reservation for these addresses, but a reservation does not free an address that is
+already in use.
 """
 
 from collections.abc import Iterator, Mapping

@@ -46,7 +46,7 @@ def describe_target_health(engine: Engine) -> str:
 
 
 class SessionManager:
-    """The `Forwarding` implementation for AWS."""
+    """Opens port-forwarding sessions to the API server through AWS Session Manager."""
 
     def __init__(self, aws: Aws, stack: str, program: Path, target: tuple[str, int]) -> None:
         self.aws, self.stack, self.program, self.target = aws, stack, program, target
@@ -123,7 +123,7 @@ class PluginSession:
         return lines[-1] if lines else f"{plugin.NAME} exited with code {self._process.returncode}"
 
     def close(self) -> None:
-        """Stop the plugin first, because it normally terminates the session itself."""
+        """Stop the `session-manager-plugin` process, then terminate the session in AWS in case the plugin did not."""
         with suppress(ProcessLookupError):
             self._process.send_signal(signal.SIGINT)
         try:
@@ -137,7 +137,10 @@ class PluginSession:
 
 
 def credentials(aws: Aws) -> dict[str, str]:
-    """Return the credentials as environment variables, because the plugin does not know the stack's assumed roles."""
+    """Return the AWS credentials as environment variables for `session-manager-plugin`.
+
+    The plugin cannot find them itself, because it does not know which IAM roles the stack assumes.
+    """
     frozen = aws.session.get_credentials().get_frozen_credentials()
     names = {"AWS_ACCESS_KEY_ID": frozen.access_key, "AWS_SECRET_ACCESS_KEY": frozen.secret_key}
     return {**names, **({"AWS_SESSION_TOKEN": frozen.token} if frozen.token else {})}

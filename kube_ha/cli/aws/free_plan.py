@@ -11,7 +11,7 @@ from kube_ha.settings.stack import NAMESPACE
 
 
 def findings(aws: Aws, chosen: Mapping[str, str]) -> Iterator[Finding]:
-    """Report instance types that the free plan does not allow. `chosen` maps settings to types."""
+    """Report instance types that the AWS free plan does not allow. `chosen` maps setting names to instance types."""
     if not is_free(aws):
         return
     filters = [{"Name": "free-tier-eligible", "Values": ["true"]}]
@@ -29,9 +29,10 @@ def findings(aws: Aws, chosen: Mapping[str, str]) -> Iterator[Finding]:
 
 
 def is_free(aws: Aws) -> bool:
-    """Return whether the account is on the free plan, or False if the plan cannot be read.
+    """Return whether the account is on the AWS free plan.
 
-    Older accounts have no plan, and few roles have billing access.
+    Return False if the plan cannot be read. That is common: older accounts have no plan, and few IAM roles may read
+    billing data.
     """
     try:
         return bool(aws.client("freetier").get_account_plan_state()["accountPlanType"] == "FREE")

@@ -1,4 +1,7 @@
-"""AWS resources that a cluster leaves behind and no state tracks: EKS logs, and resources of workloads."""
+"""Finds and deletes AWS resources that a cluster leaves behind and that are not in the Pulumi state.
+
+These are EKS log groups, and the volumes, load balancers and security groups that were created for workloads.
+"""
 
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
@@ -15,7 +18,11 @@ BALANCERS: Final = "elasticloadbalancing:loadbalancer"
 
 
 def sweep(aws: Aws, stack: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """Delete a deleted cluster's log group, and yield a line for each pod volume. Raise `RefusedError` on failure."""
+    """Clean up after a deleted EKS cluster: delete its log group, and yield a message for each remaining EBS volume.
+
+    Raises:
+        RefusedError: An AWS request failed.
+    """
     if any(resource["type"] == EKS for resource in resources):
         return
     with explain_errors(aws.profile):
@@ -38,7 +45,8 @@ def log_group(stack: str) -> str:
 def remove_logs(client: Callable[[str], Any], stack: str) -> None:
     """Delete the log group of a deleted EKS cluster.
 
-    EKS writes logs for a few minutes after the deletion, which recreates the group. The next update would fail on it.
+    EKS writes logs for a few minutes after the cluster is deleted, which recreates the log group. The next `pulumi up`
+    would then fail because the log group already exists.
     """
     eks, logs, group = client("eks"), client("logs"), log_group(stack)
     try:
@@ -51,7 +59,10 @@ def remove_logs(client: Callable[[str], Any], stack: str) -> None:
 
 
 def describe_volumes(aws: Aws, stack: str) -> Iterator[str]:
-    """Yield a line, with the delete command, for each pod volume. Deleting a cluster does not delete these volumes."""
+    """Yield a message with a delete command for each EBS volume that the cluster created for a PersistentVolume.
+
+    Deleting a cluster does not delete these volumes.
+    """
     filters = [{"Name": "tag-key", "Values": [kubernetes_tag(stack)]}]
     for volume in aws.list_all("ec2", "describe_volumes", "Volumes", Filters=filters):
         tags = {tag["Key"]: tag["Value"] for tag in volume["Tags"]}
@@ -78,9 +89,10 @@ def check_balancers(aws: Aws, stack: str) -> None:
 
 
 def remove_security_groups(aws: Aws, stack: str) -> None:
-    """Delete the security groups left by manually deleted workload load balancers. They block the VPC's deletion.
+    """Delete the security groups that remain after a user deletes a Service's load balancer by hand.
 
-    Do not call this for EKS, where the cluster's own security group has the same tag.
+    These groups block the deletion of the VPC. Do not call this function for EKS, because it selects groups by a tag
+    that the EKS cluster's own security group also has.
     """
     ec2 = aws.client("ec2")
     filters = [{"Name": f"tag:{kubernetes_tag(stack)}", "Values": [OWNED]}]

@@ -10,7 +10,10 @@ from kube_ha.cli.refused import RefusedError
 
 NAME: Final = "session-manager-plugin"
 LAST_WITH_TOKEN_IN_ARGUMENTS: Final = (1, 2, 497, 0)
-"""Newer versions read the session token from the environment, where other users of the workstation cannot see it."""
+"""Last version of `session-manager-plugin` that takes the session token as a command-line argument.
+
+Other users of the workstation can see arguments. Newer versions read the token from the environment instead.
+"""
 
 DOWNLOADS: Final = "https://s3.amazonaws.com/session-manager-downloads/plugin/latest"
 PAGE: Final = (
@@ -31,7 +34,11 @@ def find() -> Path | None:
 
 
 def require() -> Path:
-    """Return the plugin's path. Raise `RefusedError` if it is missing, or too old to keep the session token private."""
+    """Return the path of `session-manager-plugin`.
+
+    Raises:
+        RefusedError: The plugin is not installed, or is so old that it exposes the session token to other users.
+    """
     path = find()
     if path is None:
         raise RefusedError(

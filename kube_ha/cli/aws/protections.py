@@ -41,7 +41,10 @@ def unprotect_balancer(aws: Aws, outputs: Mapping[str, Any]) -> None:
 
 
 def delete_lifecycle_hook(aws: Aws, outputs: Mapping[str, Any]) -> None:
-    """Delete a lifecycle hook. When the whole stack is destroyed, machines have no work to hand over."""
+    """Delete an Auto Scaling lifecycle hook, so that instances terminate without waiting.
+
+    The hook gives an instance time to leave the cluster cleanly, which is not needed when the whole stack is destroyed.
+    """
     try:
         aws.client("autoscaling").delete_lifecycle_hook(
             AutoScalingGroupName=outputs["autoscalingGroupName"], LifecycleHookName=outputs["name"]

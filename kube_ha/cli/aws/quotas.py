@@ -1,4 +1,4 @@
-"""Compares a stack's demand and the account's other usage with the AWS service quotas."""
+"""Checks that the AWS service quotas cover what a stack needs plus what the rest of the account already uses."""
 
 import re
 from collections import Counter
@@ -19,7 +19,10 @@ STANDARD: Final = re.compile(r"(a|c|d|h|i|im|is|m|r|t|z)\d")
 
 @dataclass(frozen=True)
 class Account:
-    """An account's usage outside a stack. The stack's resources are excluded by tag, to count them only once."""
+    """Looks up the resources in an AWS account that do not belong to the stack, for quota checks.
+
+    The stack's own resources are excluded by tag, so that they are not counted twice.
+    """
 
     aws: Aws
     stack: str
@@ -47,7 +50,7 @@ class Account:
 
 
 Amount = tuple[int, int]
-"""The stack's demand, and the usage by other resources."""
+"""Two amounts for one quota: how much the stack needs, and how much the account's other resources use."""
 
 
 def on_demand_vcpus(account: Account, needs: Requirements) -> Amount:
@@ -59,7 +62,10 @@ def spot_vcpus(account: Account, needs: Requirements) -> Amount:
 
 
 def count_vcpus(account: Account, needed: Mapping[str, int], *, spot: bool) -> Amount:
-    """Count the vCPUs of on-demand or of spot instances, which have separate quotas."""
+    """Return the vCPUs that the stack needs and the vCPUs that other instances use.
+
+    `spot` selects spot or on-demand instances, which have separate quotas.
+    """
     filters = [{"Name": "instance-state-name", "Values": ["pending", "running"]}]
     reservations = account.other_resources("ec2", "describe_instances", "Reservations", Filters=filters)
     cluster_tag = {"Key": CLUSTER_TAG, "Value": account.stack}
@@ -86,7 +92,10 @@ def networks(account: Account, needs: Requirements) -> Amount:
 
 
 def gateways(account: Account, needs: Requirements) -> Amount:
-    """Count NAT gateways in the stack's zone that has the most."""
+    """Return the number of NAT gateways that the stack needs per zone, and the number that other resources use.
+
+    The second number is for the stack's zone that has the most gateways.
+    """
     states = [{"Name": "state", "Values": ["pending", "available"]}]
     others = account.other_resources("ec2", "describe_nat_gateways", "NatGateways", Filters=states)
     zones = {
@@ -121,7 +130,7 @@ QUOTAS: Final = (
 
 
 def findings(aws: Aws, stack: str, needs: Requirements, quotas: Sequence[Quota] = QUOTAS) -> Iterator[Finding]:
-    """Report quotas that are too low for the stack. A quota that cannot be read is only a note."""
+    """Report quotas that are too low for the stack. If a quota cannot be read, report a warning instead of an error."""
     account = Account(aws, stack)
     for quota in quotas:
         page = quota.page(aws.region)
@@ -145,7 +154,10 @@ def findings(aws: Aws, stack: str, needs: Requirements, quotas: Sequence[Quota] 
 
 
 def limit_of(aws: Aws, quota: Quota) -> tuple[int, str]:
-    """Return the quota and "". If it cannot be read, return the default for new accounts and the error."""
+    """Return the account's limit for a quota, and an error text that is empty on success.
+
+    If the limit cannot be read, the returned limit is the default for new accounts.
+    """
     client, request = aws.client("service-quotas"), {"ServiceCode": quota.service, "QuotaCode": quota.code}
     try:
         try:

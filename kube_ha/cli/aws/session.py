@@ -1,4 +1,4 @@
-"""The commands' AWS session, which uses the same credentials as the program's AWS provider.
+"""The AWS session of the `kube-ha` commands. It uses the same credentials as the stack's Pulumi AWS provider.
 
 The session honors `aws:profile`, `aws:accessKey` and related keys, `aws:assumeRoles` and `aws:allowedAccountIds`.
 Anything else comes from the standard credential chain, such as AWS_PROFILE, AWS_ACCESS_KEY_ID or an `aws sso` login.

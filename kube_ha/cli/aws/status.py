@@ -44,7 +44,7 @@ def group_instances(group: Mapping[str, Any]) -> Iterator[Instance]:
 
 
 def console(aws: Aws, instance: str) -> str:
-    """Return the last 64 KB of the serial console. `Latest` needs a Nitro instance; boto3 decodes the output."""
+    """Return the last 64 KB of an instance's serial console output, as text. This works only on Nitro instances."""
     with explain_errors(aws.profile):
         return str(aws.client("ec2").get_console_output(InstanceId=instance, Latest=True).get("Output", ""))
 

@@ -12,7 +12,7 @@ from kube_ha.node.agent.clouds.aws_objects import Objects
 
 
 class AwsStore(Objects):
-    """An `object_store.Store` that uses S3 and KMS."""
+    """Gives the CLI access to the objects in a stack's S3 bucket, and decrypts data with the stack's KMS key."""
 
     def __init__(self, bucket: str, aws: Aws) -> None:
         client = aws.client("s3")
@@ -20,7 +20,11 @@ class AwsStore(Objects):
         self._kms: Any = aws.client("kms")
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """Decrypt the agent's envelope: a data key encrypts the content, and the KMS key encrypts the data key."""
+        """Decrypt data that a machine's agent encrypted with envelope encryption.
+
+        `wrapped` is JSON with the encrypted content and its data key. The data key is itself encrypted with the KMS
+        key.
+        """
         envelope = {name: b64decode(value) for name, value in json.loads(wrapped).items()}
         with translate_errors("unwrap"):
             key = self._kms.decrypt(CiphertextBlob=envelope["key"])["Plaintext"]

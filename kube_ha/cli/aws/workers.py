@@ -13,13 +13,17 @@ from kube_ha.node.boot.machine import Role
 TEMPLATE: Final = "aws:ec2/launchTemplate:LaunchTemplate"
 GROUP: Final = "aws:ec2/securityGroup:SecurityGroup"
 RESERVATION: Final = "aws:ec2/subnetCidrReservation:SubnetCidrReservation"
-"""Resource type that identifies a zone's private subnet. Each has a reservation, even in an existing VPC."""
+"""Pulumi type of a subnet CIDR reservation, which is used to find each zone's private subnet in the state.
+
+The stack creates a reservation in every private subnet, even in an existing VPC.
+"""
 
 
 def launch_command(stack: str, region: str, zone: str, profile: str, resources: Sequence[Resource]) -> str:
-    """Return an example command that uses the control plane's instance type and image.
+    """Return an example `aws ec2 run-instances` command that launches a worker.
 
-    The command reads its user data from worker.yaml, the saved output of `kube-ha worker`.
+    The command uses the control plane's instance type and image. It reads its user data from worker.yaml, the saved
+    output of `kube-ha worker`.
     """
 
     def find_resource(kind: str, suffix: str = "") -> Resource:

@@ -1,1 +1,1 @@
-"""Azure-specific parts of the commands. Each cloud's package uses the same module names."""
+"""Azure-specific parts of the `kube-ha` commands. The packages for other clouds use the same module names."""

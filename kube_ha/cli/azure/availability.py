@@ -20,13 +20,16 @@ QUOTA_URL: Final = "https://learn.microsoft.com/azure/quotas/quickstart-increase
 
 TOTAL_QUOTA: Final = "cores"
 SPOT_QUOTA: Final = "lowprioritycores"
-"""Names of the regional quotas that cover all VM sizes."""
+"""Name of the regional vCPU quota that Spot VMs of all sizes share."""
 
 PLAN: Final = "KubernetesOfficial"
-"""The support plan that every stack uses. Older versions are available only with long-term support."""
+"""The AKS support plan that every stack uses: standard support. Older Kubernetes versions need the long-term plan."""
 ALTERNATIVES: Final = 3
 GENERAL: Final = re.compile(r"Standard_D\d+a?ds_v\d+")
-"""Sizes to suggest as alternatives. Like the default size, they are general-purpose and have a local disk."""
+"""Pattern of the VM sizes to suggest when the requested size is unavailable.
+
+Like the default size, these sizes are general-purpose and have a local disk.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -43,7 +46,7 @@ def sizes(azure: Azure) -> dict[str, Size]:
 
 
 def parse_size(sku: Mapping[str, Any]) -> Size:
-    """Parse a SKU, removing the zones that are restricted for this subscription."""
+    """Return the VM size that an Azure SKU describes, without the zones that are restricted for this subscription."""
     zones = {zone for place in sku["locationInfo"] for zone in place.get("zones", [])}
     for restriction in sku.get("restrictions", []):
         whole_region = restriction["type"] == "Location"
@@ -117,7 +120,7 @@ def quota_names(size: Size, *, spot: bool) -> tuple[str, ...]:
 
 
 def current_usage(azure: Azure, stack: str, offered: Mapping[str, Size]) -> Counter[str]:
-    """Return the vCPUs that the stack already uses, by quota, so that they are not counted twice."""
+    """Return the number of vCPUs that the stack's VMs already use in each quota, so that they are not counted twice."""
     used: Counter[str] = Counter()
     for entry in azure.list_all(f"{COMPUTE}/virtualMachineScaleSets", COMPUTE_VERSION):
         size = offered.get(entry["sku"]["name"])

@@ -19,7 +19,7 @@ ASSIGN_ROLES_ACTION: Final = "Microsoft.Authorization/roleAssignments/write"
 
 
 def findings(stack: str, settings: Settings, provider: Mapping[str, str]) -> Iterator[Finding]:
-    """Yield all findings. The cost estimate is included even without credentials."""
+    """Check the subscription and yield the results, then a cost estimate. The estimate needs no credentials."""
     required, grown = needs.requirements(settings), needs.requirements(settings, at_max_size=True)
     balanced = True
     try:

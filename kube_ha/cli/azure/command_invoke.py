@@ -20,7 +20,10 @@ from kube_ha.toolchain.progress import print_info, step
 
 INSTALL_URL: Final = "https://learn.microsoft.com/cli/azure/install-azure-cli"
 METRICS_FILTER: Final = "grep -e process_start_time_seconds -e apiserver_requested_deprecated_apis"
-"""Keeps only the metrics that the upgrade checks read. The full output is several megabytes."""
+"""Shell filter that keeps only the API server metrics that the upgrade checks read.
+
+The full output is several megabytes, and Azure truncates long output.
+"""
 
 
 @dataclass(frozen=True)
@@ -35,7 +38,10 @@ class Cluster:
         return ["az", "aks", "command", "invoke", *options, "--command", kubectl]
 
     def run(self, kubectl: str, *options: str) -> str:
-        """Run a kubectl command and return its output. `options` are for `az`. Raise `RefusedError` on failure."""
+        """Run the command line `kubectl` in the cluster through `az aks command invoke`, and return its output.
+
+        `options` are extra arguments for `az`. Raise `RefusedError` on failure.
+        """
         if shutil.which("az") is None:
             raise RefusedError(f"the Azure CLI is not installed. See {INSTALL_URL}")
         # Only the JSON output includes the command's exit code.
@@ -51,7 +57,10 @@ class Cluster:
 
 @dataclass(frozen=True)
 class RemoteKubectl(Kubectl):
-    """A kubectl that Azure runs, without a kubeconfig. Its output is limited in size and includes warnings."""
+    """Runs kubectl inside the cluster through `az aks command invoke`, so no kubeconfig is needed.
+
+    Azure limits the size of the output, and mixes kubectl's warnings into it.
+    """
 
     cluster: Cluster
 
@@ -86,7 +95,10 @@ class RemoteKubectl(Kubectl):
 
 @contextmanager
 def admin_kubectl(engine: Engine) -> Iterator[Kubectl]:
-    """Yield a local kubectl if the API is reachable, otherwise one that Azure runs. May raise `RefusedError`."""
+    """Yield a kubectl for the cluster: a local one if the API server is reachable, else `az aks command invoke`.
+
+    May raise `RefusedError`.
+    """
     if kubeconfig.is_api_reachable(kubeconfig.admin_kubeconfig(engine)):
         with api_access.admin_kubectl(engine) as kubectl:
             yield kubectl

@@ -1,4 +1,7 @@
-"""Finds Azure credentials in the provider's order: `azure-native:*` keys, ARM_* variables, then `az login`."""
+"""Finds Azure credentials in the same order as Pulumi's azure-native provider.
+
+The order is: `azure-native:*` configuration keys, ARM_* environment variables, then `az login`.
+"""
 
 import os
 from collections.abc import Callable, Mapping
@@ -24,7 +27,10 @@ GITHUB: Final = {
     "oidcRequestToken": "ACTIONS_ID_TOKEN_REQUEST_TOKEN",
     "oidcRequestUrl": "ACTIONS_ID_TOKEN_REQUEST_URL",
 }
-"""Settings whose environment variables are set by GitHub Actions and do not follow the ARM_* pattern."""
+"""Maps provider settings to the environment variables that GitHub Actions sets for them.
+
+All other settings use variables named ARM_*.
+"""
 AUDIENCE: Final = "api://AzureADTokenExchange"
 
 SettingLookup = Callable[[str], str]
@@ -45,7 +51,7 @@ def variable(setting: str) -> str:
 
 
 def find(lookup: SettingLookup) -> TokenCredential:
-    """Return a credential, trying the methods in the provider's order.
+    """Return an Azure credential, trying the login methods in the same order as Pulumi's azure-native provider.
 
     Raises:
         RefusedError: The selected method is missing a required setting.

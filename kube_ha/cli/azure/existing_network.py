@@ -32,9 +32,9 @@ REQUIRED_ACTIONS: Final[Mapping[str, str]] = {
     "Microsoft.Network/virtualNetworks/subnets/join/action": "Network Contributor",
     "Microsoft.Authorization/roleAssignments/write": "Role Based Access Control Administrator",
 }
-"""Actions needed on each subnet, with a role that grants each.
+"""Maps each Azure permission that the caller needs on the subnets to a role that grants it.
 
-The program joins the cluster to the subnet and gives the cluster's identity access to it.
+The Pulumi program needs them to join the cluster to a subnet and to give the cluster's identity access to it.
 """
 
 
@@ -71,7 +71,10 @@ def network_lookup(azure: Azure, settings: Settings) -> LookUp:
 
 
 def uses_outbound_balancer(settings: Settings, look_up: LookUp) -> bool:
-    """Return whether AKS creates a load balancer for outbound traffic. It does unless the network provides egress."""
+    """Return whether AKS creates a load balancer for outbound traffic.
+
+    AKS creates one unless the user's existing network has its own route to the internet.
+    """
     if (existing := settings.network.existing) is None:
         return True
     with suppress(HttpResponseError):

@@ -1,7 +1,7 @@
-"""Blocks the pods of a new AKS cluster from the instance metadata service, which issues tokens for node identities.
+"""Blocks pods in a new AKS cluster from the instance metadata service, so they cannot get the nodes' Azure tokens.
 
-AKS's own restriction is still in preview. Existing clusters are not changed, because their pods may depend on these
-identities.
+kube-ha uses a network policy, because the equivalent AKS feature is still in preview. Existing clusters are not
+changed, because their pods may depend on the nodes' identities.
 """
 
 import json
@@ -36,7 +36,10 @@ POLICY: Final = {
 
 
 def block_metadata_access(engine: Engine, before: Sequence[Resource]) -> None:
-    """Apply the network policy after an AKS cluster's first complete update. `before` is the previous state."""
+    """Apply the network policy that blocks pods from the instance metadata service, if the AKS cluster is new.
+
+    `before` lists the stack's resources before the update. A cluster is new if no earlier update completed.
+    """
     if any(resource["type"] == STACK and resource.get("outputs", {}).get("endpoint") for resource in before):
         return
     if not any(resource["type"] == AKS for resource in engine.resources()):

@@ -33,7 +33,10 @@ def disable(azure: Azure, resources: Sequence[Resource]) -> None:
 
 
 def delete_lock(azure: Azure, lock: dict[str, Any]) -> None:
-    """Delete a lock. A lock on a retained resource would block the deletion of its role assignments."""
+    """Delete an Azure management lock.
+
+    Even a lock on a resource that is kept must be deleted, because it blocks deleting that resource's role assignments.
+    """
     lock_id, level = lock["id"], lock["properties"]["level"]
     try:
         azure.send("DELETE", lock_id, LOCKS_VERSION)
@@ -46,7 +49,10 @@ def delete_lock(azure: Azure, lock: dict[str, Any]) -> None:
 
 
 def suspend_backups(azure: Azure, instance: str) -> None:
-    """Suspend backups, which would fail daily without a cluster. Existing backups keep their retention period."""
+    """Suspend the scheduled backups, which would fail every day once the cluster is deleted.
+
+    Existing backups keep their retention period.
+    """
     try:
         azure.send("POST", f"{instance}/suspendBackups", BACKUP_VERSION)
     except HttpResponseError as error:
@@ -65,10 +71,11 @@ DELETE_GROUP_HINT: Final = "resource group {name} and its contents: `az group de
 
 
 def describe_retained(region: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """Yield a line, with the delete command, for each retained resource, in deletion order.
+    """Yield a message with a delete command for each backup instance and resource group that outlives the stack.
 
-    All other retained resources are inside these resource groups. Names have a random suffix, so a new stack with the
-    same name does not conflict with them, or with a deleted key vault that cannot be purged.
+    The messages are in the order in which to delete. Every other retained resource is inside one of the resource
+    groups. Retained resources, including a deleted key vault that cannot be purged, do not block a new stack with the
+    same name, because their names have a random suffix.
     """
     retained = [entry for entry in resources if entry.get("retainOnDelete")]
     for instance in (entry["id"].split("/") for entry in retained if entry["type"] == INSTANCE):

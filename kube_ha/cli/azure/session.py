@@ -1,4 +1,4 @@
-"""The commands' Azure Resource Manager client, which uses the stack's subscription and credentials."""
+"""Azure Resource Manager client for the `kube-ha` commands. It uses the stack's subscription and credentials."""
 
 import json
 import logging

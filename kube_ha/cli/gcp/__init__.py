@@ -1,1 +1,1 @@
-"""Google Cloud-specific parts of the commands. Each cloud's package uses the same module names."""
+"""The parts of the `kube-ha` commands that are specific to Google Cloud. Other clouds use the same module names."""

@@ -21,7 +21,7 @@ CONSOLE: Final = "https://console.cloud.google.com"
 
 
 def findings(stack: str, settings: Settings, provider: Mapping[str, str]) -> Iterator[Finding]:
-    """Yield all findings. The cost estimate is included even without credentials."""
+    """Check the project and yield the results, then a cost estimate. The estimate needs no credentials."""
     required, grown = needs.requirements(settings), needs.requirements(settings, at_max_size=True)
     try:
         google = Google(settings.region, provider)
@@ -42,7 +42,11 @@ def findings(stack: str, settings: Settings, provider: Mapping[str, str]) -> Ite
 
 
 def check_project(google: Google) -> Iterator[Finding]:
-    """Yield the project and the caller. Raise `RefusedError` if the project is inaccessible or being deleted."""
+    """Yield a line that names the Google Cloud project and the logged-in principal.
+
+    Raises:
+        RefusedError: The project is inaccessible or is being deleted.
+    """
     project = google.project
     try:
         response = google.request("cloudresourcemanager", google.project_path)
@@ -72,13 +76,17 @@ def check_billing(google: Google) -> Iterator[Finding]:
 
 
 def check_apis(google: Google) -> Iterator[Finding]:
-    """Report disabled APIs. The program enables the APIs that it needs, except those that it uses to enable them."""
+    """Report the required Google Cloud APIs that are disabled.
+
+    The Pulumi program enables most of them itself. The user must enable `PREREQUISITE_APIS`, which the program needs in
+    order to enable the others.
+    """
     names = [("names", f"{google.project_path}/services/{name}.googleapis.com") for name in (*PREREQUISITE_APIS, *APIS)]
     response = google.request("serviceusage", f"{google.project_path}/services:batchGet", params=names)["services"]
     disabled = [entry["name"].rpartition("/")[2].partition(".")[0] for entry in response if entry["state"] != "ENABLED"]
     if missing := [name for name in disabled if name in PREREQUISITE_APIS]:
         yield problem(
-            f"the APIs that the program uses to enable other APIs are disabled. Run {enable_command(google, missing)}"
+            f"some APIs must be enabled before kube-ha can enable the other APIs. Run {enable_command(google, missing)}"
         )
     if later := [name for name in disabled if name in APIS]:
         yield fact(f"the update will enable these APIs: {', '.join(later)}")

@@ -18,7 +18,7 @@ TAKEN: Final[Mapping[str, frozenset[str]]] = {
     "podRange": frozenset({"IN_USE_SERVICE", "IN_USE_MANAGED_POD"}),
     "serviceRange": frozenset({"IN_USE_SHAREABLE_POD", "IN_USE_MANAGED_POD"}),
 }
-"""GKE statuses that make a secondary range unusable for another cluster's pods or Services."""
+"""Maps the settings `podRange` and `serviceRange` to the GKE statuses that mean another cluster uses the range."""
 
 
 def findings(google: Google, settings: Settings) -> Iterator[Finding]:
@@ -96,7 +96,10 @@ def check_usable_by_gke(google: Google, existing: ExistingNetworkSettings, node_
 
 
 def check_cloud_nat(google: Google, existing: ExistingNetworkSettings, node_subnetwork: str) -> Iterator[Finding]:
-    """Check for Cloud NAT, since nodes have no public address. Only a note: a firewall can provide egress too."""
+    """Warn if the nodes' subnetwork has no Cloud NAT, because the nodes have no public address.
+
+    This is not an error, because the network may reach the internet in another way, such as through a firewall.
+    """
     region = node_subnetwork.rpartition("/subnetworks/")[0]
     for router in google.request("compute", f"{region}/routers").get("items", []):
         if router["network"].endswith(f"/{existing.vpc}"):

@@ -10,7 +10,10 @@ from kube_ha.policy.clusters import GKE
 
 
 def sweep(google: Google, stack: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """Deactivate a deleted cluster's backup plans, and yield a line for each pod disk. May raise `RefusedError`."""
+    """Clean up after a deleted GKE cluster: deactivate its backup plans, and yield a message for each remaining disk.
+
+    May raise `RefusedError`.
+    """
     if any(resource["type"] == GKE for resource in resources):
         return
     try:
@@ -35,7 +38,10 @@ def deactivate_backup_plans(google: Google, stack: str) -> None:
 
 
 def describe_disks(google: Google, stack: str) -> Iterator[str]:
-    """Yield a line, with the delete command, for each pod disk. GKE does not always delete these disks."""
+    """Yield a message with a delete command for each disk that the cluster created for a PersistentVolume.
+
+    GKE does not always delete these disks with the cluster.
+    """
     for place, disk in google.list_aggregated("disks", filter=f'labels.{CLUSTER_LABEL} = "{stack}"'):
         location_flag = place.replace("zones/", "--zone=").replace("regions/", "--region=")
         name = disk["name"]

@@ -1,7 +1,7 @@
-"""Upgrades GKE node pools after their control plane.
+"""Upgrades GKE node pools after their control plane has been upgraded.
 
-GKE upgrades them automatically only in a later maintenance window, and never if minor upgrades are excluded. The
-program cannot set their version, because that would undo each of GKE's patch upgrades.
+GKE would upgrade the pools only in a later maintenance window, and never if a maintenance exclusion blocks minor
+upgrades. The Pulumi program cannot set the pools' version, because each update would undo GKE's patch upgrades.
 """
 
 import time
@@ -15,7 +15,7 @@ from kube_ha.settings.kubernetes_version import minor
 from kube_ha.toolchain.progress import step
 
 CONTROL_PLANE_VERSION: Final = "-"
-"""GKE's alias for the control plane's version."""
+"""Value that tells the GKE API to upgrade a node pool to the same version as the control plane."""
 POLL_SECONDS: Final = 15.0
 
 

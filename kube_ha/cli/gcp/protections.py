@@ -18,7 +18,7 @@ POLL_SECONDS: Final = 5
 NOT_FOUND: Final = 404
 
 GKE_RULE_PREFIXES: Final = ("gke-", "k8s-", "k8s2-")
-"""Name prefixes of the firewall rules that GKE creates. The program itself creates none."""
+"""Name prefixes of the firewall rules that GKE creates. kube-ha itself creates no firewall rules."""
 
 
 def disable(google: Google, resources: Sequence[Resource]) -> None:
