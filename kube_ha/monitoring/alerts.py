@@ -17,14 +17,15 @@ RUNBOOK_PAGE: Final = "docs/on-call.md"
 MONITOR_PORT: Final = 8428
 """Port that `kube-ha monitor` listens on, on the workstation."""
 CRITICAL: Final = "critical"
-"""Clients are affected, or the next failure will cause an outage that needs manual repair."""
+"""Severity for problems that affect clients, or where one more failure would cause an outage that needs manual repair.
+"""
 WARNING: Final = "warning"
-"""Needs attention today, during working hours."""
+"""Severity for problems that need attention on the same day, during working hours."""
 INFO: Final = "info"
-"""Useful during an investigation or after a change. Does not page anyone."""
+"""Severity for alerts that are useful during an investigation or after a change, but do not page anyone."""
 LEADER_CHANGES: Final = "etcd_server_leader_changes_seen_total"
 DEGRADED_SUBJECTS: Final = ("aggregated-apis", "many-crds", "many-events", "many-namespaces")
-"""Subjects of warnings that the cluster's users cause and that the agents cannot repair."""
+"""Values of the `subject` label for agent warnings about problems that users cause and the agent cannot repair."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -37,7 +38,7 @@ class Alert:
     """Summary text. It can use Prometheus templates, such as `{{ $labels.machine }}`."""
     runbook_anchor: str
     window: str = ""
-    """Label that distinguishes alerts with the same name."""
+    """Value of the `window` label, such as `1h`, which distinguishes burn rate alerts that have the same name."""
 
     def rule(self) -> dict[str, Any]:
         return {
@@ -70,7 +71,9 @@ NOTICE: Final = Alert(
     summary="{{ $labels.subject }}: new problem inside the cluster. Run `kube-ha status` or read an agent's /status",
     runbook_anchor="kubernetes",
 )
-"""Immediate notice of the problems that `ControllersDnsOrServicesDown` and `ClusterDegraded` report after a delay. It
+"""Informational alert that fires as soon as an agent reports a problem inside the cluster, such as a DNS failure.
+
+The alerts `ControllersDnsOrServicesDown` and `ClusterDegraded` report the same problems only after a delay. This alert
 also fires when an add-on is rescheduled during a machine replacement.
 """
 
@@ -150,7 +153,7 @@ SELF_MANAGED: Final = (
 
 
 def redundancy_lost(topology: Topology) -> Alert:
-    """Return the alert for a target that is down, or that disappeared because its Node was deleted."""
+    """Return the alert for a control plane component that is down, or an API server whose Node was deleted."""
     too_few_servers = f'count by (job) (up{{job="apiserver"}}) < {len(topology.masters)}'
     return Alert(
         name="RedundancyLost",

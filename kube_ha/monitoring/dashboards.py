@@ -21,7 +21,7 @@ class Panel:
     unit: str
     """Grafana unit ID."""
     queries: Mapping[str, str]
-    """Map from legend to PromQL query. A legend refers to labels in double braces."""
+    """Maps each legend text to its PromQL query. A legend can include a label's value, as in `{{machine}}`."""
     description: str = ""
 
 
@@ -202,7 +202,8 @@ ETCD: Final = Dashboard(
 )
 
 ZONE_TRAFFIC: Final = "kube_ha:zone_traffic:rate5m"
-"""Recorded metric: bytes per second sent between etcd members, by `zone` and `to_zone`."""
+"""Name of the recording rule for the bytes per second sent between etcd members. Its labels are `zone` and `to_zone`.
+"""
 CROSS_ZONE_TRAFFIC: Final = (
     f'{ZONE_TRAFFIC} unless on (zone, to_zone) label_replace({ZONE_TRAFFIC}, "to_zone", "$1", "zone", "(.*)")'
 )
@@ -250,7 +251,7 @@ def backend_panels(up: str, connections: str) -> tuple[Panel, ...]:
 
 
 AGENT_CHECKED_PANELS: Final = backend_panels("kube_ha_balancer_server_up", "kube_ha_balancer_connections")
-"""Panels for a proxy whose health checks are run by the agent."""
+"""Load balancer panels for nginx and Envoy. They use metrics from the kube-ha agent, which runs the health checks."""
 
 BALANCERS: Final[Mapping[Proxy, tuple[Panel, ...]]] = {
     Proxy.HAPROXY: (

@@ -18,19 +18,22 @@ OBJECTIVES: Final[Mapping[Scenario, float]] = {
     Scenario.PRODUCTION: 0.9995,
     Scenario.CRITICAL: 0.9999,
 }
-"""Required share of good requests over 30 days."""
+"""Maps each scenario to its SLO: the share of API requests in 30 days that must succeed within one second."""
 
 
 def managed_objective(cloud: Cloud, scenario: Scenario) -> float:
-    """Return a managed control plane's SLO. It is capped at the cloud's SLA, since only the cloud can repair it."""
+    """Return the SLO for a managed control plane.
+
+    The SLO is never higher than the cloud provider's SLA, because only the provider can repair the control plane.
+    """
     return min(OBJECTIVES[scenario], MANAGED_PLANS[cloud][scenario].agreement.share or 1)
 
 
 @dataclass(frozen=True)
 class Burn:
-    """A burn rate alert: the error budget is consumed `factor` times too fast in both windows.
+    """A burn rate alert. It fires if the error budget is consumed `factor` times too fast over two time windows.
 
-    The long window ignores short spikes. The short window resolves the alert soon after the cause is gone.
+    The `long` window ignores short spikes. The `short` window resolves the alert soon after the cause is gone.
     """
 
     long: str
@@ -54,7 +57,9 @@ NOT_LONG_RUNNING: Final = 'verb!~"WATCH|CONNECT"'
 """Matcher that excludes long-running requests, whose duration the client controls."""
 LATENCY: Final = "apiserver_request_sli_duration_seconds"
 GKE_LATENCY: Final = "apiserver_request_duration_seconds"
-"""GKE has no latency histogram that excludes time spent in webhooks."""
+"""Name of the request latency histogram on GKE. It includes time spent in webhooks, because GKE has no histogram that
+excludes that time.
+"""
 AKS_JOB: Final = 'job="controlplane-apiserver"'
 FAILED: Final = "failed"
 BAD: Final = f"{FAILED} or took over a second"
@@ -70,7 +75,10 @@ def bad_ratio_metric(window: str) -> str:
 
 
 def bad_ratio_query(window: str, selector: str = 'job="apiserver"', latency: str = LATENCY) -> str:
-    """Return the query for the share of bad requests in `window`. `latency` names the request duration histogram."""
+    """Return the PromQL query for the share of API requests in `window` that failed or took more than one second.
+
+    `latency` is the name of the request duration histogram.
+    """
     completed = f"sum(rate({latency}_count{{{selector},{NOT_LONG_RUNNING}}}[{window}]))"
     fast = f'sum(rate({latency}_bucket{{{selector},{NOT_LONG_RUNNING},le=~"1(.0)?"}}[{window}]))'
     failed = f'(sum(rate(apiserver_request_total{{{selector},code=~"5.."}}[{window}])) or vector(0))'
@@ -84,19 +92,22 @@ def recording_rules() -> Iterator[dict[str, Any]]:
 
 
 def burn_expression(burn: Burn, objective: float, query: Callable[[str], str] = bad_ratio_metric) -> str:
-    """Return the expression of a burn rate alert. `query` returns the share of bad requests in a window."""
+    """Return the PromQL expression of a burn rate alert.
+
+    `query` takes a time window and returns the PromQL for the share of failed or slow requests in that window.
+    """
     allowed = burn.threshold(objective)
     return f"{query(burn.long)} > {allowed:.4g} and {query(burn.short)} > {allowed:.4g}"
 
 
 def alert_summary(burn: Burn, objective: float, observed: str | None = None, fault: str = BAD) -> str:
-    """Return the summary of a burn rate alert. The text is the same in every cloud.
+    """Return the summary text of a burn rate alert. The text is the same in every cloud.
 
     Args:
-        burn: The alert's windows and rate.
-        objective: Required share of good requests.
-        observed: Measured share of bad requests, if the alert can include it.
-        fault: Phrase that describes how the requests were bad.
+        burn: The alert's time windows and burn rate.
+        objective: Share of requests that must succeed in time.
+        observed: Text for the measured share of failed or slow requests, if the alert can include it.
+        fault: Phrase that says what was wrong with the requests, such as "failed".
     """
     observed = observed or f"more than {percent(burn.threshold(objective))}"
     return f"{observed} of requests in {burn.long} {fault}; the SLO allows {percent(1 - objective)}"

@@ -14,7 +14,7 @@ from kube_ha.monitoring.scraping import Job
 from kube_ha.node.kubernetes.monitoring import NAMESPACE
 
 READER: Final = "kube-ha-monitoring"
-"""Name of the ServiceAccount, its ClusterRole, and the Secret with its token."""
+"""Name of the ServiceAccount with which Prometheus scrapes metrics, and of its ClusterRole and token Secret."""
 GROUP: Final = "rbac.authorization.k8s.io"
 
 Document = dict[str, Any]

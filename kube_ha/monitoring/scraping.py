@@ -23,10 +23,10 @@ Document = dict[str, Any]
 
 @dataclass(frozen=True, kw_only=True)
 class Job:
-    """A set of targets: the control plane nodes, all Nodes, or the endpoints of a Service."""
+    """A Prometheus scrape job. Its targets are the control plane nodes, all Nodes, or the endpoints of a Service."""
 
     name: str
-    """Job name, as in the Kubernetes and etcd mixins."""
+    """Name of the scrape job. It matches the name that the Kubernetes and etcd monitoring mixins expect."""
     port: int = 0
     path: str = "/metrics"
     token: bool = False
@@ -35,7 +35,10 @@ class Job:
     service: tuple[str, str, str] | None = None
     """Namespace, name and port of the Service whose endpoints are the targets."""
     job_label: str = ""
-    """Value of the `job` label, if the targets belong to another job. Job names must be unique."""
+    """Value of the `job` label on the scraped metrics, or empty to use the job's name.
+
+    This lets two jobs share one label value, although Prometheus requires unique job names.
+    """
     interval: str = INTERVAL
     timeout: str = TIMEOUT
 
@@ -52,7 +55,7 @@ MASTERS: Final = (
     Job(name="etcd", service=(NAMESPACE, SERVICE, ETCD_METRICS)),
 )
 MEMBERS: Final = Job(name="kube-ha-members", service=(NAMESPACE, SERVICE, AGENT), job_label="kube-ha")
-"""Agents on dedicated etcd machines."""
+"""Scrape job for the kube-ha agents on dedicated etcd machines."""
 API: Final = Job(name="apiserver", service=("default", "kubernetes", "https"), token=True)
 NODES: Final = Job(name="kubelet-resources", port=KUBELET_PORT, path="/metrics/resource", token=True, workers=True)
 

@@ -19,7 +19,7 @@ def volume_file(root: Path, network: str, volume: str) -> Path:
 
 
 def outputs(spec: AnySpec, root: Path) -> dict[str, Any]:
-    """Return the outputs that are not inputs, with camelCase keys."""
+    """Return the outputs that the provider computes for a resource, such as a bucket's URL. Keys are camelCase."""
     match spec:
         case specs.Network():
             addresses = Addresses(spec)

@@ -1,6 +1,7 @@
-"""Determine which clone owns a local stack. Two clones of the repository have the same stack names.
+"""Determine which Git clone of this repository owns a local stack.
 
-An owner is identified by its Pulumi backend URL, which for a clone is a directory inside the clone.
+Two clones on one host use the same stack names. The owner is therefore identified by its Pulumi backend URL, which for
+a clone is a directory inside the clone.
 """
 
 import os
@@ -14,7 +15,7 @@ from kube_ha.toolchain import environment
 
 
 class OwnershipError(Exception):
-    """The stack belongs to another clone or backend."""
+    """The stack was created from another Git clone of this repository, or with another Pulumi backend."""
 
 
 def current_backend(environ: Mapping[str, str] = os.environ) -> str:
@@ -22,17 +23,17 @@ def current_backend(environ: Mapping[str, str] = os.environ) -> str:
 
 
 def check_ownership(root: Path, stack: str, own_backend: str, *, known: bool = True) -> None:
-    """Check that no resource of a stack belongs to another owner.
+    """Check that no resource of a stack was created with another Pulumi backend, such as that of another Git clone.
 
     Args:
         root: The local cloud's directory.
         stack: The stack's name.
-        own_backend: The caller's backend URL.
-        known: Whether the caller's Pulumi state has the stack. This decides the ownership of resources from older
-            versions, which have no recorded backend.
+        own_backend: The caller's Pulumi backend URL.
+        known: Whether the caller's Pulumi state has the stack. Older kube-ha versions did not record a resource's
+            backend. Such a resource belongs to the caller only if `known` is true.
 
     Raises:
-        OwnershipError: A resource belongs to another owner.
+        OwnershipError: A resource belongs to another backend.
     """
     resources = [
         resource for resource in state.load(root / "state.json").resources.values() if resource.owner.stack == stack
@@ -58,7 +59,7 @@ def other_owners(resources: Iterable[Resource], own_backend: str) -> list[str]:
 
 
 def backend_exists(backend: str) -> bool:
-    """Return whether a backend still exists. A backend whose directory was deleted owns nothing."""
+    """Return False if the Pulumi backend is a local directory that was deleted. Such a backend owns no resources."""
     path = backend_directory(backend)
     return path is None or path.exists()
 

@@ -17,7 +17,10 @@ from kube_ha.local.provider.state import Owner, Resource
 
 
 class Preflight:
-    """Preflight checks for one run of the provider. Each checked resource counts as planned in later checks."""
+    """Validates resources before they are deployed, during one run of the Pulumi provider.
+
+    It remembers each valid resource, so that later checks can find conflicts with resources that do not exist yet.
+    """
 
     def __init__(self, client: Client) -> None:
         self._root = client.root
@@ -35,11 +38,14 @@ class Preflight:
         return [resource for resource in records if not resource.is_orphan]
 
     def is_unrecorded(self, resource_id: str) -> bool:
-        """Return whether the resource existed at the start of the run without a confirmed record in Pulumi's state."""
+        """Return whether the resource existed when this Pulumi run started, but may be missing from Pulumi's state.
+
+        This happens if an earlier run was interrupted after it created the resource.
+        """
         return any(resource.id == resource_id and resource.unseen_by is not None for resource in self._existing)
 
     def failures(self, urn: str, kind: Kind, properties: dict[str, Any]) -> Iterator[Failure]:
-        """Yield every validation failure of a resource. Unknown values are not validated."""
+        """Yield every validation failure of a resource. Skip the values that Pulumi does not know yet in a preview."""
         unknown = {name for name, value in properties.items() if has_unknown(value)}
         try:
             known = {name: value for name, value in properties.items() if name not in unknown}

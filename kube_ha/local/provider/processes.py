@@ -21,7 +21,7 @@ class Process(BaseModel):
 
     pid: int
     started: int
-    """Clock ticks after boot, field 22 of /proc/<pid>/stat."""
+    """Start time of the process, in clock ticks since the host booted (field 22 of /proc/<pid>/stat)."""
 
     def alive(self) -> bool:
         """Return whether the process is running and is not a zombie."""
@@ -35,7 +35,10 @@ class Process(BaseModel):
                     signal.pidfd_send_signal(pidfd, number)
 
     def wait(self, seconds: float, wake: int | None = None) -> bool:
-        """Wait until the process exits, `wake` is readable or the time runs out. Return whether it exited."""
+        """Wait up to `seconds` for the process to exit, and return whether it exited.
+
+        The wait ends early if the file descriptor `wake` becomes readable.
+        """
         with self._pidfd() as pidfd:
             if pidfd is None:
                 return True

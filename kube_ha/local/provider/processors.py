@@ -8,7 +8,10 @@ from typing import Self
 
 STAT = Path("/proc/stat")
 MAX_MACHINES_PER_CORE = 4
-"""Machines per core above which the host is overloaded. The ten idle machines of a critical stack use one full core."""
+"""Number of machines per CPU core above which the host counts as overloaded.
+
+For comparison, a stack with the `critical` scenario has ten machines, which together use one full core when idle.
+"""
 TIMEOUT_FACTOR = "KUBE_HA_TIMEOUT_FACTOR"
 """Environment variable that multiplies the time limits for booting machines, for a slow or emulated host."""
 
@@ -27,7 +30,7 @@ def is_overloaded(machines: int) -> bool:
 
 @dataclass(frozen=True)
 class Ticks:
-    """Time of all CPUs since the host booted, in clock ticks."""
+    """Total and idle CPU time since the host booted, in clock ticks, summed over all CPUs."""
 
     total: int
     idle: int

@@ -5,13 +5,17 @@ from collections.abc import Mapping, Sequence
 from kube_ha.local.provider.view import MachineView
 
 CONSOLE_LINES = 20
-"""Number of console lines that the error shows for each machine that is not ready."""
+"""Number of console log lines that a timeout error shows for each machine that is not ready."""
 HIGH_CPU_USAGE = 0.9
-"""CPU usage at or above which the error names the host's load as a cause."""
+"""Host CPU usage, from 0 to 1, at or above which a timeout error names high load as a possible cause."""
 
 
 def not_ready_reason(view: MachineView, templates: Mapping[str, str]) -> str | None:
-    """Return why a machine is not ready with its desired template, or None if the machine is ready."""
+    """Return why a machine is not ready, or None if it is ready.
+
+    `templates` maps each machine group to the hash of its desired boot configuration. A machine that booted with
+    another configuration counts as not ready.
+    """
     desired_template = templates.get(view.group)
     if desired_template and view.template != desired_template:
         return f"has an outdated template; {describe_status(view)}"
@@ -23,7 +27,7 @@ def describe_status(view: MachineView) -> str:
 
 
 def summary(verb: str, total: int, missing: Mapping[str, str]) -> str:
-    """Return one line for the status column, such as `2 of 5 ready; master-2: etcd: waiting for a quorum`."""
+    """Return a progress line for Pulumi, such as `2 of 5 ready; master-2: etcd: waiting for a quorum`."""
     head = f"{total - len(missing)} of {total} {verb}"
     return "; ".join([head, *(f"{machine}: {reason}" for machine, reason in missing.items())])
 

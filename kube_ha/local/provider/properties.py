@@ -8,7 +8,7 @@ from google.protobuf import json_format, struct_pb2
 UNKNOWN_TEXT: Final = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 """The engine's placeholder for a value that is not known yet (sdk/go/common/resource/plugin/rpc.go)."""
 SIGNATURE: Final = "4dabf18193072939515e22adb298388d"
-"""Key that marks a special object (sdk/go/common/resource/sig)."""
+"""Key with which Pulumi marks a serialized value as a special type, such as a secret (sdk/go/common/resource/sig)."""
 SECRET: Final = "1b47061264138c4ac30d75fd1eb44270"  # noqa: S105 - a signature, not a secret
 OUTPUT: Final = "d0e6a833031e9bbcd3f4e8bde6ca49a4"
 
@@ -21,7 +21,11 @@ UNKNOWN: Final = Unknown()
 
 
 def to_python(value: struct_pb2.Value) -> Any:
-    """Convert a protobuf value and unwrap secrets and outputs. Whole numbers become int, unknowns UNKNOWN."""
+    """Convert a protobuf value to a plain Python value.
+
+    Pulumi secrets and outputs are replaced by the values that they contain. Whole numbers become `int`, and values that
+    are not known yet become `UNKNOWN`.
+    """
     kind = value.WhichOneof("kind")
     match kind:
         case "struct_value":
@@ -70,7 +74,10 @@ def to_struct(properties: Mapping[str, Any], secrets: frozenset[str] = frozenset
 def merge_properties(
     properties: struct_pb2.Struct, extra: Mapping[str, Any], secrets: frozenset[str] = frozenset()
 ) -> struct_pb2.Struct:
-    """Return a copy of `properties` merged with `extra`, keeping wrappers. Mark the names in `secrets` as secret."""
+    """Return a copy of `properties` with the values in `extra` added.
+
+    Secrets in `properties` stay secret. The values in `extra` whose names are in `secrets` are marked as secret.
+    """
     merged = struct_pb2.Struct()
     merged.CopyFrom(properties)
     merged.MergeFrom(to_struct(extra, secrets))

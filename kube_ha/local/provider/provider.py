@@ -1,4 +1,7 @@
-"""The Pulumi provider plugin, which implements the engine's requests through the supervisor's control API."""
+"""The Pulumi provider plugin for the local cloud.
+
+It carries out the Pulumi engine's requests by calling the supervisor, the daemon that runs the local machines.
+"""
 
 import os
 import secrets
@@ -71,7 +74,10 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
         return empty_pb2.Empty()
 
     def stop(self) -> None:
-        """Cancel running operations and wait briefly for them to end. The supervisor deletes any leftovers."""
+        """Cancel running operations and wait briefly for them to end.
+
+        The supervisor daemon later deletes any resource whose creation did not finish.
+        """
         self._cancelled.set()
         with self._lock:
             self._lock.wait_for(lambda: not self._active_operations, timeout=4)
@@ -160,7 +166,10 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
         return empty_pb2.Empty()
 
     def _mark_recorded(self, resource_id: str) -> None:
-        """Notify a running supervisor that the engine knows this resource. A preview must not start a supervisor."""
+        """Notify the supervisor daemon that this resource is in Pulumi's state.
+
+        Do nothing if the daemon is not running, because a preview must not start it.
+        """
         if self._preflight.is_unrecorded(resource_id) and self._client.socket.exists():
             with suppress(CloudRefusalError, UnreachableError):
                 self._client.mark_recorded(resource_id)

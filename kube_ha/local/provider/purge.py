@@ -1,4 +1,4 @@
-"""Delete all local resources of a stack, even if the supervisor's state does not match the host."""
+"""Delete all local resources of a stack, even if the local cloud's state file does not match what is on the host."""
 
 import os
 import signal
@@ -15,14 +15,17 @@ from kube_ha.local.provider.supervisor import clean_up_host
 
 STOP_TIMEOUT = 10.0
 NAMES = (b"kube_ha.local.provider", b"providers.local")
-"""Module names that identify a supervisor process. The second is from the first release, which may still be running."""
+"""Python module names by which the supervisor daemon is recognized in a process's command line.
+
+`providers.local` is the name in the first release, whose daemon may still be running.
+"""
 
 
 def purge(client: Client, stack: str) -> list[str]:
-    """Delete a stack's resources and its networks' leftovers, and return the deleted URNs.
+    """Delete all resources of a stack, and return their URNs.
 
-    The supervisor deletes the resources gracefully. Anything that it cannot delete or has no record of is then removed
-    directly from the host.
+    The supervisor daemon first deletes the resources gracefully. Anything that the daemon cannot delete, and any
+    network that it has no record of, is then removed directly from the host.
     """
     resources = [r for r in state.load(client.root / "state.json").resources.values() if r.owner.stack == stack]
     names = {resource.spec.name for resource in resources if isinstance(resource.spec, Network)}
@@ -40,9 +43,9 @@ def purge(client: Client, stack: str) -> list[str]:
 
 
 def orphaned_networks(root: Path) -> set[str]:
-    """Return the networks that have a directory under `root` but are not in the state.
+    """Return the names of the networks that have a directory under `root` but are not in the state file.
 
-    Only directories are considered, because other kernel objects may belong to a local cloud with a different root.
+    The search does not look at kernel objects, because they may belong to another local cloud on the same host.
     """
     owned = {resource.network for resource in state.load(root / "state.json").resources.values()}
     folders = root / "networks"

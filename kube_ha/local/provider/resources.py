@@ -45,17 +45,23 @@ class VolumeArgs:
 
 @dataclass(frozen=True, kw_only=True)
 class SlotArgs:
-    """A position in a machine group that always has exactly one machine."""
+    """The name, zone and address of one machine in a group. A replacement machine keeps these values."""
 
     machine: pulumi.Input[str]
     """Name of the machine, unique in its network."""
     zone: pulumi.Input[str]
     address: pulumi.Input[str]
-    """IPv4 address without prefix length, in the zone's subnet, or in the edge subnet if `edge` is set."""
+    """IPv4 address without prefix length.
+
+    It must be in the zone's subnet or, if `edge` is set, in the edge subnet, which all zones share.
+    """
     volume: pulumi.Input[str] | None = None
     """Name of the volume that the machine may attach."""
     edge: bool = False
-    """Whether the machine is on the edge segment. It still belongs to its zone and is disconnected with the zone."""
+    """Whether the machine is in the edge subnet, which all zones share, instead of its zone's subnet.
+
+    The machine still belongs to its zone, and loses its connection when that zone is disconnected.
+    """
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -66,14 +72,23 @@ class MachineGroupArgs:
     network: pulumi.Input[str]
     role: pulumi.Input[str]
     image: pulumi.Input[str]
-    """Image directory that contains `root/` and, optionally, the `containerd/` template."""
+    """Directory of the machine image. It contains the root file system in `root/` and, optionally, containerd's initial
+    data in `containerd/`.
+    """
     user_data: pulumi.Input[str]
-    """cloud-init user data. A change applies when a machine is replaced. Machines request their own replacement."""
+    """cloud-init user data.
+
+    A change takes effect when a machine is replaced. Unless `rolling` is set, each machine requests its own
+    replacement.
+    """
     memory_mb: pulumi.Input[int]
     """Memory limit of each machine, in MiB."""
     slots: pulumi.Input[Sequence[SlotArgs]]
     rolling: pulumi.Input[bool] | None = None
-    """Whether the cloud replaces the machines one at a time after a template change. For machines without an agent."""
+    """Whether the local cloud replaces the machines one at a time when their user data, image or memory changes.
+
+    Set this for machines that do not run the kube-ha agent, and so cannot request their own replacement.
+    """
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -110,12 +125,14 @@ class BucketObjectArgs:
 
 @dataclass(frozen=True, kw_only=True)
 class ReadinessArgs:
-    """A wait until machines report that they are ready and run their desired templates."""
+    """Inputs of a `Readiness` resource, which waits until machines are ready and run their desired configuration."""
 
     network: pulumi.Input[str]
     machines: pulumi.Input[Sequence[pulumi.Input[str]]]
     templates: pulumi.Input[Mapping[str, pulumi.Input[str]]]
-    """Desired template by group name."""
+    """Maps each machine group's name to its `template` output: the hash of the configuration that its machines must
+    run.
+    """
     timeout_seconds: pulumi.Input[int]
 
 
@@ -138,14 +155,17 @@ class LocalResource(pulumi.CustomResource):
     """Base class of the local cloud's resources. It sets the type token and converts property names."""
 
     computed: ClassVar[tuple[str, ...]] = ()
-    """Names of the outputs that are not inputs."""
+    """Names of the output properties that the provider computes, as opposed to those copied from the inputs."""
 
     def __init__(self, resource_name: str, args: object, opts: pulumi.ResourceOptions | None = None) -> None:
         props = properties(args) | dict.fromkeys(self.computed)
         super().__init__(f"local:index:{type(self).__name__}", resource_name, props, opts)
 
     def translate_input_property(self, prop: str) -> str:
-        """Convert a property name to camelCase. Map keys are unaffected: local cloud names have no underscores."""
+        """Convert a property name to camelCase.
+
+        Keys inside map values do not change, because they are resource or zone names, which contain no underscores.
+        """
         return camel(prop)
 
     def translate_output_property(self, prop: str) -> str:
@@ -159,10 +179,10 @@ class Network(LocalResource):
     cidr: pulumi.Output[str]
     zones: pulumi.Output[Sequence[str]]
     gateway: pulumi.Output[str]
-    """The router's address on the edge segment."""
+    """The router's IP address in the edge subnet, which all zones share."""
     edge_cidr: pulumi.Output[str]
     zone_cidrs: pulumi.Output[Mapping[str, str]]
-    """Subnet by zone name."""
+    """Maps each zone name to the CIDR range of the zone's subnet."""
 
     def __init__(self, resource_name: str, args: NetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(resource_name, args, opts)

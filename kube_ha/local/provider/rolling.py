@@ -1,4 +1,7 @@
-"""Choose the next worker for a rolling replacement. Workers have no agent, so the cloud replaces them."""
+"""Choose the next worker to replace in a rolling update.
+
+Workers do not run the kube-ha agent, so they cannot request their own replacement. The local cloud replaces them.
+"""
 
 from collections.abc import Sequence
 
@@ -8,11 +11,11 @@ from kube_ha.local.provider.view import MachineView
 
 
 def next_outdated(machines: Sequence[MachineView]) -> str | None:
-    """Return the next worker to replace with its group's new template, or None if no worker can be replaced now.
+    """Return the name of the next outdated worker to replace, or None if no worker can be replaced now.
 
-    Machines with an agent are updated first, because a kubelet must not be newer than the API server and a drain needs
-    an API server. The previous replacement must be ready before the next starts, so a broken template affects only one
-    worker.
+    All machines other than workers are updated first, because a kubelet must not be newer than the API server and a
+    drain needs an API server. Each replaced worker must be ready before the next is replaced, so a broken configuration
+    affects only one worker.
     """
     workers = [view for view in machines if view.rolling]
     if any(view.up_since is None or view.phase == POWERING_OFF for view in workers):

@@ -16,9 +16,14 @@ MASTER: Final = "master"
 WORKER: Final = "worker"
 """Role of workers. Any pod can send requests from a worker's address, so workers have no access to buckets."""
 BALANCER: Final = "balancer"
-"""Role of load balancers. Every client can reach them, so they may access only a few bucket objects."""
+"""Role of load balancer machines. They are exposed to every client, so this role may access only a few bucket objects.
+"""
 MAX_ZONES: Final = 200
-"""Maximum number of zones. Zone i uses x.y.i.0/24, and higher subnets are reserved for the host's links."""
+"""Maximum number of zones in a network.
+
+Zone number i uses the subnet x.y.i.0/24 of the network's /16 range. The higher subnets are reserved for links to the
+host.
+"""
 
 
 def _validate_name(value: str) -> str:
@@ -66,7 +71,7 @@ class Spec(BaseModel):
 
 
 class Network(Spec):
-    """A router, an edge segment, and zones."""
+    """A virtual network with a router, one subnet for each zone, and an edge subnet that all zones share."""
 
     name: Name
     cidr: Cidr
@@ -87,7 +92,7 @@ class Volume(Spec):
 
 
 class Slot(Spec):
-    """A position in a machine group that always has one machine."""
+    """The name, zone and address of one machine in a group. A replacement machine keeps these values."""
 
     machine: Name
     zone: Name
@@ -105,7 +110,10 @@ class MachineGroup(Spec):
     memory_mb: int = Field(ge=16)
     slots: tuple[Slot, ...] = Field(min_length=1)
     rolling: bool | None = None
-    """Whether the cloud replaces the machines in turn after a template change. Otherwise they request it."""
+    """Whether the local cloud replaces the machines one at a time when their user data, image or memory changes.
+
+    If not set, each machine requests its own replacement.
+    """
 
     @property
     def template(self) -> str:

@@ -47,14 +47,18 @@ class Resource(BaseModel):
     owner: Owner
     spec: AnySpec
     creator: Process | None = None
-    """The provider process that has yet to confirm the creation. If it dies first, the resource is deleted."""
+    """The Pulumi provider process that is still creating the resource, or None once the creation is confirmed.
+
+    If this process dies before it confirms the creation, the resource is deleted.
+    """
     backend: str | None = None
     """Backend URL of the owning stack. None for resources created by older versions."""
     unseen_by: str | None = None
-    """Backend URL of the engine that requested the resource, until that engine shows that it recorded it.
+    """Backend URL of the Pulumi run that created the resource, or None once the resource is known to be in Pulumi's
+    state.
 
-    An interrupted engine can lose a confirmed resource. If the same stack and backend request it again, the resource is
-    reused.
+    An interrupted run can create a resource without saving it in the state. If the same stack and backend request that
+    resource again, the existing resource is reused.
     """
 
     @field_validator("spec", mode="plain")
@@ -100,11 +104,11 @@ def identity(kind: Kind, spec: AnySpec) -> tuple[str, ...]:
 class State(BaseModel):
     resources: dict[str, Resource] = Field(default_factory=dict)
     incarnations: dict[str, Incarnation] = Field(default_factory=dict)
-    """Latest incarnation of each slot, running or not, by `<network>/<machine>`."""
+    """Maps `<network>/<machine>` to the instance that was last started for that machine, even if it has stopped."""
     statuses: dict[str, Status] = Field(default_factory=dict)
-    """Last reported status by incarnation ID."""
+    """Maps each instance ID to the last status that the instance reported."""
     written: dict[str, str] = Field(default_factory=dict)
-    """Secret values that machines overwrote, by `<network>/<secret>`."""
+    """Maps `<network>/<secret>` to the secret's current value, for secrets that a machine has overwritten."""
     cuts: list[Cut] = Field(default_factory=list)
     inotify_instances: int | None = None
     """The host's original inotify limit, which is restored when the supervisor exits."""
@@ -113,7 +117,10 @@ class State(BaseModel):
         return [resource for resource in self.resources.values() if resource.kind is kind]
 
     def removal_order(self) -> list[Resource]:
-        """Return all resources in deletion order. Control planes come first, so that workers skip the drain."""
+        """Return all resources in deletion order.
+
+        Control plane machines come before workers, so that the workers shut down without being drained.
+        """
         return sorted(
             self.resources.values(),
             key=lambda resource: (REMOVAL_ORDER.index(resource.kind), is_rolling(resource.spec)),
@@ -121,7 +128,9 @@ class State(BaseModel):
 
 
 def is_rolling(spec: AnySpec) -> bool:
-    """Return whether the spec is a machine group that the cloud replaces itself, such as workers."""
+    """Return whether `spec` is a machine group whose outdated machines the local cloud replaces, such as a worker
+    group.
+    """
     return isinstance(spec, MachineGroup) and spec.rolling is True
 
 

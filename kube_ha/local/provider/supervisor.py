@@ -1,8 +1,8 @@
-"""The supervisor, a daemon that runs the local cloud. It starts with the first resource and exits after the last.
+"""The supervisor, a daemon that runs the local cloud's networks and machines.
 
-A restarted supervisor adopts the running machines. If the code on disk changes, the next client restarts the
-supervisor. A new resource belongs to the provider process until that process confirms the creation. If the process dies
-first, the resource is deleted.
+It starts when the first resource is created and exits when the last resource is deleted. After a restart, it takes over
+the machines that are still running. If its source code has changed, the next client that connects restarts it. If the
+Pulumi provider process dies while it is creating a resource, the supervisor deletes that resource.
 """
 
 import contextlib
@@ -25,10 +25,10 @@ TICK = 0.5
 LOCK_TIMEOUT = 10.0
 """Seconds to wait for a previous supervisor to exit."""
 INOTIFY_INSTANCES = 1024
-"""Minimum inotify instance limit.
+"""Minimum value to which the host's `fs.inotify.max_user_instances` is raised.
 
-Each machine's systemd, containerd and kubelet use several instances, so the kernel's default of 128 is enough for only
-one cluster.
+Each machine's systemd, containerd and kubelet use several inotify instances, so the kernel's default of 128 is enough
+for only one cluster.
 """
 INOTIFY_FILE = Path("/proc/sys/fs/inotify/max_user_instances")
 

@@ -1,4 +1,4 @@
-"""The machine status that the supervisor returns to its clients."""
+"""The status of a local machine, as the local cloud's supervisor daemon returns it to clients."""
 
 from pydantic import BaseModel, ConfigDict
 
@@ -13,9 +13,10 @@ class MachineView(BaseModel):
     zone: str
     address: str
     incarnation: int
-    """Number of the current incarnation, or 0 before the first boot."""
+    """Sequence number of the machine's current instance. It is 0 before the first boot and grows with each replacement.
+    """
     instance: str
-    """ID of the current incarnation. Empty before the first boot."""
+    """ID of the machine's current instance, which changes with each replacement. Empty before the first boot."""
     init_pid: int | None
     """Host PID of the machine's init, or None if the machine is not running."""
     up_since: float | None
@@ -28,9 +29,11 @@ class MachineView(BaseModel):
     phase: str
     message: str
     template: str
-    """The template that the machine booted from. Empty before the first boot."""
+    """Hash of the configuration (user data, image and memory) that the machine booted with. Empty before the first
+    boot.
+    """
     desired_template: str
     rolling: bool = False
-    """Whether the cloud replaces the machine when its template is outdated."""
+    """Whether the local cloud replaces the machine automatically when its boot configuration is outdated."""
     cuts: tuple[str, ...]
-    """Kinds of the network cuts that affect the machine or its zone."""
+    """Kinds of the simulated network failures (`kube-ha cut`) that affect the machine or its zone."""

@@ -17,7 +17,7 @@ from kube_ha.local.provider.view import MachineView
 BOOT_TIMEOUT = 120.0
 """Seconds to wait for cloud-init to start on a group's machines. This takes 2 s on an idle host."""
 MAX_QUICK_DEATHS = 3
-"""Number of consecutive failed boots after which the wait fails."""
+"""Number of consecutive failed boots of one machine after which the provider stops waiting and reports an error."""
 POLL = 0.25
 
 
@@ -37,7 +37,7 @@ class Goal:
     seconds: float
     pending_reason: Callable[[MachineView], str | None]
     has_failed: Callable[[MachineView], bool]
-    """Return whether the wait should fail before the timeout."""
+    """Function that returns whether a machine has failed, so that the wait ends with an error before its timeout."""
 
 
 class MachineWaiter:
@@ -67,7 +67,12 @@ class MachineWaiter:
         )
 
     def until_ready(self, urn: str, spec: Readiness) -> None:
-        """Wait until all machines are ready with their desired templates. Raise the same errors as `until_started`."""
+        """Wait until all machines in `spec` are ready and run their group's desired boot configuration.
+
+        Raises:
+            WaitError: A machine was not ready in time.
+            CancelledError: The user cancelled.
+        """
         names = frozenset(spec.machines)
         self._until(
             urn,

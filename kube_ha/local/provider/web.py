@@ -1,4 +1,4 @@
-"""A minimal JSON-over-HTTP server, shared by the control API and the machine API."""
+"""A minimal JSON-over-HTTP server for the local cloud's two APIs: one for clients on the host, and one for machines."""
 
 import json
 import re
@@ -28,7 +28,7 @@ class Request:
     client: str
     """The client's IP address. Empty on a Unix socket."""
     headers: Mapping[str, str]
-    """Headers by lower-case name."""
+    """Maps each header name, in lower case, to its value."""
     query: Mapping[str, str]
     length: int
     body: BufferedIOBase
@@ -44,7 +44,7 @@ class Request:
         while remaining:
             chunk = self.body.read(min(remaining, CHUNK))
             if not chunk:
-                raise HttpError(400, f"the body ended {remaining} bytes early")
+                raise HttpError(400, f"the request body is {remaining} bytes shorter than its Content-Length")
             remaining -= len(chunk)
             yield chunk
 

@@ -14,7 +14,7 @@ from kube_ha.local.provider.objects import write_atomically
 
 KEY_BYTES = 32
 NONCE_BYTES = 12
-"""AES-GCM nonce size. Random nonces are safe for 2^32 messages, far more than the number of wrapped key versions."""
+"""Size of an AES-GCM nonce. Random nonces of this size are safe for 2^32 encryptions, far more than a cluster needs."""
 
 
 class WrappingError(ValueError):

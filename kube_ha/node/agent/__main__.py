@@ -49,7 +49,10 @@ def main(arguments: Sequence[str] | None = None) -> None:
 
 
 def create_context(log: Log, paths: Paths) -> Context:
-    """Build the context from the machine document and the instance metadata. Wait until the cloud responds."""
+    """Build the `Context` that all agent steps share, from the machine configuration and the instance metadata.
+
+    Wait until the cloud returns the instance metadata.
+    """
     document = read_document(paths.machine)
     os.environ["PATH"] = f"{paths.binaries}:{os.environ.get('PATH', '')}"
     cloud = connect(document.cloud, document.bucket)

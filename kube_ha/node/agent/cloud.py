@@ -5,7 +5,10 @@ from dataclasses import dataclass
 from typing import Final, Protocol, runtime_checkable
 
 OUTAGES: Final = frozenset({"leaders", "dns", "kube-proxy"})
-"""Subjects of warnings that affect the cluster's users even though every machine is ready."""
+"""Names of the agent warnings that mean an outage for users even though every machine is ready.
+
+They report that the leader-elected controllers, cluster DNS or kube-proxy do not work.
+"""
 
 
 class CloudError(Exception):
@@ -36,9 +39,12 @@ class Instance:
     zone: str
     address: str
     template: str
-    """Fingerprint of the template that the instance booted from."""
+    """Identifier of the boot configuration, such as an AWS launch template version, that the instance started with."""
     desired_template: str
-    """Fingerprint of the group's current template. It differs from `template` during a rolling update."""
+    """Identifier of the boot configuration that the machine group now uses for new instances.
+
+    It differs from `template` while this instance waits to be replaced in a rolling update.
+    """
     provider_id: str = ""
     """The Node's provider ID, if the cloud has a cloud controller manager."""
 
@@ -53,7 +59,7 @@ class StoredObject:
 
 
 class ObjectStore(Protocol):
-    """The cluster's bucket. Locks and the cluster record rely on its conditional writes."""
+    """The cluster's bucket. It must support conditional writes, because locks and etcd membership data rely on them."""
 
     def get(self, key: str) -> tuple[bytes, str]:
         """Return an object's content and ETag."""
@@ -98,7 +104,7 @@ class Volume(Protocol):
 
 
 class Network(Protocol):
-    """The machine's fixed IP address, and the routes to pods."""
+    """Cloud network operations: assigning the machine's fixed IP address and managing the routes to pods."""
 
     def take_address(self, address: str) -> None:
         """Assign `address` to this machine, moving it from its previous holder."""
@@ -113,22 +119,24 @@ class Network(Protocol):
         """Delete the route for `cidr` if it still points to the machine that has, or had, the address `via`."""
 
     def blackhole(self, cidr: str) -> None:
-        """Drop traffic to the pod range `cidr` that matches no node's route, so that it stays in the network."""
+        """Drop traffic to addresses in the pod range `cidr` that no node has a route for, so it cannot leave the
+        network.
+        """
 
 
 class Lifecycle(Protocol):
-    """The machine's identity, status and replacement."""
+    """Cloud operations that identify this machine, report its status and replace it."""
 
     def instance(self) -> Instance: ...
 
     def report(
         self, *, ready: bool, phase: str, message: str, certificate_days: float | None, concerns: Collection[str]
     ) -> None:
-        """Publish the machine's status.
+        """Publish the machine's status to the cloud.
 
         Args:
             certificate_days: Days until the first certificate expires, or None if the machine has no certificates yet.
-            concerns: Subjects of warnings that do not affect readiness, such as a failed restore test.
+            concerns: Names of the active warnings that do not affect readiness, such as for a failed restore test.
         """
 
     def replace_me(self, reason: str) -> None:
@@ -138,7 +146,9 @@ class Lifecycle(Protocol):
         """Return whether the cloud is waiting for this machine to leave the cluster before terminating it."""
 
     def stay(self) -> None:
-        """Restart the timeout after which the cloud terminates this machine."""
+        """Ask the cloud for more time to leave the cluster, by restarting the timeout before it terminates this
+        machine.
+        """
 
     def let_go(self) -> None:
         """Notify the cloud that this machine has left the cluster and can be terminated now."""
@@ -150,7 +160,9 @@ class Cloud(ObjectStore, Secrets, Volume, Network, Lifecycle, Protocol):
 
 @runtime_checkable
 class SecretWriter(Protocol):
-    """A cloud whose secret store control plane nodes can write to, for the workers' bootstrap token."""
+    """Optional cloud interface that lets control plane nodes write a secret. They use it for the workers' bootstrap
+    token.
+    """
 
     def secret(self, name: str) -> bytes: ...
 
@@ -160,7 +172,10 @@ class SecretWriter(Protocol):
 
 @runtime_checkable
 class WorkerGroups(Protocol):
-    """A cloud whose worker groups automatically replace only machines that have stopped."""
+    """Optional cloud interface for replacing a worker that is unhealthy but still running.
+
+    It is needed if the cloud's worker groups replace a machine automatically only after it has stopped.
+    """
 
     def replace_worker(self, instance: str) -> None:
         """Ask a worker's group to terminate the instance and start a new one."""
@@ -176,7 +191,10 @@ class TerminationLookup(Protocol):
 
 @runtime_checkable
 class InstanceLister(Protocol):
-    """A cloud without a cloud controller manager, where control plane nodes list the instances themselves."""
+    """Optional cloud interface for listing instances.
+
+    Control plane nodes use it to check which instances still exist if the cloud has no cloud controller manager.
+    """
 
     def instances(self) -> set[str]:
         """Return the IDs of all instances in the network."""

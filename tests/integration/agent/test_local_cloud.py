@@ -35,7 +35,9 @@ def test_instance_describes_the_machine(cloud: Local) -> None:
 
 def test_address_of_another_machine_is_refused(cloud: Local) -> None:
     cloud.take_address("127.0.0.1")
-    with pytest.raises(CloudError, match=r"address is 127\.0\.0\.1, but the machine document specifies 10\.0\.1\.99"):
+    with pytest.raises(
+        CloudError, match=r"address is 127\.0\.0\.1, but the machine configuration specifies 10\.0\.1\.99"
+    ):
         cloud.take_address("10.0.1.99")
 
 

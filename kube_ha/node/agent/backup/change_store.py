@@ -11,29 +11,33 @@ from kube_ha.node.agent.cloud import NotFoundError
 from kube_ha.node.etcd.changes import Change, ChangeKeys, Segment, read_segment
 
 PARALLEL_DOWNLOADS: Final = 16
-"""Number of segments to download in parallel. One day has thousands, and each needs a round trip."""
+"""Number of change log files to download in parallel. One day produces thousands, and each needs its own request."""
 
 
 class BrokenSegmentError(Exception):
-    """A segment is corrupt, or was deleted after it was listed."""
+    """A segment (one file of the etcd change log) is corrupt, or was deleted after it was listed."""
 
 
 class ChangeStore:
-    """The change log of one cluster. Every method raises `CloudError` if a request to the object store fails."""
+    """Reads a cluster's change log: the etcd writes that are stored in the bucket between snapshots.
+
+    Every method raises `CloudError` if a request to the bucket fails.
+    """
 
     def __init__(self, objects: Objects, uid: str) -> None:
         self._objects = objects
         self._keys = ChangeKeys(uid)
 
     def segments(self) -> list[Segment]:
-        """Return the stored segments, sorted by time."""
+        """Return the files (segments) of the etcd change log in the bucket, sorted by time."""
         return self._keys.segments(entry.key for entry in self._objects.list(self._keys.prefix))
 
     def read(self, segments: Iterable[Segment], after: int = 0) -> Iterator[Change]:
-        """Yield each change in `segments` with a revision greater than `after`, without duplicates.
+        """Yield each etcd write in the given change log files whose revision is greater than `after`, without
+        duplicates.
 
         Raises:
-            BrokenSegmentError: A segment is corrupt. All changes before that segment have been yielded.
+            BrokenSegmentError: A file is corrupt. All writes before that file have been yielded.
         """
         remaining = iter(segments)
         with ThreadPoolExecutor(PARALLEL_DOWNLOADS) as pool:
@@ -47,7 +51,9 @@ class ChangeStore:
                     after = max(after, segment.last)
 
     def _content(self, segment: Segment) -> bytes:
-        """Download a segment. If it was deleted, return empty bytes, which the caller treats as a corrupt segment."""
+        """Download one change log file. If it was deleted, return empty bytes, which the caller treats as a corrupt
+        file.
+        """
         try:
             return self._objects.get(self._keys.segment(segment))[0]
         except NotFoundError:

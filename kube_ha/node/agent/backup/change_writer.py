@@ -1,8 +1,9 @@
-"""Writes the events of an etcd watch to the object store as change log segments.
+"""Uploads the events of an etcd watch to the object store, in files called change log segments.
 
-Every member runs a writer, and each writer waits slightly longer than the previous one. After its delay, a writer asks
-the others which revision they have uploaded, and uploads the rest. The first writer normally uploads everything. If it
-fails or cannot reach the object store, the next writer takes over without any failure detection.
+Every etcd member runs a writer, and each writer has a slightly different upload delay. After its delay, a writer asks
+the other writers which revision they have uploaded, and uploads only the later events. The writer with the shortest
+delay normally uploads everything. If it fails or cannot reach the object store, the next writer uploads the events, so
+no failure detection is needed.
 """
 
 import time
@@ -22,25 +23,33 @@ from kube_ha.node.etcd.changes import ChangeKeys, SegmentWriter, change, retenti
 
 SUBJECT: Final = "changes"
 UPLOADED_REVISION_GAUGE: Final = "changes_revision"
-"""Gauge with the last revision that a member has uploaded."""
+"""Name of the gauge that holds the last etcd revision that this member has uploaded to the change log."""
 
 SEGMENT_SECONDS: Final = 4.2
-"""Upload delay of the middle member. Every quorum includes this member or an earlier one. The rest of `LAG_SECONDS` is
-left for querying the other members and uploading.
+"""Seconds that an etcd member collects writes before it uploads them to the change log.
+
+Each member uses a slightly different delay, and this is the median. Every quorum therefore includes a member that waits
+no longer than this. The value is below `LAG_SECONDS`, the limit on how far the change log may lag behind etcd, to leave
+time for querying the other members and uploading.
 """
 SEGMENT_BYTES: Final = 8 * 1024**2
-"""Size at which a segment is uploaded early, to limit the memory use of writers and readers. A single revision can
-exceed it.
+"""Size of the collected etcd writes at which a member uploads them without waiting any longer.
+
+This limits the memory needed to write and read one change log file. A single large revision can exceed it.
 """
 STAGGER_FRACTION: Final = 0.1
-"""Fraction by which the delay and the size limit grow from one member to the next. A slower upload is duplicated."""
+"""Fraction by which the upload delay and the file size limit differ from one etcd member to the next.
+
+This gives each member time to upload before the next member starts. If an upload takes longer, the next member uploads
+the same writes again.
+"""
 PEER_TIMEOUT_SECONDS: Final = 0.2
 CLOCK_SECONDS: Final = 3600.0
 """Interval between comparisons of the local clock with the object store's clock."""
 
 
 class PendingEvent(NamedTuple):
-    """A watch event that may not be uploaded yet."""
+    """An etcd watch event that this member has received, and that may not be in the object store yet."""
 
     event: bytes
     revision: int
@@ -62,7 +71,10 @@ class Writer:
         self.uploaded_at = float("-inf")
 
     def write(self, until: Event) -> None:
-        """Upload events until `until` is set. Errors from the watch and the object store propagate."""
+        """Upload etcd watch events to the change log until the `until` event is set.
+
+        Errors from the watch and from the object store are raised to the caller.
+        """
         while not until.is_set():
             try:
                 events = self._watch.events(timeout=min(max(self._seconds_until_turn(), 0.01), 1))

@@ -1,7 +1,7 @@
-"""The `changes` step: upload every etcd write to the object store within seconds.
+"""The `changes` agent step, which uploads every etcd write to a change log in the object store within seconds.
 
-etcd keeps a few minutes of history, so a member can resume after the last stored segment. After a longer interruption,
-the change log restarts from a new snapshot.
+etcd keeps a few minutes of history, so after a short interruption a member can resume from the last uploaded revision.
+After a longer interruption, the change log restarts from a new snapshot.
 """
 
 import time
@@ -29,7 +29,10 @@ ROUND_SECONDS: Final = 10.0
 
 CLEANUP_SECONDS: Final = 3600.0
 ACTIVE_SECONDS: Final = 60.0
-"""A member deletes old segments only if it has uploaded a segment within this time."""
+"""Maximum time since a member's last upload for it to count as the active uploader of the etcd change log.
+
+Only an active uploader deletes old change log files.
+"""
 
 
 class Changes(Step):
@@ -57,10 +60,12 @@ class Changes(Step):
         self._stopping.set()
 
     def round(self, context: Context) -> None:
-        """Upload changes while this member's etcd is serving. Do nothing until the first snapshot exists.
+        """Upload etcd writes to the change log while the local etcd member is part of a quorum.
+
+        Do nothing until the first snapshot exists.
 
         Raises:
-            StepError: The change log has a gap, and taking a new snapshot failed.
+            StepError: Revisions are missing from the change log, and taking a new snapshot failed.
         """
         oldest = 0
         while not self._stopping.is_set() and is_serving(context.machine.address):
@@ -79,16 +84,16 @@ class Changes(Step):
                     oldest = max(error.oldest, begin + 1)
 
     def clean_up(self, context: Context) -> None:
-        """Delete old segments if this member is the active uploader."""
+        """Delete expired change log files, but only if this member is the one that currently uploads the change log."""
         if self._writer is not None and time.monotonic() - self._writer.uploaded_at < ACTIVE_SECONDS:
             delete_old(context)
 
 
 def start_revisions(context: Context) -> list[int]:
-    """Return the revisions at which the watch can start, in order of preference.
+    """Return the etcd revisions from which the upload of the change log can resume, best choice first.
 
-    The first follows the last segment. The second follows the last revision that is reachable from the newest snapshot.
-    The list is empty if there is no snapshot.
+    The best choice continues the existing change log. The fallback is the first revision that cannot be restored from
+    the newest snapshot plus the change log. The list is empty if there is no snapshot.
     """
     # Choose by revision, not by name. A wrong clock can make an old snapshot sort last, causing repeated gaps.
     covered = max((item.revision for item in store(context).catalogue().snapshots), default=None)
@@ -101,7 +106,9 @@ def start_revisions(context: Context) -> list[int]:
 
 
 def close_gap(context: Context, begin: int, oldest: int) -> None:
-    """Take a snapshot from which the change log can resume.
+    """Take a new snapshot, because etcd compacted revisions that were never uploaded to the change log.
+
+    The missing revisions are `begin` to `oldest - 1`. The change log resumes from the new snapshot.
 
     Raises:
         StepError: The snapshot failed. The caller retries later.
@@ -120,7 +127,10 @@ def close_gap(context: Context, begin: int, oldest: int) -> None:
 
 
 def delete_old(context: Context) -> None:
-    """Delete segments, and temporary snapshots made for restores, that are older than the change log's retention."""
+    """Delete the change log files that are older than the change log's retention period.
+
+    Also delete temporary snapshots of that age that were uploaded for a restore, unless a restore still needs them.
+    """
     keys, imported_prefix = ChangeKeys(context.machine.uid), SnapshotKeys(context.machine.uid).all_brought
     oldest = store_time(context) - retention_seconds(context.machine.snapshots)
     segments = keys.segments(entry.key for entry in context.cloud.list(keys.prefix))

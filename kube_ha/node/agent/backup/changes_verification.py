@@ -11,11 +11,11 @@ from kube_ha.node.etcd.changes import last_reachable_revision
 
 
 def verify_change_log(context: Context, name: str) -> str | None:
-    """Verify the changes that lead to the snapshot `name`.
+    """Check that replaying the etcd change log on an earlier snapshot reproduces the snapshot `name`.
 
     Returns:
-        An error message, or an empty string if the hashes match. None if no changes lead to the snapshot or the check
-            timed out.
+        An empty string if the check passed, or an error message if it failed. None if the check timed out, or if the
+            change log does not connect any earlier snapshot to this one.
     """
     snapshot_store = store(context)
     target = snapshot_store.metadata(name)

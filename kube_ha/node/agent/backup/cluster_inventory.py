@@ -28,7 +28,9 @@ DAY_SECONDS: Final = 86400.0
 
 
 def store_inventory(context: Context, now: float) -> bool:
-    """Store today's inventory if it is missing, and delete inventories older than the snapshot retention.
+    """Store today's inventory of the cluster's resource types and settings in the bucket, unless it already exists.
+
+    Also delete inventories that are older than the snapshot retention period.
 
     Returns:
         Whether a new inventory was stored.
@@ -53,7 +55,7 @@ def store_inventory(context: Context, now: float) -> bool:
 
 
 def gather(kubectl: Kubectl, machine: Machine) -> Mapping[str, Any]:
-    """Return the content of each inventory file by name, in the order in which to write them."""
+    """Return a mapping from each inventory file's name to its content. The files must be written in this order."""
     files = {"customresourcedefinitions": [without_volatile_fields(obj) for obj in all_definitions(kubectl)]}
     files |= {kind: [without_volatile_fields(obj) for obj in kubectl.items(kind)] for kind in KINDS}
     return {**files, "network": network(kubectl, machine), "settings": settings(machine)}
@@ -74,7 +76,7 @@ def network(kubectl: Kubectl, machine: Machine) -> dict[str, Any]:
 
 
 def settings(machine: Machine) -> dict[str, Any]:
-    """Return the settings that all machines share. The machine document contains no secrets."""
+    """Return the part of the machine configuration that is the same on all machines. It contains no secrets."""
     return machine.model_dump(mode="json", exclude=set(PER_MACHINE_FIELDS))
 
 

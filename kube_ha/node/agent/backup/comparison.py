@@ -17,7 +17,10 @@ PATHS: Final = (
     "/apis/rbac.authorization.k8s.io/v1/clusterroles",
     "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
 )
-"""Resources to compare: the most important examples of each storage format."""
+"""API paths of the resources that a restore test compares between a snapshot and the live cluster.
+
+They are the most important examples of each format in which the API server stores objects.
+"""
 
 LIMIT: Final = 500
 """Maximum number of objects to compare per resource."""
@@ -65,10 +68,10 @@ class Comparison:
 
 
 def compare(restored: Iterable[Object], live: Iterable[Object], revision: int) -> Comparison:
-    """Compare restored objects with live objects.
+    """Compare the objects restored from a snapshot with the objects in the live cluster.
 
-    `revision` is the snapshot's revision. Objects that the temporary API server wrote at startup have later revisions
-    and count as changed.
+    `revision` is the snapshot's etcd revision. An object with a later revision was written by the temporary API server
+    that reads the snapshot, and counts as changed after the snapshot.
     """
     live_by_identity = {identity(obj): obj for obj in live}
     equal, later, different, foreign = 0, 0, [], True

@@ -16,12 +16,16 @@ from kube_ha.node.kubernetes.object_recovery import DEFINITION, VOLUME, Object, 
 OBJECTS_PER_COMMAND: Final = 100
 KINDS_PER_COMMAND: Final = 20
 DELETION_TIMEOUT_SECONDS: Final = 60.0
-"""How long to wait for a deletion in progress. Pods have a default grace period of 30 s."""
+"""Maximum wait for an object's deletion to finish before it is recovered. It is twice a pod's default grace period."""
 IGNORED_ERRORS: Final = ("(AlreadyExists)", "Warning: ")
 
 
 def read(kubectl: Kubectl, request: Request) -> tuple[list[Object], list[Object]]:
-    """Return two lists: the requested object with its contents, and the CRDs and volumes that these objects need."""
+    """Read the objects to recover, and return two lists.
+
+    The first list has the requested object and, for a Namespace or a CRD, all objects that belong to it. The second has
+    the CRDs and retained PersistentVolumes that those objects need.
+    """
     crds = definitions(kubectl)
     scope = [f"--namespace={request.namespace}"] if request.namespace else []
     target = kubectl.get(request.object or f"namespace/{request.namespace}", *scope)
@@ -77,7 +81,10 @@ def live_object(kubectl: Kubectl, obj: Object) -> Object | None:
 
 
 def live_objects(kubectl: Kubectl, old: Sequence[Object]) -> Iterator[Object]:
-    """Yield live objects with the same kinds and namespaces as `old`, plus all volumes. CRDs are matched by name."""
+    """Yield the live cluster's objects that may correspond to the earlier objects in `old`.
+
+    These are the objects with the same kinds and namespaces, the CRDs with the same names, and all PersistentVolumes.
+    """
     namespaces_by_type: dict[str, set[str]] = {resource({"apiVersion": "v1", "kind": VOLUME}): {""}}
     for obj in old:
         if kind(obj) != DEFINITION:
@@ -92,7 +99,9 @@ def live_objects(kubectl: Kubectl, old: Sequence[Object]) -> Iterator[Object]:
 
 
 def wait_for_deletion(kubectl: Kubectl, obj: Object) -> None:
-    """Wait until the object's deletion finishes. Objects restored before then would be deleted with it.
+    """Wait until the live cluster has finished deleting `obj`, if it is being deleted.
+
+    Otherwise the running deletion, such as that of a Namespace, would also remove the recovered objects.
 
     Raises:
         NotYetError: The deletion did not finish in time.
@@ -115,7 +124,10 @@ def wait_for_deletion(kubectl: Kubectl, obj: Object) -> None:
 
 
 def write(kubectl: Kubectl, plan: Revival) -> Iterator[str]:
-    """Create missing objects and overwrite changed objects. Yield the API server's errors and continue."""
+    """Carry out a recovery plan: create the missing objects and overwrite the changed objects.
+
+    If the API server rejects an object, yield the error message and continue with the other objects.
+    """
     for name in plan.released:
         kubectl("patch", "persistentvolume", name, "--type=merge", '--patch={"spec":{"claimRef":{"uid":null}}}')
     for name, group in groupby(plan.objects, key=kind):

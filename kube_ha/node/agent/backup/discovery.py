@@ -12,7 +12,7 @@ INCOMPLETE: Final = "unable to retrieve the complete list of server APIs"
 """kubectl's error text when an aggregated API does not respond."""
 SERVED_SECONDS: Final = 60.0
 CRDS_PER_PAGE: Final = 25
-"""Number of CRDs per page. The schemas of one CRD can be a megabyte in size."""
+"""Number of CRDs to fetch in one list request. It is small because a single CRD's schemas can take a megabyte."""
 
 
 def resources(kubectl: Kubectl, *options: str) -> list[str]:
@@ -66,9 +66,9 @@ def wait_until_served(kubectl: Kubectl, crds: Iterable[Object]) -> None:
 
 
 def storage_resource_name(definition: Object) -> str:
-    """Return the CRD's resource name for kubectl, in its storage version.
+    """Return the name (`plural.version.group`) with which kubectl reads a CRD's objects in their storage version.
 
-    Other versions may need a conversion webhook, which may also have been deleted.
+    Reading another version may need a conversion webhook, which may not be available during a recovery.
     """
     spec = definition["spec"]
     version = max(spec["versions"], key=lambda candidate: (candidate["served"], candidate["storage"]))

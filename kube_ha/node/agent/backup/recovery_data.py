@@ -1,7 +1,8 @@
-"""The `keepsakes` step: store the recovery keys and the cluster inventory next to the snapshots.
+"""The agent step that stores disaster recovery data next to the etcd snapshots. The step's name is `keepsakes`.
 
-Every control plane node checks both once an hour. The step uses the object store's clock, because a local clock that is
-far ahead would delete every inventory and lock the keys for years.
+The data is an encrypted copy of the cluster's keys, and an inventory of its resource types and settings. Every control
+plane node checks once an hour that both are stored. The step uses the object store's clock. With a local clock that is
+far ahead, it would delete every inventory and make the key copies undeletable for years.
 """
 
 from typing import Final
@@ -16,7 +17,10 @@ ROUND_SECONDS: Final = 3600.0
 
 
 class RecoveryData(Step):
-    """The step that stores the recovery keys monthly and the inventory daily. Conditional writes prevent duplicates."""
+    """The agent step that backs up the cluster's keys monthly, and its resource types and settings daily.
+
+    Every control plane node runs it. Conditional writes to the bucket prevent duplicate copies.
+    """
 
     name = "keepsakes"
 

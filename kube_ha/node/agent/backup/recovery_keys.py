@@ -1,7 +1,7 @@
 """Stores the keys needed to restore a snapshot into another stack, encrypted by the cloud's key management service.
 
-The encryption key is needed to read the Secrets in a snapshot. The service account key and the CAs keep existing
-credentials valid. Machines can encrypt the bundle, but only the owner of the cloud's key can decrypt it.
+The encryption-at-rest key is needed to read the Secrets in a snapshot. The service account key and the CAs keep
+existing credentials valid. Machines can encrypt these keys, but only the owner of the KMS key can decrypt them.
 """
 
 import hashlib
@@ -14,13 +14,19 @@ from kube_ha.node.agent.step import Context
 from kube_ha.node.etcd.snapshots import SnapshotKeys
 
 SECRETS: Final = ("encryption-at-rest", "front-proxy-ca", "kubernetes-ca", "service-account")
-"""Secrets to back up. The etcd CAs are excluded, because their certificates are replaced with the machines."""
+"""Names of the cloud secrets that are backed up for disaster recovery.
+
+The etcd CAs are not needed, because new machines get new etcd certificates.
+"""
 
 MONTH_SECONDS: Final = 31 * 86400.0
 
 
 def store_recovery_keys(context: Context, now: float) -> str | None:
-    """Store this month's copy and return its object key. Return None if the copy already exists."""
+    """Store this month's encrypted backup of the cluster's keys and CAs in the bucket, and return its object key.
+
+    Return None if that backup already exists.
+    """
     bundle = json.dumps({name: json.loads(context.cloud.secret(name)) for name in SECRETS}, sort_keys=True).encode()
     fingerprint = hashlib.sha256(bundle).hexdigest()[:16]
     key = SnapshotKeys(context.machine.uid).recovery_keys(time.strftime("%Y-%m", time.gmtime(now)), fingerprint)

@@ -26,26 +26,34 @@ from kube_ha.node.etcd.changes import EMPTY, Change
 from kube_ha.node.etcd.protobuf import field, fields
 
 SOCKET: Final = "client:1"
-"""Unix socket in etcd's private working directory. Other users cannot reach it, so it needs no TLS."""
+"""File name of the temporary etcd's Unix socket. It is in a private directory, so the connection needs no TLS."""
 
 QUOTA_BYTES: Final = 16 * 1024**3
 MAX_TXN_OPS: Final = 1_000_000
-"""Maximum number of keys in one revision. An expiring lease deletes any number of keys in one revision."""
+"""Value of `--max-txn-ops` for the temporary etcd.
+
+It is high because each revision is replayed as one transaction, and an expiring lease can delete any number of keys in
+one revision.
+"""
 REQUEST_BYTES: Final = 64 * 1024**2
 
 LEASE_SECONDS: Final = 3600
-"""TTL for replayed leases, because a watch does not report the original TTL. Kubernetes uses one hour for Events and
-renews its other leases.
+"""TTL of the etcd leases that a replay recreates. The change log does not record the original TTL.
+
+One hour is the TTL that Kubernetes uses for Events. Kubernetes renews its other leases.
 """
 RENEWAL_SECONDS: Final = 3.0
-"""Renewal interval. A lease that expired during the replay would add a revision. Kubernetes' shortest TTL is 10 s."""
+"""Interval at which etcd leases are renewed while the change log is replayed.
+
+No lease may expire during the replay, because that would add a revision. The shortest TTL in Kubernetes is 10 s.
+"""
 
 STOP_SECONDS: Final = 60.0
 START_SECONDS: Final = 60.0
 
 
 class ReplayError(Exception):
-    """The changes cannot be replayed on the snapshot. The message names the revision."""
+    """The recorded etcd writes cannot be replayed on the snapshot. The message names the revision that failed."""
 
 
 @dataclass(frozen=True)
@@ -113,13 +121,18 @@ class Replayer:
             "etcdserverpb.KV/Txn", b"".join(field(2, _operation(change)) for change in changes)
         )
         if (actual := _revision(response)) != revision:
-            raise ReplayError(f"revision {revision} was replayed as revision {actual}")
+            raise ReplayError(
+                f"replaying the change log failed: the writes of revision {revision} were stored as revision {actual}"
+            )
         self.revision = revision
 
     def check(self) -> None:
         """Raise `ReplayError` if etcd's revision changed after the last replayed write."""
         if (current := self._state()[0]) != self.revision:
-            raise ReplayError(f"etcd moved from revision {self.revision} to {current} without a replayed write")
+            raise ReplayError(
+                f"replaying the change log failed: etcd moved from revision {self.revision} to {current} without"
+                " a replayed write"
+            )
 
     def _renew(self) -> None:
         for lease in self._leases:

@@ -1,7 +1,7 @@
-"""Carries out a restore order on one machine.
+"""Carries out one machine's part of a request to restore etcd from a snapshot.
 
-etcd members wait until the API servers have stopped writing. Control plane nodes stay stopped until the restored etcd
-cluster is serving.
+etcd members switch to the restored data only after the API servers have stopped writing. Control plane components stay
+stopped until the restored etcd cluster is serving.
 """
 
 import os
@@ -25,16 +25,20 @@ from kube_ha.node.etcd.restore import STOP_SECONDS, Ended, Finished, Preparation
 from kube_ha.node.kubernetes import kubelet
 
 ORDER_SECONDS: Final = 3.0
-"""Interval between checks for a restore order. Each check is one small read."""
+"""Interval between checks of the bucket for a restore request. Each check reads one small object."""
 
 DISABLED_MANIFESTS: Final = "etc/kubernetes/manifests-aside"
 
 MASTER_LEASES: Final = "/registry/masterleases/"
-"""Prefix of the leases that define the `kubernetes` Service's endpoints. The leases in a snapshot are stale."""
+"""etcd key prefix of the API server leases, which define the endpoints of the `kubernetes` Service.
+
+These keys are deleted after a restore, because the leases in a snapshot are stale.
+"""
 
 QUIET_SECONDS: Final = 1.0
-"""How long the API server must be absent to count as stopped. The kubelet may restart it before noticing that its
-manifest is gone.
+"""Time for which no API server process may run before the API server counts as stopped.
+
+The kubelet may restart the API server before it notices that the static pod manifest is gone.
 """
 
 STOP_TIMEOUT_SECONDS: Final = 20.0
@@ -47,7 +51,11 @@ class Orders:
         self._finished = 0
 
     def current(self, context: Context) -> RestoreOrder | None:
-        """Return the active order, reading it at most every `ORDER_SECONDS`. Raises `CloudError`."""
+        """Return the current restore request, or None. The result is cached for `ORDER_SECONDS`.
+
+        Raises:
+            CloudError: The bucket cannot be read.
+        """
         now = time.monotonic()
         if now - self._read >= ORDER_SECONDS:
             self._order = read_order(context.cloud, context.machine.uid)
@@ -55,7 +63,7 @@ class Orders:
         return self._order
 
     def unfinished(self, context: Context) -> Progress | None:
-        """Return the progress of the active order, or None if there is no unfinished order."""
+        """Return the progress of the etcd restore that is running, or None if no restore is running."""
         order = self.current(context)
         if order is None or order.finished or order.generation <= self._finished:
             return None
@@ -72,19 +80,27 @@ class MemberRestore:
         self._prepared_since: dict[int, float] = {}
 
     def consent(self, context: Context, etcdctl: Etcdctl) -> Callable[[RestoreOrder], None]:
-        """Return this machine's callback for `joining.Joining.consent`."""
+        """Return a callback that decides whether this etcd member may switch to the restored data.
+
+        The callback records that this member has restored the snapshot. It raises `NotYetError` while the member must
+        wait for other members to do the same, or for the API servers to stop.
+        """
         return lambda order: self._consent(context, etcdctl, order)
 
     def record_failure(self, context: Context, order: RestoreOrder, reason: str) -> None:
-        """Record that this member cannot restore the snapshot. Withdraw the order if a majority cannot restore it."""
+        """Record that this etcd member cannot restore the snapshot. Cancel the restore request if a majority cannot."""
         put_if_absent(context.cloud, RestoreKeys(context.machine.uid, order.generation).prepared(context.machine.name),
             Preparation(error=reason))  # fmt: skip
         if read_progress(context.cloud, context.machine.uid, order).is_impossible:
             withdraw(context.cloud, context.machine.uid, order, reason)
-            context.log("etcd", f"cancelled the restore to generation {order.generation}: {reason}")
+            context.log("etcd", f"cancelled the etcd restore (generation {order.generation}): {reason}")
 
     def finish(self, context: Context, etcdctl: Etcdctl, generation: int) -> None:
-        """Mark the restore as finished once etcd has quorum on `generation`. Control plane nodes then resume."""
+        """Mark the restore as finished once the restored etcd cluster has quorum, so that the API servers start again.
+
+        `generation` is the version number of this member's data, which grows with each restore. Do nothing unless it
+        matches the restore request.
+        """
         order = self.orders.current(context)
         if order is None or order.finished or order.generation != generation:
             return
@@ -98,7 +114,7 @@ class MemberRestore:
         mark_finished(context.cloud, context.machine.uid, order, {})
         finished = RestoreKeys(context.machine.uid, generation).finished
         put_if_absent(context.cloud, finished, Finished(member=context.machine.name))
-        context.log("etcd", f"restored generation {generation} from {order.snapshot}; etcd is serving")
+        context.log("etcd", f"restored etcd from {order.snapshot} (generation {generation}); etcd is serving")
 
     def _consent(self, context: Context, etcdctl: Etcdctl, order: RestoreOrder) -> None:
         uid, member = context.machine.uid, context.machine.name
@@ -114,7 +130,7 @@ class MemberRestore:
 
 
 class Restore(Step):
-    """The step that stops the control plane during a restore, so that no API server writes or caches the old data."""
+    """The agent step that stops the control plane during an etcd restore, so that no API server uses the old data."""
 
     name = "restore"
 
@@ -147,12 +163,16 @@ class Restore(Step):
         generation, machine = progress.order.generation, context.machine
         if not _manifests_disabled(context) or processes(API_SERVER):
             stop(context)
-            context.log(self.name, f"control plane stopped for generation {generation}")
+            context.log(self.name, f"control plane stopped for an etcd restore (generation {generation})")
         put_if_absent(context.cloud, RestoreKeys(machine.uid, generation).stopped(machine.name))
         return f"generation {generation}: {progress.stage()}"
 
     def _resume(self, context: Context, generation: int) -> None:
-        """Start a stopped control plane, or restart one that missed the restore while the store was unreachable."""
+        """Start the control plane components again after an etcd restore.
+
+        If this node could not reach the bucket during the restore, its components never stopped. Restart them in that
+        case.
+        """
         marker = context.paths.state / "restored-generation"
         served = int(marker.read_text()) if marker.is_file() else 0
         if not _manifests_disabled(context) and served >= generation:
@@ -162,13 +182,16 @@ class Restore(Step):
             stop(context)
         if _manifests_disabled(context):
             start(context)
-            context.log(self.name, f"control plane started on generation {generation or 'unchanged'}")
+            context.log(
+                self.name,
+                f"control plane started again after the etcd restore ended (generation {generation or 'unchanged'})",
+            )
         self._served = generation
         write(marker, str(generation).encode())
 
 
 def stop(context: Context) -> None:
-    """Stop the control plane immediately, because any write acknowledged from now on would be lost.
+    """Stop the control plane components at once for an etcd restore, which would discard any further writes.
 
     Raises:
         NotYetError: The API server is still running.
@@ -190,9 +213,10 @@ def stop(context: Context) -> None:
 
 
 def start(context: Context) -> None:
-    """Put the static pod manifests back and restart the kubelet, whose watches refer to the old data.
+    """Start the control plane after an etcd restore by moving the static pod manifests back.
 
-    Also rewrite the encryption configuration, because the snapshot's Secrets may use a key that was rotated out.
+    Also restart the kubelet, because its watches refer to the data from before the restore. Rewrite the encryption
+    configuration first, because the snapshot's Secrets may be encrypted with an older key.
     """
     if context.machine.keys != Authorities():
         write_encryption_configuration(context)
@@ -214,14 +238,15 @@ def read_progress(cloud: Cloud, uid: str, order: RestoreOrder) -> Progress:
 
 
 def withdraw(cloud: Cloud, uid: str, order: RestoreOrder, reason: str) -> None:
-    """Cancel an order that cannot be carried out, unless a newer order has replaced it."""
+    """Cancel a restore request that cannot be carried out, unless a newer request has replaced it."""
     _update_order(cloud, uid, order, {"withdrawn": reason})
 
 
 def mark_finished(cloud: Cloud, uid: str, order: RestoreOrder, restored: dict[str, str]) -> None:
-    """Record in the order that it is finished, and which members restored it.
+    """Mark a restore request as finished, and record which etcd members restored the snapshot.
 
-    Without this, a node that boots after the separate `finished` object is deleted would stop for the order again.
+    The bucket also has a separate `finished` object, but that object may be deleted. Without the mark in the request
+    itself, a node that boots later would then stop its control plane for the same restore again.
     """
     _update_order(cloud, uid, order, {"finished": True}, restored)
 
@@ -229,7 +254,7 @@ def mark_finished(cloud: Cloud, uid: str, order: RestoreOrder, restored: dict[st
 def _update_order(
     cloud: Cloud, uid: str, order: RestoreOrder, update: dict[str, object], restored: dict[str, str] | None = None
 ) -> None:
-    """Update the order, unless it is finished or has been replaced."""
+    """Update the restore request in the bucket, unless it is finished or a newer request has replaced it."""
 
     def changed(current: RestoreOrder) -> RestoreOrder:
         if (current.generation, current.token) != (order.generation, order.token) or current.finished:

@@ -39,7 +39,10 @@ FIRST_SECONDS: Final = 3600.0
 """Delay from a cluster's first snapshot to its first restore test, and from a failed test to the next test."""
 
 LOCK_SECONDS: Final = 60.0
-"""Time after which another node takes over from a node that died during a test. A duplicate test is harmless."""
+"""Duration of the restore test lock. If a node dies during a test, another node takes over after this time.
+
+The duration can be short, because it is harmless if two nodes run the test.
+"""
 
 PURPOSE: Final = "restore drill"
 
@@ -95,7 +98,9 @@ class RestoreDrill(Step):
 
 
 def drill(context: Context, name: str | None) -> str:
-    """Test the snapshot `name`, or the newest snapshot. Store the result and return the snapshot's name.
+    """Test that the snapshot `name`, or else the newest snapshot, can be restored, and return the snapshot's name.
+
+    The test result is stored next to the snapshot.
 
     Raises:
         NotYetError: There is no snapshot or no live API server, or the test timed out.

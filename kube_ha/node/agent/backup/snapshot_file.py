@@ -16,11 +16,14 @@ from kube_ha.node.agent.base.files import sha256_of
 CHUNK: Final = 1024 * 1024
 DIGEST_BYTES: Final = 32
 BLOCK_BYTES: Final = 512
-"""A database's size is a multiple of this. etcd uses that to detect an appended checksum (etcdutl, `hasChecksum`)."""
+"""Block size of an etcd database file, whose size is always a multiple of this value.
+
+A file of another size has a checksum appended. etcdutl uses the same test, in `hasChecksum`.
+"""
 
 BASE_TIMEOUT_SECONDS: Final = 600.0
 MIN_BYTES_PER_SECOND: Final = 2 * 1024**2
-"""Bytes per second that a busy disk is assumed to give a process with the lowest priority."""
+"""Lowest disk throughput that a low-priority process is assumed to get on a busy machine. Used to compute timeouts."""
 
 LOW_PRIORITY: Final = ("nice", "-n", "19", "ionice", "-c", "3")
 """Command prefix that keeps backup work from slowing down the live cluster."""
@@ -45,7 +48,7 @@ class Contents:
     revision: int
     keys: int
     etcd: str
-    """etcd storage version."""
+    """etcd version whose storage format the snapshot uses."""
 
 
 def inspect(etcdutl: Path, path: Path, *, bare: bool = False) -> Contents:

@@ -79,7 +79,11 @@ class SnapshotStore:
             return None
 
     def clock(self, written: str) -> float:
-        """Return the object store's Unix time, from the timestamp of the object `written`, which was just written."""
+        """Return the object store's current Unix time. `written` is the key of an object that the caller has just
+        written.
+
+        The time is that object's modification time.
+        """
         entries = {entry.key: entry for entry in self._objects.list(written)}
         if written not in entries:
             raise NotFoundError(f"{written} was just written but is missing from the bucket listing")

@@ -32,16 +32,23 @@ ROUND_SECONDS: Final = 10.0
 """Interval between checks for a due or requested snapshot. Each check is one small read."""
 
 FIRST_ROUNDS: Final = 1
-"""Rounds to wait before a new cluster's first snapshot. etcd is empty until the API server has started."""
+"""Number of periodic checks to skip before a new cluster's first snapshot. etcd is empty until the API server starts.
+"""
 
 NO_QUORUM_SECONDS: Final = 30.0
-"""Time without quorum after which a member saves its own data. An election takes only a second or two."""
+"""Time without quorum after which an etcd member takes a snapshot of its own database file.
+
+It is much longer than a normal leader election, which takes a second or two.
+"""
 
 LEADER_ROUNDS: Final = 2
-"""Rounds that the leader waits so that a follower can take the snapshot."""
+"""Number of periodic checks that the etcd leader skips when a snapshot is due, so that a follower can take it."""
 
 MAX_CLOCK_OFFSET_SECONDS: Final = 60.0
-"""Clock offset from the object store that triggers a warning. Certificates and leases need an accurate clock."""
+"""Largest difference between the machine's clock and the object store's clock that causes no warning.
+
+Certificates and leases need an accurate clock.
+"""
 
 
 class Snapshots(Step):
@@ -55,7 +62,10 @@ class Snapshots(Step):
         self._rounds_due = 0
         self._no_quorum_since: float | None = None
         self._saved: Data | None = None
-        """The data that was already saved without quorum. It cannot change until quorum returns."""
+        """The etcd data directory that was already snapshotted during the current loss of quorum, or None.
+
+        One snapshot is enough, because the data cannot change until quorum returns.
+        """
 
     def applies(self, machine: Machine) -> bool:
         return machine.carries_member

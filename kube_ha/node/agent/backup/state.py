@@ -17,7 +17,10 @@ from kube_ha.node.etcd.changes import following
 from kube_ha.node.etcd.snapshots import Metadata
 
 DATA_FACTOR: Final = 3
-"""Disk space needed, as a multiple of the snapshot's size: the file, the restored data and etcd's write-ahead log."""
+"""Disk space needed to open a snapshot, as a multiple of its size.
+
+It covers the snapshot file, the restored data and etcd's write-ahead log.
+"""
 
 
 def tools(context: Context) -> Tools:
@@ -41,13 +44,14 @@ def downloaded_snapshot(context: Context, name: str, metadata: Metadata) -> Iter
 
 @contextmanager
 def snapshot_at_revision(context: Context, name: str, revision: int, *, compact: int = 0) -> Iterator[Path]:
-    """Yield a temporary file with the snapshot `name`, replayed up to `revision` if that is later.
+    """Yield a temporary snapshot file with etcd's data at `revision`.
 
-    `compact` is passed to `replay`.
+    Download the snapshot `name`. If `revision` is later than that snapshot, replay the recorded writes up to
+    `revision`, and then compact the history to the revision `compact`, unless it is 0.
 
     Raises:
         DamagedError: The snapshot is corrupt.
-        ReplayError: The change log does not reach `revision`.
+        ReplayError: The recorded writes do not reach `revision`.
     """
     metadata = store(context).metadata(name)
     with downloaded_snapshot(context, name, metadata) as path:

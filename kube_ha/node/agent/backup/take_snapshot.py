@@ -30,10 +30,16 @@ from kube_ha.node.etcd.snapshots import retention_seconds as life_seconds
 
 PURPOSE: Final = "snapshot"
 FRESH_SECONDS: Final = 600.0
-"""Skip the snapshot before a change if a snapshot is younger than this, so that retries do not fill the bucket."""
+"""Age below which the newest snapshot is recent enough, so that none is taken before an etcd membership change.
+
+This keeps a change that is retried many times from filling the bucket.
+"""
 
 MAX_BYTES_BEFORE_CHANGE: Final = 1024**3
-"""Largest database to snapshot before a change. This size takes about ten seconds, and more would delay the change."""
+"""Largest etcd database for which a snapshot is taken before a membership change.
+
+A snapshot of this size takes about ten seconds. A larger one would delay the change too long.
+"""
 
 RESERVE_BYTES: Final = 512 * 1024**2
 """Disk space that must stay free after a snapshot is saved."""
@@ -52,17 +58,26 @@ def etcdctl(context: Context) -> Etcdctl:
 
 
 def snapshot_lock(context: Context) -> ClusterLock:
-    """Return the snapshot lock. It is separate from the cluster lock, whose holder may be waiting for a snapshot."""
+    """Return the lock that a machine holds while it takes a snapshot.
+
+    It is separate from the lock for etcd membership changes, because the holder of that lock may be waiting for a
+    snapshot.
+    """
     return ClusterLock(context.cloud, store(context).keys.lock, context.machine.name)
 
 
 def lock_seconds(address: str) -> float:
-    """Return a lock duration that covers one phase: saving, verifying or uploading the database."""
+    """Return how long to hold the snapshot lock, based on the database size of the etcd member at `address`.
+
+    The time is enough for one phase of a snapshot: saving, verifying or uploading.
+    """
     return timeout_for_size(database_size(address).file_bytes)
 
 
 def is_serving(address: str) -> bool:
-    """Return whether the member at `address` is part of a quorum. A NOSPACE alarm does not block snapshots."""
+    """Return whether the etcd member at `address` is part of a quorum. Ignore a NOSPACE alarm, since snapshots still
+    work.
+    """
     return responds_ok(metrics_url(address, "/health?exclude=NOSPACE"), timeout=2)
 
 
@@ -85,9 +100,10 @@ def take(context: Context, lock: ClusterLock, address: str, reason: Reason) -> S
 
 
 def take_from_disk(context: Context, lock: ClusterLock, database: Path) -> Snapshot:
-    """Snapshot a member's database file directly, because a member that restarts without quorum serves no requests.
+    """Take a snapshot by copying an etcd member's database file, and return the stored snapshot.
 
-    Return the newest stored snapshot instead if it is at least as recent.
+    This works for a member that restarted without quorum and so serves no requests. If the bucket already has a
+    snapshot that is at least as recent, return that snapshot instead.
 
     Raises:
         NotYetError: etcd wrote to the database during the copy.
@@ -102,7 +118,9 @@ def take_from_disk(context: Context, lock: ClusterLock, database: Path) -> Snaps
 
 
 def _meta_pages(database: Path) -> bytes:
-    """Return the database's two meta pages. Every transaction changes one of them."""
+    """Return the two bbolt meta pages at the start of an etcd database file. Every write transaction changes one of
+    them.
+    """
     with database.open("rb") as file:
         return file.read(2 * mmap.PAGESIZE)
 
@@ -137,9 +155,10 @@ def verify_and_upload(context: Context, lock: ClusterLock, path: Path, reason: R
 
 
 def snapshot_before_change(context: Context, addresses: list[str]) -> None:
-    """Snapshot the first serving member in `addresses`, unless a recent snapshot exists or the database is large.
+    """Take a safety snapshot before an etcd membership change, from the first member in `addresses` that has quorum.
 
-    Errors are only logged: the change may repair the cluster and must not wait for an unavailable object store.
+    Skip it if a recent snapshot exists or the database is large. Errors are only logged, because the membership change
+    may repair the cluster and must not wait for an unavailable object store.
     """
     address = next((address for address in addresses if is_serving(address)), None)
     if address is None:
@@ -152,8 +171,8 @@ def snapshot_before_change(context: Context, addresses: list[str]) -> None:
         if database_size(address).file_bytes > MAX_BYTES_BEFORE_CHANGE:
             context.log(
                 "snapshots",
-                "skipped the snapshot before this change because the database is too large. Newest snapshot:"
-                f" {newest and newest.name}",
+                "skipped the snapshot before an etcd membership change, because the database is too large."
+                f" Newest snapshot: {newest and newest.name}",
             )
             return
         lock = snapshot_lock(context)
@@ -163,7 +182,7 @@ def snapshot_before_change(context: Context, addresses: list[str]) -> None:
         CloudError, LockedError, LockLostError, EtcdctlError, DamagedError, TookTooLongError, BrokenSnapshotError,
         StepError, OSError,
     ) as error:  # fmt: skip
-        context.log("snapshots", f"could not take a snapshot before this change: {error}")
+        context.log("snapshots", f"could not take a snapshot before an etcd membership change: {error}")
 
 
 def generation(context: Context) -> int:

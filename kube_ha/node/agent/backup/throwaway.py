@@ -23,12 +23,13 @@ HOST: Final = "127.0.0.1"
 USER: Final = "kube-ha-restore-drill"
 
 START_SECONDS: Final = 300.0
-"""Base startup timeout, extended for large snapshots. Startup takes about ten seconds on an idle machine, but minutes
-next to a busy control plane.
+"""Time that the temporary etcd and API server get to start. More time is added for a large snapshot.
+
+Startup takes about ten seconds on an idle machine, but minutes next to a busy control plane.
 """
 
 EXPENDABLE: Final = (*LOW_PRIORITY, "choom", "-n", "1000", "--")
-"""Command prefix for the lowest priority and the highest OOM score."""
+"""Command prefix that runs a process at the lowest priority and makes it the OOM killer's first choice."""
 
 
 class ThrowawayError(Exception):
@@ -111,7 +112,10 @@ def read_only_policy() -> dict[str, object]:
 
 
 def etcd_command(kit: ControlPlaneInputs, folder: Path, client: int, peer: int) -> list[str]:
-    """Return the command for a single-member etcd. It skips fsync to keep the live member's disk fast."""
+    """Return the command line for the temporary single-member etcd.
+
+    It disables fsync, so that it does not slow down the disk for the live etcd member on the same machine.
+    """
     ca, certificate, key = folder / "etcd-ca.crt", folder / "etcd.crt", folder / "etcd.key"
     return [
         str(kit.etcd),
@@ -129,7 +133,7 @@ def etcd_command(kit: ControlPlaneInputs, folder: Path, client: int, peer: int) 
 
 
 def api_command(kit: ControlPlaneInputs, folder: Path, etcd: int, port: int) -> list[str]:
-    """Return the command for an API server that does not register itself as an endpoint."""
+    """Return the command line for the temporary API server, which does not add itself to the `kubernetes` Service."""
     return [
         str(kit.api_server),
         f"--etcd-servers=https://{HOST}:{etcd}",

@@ -1,7 +1,7 @@
-"""Recovers deleted objects while the cluster keeps running.
+"""The `undelete` agent step, which recovers deleted Kubernetes objects while the cluster keeps running.
 
-The step opens an earlier state in a temporary control plane and recreates the objects that are now missing. It also
-handles requests for an object's history.
+It opens a snapshot with a temporary etcd and API server, and recreates the objects that are now missing. It also
+handles user requests to show how an object changed over time.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -25,7 +25,7 @@ from kube_ha.node.kubernetes import object_recovery
 from kube_ha.node.kubernetes.object_recovery import Revival
 
 MAX_SNAPSHOTS_SEARCHED: Final = 4
-"""Maximum number of snapshots to search, newest first, for a state before the deletion."""
+"""Maximum number of snapshots, starting with the newest, in which to search for a deleted object."""
 
 MAX_REPORT_LINES: Final = 20
 
@@ -55,7 +55,11 @@ class Undelete(PeriodicStep):
 
 
 def handle_request(context: Context, request: Request, kind: RequestKind = RequestKind.UNDELETE) -> Response:
-    """Handle a request. Return any error in the response, because it does not indicate a problem with this machine."""
+    """Handle a user's request to recover deleted objects or to show an object's history.
+
+    An error is returned in the response instead of being raised, because it does not mean that this machine is
+    unhealthy.
+    """
     try:
         return HANDLERS[kind](context, request)
     except Exception as error:

@@ -14,7 +14,10 @@ from kube_ha.node.kubernetes.differences import differences
 
 
 def versions(context: Context, request: Request, kit: ControlPlaneInputs) -> Response:
-    """Return a text diff between each pair of consecutive requested revisions. Secret values are never included."""
+    """Return a response that shows how the requested object changed from each requested etcd revision to the next.
+
+    Each change is a text diff. Secret values are never included.
+    """
     kind, _, name = request.object.partition("/")
     snapshot = str(request.snapshot)
     with (

@@ -14,7 +14,10 @@ RETRY_SECONDS: Final = 60.0
 
 
 class Background:
-    """A thread that calls `work` repeatedly. An exception is reported as a warning until a call succeeds."""
+    """A thread that calls `work` repeatedly.
+
+    If `work` raises an exception, the machine's status shows a warning until a later call succeeds.
+    """
 
     def __init__(self, context: Context, subject: str, work: Callable[[], None], pause_seconds: float) -> None:
         self._context = context
@@ -47,7 +50,7 @@ class Background:
 
 
 class PeriodicStep(Step, ABC):
-    """A step that runs a periodic background task on every control plane node."""
+    """Base class for agent steps that run a periodic background task on every control plane node."""
 
     pause_seconds: ClassVar[float]
 
@@ -65,4 +68,4 @@ class PeriodicStep(Step, ABC):
 
     @abstractmethod
     def look(self, context: Context) -> None:
-        """Run the task once. An exception is reported as a warning."""
+        """Run the periodic task once. If it raises an exception, the machine's status shows a warning."""

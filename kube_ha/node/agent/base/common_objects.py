@@ -1,4 +1,4 @@
-"""Reads and updates the cluster record and the restore order, which all members share in the object store."""
+"""Reads and updates the bucket objects that all etcd members share, such as the request to restore a snapshot."""
 
 import json
 from collections.abc import Callable
@@ -14,7 +14,11 @@ StoredT = TypeVar("StoredT", bound=Stored)
 
 
 def read_record(store: Store, uid: str) -> tuple[Record | None, str | None]:
-    """Return the cluster record and its ETag, or (None, None) if missing. Raises `NotYetError` if invalid."""
+    """Return the cluster's etcd membership record from the bucket with its ETag, or (None, None) if it is missing.
+
+    Raises:
+        NotYetError: The stored record is invalid.
+    """
     key = Keys(uid).record
     try:
         content, etag = store.get(key)
@@ -23,12 +27,13 @@ def read_record(store: Store, uid: str) -> tuple[Record | None, str | None]:
         return None, None
     except ValueError as error:
         raise NotYetError(
-            f"{key} is not a valid cluster record. Delete it so that the members recreate it ({error})"
+            f"{key} is not a valid etcd membership record. Delete it from the bucket so that the members"
+            f" recreate it ({error})"
         ) from None
 
 
 def read_order(store: Store, uid: str) -> RestoreOrder | None:
-    """Return the restore order, or None if there is no order or it was withdrawn."""
+    """Return the request to restore etcd from a snapshot, or None if the bucket has no request or it was cancelled."""
     try:
         content, _ = store.get(Keys(uid).restore)
     except NotFoundError:
@@ -38,7 +43,10 @@ def read_order(store: Store, uid: str) -> RestoreOrder | None:
 
 
 def read_encrypted(store: Store, uid: str) -> Encrypted | None:
-    """Return the record of the key that encrypts all Secrets, or None if it is missing or predates the last restore."""
+    """Return the bucket object that records which key all Kubernetes Secrets are encrypted with.
+
+    Return None if the object is missing, or if it is outdated because etcd was restored after it was written.
+    """
     order = read_order(store, uid)
     try:
         encrypted = Encrypted.model_validate_json(store.get(Keys(uid).encrypted)[0])
@@ -61,7 +69,10 @@ def update_object(store: Store, key: str, model: type[StoredT], update: Callable
 
 
 def restored_by(store: Store, uid: str, order: RestoreOrder, member: str) -> str | None:
-    """Return the nonce that a member recorded when it restored the snapshot, or None if it has not restored it."""
+    """Return the random ID that an etcd member stored in the bucket when it restored the requested snapshot.
+
+    The ID identifies the disk that holds the restored data. Return None if the member has not restored the snapshot.
+    """
     if (nonce := order.restored.get(member)) is not None:
         return nonce
     try:

@@ -21,11 +21,11 @@ KUBECONFIG: Final = "etc/kubernetes/super-admin.conf"
 TIMEOUT_SECONDS: Final = 30
 READ_TIMEOUT_SECONDS: Final = 3.0
 TABLE: Final = "application/json;as=Table;v=v1;g=meta.k8s.io"
-"""Accept header that requests the table that kubectl prints instead of full objects."""
+"""Value of the `Accept` header that asks the API server for a summary table, as kubectl prints, instead of objects."""
 METADATA: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
 
 Changes = tuple[list[dict[str, Any]], list[dict[str, Any]]]
-"""Objects to apply, and objects to delete."""
+"""A pair of lists: the Kubernetes objects to apply, and the objects to delete."""
 
 
 class KubectlError(Exception):
@@ -42,7 +42,10 @@ class KubectlTimeoutError(KubectlError):
 
 
 class ReadError(Exception):
-    """An in-process read failed. Steps often ignore this error, but not a failed write."""
+    """A direct HTTPS read from the API server, made without running kubectl, failed.
+
+    It is separate from `KubectlError`, so that callers can ignore a failed read without ignoring a failed write.
+    """
 
 
 TIMEOUT_ERRORS: Final = (
@@ -90,7 +93,7 @@ class Kubectl:
         return result.stdout
 
     def get(self, *arguments: str) -> dict[str, Any] | None:
-        """Return an object or a list, or None if it does not exist."""
+        """Run `kubectl get` and return the parsed object or list, or None if the object does not exist."""
         text = self("get", "--output=json", "--ignore-not-found", *arguments)
         return json.loads(text) if text.strip() else None
 
@@ -119,7 +122,11 @@ class Kubectl:
         self("delete", "--ignore-not-found", "--wait=false", "--filename=-", stdin=as_json_list(objects))
 
     def read(self, path: str, *, accept: str = "application/json", **parameters: str) -> dict[str, Any] | None:
-        """Return an object or a list, or None if it does not exist. Raises `ReadError`."""
+        """Read an API path over HTTPS without running kubectl. Return the parsed object or list, or None if not found.
+
+        Raises:
+            ReadError: The request failed.
+        """
         try:
             self._connection.request("GET", f"{quote(path)}?{urlencode(parameters)}", headers={"Accept": accept})
             response = self._connection.getresponse()
@@ -138,13 +145,13 @@ class Kubectl:
         return list((self.read(path, **parameters) or {}).get("items") or ())
 
     def count(self, path: str) -> int:
-        """Return the length of a list, fetching only the first item's metadata."""
+        """Return the number of objects in the API list at `path`. Only the first object's metadata is downloaded."""
         page = self.read(path, accept=METADATA, limit="1") or {}
         return len(page.get("items") or ()) + int(page.get("metadata", {}).get("remainingItemCount", 0))
 
     @cached_property
     def _connection(self) -> http.client.HTTPSConnection:
-        """The connection for all reads, because a TLS handshake costs more than a request."""
+        """The HTTPS connection to the API server. It is reused, because a TLS handshake costs more than a request."""
         try:
             tls = self._tls()
         except (OSError, KeyError, ValueError) as error:

@@ -1,4 +1,4 @@
-"""Logs one line per event to the journal and to the console, where the cloud's console output shows it."""
+"""The agent's logger. It writes each event to the journal and to the machine's console, which the cloud can show."""
 
 import contextlib
 import os

@@ -1,4 +1,7 @@
-"""Reads another agent's metrics. The response is a few kB, compared with 200 kB for etcd's metrics."""
+"""Reads metrics from the agent on another machine.
+
+This is much cheaper than reading etcd's own metrics: the response is a few kB instead of 200 kB.
+"""
 
 import urllib.request
 from http.client import HTTPException
@@ -10,7 +13,7 @@ TIMEOUT_SECONDS: Final = 1.0
 
 
 def gauge(address: str, name: str, seconds: float = TIMEOUT_SECONDS) -> float | None:
-    """Return a gauge's value, or None if it is unavailable. `name` excludes the `kube_ha_` prefix."""
+    """Return the value of the gauge `kube_ha_<name>` from the agent at `address`, or None if it is unavailable."""
     try:
         with urllib.request.urlopen(f"http://{address}:{AGENT_PORT}/metrics", timeout=seconds) as response:
             lines = response.read().decode().splitlines()

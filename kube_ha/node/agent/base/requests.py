@@ -1,4 +1,4 @@
-"""Operator requests and the agents' responses, exchanged through the object store."""
+"""Reads user requests, such as for a snapshot, from the object store, and writes the agent's responses there."""
 
 from collections.abc import Callable
 
@@ -16,9 +16,10 @@ def pending(context: Context, kind: RequestKind) -> Request | None:
 
 
 def serve(context: Context, kind: RequestKind, request: Request, work: Callable[[], str]) -> None:
-    """Run `work` and respond with the snapshot name that it returns.
+    """Handle a user's request by calling `work`, and write the response to the bucket.
 
-    If `work` raises, respond with the error and re-raise it, so that it also appears in the machine's status.
+    The response contains the snapshot name that `work` returns. If `work` raises an exception, the response contains
+    the error, and the exception is raised again so that the machine's status also shows it.
     """
     try:
         response = Response(id=request.id, snapshot=work())

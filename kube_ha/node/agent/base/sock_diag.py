@@ -16,7 +16,10 @@ NLMSG_ERROR, NLMSG_DONE = 2, 3
 NLM_F_REQUEST, NLM_F_ACK, NLM_F_DUMP = 0x1, 0x4, 0x300
 ESTABLISHED: Final = 1
 INET_DIAG_INFO: Final = 2
-"""These constants come from the kernel headers linux/netlink.h, sock_diag.h, inet_diag.h and tcp.h."""
+"""Type of the netlink attribute that holds a socket's `struct tcp_info`.
+
+This constant and those above it come from the kernel headers linux/netlink.h, sock_diag.h, inet_diag.h and tcp.h.
+"""
 
 UNSUPPORTED_ERRORS: Final = (errno.EOPNOTSUPP, errno.ENOENT)
 """Errors from a kernel built without CONFIG_INET_DIAG_DESTROY or without tcp_diag."""
@@ -45,7 +48,10 @@ class Connection:
     sent_segments: int
     """Number of data segments sent, including retransmissions."""
     round_trip_seconds: float
-    """Round-trip time, smoothed over about eight samples (RFC 6298). The peer's kernel sends the acknowledgements."""
+    """TCP round-trip time, smoothed over about eight samples (RFC 6298).
+
+    It does not depend on the speed of the remote process, because the remote kernel sends the acknowledgements.
+    """
 
     @property
     def own(self) -> str:

@@ -1,4 +1,7 @@
-"""Commands that systemd units run outside the agent. They need only the agent's source and the standard library."""
+"""Builds command lines with which systemd units run one of the agent's modules as a separate process.
+
+Such modules need only the agent's source code and the Python standard library.
+"""
 
 import sys
 

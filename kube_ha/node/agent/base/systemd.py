@@ -9,11 +9,17 @@ from kube_ha.node.agent.base.files import write
 from kube_ha.node.kubernetes import kubelet
 
 ROOT_ONLY_UNITS: Final = frozenset({kubelet.UNIT})
-"""Units whose files only root may read. systemd still shows their content to any user, but audits check the file mode.
+"""systemd units whose files only root may read.
+
+This is for security audits, which check the file mode. It hides nothing, because systemd shows a unit's content to any
+user.
 """
 
 OUTPUT_LINES: Final = 60
-"""Number of journal lines to read: enough for a Go panic, without much of the previous run."""
+"""Number of journal lines to read from the end of a unit's log.
+
+It is enough for a Go panic, and small enough to include little output from before the unit's last restart.
+"""
 
 
 class ServiceError(Exception):
@@ -45,9 +51,9 @@ class Services(Protocol):
         """Return whether the unit is running or starting."""
 
     def output_end(self, unit: str, since: float) -> str:
-        """Return the unit's last log lines of this boot, which may span several runs.
+        """Return the unit's last journal lines that were logged after `since`. They may span several restarts.
 
-        `since` excludes earlier lines. It uses the monotonic clock, because the wall clock can be set back.
+        `since` is a time on the monotonic clock, because the wall clock can be set back.
         """
 
 

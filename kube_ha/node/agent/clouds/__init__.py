@@ -9,7 +9,7 @@ CLOUDS: Final = tuple(platforms.PLATFORMS)
 
 
 class UnknownCloudError(ValueError):
-    """The machine document names a cloud that the agent does not support."""
+    """The machine configuration names a cloud that the agent does not support."""
 
 
 def connect(cloud: str, bucket: str) -> Cloud:

@@ -38,29 +38,41 @@ CONNECT_SECONDS: Final = 1
 READ_TIMEOUT_SECONDS: Final = 3
 
 OBJECT_SECONDS: Final = 2
-"""Read timeout for small objects, as S3 recommends for latency-sensitive applications. Each tick reads the bucket
-before it checks etcd.
+"""Read timeout for small S3 objects.
+
+It is short, as AWS recommends for latency-sensitive applications, because the agent's main loop reads the bucket before
+each etcd health check.
 """
 
 TRANSFER_SECONDS: Final = 60
 """Idle timeout for file transfers."""
 
 ATTACH_SECONDS: Final = 60
-"""Timeout for a volume to appear. If a terminating instance still holds the volume, the agent retries."""
+"""Time to wait for an attached EBS volume to appear as a block device.
+
+If a terminating instance still holds the volume, the agent tries to attach it again later.
+"""
 
 LEAVE_SECONDS: Final = 240
-"""Timeout for the Auto Scaling group to start the termination, and again for the load balancer to drain. Draining takes
-two minutes or more, regardless of the deregistration delay.
+"""Timeout for each of two waits when this instance is replaced.
+
+The first is for the Auto Scaling group to start the termination. The second is for the load balancer to drain the
+instance, which takes two minutes or more regardless of the deregistration delay.
 """
 
 NO_HOOK_YET: Final = "No active Lifecycle Action"
-"""Auto Scaling's error text while the load balancer is still draining the instance."""
+"""Text of the Auto Scaling error for a lifecycle hook that has not started, because the load balancer is still
+draining.
+"""
 
 FILTER_VALUES: Final = 200
 """Maximum number of values in an EC2 filter."""
 
 DEVICE: Final = "/dev/sdf"
-"""Device name that EC2 requires but Nitro ignores. The agent finds the volume by its serial number."""
+"""Device name for attaching the etcd volume.
+
+The EC2 API requires a name, but Nitro instances ignore it. The agent finds the volume by its serial number instead.
+"""
 
 DISKS: Final = Path("/dev/disk/by-id")
 METRICS_NAMESPACE: Final = "kube-ha"
@@ -251,7 +263,7 @@ class Aws(Objects):
                 time.sleep(1)
 
     def _hooks(self) -> list[dict[str, str]]:
-        """Return the lifecycle action arguments for each of the group's lifecycle hooks."""
+        """Return the API arguments that identify this instance's lifecycle action for each hook of its group."""
         identity = self._metadata("instance-id")
         group = self._group(identity)["AutoScalingGroupName"]
         with translate_errors(group):
@@ -262,7 +274,10 @@ class Aws(Objects):
         ]
 
     def _complete_lifecycle_action(self, hook: Mapping[str, str], *, last: bool) -> bool:
-        """Complete a lifecycle action. Return False if the action is not active yet, or raise if `last` is set."""
+        """Complete an Auto Scaling lifecycle action, and return whether that succeeded.
+
+        If the action is not active yet, return False, or raise `CloudError` if this is the `last` attempt.
+        """
         try:
             with translate_errors(hook["LifecycleHookName"]):
                 self._autoscaling.complete_lifecycle_action(**hook, LifecycleActionResult="CONTINUE")
@@ -296,7 +311,7 @@ class Aws(Objects):
         return self._slot
 
     def _is_held_by_cluster(self, address: str, own_interface: str) -> bool:
-        """Return whether one of this cluster's instances holds the address, such as a terminating predecessor.
+        """Return whether an instance of this cluster holds the IP address, such as the one that this instance replaces.
 
         Raises:
             CloudError: A network interface outside this cluster holds the address.
@@ -307,8 +322,8 @@ class Aws(Objects):
             name = holder["NetworkInterfaceId"]
             if name != own_interface and {"Key": UID_TAG, "Value": self._uid} not in holder.get("TagSet", ()):
                 raise CloudError(
-                    f"{address} is in use by {name}, which does not belong to this cluster. Release the address"
-                    " for etcd"
+                    f"{address} is in use by {name}, which does not belong to this cluster. Release the"
+                    " address, because this machine's etcd member needs it"
                 )
         return bool(holders)
 

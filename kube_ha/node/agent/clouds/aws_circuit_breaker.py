@@ -1,4 +1,8 @@
-"""A circuit breaker for AWS clients. An unresponsive service costs one timeout per loop, so etcd checks still run."""
+"""A circuit breaker for AWS clients.
+
+After a service times out, further calls to it fail at once for a few seconds. The agent's main loop therefore waits for
+only one timeout, and can still check etcd.
+"""
 
 import time
 from typing import Any, Final
@@ -6,7 +10,10 @@ from typing import Any, Final
 from botocore.exceptions import BotoCoreError, ConnectTimeoutError, EndpointConnectionError, ReadTimeoutError
 
 OPEN_SECONDS: Final = 5.0
-"""How long calls fail immediately after a timeout. One loop iteration reads the bucket several times."""
+"""Time after a timeout during which further calls to the same AWS service fail immediately.
+
+It covers one pass of the agent's main loop, which reads the bucket several times.
+"""
 
 CONNECTION_ERRORS: Final = (ConnectTimeoutError, EndpointConnectionError, ReadTimeoutError)
 

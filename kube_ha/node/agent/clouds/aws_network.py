@@ -9,7 +9,11 @@ from typing import Final
 from kube_ha.node.agent.cloud import CloudError
 
 METRIC: Final = "50"
-"""Route metric that takes precedence over DHCP routes (100 and higher). etcd verifies a peer's source address."""
+"""Metric of the routes that make the machine's fixed IP address the source address of outgoing traffic.
+
+It is below the metric of DHCP routes (100 and higher), so these routes win. This matters because etcd verifies a peer's
+source address.
+"""
 
 Run = Callable[[Sequence[str]], None]
 
@@ -37,7 +41,7 @@ def device_of(mac: str, interfaces: Path = Path("/sys/class/net")) -> str:
         address = interface / "address"
         if address.is_file() and address.read_text().strip() == mac:
             return interface.name
-    raise CloudError(f"no network interface has the address {mac}")
+    raise CloudError(f"no network interface has the MAC address {mac}")
 
 
 def run(command: Sequence[str]) -> None:

@@ -8,11 +8,19 @@ from kube_ha.node.agent.cloud import AccessDeniedError, ConflictError, NotFoundE
 from kube_ha.node.agent.clouds.aws_errors import translate_errors
 
 WRITTEN_ONCE: Final = ("/snapshot.db", "/metadata.json")
-"""Key suffixes of snapshot objects. Object Lock protects only the first version, so later versions are ignored."""
+"""Key suffixes of the snapshot objects, which are written only once.
+
+The agent always reads the first S3 version of these objects, because Object Lock does not stop anyone from adding a
+newer version.
+"""
 
 
 class Objects:
-    """An S3 bucket. `s3` and `transfers` return boto3 clients. The second has a longer timeout, for large files."""
+    """The cluster's S3 bucket.
+
+    `s3` returns the boto3 client for small requests. `transfers` returns a client with a longer timeout, for large
+    files.
+    """
 
     def __init__(self, bucket: str, s3: Callable[[], Any], transfers: Callable[[], Any]) -> None:
         self._bucket, self._s3, self._transfers = bucket, s3, transfers
@@ -62,7 +70,10 @@ class Objects:
             )
 
     def _first_version(self, key: str) -> dict[str, str]:
-        """Return the arguments that select the first version of a write-once object, if it has several versions."""
+        """Return the S3 request arguments that select the oldest version of a snapshot object.
+
+        The result is empty for other objects, and for an object that has only one version.
+        """
         if not key.endswith(WRITTEN_ONCE):
             return {}
         try:

@@ -39,7 +39,9 @@ class PodRoutes:
                 self._ec2.delete_route(RouteTableId=table["RouteTableId"], DestinationCidrBlock=cidr)
 
     def interface_of(self, address: str) -> str:
-        """Return the network interface with `address`. Search only these tables' VPC, because VPC ranges can overlap.
+        """Return the ID of the network interface that has the IP address `address`.
+
+        Search only the VPC of the cluster's route tables, because other VPCs may use the same address.
 
         Raises:
             CloudError: No interface has the address.
@@ -74,7 +76,10 @@ def routes_of(table: dict[str, Any]) -> dict[str, str]:
 
 
 def node_address(interface: dict[str, Any]) -> str:
-    """Return the Node's address: an etcd member's reserved secondary address, or else the primary address."""
+    """Return the IP address of the Node that uses an EC2 network interface.
+
+    This is the interface's secondary address if it has one, as on etcd machines, and otherwise its primary address.
+    """
     addresses = interface["PrivateIpAddresses"]
     reserved = next((entry for entry in addresses if not entry["Primary"]), addresses[0])
     return str(reserved["PrivateIpAddress"])

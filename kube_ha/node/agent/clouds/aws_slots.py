@@ -1,7 +1,7 @@
-"""Gives the instances of an Auto Scaling group stable, numbered names.
+"""Gives the instances of an Auto Scaling group stable, numbered names, such as `master-1`.
 
-Each instance claims a slot with a conditional write to the bucket. A slot is free when its holder is no longer an
-active instance of the group.
+Each name, called a slot, is an object in the bucket. An instance claims a name with a conditional write. The name
+becomes free again when that instance is no longer active in the group.
 """
 
 import json
@@ -12,20 +12,20 @@ from kube_ha.node.agent.clouds.aws_objects import Objects
 
 
 class NoSlotError(CloudError):
-    """Every slot is currently held by an active instance."""
+    """No machine name is free: active instances of the Auto Scaling group hold all of its numbered names."""
 
 
 def claim(objects: Objects, folder: str, instance: str, living: Collection[str], *, role: str, count: int) -> str:
-    """Claim a slot for this instance, or find its existing slot, and return a name such as `master-1`.
+    """Return this instance's numbered machine name, such as `master-1`. Claim a free name if it has none yet.
 
     Args:
-        folder: Key prefix of the slots.
-        living: The group's instances, excluding those that are terminating.
-        role: Prefix of the slot names.
+        folder: Key prefix of the bucket objects that record which instance holds each name.
+        living: IDs of the Auto Scaling group's instances, excluding those that are terminating.
+        role: Prefix of the names.
         count: Size of the group.
 
     Raises:
-        NoSlotError: No slot is free until the group terminates the instance that this instance replaces.
+        NoSlotError: No name is free, because the instance that this one replaces is not terminating yet.
     """
     names = [f"{role}-{number}" for number in range(1, count + 1)]
     holders = {name: holder(objects, f"{folder}{name}") for name in names}
@@ -41,11 +41,16 @@ def claim(objects: Objects, folder: str, instance: str, living: Collection[str],
         except ConflictError:
             continue
         return name
-    raise NoSlotError(f"all {count} slots in {folder} are held by active instances")
+    raise NoSlotError(
+        f"no machine name is free for this instance: all {count} slots in {folder} are held by active instances"
+    )
 
 
 def holder(objects: Objects, key: str) -> tuple[str | None, str | None]:
-    """Return the instance that holds a slot and the slot's ETag, or (None, None) if it was never claimed."""
+    """Return the ID of the instance that claimed a machine name, and the ETag of the claim's bucket object `key`.
+
+    Return (None, None) if the name was never claimed.
+    """
     try:
         content, etag = objects.get(key)
     except NotFoundError:

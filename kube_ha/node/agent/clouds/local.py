@@ -1,4 +1,7 @@
-"""The adapter for the local provider. It calls the machine API over HTTP (`kube_ha/local/provider/machine_api.py`)."""
+"""The agent's cloud adapter for machines that run on the local provider.
+
+It calls the HTTP API that the provider offers to its machines (`kube_ha/local/provider/machine_api.py`).
+"""
 
 import http.client
 import json
@@ -60,7 +63,7 @@ class Local:
     def take_address(self, address: str) -> None:
         # The supervisor assigns the address before the machine boots, so only verify it.
         if (actual := self.instance().address) != address:
-            raise CloudError(f"this machine's address is {actual}, but the machine document specifies {address}")
+            raise CloudError(f"this machine's address is {actual}, but the machine configuration specifies {address}")
 
     def attach_volume(self) -> str:
         return str(json.loads(self._call("POST", "/v1/instance/volume", timeout=30)[0])["device"])

@@ -1,4 +1,4 @@
-"""The etcd operations that membership needs: control of the local process, and requests to the other members."""
+"""The etcd operations for changing membership: controlling the local etcd process and querying the other members."""
 
 import shutil
 import subprocess
@@ -27,25 +27,38 @@ from kube_ha.node.etcd.membership import Data, Quorum, Voter
 from kube_ha.node.etcd.record import RestoreOrder, Static
 
 WAL_TIMEOUT_SECONDS: Final = 30.0
-"""Timeout for etcd to create its write-ahead log. A joining member first fetches the member list."""
+"""Time to wait for a new etcd member to create its write-ahead log. It includes time to fetch the member list first."""
 
 LIST_SECONDS: Final = 2.0
-"""Timeout per member when searching for a quorum. etcdctl waits the full time for a dead member."""
+"""Timeout for asking one etcd member for the member list. It is short, because a dead member uses all of this time."""
 
 SERVING_PATH: Final = "/health?exclude=NOSPACE&exclude=CORRUPT"
-"""Health path that checks whether a member is part of a quorum. It ignores alarms, which apply to all members."""
+"""URL path of the etcd health check that passes if the member is part of a quorum.
+
+It ignores alarms, because an alarm would make the check fail on every member.
+"""
 
 LIVENESS_PATH: Final = "/livez"
 """Health path that checks whether a member is running and has passed its corruption check, with or without quorum."""
 
 TURN_SECONDS: Final = 3.0
-"""Maximum wait for each member that starts before this member. A start takes about a second."""
+"""Time that an etcd member waits for each member that must start before it, when the cluster has no quorum.
+
+Members then start in the order of their names. One start takes about a second.
+"""
 
 HEALTH_SECONDS: Final = 1.5
-"""Health check timeout. It is longer than an election with a 100 ms heartbeat and a 1000 ms election timeout."""
+"""Timeout of an etcd health check.
+
+It is longer than a leader election with a 100 ms heartbeat and a 1000 ms election timeout, so that an election does not
+fail the check.
+"""
 
 SPARE_BYTES: Final = 256 * 1024**2
-"""Space needed in addition to a restored database: two WAL files for it, and two for the running member."""
+"""Free disk space that a restore needs in addition to the size of the snapshot.
+
+It covers two write-ahead log files for the restored data and two for the etcd member that is still running.
+"""
 
 TEMPORARY_ERRORS: Final = (
     "unhealthy cluster", "not enough started members", "in sync with leader", "too many learner members",
@@ -56,7 +69,7 @@ TEMPORARY_ERRORS: Final = (
 
 
 class SnapshotError(Exception):
-    """This member cannot restore the ordered snapshot, and a retry would not help."""
+    """This etcd member cannot restore the snapshot in the restore request, and a retry would not help."""
 
     def __init__(self, order: RestoreOrder, message: str) -> None:
         super().__init__(message)
@@ -65,7 +78,7 @@ class SnapshotError(Exception):
 
 @dataclass
 class EtcdCluster:
-    """The implementation of `joining.Cluster` that uses systemd and etcdctl."""
+    """Controls the local etcd member with systemd, and queries and changes the etcd cluster with etcdctl."""
 
     me: machine.Peer
     etcd: machine.Etcd
@@ -86,7 +99,10 @@ class EtcdCluster:
         return etcdctl(self.binaries, self.files)
 
     def quorum(self, static: Static) -> Quorum | None:
-        """Query all other members, and accept only a response with this generation's cluster ID."""
+        """Ask the other etcd members for the member list and their health. Return None if none of them has quorum.
+
+        Responses with a cluster ID other than `static.cluster_id` are ignored, such as those from before a restore.
+        """
         addresses = {urlsplit(url).hostname or "" for url in static.members.values()}
         addresses |= {member.address for member in self.etcd.members}
         return self._quorum(sorted(client_url(address) for address in addresses - {self.me.address}), static)
@@ -184,7 +200,7 @@ class EtcdCluster:
             self.cloud.download(order.snapshot, str(snapshot))
             if (digest := sha256_of(snapshot)) != order.sha256:
                 raise SnapshotError(
-                    order, f"{order.snapshot}: sha256 is {digest}, but the restore order expects {order.sha256}"
+                    order, f"{order.snapshot}: sha256 is {digest}, but the restore request expects {order.sha256}"
                 )
             self._restore_file(order, snapshot, self.folders.restoring(data), member)
         except NotFoundError:
@@ -223,7 +239,11 @@ class EtcdCluster:
             raise SnapshotError(order, f"etcdutl snapshot restore {order.snapshot}: {error_lines[-1][-300:]}")
 
     def _first_list(self, endpoints: Sequence[str], cluster_id: int) -> tuple[ListedMember, ...] | None:
-        """Return the first member list with the right cluster ID. A quorum agreed on it, so do not wait for others."""
+        """Query all `endpoints` in parallel, and return the first etcd member list that has the given cluster ID, or
+        None.
+
+        One response is enough, because a member returns the list only after a quorum has confirmed it.
+        """
         if not endpoints:
             return None
         pool = ThreadPoolExecutor(len(endpoints))
@@ -245,7 +265,11 @@ class EtcdCluster:
             return None
 
     def _await_turn(self) -> None:
-        """If there is no quorum, let earlier members start first, so that they can answer the corruption check."""
+        """If etcd has no quorum, wait for the members whose names sort before this member's name to start.
+
+        A starting member compares its data with its peers to detect corruption, so those peers should already be
+        running.
+        """
         others = sorted(
             (member for member in self.etcd.members if member.name != self.me.name), key=lambda member: member.name
         )
@@ -285,7 +309,10 @@ def initial_cluster(members: MemberList, own_id: int, own_name: str) -> str:
 
 @contextmanager
 def _retry_later_if_unsafe() -> Iterator[None]:
-    """Turn etcd's temporary rejections into `NotYetError`. etcd requires members to be connected for 5 s."""
+    """Raise `NotYetError` if etcd rejects a membership change for a temporary reason.
+
+    For example, etcd rejects changes until its members have been connected for 5 s.
+    """
     try:
         yield
     except EtcdctlError as error:

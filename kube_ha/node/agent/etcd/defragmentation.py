@@ -17,13 +17,17 @@ from kube_ha.node.etcd.lock import ClusterLock, LockedError
 CHECK_SECONDS: Final = 60.0
 
 MINIMUM_BYTES: Final = 256 * 1024**2
-"""Smaller databases are not worth the pause that defragmentation causes."""
+"""Database size below which etcd is never defragmented, because the space gained is not worth pausing the member."""
 
 USED_SHARE: Final = 0.5
-"""A database is fragmented if it uses less than this fraction of its file."""
+"""Fraction of the etcd database file that must be in use. Below this fraction, the database counts as fragmented."""
 
 LOCK_SECONDS: Final = 180.0
-"""Lock duration, longer than etcdctl's defragmentation timeout. The lock is confirmed until etcd finishes."""
+"""Duration of the lock that lets only one etcd member defragment at a time.
+
+It is longer than the timeout of `etcdctl defrag`. If etcd needs more time, the agent renews the lock until etcd
+finishes.
+"""
 
 
 @dataclass(frozen=True)
@@ -42,7 +46,9 @@ class Defragmentation:
         self._checked = time.monotonic()
 
     def tick(self, context: Context, cluster: EtcdCluster, lock: ClusterLock) -> None:
-        """Check the database size if a check is due. Call this only while the member is healthy."""
+        """Check the local etcd database periodically, and defragment it if needed. Call this only while etcd is
+        healthy.
+        """
         if time.monotonic() - self._checked < CHECK_SECONDS:
             return
         self._checked = time.monotonic()
@@ -72,9 +78,10 @@ class Defragmentation:
 
 
 def defragment(context: Context, etcdctl: Etcdctl) -> None:
-    """Defragment the local member, and keep confirming the cluster lock until the member responds again.
+    """Defragment the local etcd member, and keep renewing the cluster-wide lock until the member responds again.
 
-    etcd continues defragmenting after the client times out. If another member started too, quorum could be lost.
+    etcd continues defragmenting even after etcdctl times out. If the lock expired and a second member started to
+    defragment, the cluster could lose quorum.
 
     Raises:
         EtcdctlError: The command failed or timed out.

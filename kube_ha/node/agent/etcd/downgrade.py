@@ -1,4 +1,7 @@
-"""Prepares the etcd members for the stack's etcd version before a machine is replaced (`node/etcd/downgrade`)."""
+"""Enables or cancels an etcd downgrade before a machine is replaced, so that the new machine's etcd can read the data.
+
+The module `node/etcd/downgrade` decides which action is needed.
+"""
 
 import re
 from collections.abc import Iterator
@@ -17,14 +20,14 @@ TOO_NEW: Final = re.compile(r"invalid downgrade; server version is lower|version
 
 
 def prepare(context: Context, *, joins: bool = False) -> None:
-    """Enable or cancel a downgrade as needed, and return only when the desired etcd version can start.
+    """Enable or cancel an etcd downgrade as needed. Return normally only if the stack's etcd version can read the data.
 
-    Call this with the cluster lock held: either while all other members are healthy, or with `joins` while this member
-    is not in the member list.
+    The caller must hold the cluster-wide lock. Also, either all other members must be healthy, or this member must be
+    about to join and not be in the member list. Set `joins` in the second case.
 
     Raises:
-        NotYetError: The desired version cannot open the data yet.
-        CloudError: The desired version cannot be read from the object store.
+        NotYetError: The stack's etcd version cannot read the data yet.
+        CloudError: The stack's etcd version cannot be read from the object store.
     """
     desired = size.read(context.cloud)
     if desired is None or desired.etcd is None or not context.machine.carries_member:
@@ -48,13 +51,14 @@ def prepare(context: Context, *, joins: bool = False) -> None:
 
 
 def was_downgraded_too_early(context: Context, output: str) -> bool:
-    """Return whether this machine got the older etcd before the data was converted. `output` is etcd's log.
+    """Return whether this machine was downgraded to an older etcd before the cluster converted its data format.
 
-    This happens if a machine fails at the start of a downgrade. The other members do not convert their data while this
-    member is listed but down, so this member must rejoin.
+    `output` is etcd's log. This happens if a machine fails and is replaced at the start of a downgrade. The other
+    members do not convert their data while this member is in the member list but down, so this member must leave and
+    join again.
 
     Raises:
-        NotYetError: The data is too new, and no other member is available.
+        NotYetError: The data format is too new, and no other member is available.
     """
     if not TOO_NEW.search(output) or (desired := size.read(context.cloud)) is None or desired.etcd is None:
         return False
@@ -74,7 +78,10 @@ def client(context: Context, *, own: bool) -> tuple[Etcdctl, list[str]]:
 
 
 def members(etcdctl: Etcdctl, endpoints: list[str]) -> Iterator[Member]:
-    """Yield the versions of the members that respond. An unresponsive member must not block its own replacement."""
+    """Yield the version information of each etcd member that responds.
+
+    Members that do not respond are skipped, because a failed member must not block its own replacement.
+    """
     for endpoint in endpoints:
         with suppress(EtcdctlError):
             status = etcdctl.status(endpoint)

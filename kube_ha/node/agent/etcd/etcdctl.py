@@ -9,8 +9,10 @@ from pathlib import Path
 from typing import Any, Final
 
 MOVE_SECONDS: Final = 1.0
-"""Timeout for a leadership transfer. Raft blocks proposals during a transfer and aborts it after an election timeout
-(`abortLeaderTransfer` in etcd's `raft.go`), but the etcd server would keep waiting.
+"""Timeout for an etcd leadership transfer.
+
+Raft blocks writes during a transfer and gives up after one election timeout (`abortLeaderTransfer` in etcd's
+`raft.go`). The etcd server does not notice that and keeps waiting, so the client needs its own timeout.
 """
 
 

@@ -1,7 +1,10 @@
-"""The data directories on a member's volume. Each name includes the owner's identity, so they cannot diverge.
+"""Manages the etcd data directories on a member's volume.
+
+A directory's name says whose data it holds, so no separate file can disagree with it. `<uid>` is the cluster's ID, and
+`<generation>` is a number that grows with each restore.
 
 /var/lib/etcd/<uid>-<generation>-<member ID>/        etcd's data directory
-/var/lib/etcd/<uid>-<generation>-<member ID>.nonce   marks the directory as prepared; etcd has not run on it
+/var/lib/etcd/<uid>-<generation>-<member ID>.nonce   marks the directory as ready for etcd's first start
 /var/lib/etcd/set-aside/<time>-<directory>/          old data, which the agent never deletes
 """
 
@@ -29,15 +32,17 @@ class Folders:
         self._volume = volume
 
     def data(self, uid: str) -> Data | None:
-        """Return the data of this cluster's newest generation, or else the data of any other cluster.
+        """Return the identity of the etcd data directory on this volume, or None if there is none.
 
-        Only directories with a write-ahead log count. etcd does not vote or acknowledge writes before it has a log.
+        Prefer a directory of the cluster `uid` to one of another cluster, and newer data to data from before a restore.
+        Directories without a write-ahead log are ignored, because etcd does not vote or acknowledge writes before it
+        has a log.
         """
         candidates = [data for path in self._volume.iterdir() if (data := _parse(path)) and _has_log(path)]
         return max(candidates, key=lambda data: (data.uid == uid, data.generation), default=None)
 
     def has_log(self, data: Data) -> bool:
-        """Return whether etcd has ever run on `data`."""
+        """Return whether the data directory has a write-ahead log, which means that etcd has run on it."""
         return _has_log(self.path(data))
 
     def cluster_id(self, data: Data) -> int | None:
@@ -56,7 +61,10 @@ class Folders:
         return self._volume / f"{self.path(data).name}{RESTORING}"
 
     def set_aside(self, data: Data) -> Path:
-        """Move the data to the `set-aside` directory, delete its nonce, and return the new path."""
+        """Move an old etcd data directory into `set-aside/`, where it is kept but never used, and return its new path.
+
+        Also delete the marker file that lets etcd start on that directory without a write-ahead log.
+        """
         self.spend(data)
         source = self.path(data)
         target = self._volume / SET_ASIDE / f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{source.name}"
@@ -69,19 +77,29 @@ class Folders:
         return target
 
     def nonce(self, data: Data) -> str | None:
-        """Return the nonce of `data`, or None if it is not prepared."""
+        """Return the random ID in the data directory's marker file, or None if there is no marker file.
+
+        The marker file exists while the directory is ready for etcd's first start.
+        """
         path = self._nonce_path(data)
         return path.read_text() if path.is_file() else None
 
     def prepare(self, data: Data) -> str:
-        """Create a nonce for `data` if needed, and return it. The nonce allows etcd to start without a log."""
+        """Mark a data directory as ready for etcd's first start, and return the random ID (nonce) in the marker file.
+
+        An existing marker file is reused. Without the marker, etcd may not start on a directory that has no write-ahead
+        log.
+        """
         if (nonce := self.nonce(data)) is None:
             nonce = secrets.token_hex(16)
             write(self._nonce_path(data), nonce.encode())
         return nonce
 
     def spend(self, data: Data) -> None:
-        """Delete the nonce of `data`, because etcd now has a log or must never start with this nonce."""
+        """Delete the marker file that lets etcd start on the data directory without a write-ahead log.
+
+        Call this once etcd has created its log, or when the directory must never be used again.
+        """
         self._nonce_path(data).unlink(missing_ok=True)
         sync_folder(self._volume)
 

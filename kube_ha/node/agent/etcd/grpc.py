@@ -1,7 +1,7 @@
-"""A minimal gRPC client for etcd. `etcdctl watch` is unsuitable, because it buffers without limit for a slow reader.
+"""A minimal gRPC client for etcd, which makes one call at a time.
 
-The client makes one call at a time. Flow control keeps etcd from sending faster than the client reads, and etcd reads
-the backlog from its own disk.
+The agent cannot use `etcdctl watch`, because that command buffers events without limit if its reader is slow. With this
+client, HTTP/2 flow control slows etcd down instead, and etcd later reads the unsent events from its own disk.
 """
 
 import socket
@@ -17,7 +17,10 @@ from h2.exceptions import H2Error
 from h2.settings import SettingCodes
 
 WINDOW: Final = 1024 * 1024
-"""Flow control window and largest frame, in bytes. h2 acknowledges received data once per half window."""
+"""Size in bytes of the HTTP/2 flow control window and of the largest frame.
+
+The h2 library sends a window update each time half of this amount has been received.
+"""
 CHUNK: Final = 65_536
 
 CONFIGURATION: Final = H2Configuration(
@@ -78,7 +81,10 @@ class Connection:
         return responses[0]
 
     def open(self, method: str, request: bytes, *, last: bool = False) -> None:
-        """Start a new call and cancel the previous call. With `last`, no further request follows on the stream."""
+        """Start a new gRPC call by sending `request`, and cancel the previous call if it is still open.
+
+        Set `last` to tell etcd that this call will send no more request messages.
+        """
         if not self._ended:
             self._http.reset_stream(self._stream, ErrorCodes.CANCEL)
         self._stream, self._method = self._http.get_next_available_stream_id(), method

@@ -1,7 +1,7 @@
 """Transfers etcd's leadership to another member. The etcd unit runs this module before it stops etcd.
 
-etcd transfers leadership itself only after it has closed its client connections. This module must finish in well under
-a second, so it uses only the standard library.
+etcd also transfers leadership when it stops, but too late: only after it has closed its client connections. This module
+must finish in well under a second, so it uses only the standard library.
 
     python -m kube_ha.node.agent.etcd.hand_over <etcdctl> <etcd configuration directory>
 """

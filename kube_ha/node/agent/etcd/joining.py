@@ -1,4 +1,7 @@
-"""Carries out membership decisions in small steps, so that the agent can resume after a crash at any point."""
+"""Makes this machine an etcd member by creating, joining or restoring the cluster.
+
+The work is done in small actions, so that the agent can resume after a crash at any point.
+"""
 
 import secrets
 import time
@@ -26,19 +29,24 @@ from kube_ha.node.etcd.membership import (
 from kube_ha.node.etcd.record import Keys, Record, RestoreOrder, State, Static
 
 CHANGE_SECONDS = 60.0
-"""Maximum time between lock confirmations in a membership change. The lock is confirmed while a learner catches up."""
+"""Duration of the lock for an etcd membership change.
+
+The holder must renew the lock within this time, and does so repeatedly while a learner catches up.
+"""
 
 
 MAX_DECISIONS: Final = 8
-"""Maximum decisions per attempt. The longest valid sequence sets two directories aside, creates a record, loses a race
-and starts etcd.
+"""Maximum number of actions that the agent takes in one attempt to start its etcd member. It prevents an endless loop.
+
+The longest valid attempt needs fewer. It moves two old data directories away, creates the membership record in the
+bucket, repeats an action after a conflict with another member, and starts etcd.
 """
 
 Change = TypeVar("Change")
 
 
 class Disk(Protocol):
-    """The member's volume, implemented by `folders.Folders`."""
+    """Interface to the etcd data directories on the member's volume. `folders.Folders` implements it."""
 
     def data(self, uid: str) -> Data | None: ...
     def cluster_id(self, data: Data) -> int | None: ...
@@ -50,31 +58,41 @@ class Disk(Protocol):
 
 
 class Cluster(Protocol):
-    """The local and remote etcd members, implemented by `cluster.EtcdCluster`."""
+    """Interface that controls the local etcd process and queries the other members. `cluster.EtcdCluster` implements
+    it.
+    """
 
     def quorum(self, static: Static) -> Quorum | None:
-        """Return this generation's current member list from another member, or None if there is no quorum."""
+        """Ask the other members of the etcd cluster described by `static` for the member list. Return None without
+        quorum.
+        """
 
     def own_quorum(self, static: Static) -> Quorum | None:
-        """Return the member list from the local member, which then also receives membership changes."""
+        """Ask the local etcd member for the member list, or return None if it has no quorum.
+
+        After a successful call, requests to change the membership are also sent to the local member.
+        """
 
     def start(self, data: Data, static: Static, initial_cluster: str, *, existing: bool) -> None:
-        """Start the local etcd and return when it has a write-ahead log.
+        """Start the local etcd member, and return once it has a write-ahead log.
 
-        Without a log, etcd starts only if its directory is prepared. Otherwise, a process that restarts after its disk
-        was wiped would vote again under its old identity.
+        If there is no log yet, etcd starts only if the agent has marked the data directory as ready for a first start.
+        Without this rule, a member whose disk was wiped could restart and vote again under its old identity.
         """
 
     def stop(self) -> None: ...
 
     def abandon(self) -> None:
-        """Kill etcd. Writes that it still acknowledged would be lost, and a graceful stop hangs without quorum."""
+        """Kill the local etcd process at once, before its data is replaced by a restored snapshot.
+
+        A graceful stop would hang without quorum, and any write that etcd acknowledged during the stop would be lost.
+        """
 
     def take_lead(self, member: Voter) -> None:
         """Transfer leadership to the local member if `member` is the leader."""
 
     def remove(self, member_id: int) -> None:
-        """Remove a member. Like `add_learner` and `promote`, raise `NotYetError` while etcd rejects it as unsafe."""
+        """Remove a member from the etcd cluster. Raise `NotYetError` if etcd rejects the removal as unsafe for now."""
 
     def add_learner(self, name: str, peer_url: str) -> tuple[int, str]:
         """Add a learner, and return its ID and its `--initial-cluster` value."""
@@ -83,10 +101,13 @@ class Cluster(Protocol):
         """Promote a learner to a voting member."""
 
     def disarm(self) -> None:
-        """Clear all alarms through the member that last returned the member list."""
+        """Clear all etcd alarms. The request goes to the member that most recently returned the member list."""
 
     def restore(self, order: RestoreOrder, data: Data, member: str) -> None:
-        """Restore the ordered snapshot next to the running member's data. Return at once if already restored."""
+        """Restore the requested snapshot into a new directory, without touching the running etcd member's data.
+
+        Do nothing if the snapshot is already restored.
+        """
 
 
 @dataclass
@@ -106,17 +127,26 @@ class Joining:
     stack: Callable[[], Mapping[str, str] | None] = lambda: None
     """Callback that returns the stack's desired members (name to peer URL), or None if they are unknown."""
     consent: Callable[[RestoreOrder], None] = lambda order: None
-    """Callback after this member has restored the snapshot. It raises `NotYetError` until the old cluster may stop."""
+    """Callback that runs after this member has restored a snapshot to disk, and before it switches to that data.
+
+    It raises `NotYetError` while the old etcd cluster must keep running.
+    """
     before_change: Callable[[], None] = lambda: None
-    """Callback before the member list changes. It must not raise."""
+    """Callback that runs before the etcd member list is changed, for example to take a snapshot. It must not raise."""
     await_format: Callable[[], None] = lambda: None
-    """Callback before this member is added. It raises `NotYetError` until this etcd version can read the data."""
+    """Callback that runs before this member is added to the etcd cluster.
+
+    It raises `NotYetError` until the cluster's data is in a format that this machine's etcd version can read.
+    """
     sleep: Callable[[float], None] = time.sleep
     patience: float = 120.0
     """Seconds to wait for etcd to accept a change, such as a learner's promotion, before releasing the lock."""
 
     def settle(self, known: Situation | None = None) -> Decision:
-        """Decide and act until etcd is started, and return the last decision. `known` is a fresh observation.
+        """Start the local etcd member by repeatedly choosing and carrying out the next action. Return the last
+        decision.
+
+        `known` is the result of `observe`, if the caller has just called it.
 
         Raises:
             NotYetError: The member must wait for another machine.
@@ -129,12 +159,15 @@ class Joining:
             if self._act(situation, decision):
                 return decision
         raise NotYetError(
-            f"membership: etcd was not started after {MAX_DECISIONS} decisions; the last decision was row"
-            f" {decision.row}"
+            f"etcd was not started after {MAX_DECISIONS} actions. The last action was:"
+            f" {decision.action.value} (row {decision.row} of the membership decision table)"
         )
 
     def observe(self) -> Situation:
-        """Collect the inputs of a membership decision. Query the quorum only if the decision could depend on it."""
+        """Read the state of the disk, the bucket and the etcd cluster, from which this member's next action is chosen.
+
+        The other members are queried only if their response could change that choice.
+        """
         data = self.disk.data(self.uid)
         record = self._record()
         order = None
@@ -166,7 +199,9 @@ class Joining:
         return situation
 
     def promote_if_learner(self) -> bool:
-        """Finish a join that a crash interrupted. Return whether this member is now a voter."""
+        """Promote this etcd member if it is still a learner, as after a crash while joining. Return whether it is a
+        voter.
+        """
         record = self._record()
         quorum = self.cluster.quorum(record) if isinstance(record, Record) else None
         local_member = quorum.at(self.peer_url) if quorum else None
@@ -177,9 +212,10 @@ class Joining:
         return True
 
     def finish_forming(self) -> bool:
-        """Mark the cluster as formed once all members are healthy, and return whether it is marked.
+        """Record in the bucket that a new etcd cluster is complete, once all its members are healthy.
 
-        After that, a member with an empty disk can no longer bootstrap the cluster. Call this while there is a quorum.
+        Return whether this is now recorded. From then on, a member with an empty disk can no longer bootstrap the
+        cluster. Call this only while etcd has quorum.
         """
         record, etag = read_record(self.store, self.uid)
         if record is None or record.state is State.FORMED:
@@ -193,16 +229,18 @@ class Joining:
             self.store.put(Keys(self.uid).record, formed.encode(), if_match=etag)
         except ConflictError:
             return False
-        self.log(f"formed generation {record.generation} with {', '.join(sorted(record.members))}")
+        self.log(f"formed a new etcd cluster (generation {record.generation}) with {', '.join(sorted(record.members))}")
         return True
 
     def repair_record(self, *, serves: bool) -> bool:
-        """Recreate the cluster record from this member's data if the record is missing or contradicts the data.
+        """Rewrite the cluster's membership record in the bucket if it is missing or contradicts this member's etcd
+        data.
 
-        The new record lists every possible member.
+        The new record lists both the initial members and the members that the stack now has.
 
         Args:
-            serves: Whether this member is part of a quorum. A quorum overrides a record of an older generation.
+            serves: Whether this member is part of a quorum. If so, the record of a cluster that has already started is
+                also overwritten, unless it describes newer data than this member has.
 
         Returns:
             Whether the record was written.
@@ -226,11 +264,11 @@ class Joining:
             self.store.put(Keys(self.uid).record, new_record.encode(), if_absent=etag is None, if_match=etag)
         except ConflictError:
             return False
-        self.log(f"recreated the lost cluster record from this member's data (cluster ID {cluster:x})")
+        self.log(f"recreated the etcd membership record in the bucket from this member's data (cluster ID {cluster:x})")
         return True
 
     def _act(self, situation: Situation, decision: Decision) -> bool:
-        """Carry out a decision and return whether etcd was started."""
+        """Carry out the action in `decision`, such as joining or restoring, and return whether etcd was started."""
         match decision.action:
             case Action.WAIT | Action.REFUSE:
                 raise NotYetError(f"{decision.action.value}: {decision.reason}")
@@ -261,12 +299,12 @@ class Joining:
         record = Record(generation=generation, token=token, members=members, state=State.FORMING, joined={})
         existing, etag = read_record(self.store, self.uid)
         if existing is not None and (existing.begun or existing.members.keys() <= members.keys()):
-            self.log("another member created the record first")
+            self.log("another member created the etcd membership record in the bucket first")
             return
         try:
             self.store.put(Keys(self.uid).record, record.encode(), if_absent=etag is None, if_match=etag)
         except ConflictError:
-            self.log("another member created the record first")
+            self.log("another member created the etcd membership record in the bucket first")
 
     def _start_with(self, situation: Situation, data: Data) -> None:
         # etcd ignores the initial cluster if it has data, so an unreadable record must not keep the member down.
@@ -314,7 +352,10 @@ class Joining:
         return True
 
     def _record_restored(self, order: RestoreOrder, data: Data) -> bool:
-        """Record in the order that this member restored the snapshot. Return whether the nonce is this disk's."""
+        """Record in the restore request that this member has restored the snapshot on its current disk.
+
+        Return False if the request was replaced, or if it already records a different disk for this member.
+        """
         nonce = self.disk.prepare(data)
 
         def add_nonce(current: RestoreOrder) -> RestoreOrder:
@@ -326,7 +367,10 @@ class Joining:
         return current.token == order.token and current.restored.get(self.member) == nonce
 
     def _renew_record(self, order: RestoreOrder) -> None:
-        """Write the new generation to the cluster record before any member uses data of that generation."""
+        """Update the cluster's membership record in the bucket to describe the restored etcd cluster.
+
+        This must happen before any member starts on the restored data.
+        """
         record, etag = read_record(self.store, self.uid)
         if record is None or record.generation < order.generation:
             self.store.put(Keys(self.uid).record, order.record().encode(), if_absent=etag is None, if_match=etag)
@@ -340,7 +384,10 @@ class Joining:
             decision = decide(situation)
             record, quorum = situation.record, situation.quorum
             if decision.action not in {Action.REPLACE, Action.JOIN} or not isinstance(record, Record) or not quorum:
-                raise NotYetError(f"the membership decision changed to row {decision.row}: {decision.reason}")
+                raise NotYetError(
+                    f"not joining etcd now, because the cluster's state changed: {decision.reason} (row"
+                    f" {decision.row} of the membership decision table)"
+                )
             if old := quorum.at(self.peer_url):
                 self.retry_change(lambda: self.cluster.remove(old.member_id))
             self.retry_change(self.await_format)
@@ -352,7 +399,11 @@ class Joining:
             self.retry_change(lambda: self.cluster.promote(member_id))
 
     def retry_change(self, operation: Callable[[], Change]) -> Change:
-        """Retry a change while holding the lock. etcd rejects changes until they are safe, usually for seconds."""
+        """Retry an etcd membership change until etcd accepts it or `patience` seconds pass, renewing the lock
+        meanwhile.
+
+        etcd rejects a change until it is safe, which usually takes a few seconds.
+        """
         waited = 0.0
         while True:
             self.lock.confirm()
@@ -374,7 +425,7 @@ class Joining:
         return self.disk.nonce(self._own_data(static))
 
     def _may_serve(self, order: RestoreOrder) -> bool:
-        """Return whether enough members have restored the snapshot for the new generation to have a quorum."""
+        """Return whether a majority of the etcd members have restored the snapshot, so that they can form a quorum."""
         has_restored = [restored_by(self.store, self.uid, order, name) is not None for name in order.members]
         return sum(has_restored) > len(has_restored) // 2
 
@@ -382,12 +433,16 @@ class Joining:
         try:
             return read_record(self.store, self.uid)[0]
         except (CloudError, NotYetError) as error:
-            self.log(f"cannot read the cluster record: {error}")
+            self.log(f"cannot read the etcd membership record from the bucket: {error}")
             return UNREADABLE
 
 
 def _mark(stored: str | None, prepared: str | None) -> Mark:
-    """Classify a nonce from the object store by comparing it with the nonce on this member's volume."""
+    """Return whether a member's entry in the bucket is absent, belongs to this disk, or is no longer usable.
+
+    `stored` is the random ID that the member wrote to the bucket before etcd's first start. `prepared` is the ID on
+    this disk, which is deleted after that start.
+    """
     if stored is None:
         return Mark.NONE
     return Mark.OURS if stored == prepared else Mark.SPENT
