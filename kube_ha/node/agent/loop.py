@@ -13,14 +13,20 @@ from kube_ha.node.agent.step import Context, NotYetError, Step
 TICK_SECONDS: Final = 2.0
 
 FAST_TICK_SECONDS: Final = 0.5
-"""Tick interval while the machine is not ready. Other machines may be booting or restoring at the same time."""
+"""Interval of the agent's main loop while the machine is not ready. It is short, because the machine may be waiting for
+other machines that are booting or restoring at the same time.
+"""
 
 FAST_TICK_PERIOD_SECONDS: Final = 60.0
-"""How long the fast interval applies after boot or after losing readiness. Longer waits gain nothing from it."""
+"""Time after boot, or after the machine stops being ready, during which the agent's main loop uses its short interval.
+A machine that waits longer gains nothing from frequent retries.
+"""
 
 
 class Loop:
-    """The main loop. It ticks completed steps and retries the first incomplete step, which blocks later steps."""
+    """The agent's main loop. It checks the health of the completed setup steps and retries the first incomplete step.
+    Later steps wait until that step completes.
+    """
 
     def __init__(self, context: Context, steps: Sequence[Step], reporter: Reporter) -> None:
         self._context = context
@@ -56,7 +62,10 @@ class Loop:
         return unhealthy_step is None
 
     def leave(self) -> None:
-        """Prepare for termination, in reverse step order. If a step fails, log the error and continue."""
+        """Prepare the machine for termination by calling `leave` on each completed agent step, in reverse order.
+
+        If a step fails, log the error and continue.
+        """
         self._reporter.publish(ready=False, phase="leaving", message="this machine is about to be replaced")
         for step in reversed(self._done):
             try:

@@ -14,11 +14,11 @@ from kube_ha.node.etcd.record import Keys
 
 
 class StepError(Exception):
-    """A step or its background task failed. The message appears in the machine's status."""
+    """An agent step or its background task failed. The message appears in the machine's status."""
 
 
 class NotYetError(Exception):
-    """A step must wait and will be retried. The message names the condition that the step is waiting for."""
+    """An agent step cannot finish yet and will be retried. The message says what the step is waiting for."""
 
 
 @dataclass(frozen=True)
@@ -52,12 +52,12 @@ class Paths:
 
     @property
     def authority(self) -> Path:
-        """The cluster's CA certificates. The file exists once a control plane node has its keys."""
+        """Path of the Kubernetes CA certificates. The file exists once the node has read them from the secret store."""
         return self.root / "etc/kubernetes/pki/ca.crt"
 
     @property
     def etcd_volume(self) -> Path:
-        """Mount point of the etcd volume, which holds one directory per membership."""
+        """Mount point of the etcd volume. The member gets a new data directory there each time it joins a cluster."""
         return self.root / "var/lib/etcd"
 
     @property
@@ -68,7 +68,10 @@ class Paths:
 
 @dataclass
 class Context:
-    """The dependencies and shared state of all steps. `machine` has its name, zone and address filled in."""
+    """The dependencies and shared state of all agent steps.
+
+    `machine` is the machine configuration, with its name, zone and address already filled in.
+    """
 
     machine: Machine
     cloud: Cloud
@@ -78,15 +81,20 @@ class Context:
     paths: Paths = field(default_factory=Paths)
     metrics: Metrics = field(default_factory=Metrics)
     warnings: dict[str, str] = field(default_factory=dict)
-    """Warnings that do not affect readiness, by subject."""
+    """Current warning messages, by a short key such as `disk`. Warnings do not affect the machine's readiness."""
     booted: bool = False
-    """Whether all steps have completed once. Until then, an unhealthy component may still be starting."""
+    """Whether every agent step has completed at least once. Until then, an unhealthy component may still be starting.
+    """
     write_rejection: str | None = None
     """Reason why the API servers reject writes, such as a user's webhook. None if no rejection is known."""
     probe_failure: str | None = None
-    """Failure message of the user's probe. If set, load balancers skip this node even if its API server is ready."""
+    """Error message of the user's health check script, or None while it passes. If set, load balancers skip this node
+    even if its API server is ready.
+    """
     replacement_reason: str | None = None
-    """Reason why this machine requests replacement although its template has not changed."""
+    """Reason why this unhealthy machine must be replaced, or None. A changed instance template also causes a
+    replacement, but is not recorded here.
+    """
     lock: ClusterLock = field(init=False)
 
     def __post_init__(self) -> None:
@@ -110,8 +118,11 @@ class Step:
         raise NotImplementedError
 
     def tick(self, context: Context) -> str | None:
-        """Return the current problem, or None if healthy. This runs every two seconds and must be cheap."""
+        """Return an error message if what this step manages is unhealthy, or None.
+
+        The agent calls this method every two seconds, so it must be cheap.
+        """
         return None
 
     def leave(self, context: Context) -> None:
-        """Prepare for the machine's planned termination. Steps are called in reverse order."""
+        """Prepare for the machine's planned termination. The agent calls this on its steps in reverse setup order."""

@@ -12,11 +12,13 @@ from kube_ha.node.balancers.dead_sessions import (
 from kube_ha.node.health import FRONT
 
 LATE_CONNECTION_SECONDS: Final = 1.0
-"""Time after closing a backend's connections during which newly arrived connections are closed too."""
+"""Time for which new connections to an unhealthy backend are closed too, after its existing connections were closed.
+This catches connections that were still being established.
+"""
 
 
 class BackendHealth:
-    """Health of one control plane node, based on `/readyz` and on its agent's report about etcd's leader."""
+    """Health of one control plane node, based on its `/readyz` and on whether its etcd member has a leader."""
 
     def __init__(self) -> None:
         self.leaderless = False
@@ -35,18 +37,21 @@ class BackendHealth:
 
     @property
     def alive(self) -> bool:
-        """Whether the node may still complete its requests in progress."""
+        """Whether the node can still finish open requests: it accepts connections and its etcd member has a leader."""
         return self._connects and not self.leaderless
 
     @property
     def pause_seconds(self) -> float:
-        """Delay before the next check, which is shorter while results contradict the current state."""
+        """Delay before the node's next health check. It is shorter while a change of state is being confirmed."""
         if self._contrary_results:
             return FRONT.fastinter / 1000
         return (FRONT.inter if self._ready else FRONT.downinter) / 1000
 
     def record(self, result: bool | None) -> None:
-        """Record a check result, or None if connecting failed. The first result takes effect immediately."""
+        """Record a health check result: True if ready, False if not ready, or None if connecting failed.
+
+        The first result sets the node's state immediately. Later changes need several consecutive results.
+        """
         ready, self._connects = bool(result), result is not None
         if self._ready is None:
             self._ready = ready
@@ -56,7 +61,10 @@ class BackendHealth:
 
 
 class DisconnectSchedule:
-    """Schedule for closing connections to unhealthy nodes. `dead_sessions` explains the rules."""
+    """Decides when to close the connections to unhealthy control plane nodes, with back-off for each node.
+
+    It follows the same rules as the HAProxy script in `dead_sessions.py`.
+    """
 
     def __init__(self) -> None:
         self._down: dict[str, float] = {}
@@ -64,9 +72,10 @@ class DisconnectSchedule:
         self._backoff: dict[str, float] = {}
 
     def due(self, masters: Collection[str], up: Collection[str], now: float, alive: Collection[str] = ()) -> list[str]:
-        """Return the nodes whose connections must be closed now.
+        """Return the names of the unhealthy control plane nodes whose connections must be closed now.
 
-        Nodes in `alive` get extra time. Nothing is closed if no node is up to take over.
+        Nodes in `alive` still accept connections, and get extra time to finish their requests. Nothing is closed if
+        `up` is empty, because no node could take over.
         """
         if not up:
             self._down = dict.fromkeys(masters, now + RETURN_MILLISECONDS / 1000)

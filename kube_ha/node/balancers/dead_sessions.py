@@ -14,39 +14,48 @@ from typing import Final
 from kube_ha.node.health import FRONT
 
 SCRIPT: Final = "/etc/kube-ha/dead-sessions.lua"
-"""Path of the script on the machine. HAProxy's `lua-load` accepts only files."""
+"""Path of the Lua script that closes connections to failed servers. HAProxy's `lua-load` accepts only files."""
 
 UNCHECKED_SUFFIX: Final = "-unasked"
-"""Name suffix of each server's backup entry, which has no health check."""
+"""Suffix for the name of a server's second entry in the HAProxy configuration. That entry has no health check, and is
+used only when all servers fail their checks.
+"""
 
 POLL_MILLISECONDS: Final = 50
-"""Polling interval, as HAProxy 2.6 has no events for scripts. Polling uses 0.4% of a core if all servers are up."""
+"""Interval at which the Lua script polls the servers' status, because HAProxy 2.6 has no events for scripts. Polling
+uses 0.4% of a core if all servers are up.
+"""
 
 RETURN_MILLISECONDS: Final = 2 * FRONT.downinter
-"""Time that the other servers get to pass a check after the first of several busy servers recovers."""
+"""Delay before closing any connections when all servers were down and the first one recovers.
+
+The other servers may only have been busy, and get this time to pass a health check too.
+"""
 
 FINISH_MILLISECONDS: Final = 1000
-"""Extra time before closing connections to an API server that is down but still accepts connections.
+"""Extra delay before closing connections to an API server that fails its health check but still accepts connections.
 
-A server that is shutting down can finish its requests, and a server that was late for three checks keeps its watches.
+A server that is shutting down can then finish its requests. A server that was only briefly slow (three late checks)
+keeps its watches.
 """
 
 BACKOFF_SECONDS: Final = 10
-"""Initial back-off after closing a server's connections, doubled each time.
+"""Minimum time before the same server's connections are closed again. It doubles each time.
 
-A dead server has no connections left by then, and a busy server gets time to recover.
+The delay gives a busy server time to recover. It does not matter for a dead server, which has no connections left.
 """
 
 MAX_BACKOFF_SECONDS: Final = 640
 
 
 def render(backend: str, *, connecting: int = FRONT.timeout_connect, finishing: int = FINISH_MILLISECONDS) -> str:
-    """Render the script. The defaults are for a load balancer.
+    """Render the HAProxy Lua script that closes connections to failed servers. The defaults suit a load balancer.
 
     Args:
         backend: Name of the HAProxy backend.
-        connecting: Milliseconds to allow for a failed connection attempt to be retried on another server.
-        finishing: Extra milliseconds for a server whose check fails above TCP, unless its agent reports it down.
+        connecting: Delay in milliseconds, so that connection attempts can first be retried on another server.
+        finishing: Extra delay in milliseconds for a server that fails its check but still accepts TCP connections.
+            It does not apply if HAProxy's `agent-check` reports the server as down.
     """
     return f"""\
 local down, ended, patience = {{}}, {{}}, {{}}

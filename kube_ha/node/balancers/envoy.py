@@ -13,7 +13,7 @@ from kube_ha.node.health import API_PORT, FRONT
 PROGRAM: Final = "/opt/kube-ha/bin/envoy"
 CONFIGURATION: Final = "/etc/kube-ha/envoy/bootstrap.json"
 ENDPOINTS: Final = "/etc/kube-ha/envoy/endpoints.json"
-"""Endpoints file. Envoy reloads it when another file is renamed to this path."""
+"""Path of the file that lists Envoy's backends. Envoy reloads it when another file is renamed to this path."""
 VALIDATE_COMMAND: Final = (PROGRAM, "--mode", "validate", "--log-level", "error", "--config-path")
 
 READY: Final = "/ready"
@@ -24,7 +24,9 @@ TYPES: Final = "type.googleapis.com/envoy.extensions"
 ALL_ADDRESSES: Final = "0.0.0.0"  # noqa: S104 - serves the virtual IP as soon as it is assigned
 
 CONNECTIONS: Final = 30_000
-"""Connection limit, raised from Envoy's default of 1024. Each connection uses two of the unit's 65536 descriptors."""
+"""Maximum number of connections to the backends, raised from Envoy's default of 1024. Each connection uses two of the
+65536 file descriptors that the systemd unit allows.
+"""
 BUFFER_BYTES: Final = 64 * 1024
 """Buffer per connection. With the default of 1 MiB, a few hundred slow clients would exhaust the machine's memory."""
 
@@ -51,7 +53,7 @@ def endpoints(addresses: Iterable[str]) -> str:
 
 
 def service(machine: Machine) -> str:
-    """Render the systemd unit, which has the same name as HAProxy's."""
+    """Render Envoy's systemd unit. The unit has the same name whichever proxy the load balancer runs."""
     ready = f'curl -sf -m 1 --noproxy "*" -o /dev/null http://{machine.address}:{METRICS_PORT}{READY}'
     return proxy_service(f"""\
 Type=exec
@@ -79,7 +81,7 @@ def listener(port: int, *, idle_seconds: int) -> dict[str, Any]:
 
 
 def cluster(connect_milliseconds: int) -> dict[str, Any]:
-    """Return the cluster settings that do not depend on how endpoints are discovered."""
+    """Return the settings of Envoy's upstream cluster, except those for endpoint discovery."""
     return {
         "name": NAME,
         "connect_timeout": seconds(connect_milliseconds),

@@ -30,7 +30,10 @@ defaults
 
 
 def server_defaults(timings: Haproxy) -> str:
-    """Render the health check options. The caller must arrange for connections to failed servers to be closed."""
+    """Render the health check options for HAProxy's `default-server` line.
+
+    These options do not close connections to failed servers. Load the script from `dead_sessions.py` for that.
+    """
     observed = f" observe layer4 error-limit {timings.errors} on-error mark-down" if timings.errors else ""
     return (
         f"inter {timings.inter}ms fastinter {timings.fastinter}ms downinter {timings.downinter}ms"
@@ -39,10 +42,11 @@ def server_defaults(timings: Haproxy) -> str:
 
 
 def servers(peers: Sequence[Peer], port: int) -> str:
-    """Render the server lines in order of preference, with unchecked backups for when all checks fail.
+    """Render HAProxy's `server` lines in order of preference.
 
-    Cloud load balancers also fail open. Servers that are too busy to pass a check may still serve requests, and a
-    faulty check must not cause an outage.
+    Each server also gets a backup entry without a health check, which HAProxy uses when all checks fail. Cloud load
+    balancers do the same. Servers that are too busy to pass a check may still serve requests, and a faulty check must
+    not cause an outage.
     """
     checked = [f"  server {peer.name} {peer.address}:{port}" for peer in peers]
     unchecked = [

@@ -14,10 +14,9 @@ CONFIGURATION: Final = "/etc/kube-ha/address.conf"
 INTERFACE: Final = "eth0"
 RUNTIME_FOLDER: Final = "kube-ha-balancer"
 STATE: Final = f"/run/{RUNTIME_FOLDER}/haproxy-is-down"
-"""File that holds 0 while HAProxy runs and 1 otherwise.
+"""Path of the file that Keepalived watches for the proxy's state. It holds 0 while the proxy runs, and 1 otherwise.
 
-`track_process` cannot be used, because the kernel sends process events only to the initial namespaces and not to
-containers.
+Keepalived's `track_process` cannot be used, because the kernel does not send process events to containers.
 """
 
 
@@ -34,17 +33,19 @@ STOP_TIMEOUT_SECONDS: Final = 5
 """Time after which Keepalived is killed if it has not released the virtual IP."""
 
 PRIORITY_PENALTY: Final = 100
-"""Priority penalty for a load balancer that reaches no node. It ranks that load balancer below all that do."""
+"""Amount by which a load balancer's VRRP priority drops while it cannot reach any control plane node. It then ranks
+below every load balancer that can reach one.
+"""
 
 TAKEOVER_SECONDS: Final = 4 * VRRP_ADVERTISEMENT_SECONDS
-"""Time until a new Keepalived has heard its peer or taken the virtual IP: three advertisements plus the skew.
+"""Time that a newly started Keepalived needs before it can take over the virtual IP.
 
-A Keepalived that has just started misses its peer's shutdown advertisement. The virtual IP is then unassigned for 0.7 s
-(measured), as if the peer had been killed.
+It covers three VRRP advertisement intervals plus the skew time. If the other load balancer stops earlier, the new
+Keepalived misses its shutdown advertisement, and the virtual IP is unassigned for 0.7 s (measured).
 """
 
 STANDS_BY: Final = "balancer_stands_by"
-"""Agent metric, without its prefix, that is 1 once Keepalived has listened for `TAKEOVER_SECONDS`."""
+"""Name of the agent metric, without its prefix, that is 1 once this load balancer can take over the virtual IP."""
 
 RAW_SOCKETS: Final = "proc/net/raw"
 """The kernel's list of raw sockets. See proc(5)."""
@@ -143,7 +144,10 @@ def balancer_service() -> str:
 
 
 def proxy_service(start: str) -> str:
-    """Render the unit for Nginx or Envoy. `start` must start the proxy and wait until it listens."""
+    """Render the systemd unit for Nginx or Envoy.
+
+    `start` holds the unit directives that start the proxy. They must wait until the proxy listens.
+    """
     directives = "".join(f"{directive}\n" for directive in balancer_directives())
     return f"""\
 [Unit]
@@ -168,7 +172,7 @@ WantedBy=multi-user.target
 
 
 def balancer_directives() -> tuple[str, ...]:
-    """Return the unit directives that maintain the state file for Keepalived."""
+    """Return the systemd directives that write the proxy's state to the file that Keepalived watches."""
     return (
         "RuntimeDirectoryPreserve=yes",
         f"ExecStartPost=/bin/sh -c 'echo 0 > {STATE}'",

@@ -9,12 +9,14 @@ from kube_ha.node.health import API_PORT, FRONT
 
 PROGRAM: Final = "/opt/kube-ha/bin/nginx"
 MODULE: Final = "/opt/kube-ha/nginx/ngx_stream_module.so"
-"""Debian's build of the stream module. Like the program, it is downloaded from the stack's bucket."""
+"""Path of Nginx's stream module (Debian's build). Like the Nginx binary, it is downloaded from the stack's bucket."""
 
 CONFIGURATION: Final = "/etc/kube-ha/balancer-nginx.conf"
 PID_FILE: Final = f"/run/{RUNTIME_FOLDER}/nginx.pid"
 VALIDATE_COMMAND: Final = (PROGRAM, "-t", "-q", "-g", "pid /run/kube-ha-nginx-test.pid;", "-c")
-"""Command that validates a configuration file. It writes a PID file, which must differ from the running Nginx's."""
+"""Command that validates an Nginx configuration file. It uses its own PID file, so that it does not overwrite the PID
+file of the running Nginx.
+"""
 
 STATUS_PORT: Final = 8405
 """Port on localhost where the agent checks that Nginx responds."""
@@ -53,7 +55,7 @@ stream {{
 
 
 def render(machine: Machine, up: Collection[str]) -> str:
-    """Render a configuration that routes to the nodes in `up`, or like HAProxy to all nodes if `up` is empty.
+    """Render an Nginx configuration that routes to the control plane nodes in `up`, or to all if `up` is empty.
 
     Raises:
         ValueError: `machine.balancing` is not set.
@@ -78,7 +80,7 @@ worker_shutdown_timeout 1h;
 
 
 def service() -> str:
-    """Render the systemd unit, which has the same name as HAProxy's."""
+    """Render Nginx's systemd unit. The unit has the same name whichever proxy the load balancer runs."""
     return proxy_service(f"""\
 # Nginx goes into the background once it listens.
 Type=forking

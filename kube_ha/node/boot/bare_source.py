@@ -1,7 +1,8 @@
-"""Strip comments, docstrings and formatting from Python source, so that editing them does not replace any machine.
+"""Strip comments, docstrings and formatting from the Python source that is deployed to machines.
 
-This module works on tokens, because the output of `ast.unparse` differs between Python versions. Each statement becomes
-one line, so a traceback on a machine shows the whole statement. To find such a line in the source, run:
+Any change to the deployed source replaces the machines. Stripping it means that editing a comment does not. This module
+works on tokens, because the output of `ast.unparse` differs between Python versions. Each statement becomes one line,
+so a traceback on a machine shows the whole statement. To find such a line in the source, run:
 
     python -m kube_ha.node.boot.bare_source kube_ha/node/agent/loop.py 57
 """
@@ -108,7 +109,10 @@ def _is_value(token: Token) -> bool:
 
 
 def main(file: str, line: str) -> None:
-    """Print the source location of a line from a machine's traceback."""
+    """Print the original source location for a line number in a machine's traceback.
+
+    The numbers differ, because machines run the source without comments and docstrings.
+    """
     stripped_line = 1
     for row, text in statements(Path(file).read_text()):
         stripped_line += text.count("\n") + 1

@@ -23,16 +23,22 @@ EXCLUDED: Final = (
     *("boot/bare_source.py", "boot/bundle.py"),
     *("boot/worker.py", "boot/worker_files.py", "kubernetes/draining.py", "kubernetes/worker_drain.py"),
 )
-"""Build tools and worker-only code. They are excluded so that changing them does not replace control plane nodes."""
+"""Source files that are left out of the agent's archive: build tools and code that only workers run. Changing them
+therefore does not replace control plane nodes.
+"""
 
 BUILT: Final = "built-"
-"""Name prefix of the cache files that map a source hash to a bundle hash."""
+"""Name prefix of the build cache files. Each file is named after a hash of the agent's source, and holds the hash of
+the archive built from that source.
+"""
 KEPT_SECONDS: Final = 30 * 86400
 
 
 @dataclass(frozen=True)
 class Bundle:
-    """Tar archive of the agent. It is uncompressed, because zlib versions can produce different bytes."""
+    """Tar archive of the agent's source. It is not compressed, because different zlib versions could give the same
+    source a different hash.
+    """
 
     file: Path
     sha256: str

@@ -1,4 +1,4 @@
-"""Render cloud-init user data: the machine document, and a service that downloads and runs the agent.
+"""Render cloud-init user data: the machine configuration, and a systemd service that downloads and runs the agent.
 
 The service does the work instead of cloud-init, because systemd retries where cloud-init would give up. The same user
 data works on stock cloud images and on local machines.
@@ -14,7 +14,7 @@ from kube_ha.node import platforms
 from kube_ha.node.boot.machine import MACHINE_FILE, Machine
 
 LIMIT_BYTES: Final = 16 * 1024
-"""Smallest user data limit of all clouds, which is EC2's, before base64 encoding."""
+"""Maximum size of user data before base64 encoding. This is EC2's limit, the smallest of all supported clouds."""
 AGENT_UNIT: Final = "kube-ha-agent.service"
 BOOTSTRAP: Final = "/usr/local/sbin/kube-ha-bootstrap"
 AGENT: Final = "/opt/kube-ha/agent"

@@ -1,7 +1,7 @@
-"""The machine document, which is a machine's complete configuration and contains no secrets.
+"""The machine configuration: all settings that a machine's agent needs. It contains no secrets.
 
-The Pulumi program renders the document into user data, cloud-init writes it to `/etc/kube-ha/machine.json`, and the
-agent reads it. Both sides use these classes, so the agent can read every document that the program writes.
+The Pulumi program renders the configuration into user data, cloud-init writes it to `/etc/kube-ha/machine.json`, and
+the agent reads it. Both sides use these classes, so the agent can read every configuration that the program writes.
 """
 
 from enum import StrEnum
@@ -46,10 +46,10 @@ class Artifact(Document):
 
     name: str
     key: str
-    """Key in the stack's bucket."""
+    """Object key of the file in the stack's bucket."""
     sha256: str
     path: str
-    """Absolute path on the machine."""
+    """Absolute path on the machine at which the downloaded file is stored."""
     executable: bool = False
 
 
@@ -69,7 +69,7 @@ class Kubernetes(Document):
     version: str
     """Kubernetes version with a leading v, such as v1.37.2."""
     endpoint: str
-    """API endpoint as host:port, which is the load balancer or the only control plane node."""
+    """API endpoint as host:port. The host is the load balancer, or the control plane node if there is only one."""
     pod_cidr: str
     service_cidr: str
     dns_domain: str = "cluster.local"
@@ -102,9 +102,9 @@ class Oidc(Document):
 
 
 class Authorities(Document):
-    """CA generations that this machine signs with and trusts.
+    """The versions of the CAs or keys that this machine signs with and trusts. The first version is 1.
 
-    A rotation changes these values, which replaces the machines one at a time. Running machines keep their CAs.
+    A rotation changes these numbers, which replaces the machines one at a time. Running machines keep their CAs.
     """
 
     signing: int = 1
@@ -115,14 +115,16 @@ class Balancing(Document):
     """A load balancer's backends, and the peers that share the virtual IP."""
 
     virtual_address: str
-    """IPv4 address with a prefix length."""
+    """Virtual IPv4 address that the load balancers share, with a prefix length."""
     masters: tuple[Peer, ...]
     balancers: tuple[Peer, ...]
     proxy: Proxy = Proxy.HAPROXY
 
 
 class Snapshots(Document):
-    """Schedule and retention of etcd snapshots. The first tier's interval is the schedule."""
+    """Schedule and retention of etcd snapshots. A snapshot is taken every `interval_seconds`, and the rules in `keep`
+    decide how long it is kept.
+    """
 
     interval_seconds: int
     keep: tuple["Retention", ...]
@@ -133,7 +135,7 @@ class Snapshots(Document):
 
 
 class Retention(Document):
-    """Retention tier that keeps one snapshot per `every_seconds` for `for_seconds`."""
+    """Snapshot retention rule: keep one snapshot per `every_seconds` interval until it is `for_seconds` old."""
 
     every_seconds: int
     for_seconds: int
@@ -142,7 +144,7 @@ class Retention(Document):
 class Machine(Document):
     cloud: str
     cluster: str
-    """Stack name, used in human-readable names."""
+    """Name of the Pulumi stack. It is used wherever the cluster needs a human-readable name."""
     uid: str
     """Random cluster ID, stored in the stack's state and used in object storage keys."""
     bucket: str
@@ -160,13 +162,15 @@ class Machine(Document):
     kubernetes: Kubernetes
     authorities: Authorities = Authorities()
     keys: Authorities = Authorities()
-    """Generations of the service account keys and Secret encryption keys, which only control plane nodes have."""
+    """Version numbers of the service account keys and Secret encryption keys to use. They change in a key rotation.
+    Only control plane nodes have these keys.
+    """
     balancing: Balancing | None = None
     snapshots: Snapshots
 
     @property
     def platform(self) -> Platform:
-        """Capabilities of the machine's cloud. Steps must check these instead of the cloud's name."""
+        """Capabilities of the machine's cloud. Agent code must check these instead of the cloud's name."""
         return platforms.get_platform(self.cloud)
 
     @property

@@ -1,8 +1,8 @@
-"""Desired cluster size and etcd version, as last written by the Pulumi program.
+"""The desired cluster size and etcd version, which the Pulumi program writes to the bucket.
 
-A machine's own document dates from its creation. Without this object, running machines would wait forever for removed
-machines before accepting a change. Control plane nodes without an etcd member are only counted, because their instance
-group chooses their names.
+A machine's own configuration is fixed when the machine is created, so it does not show a later scale-down. Without this
+object, running machines would wait forever for removed machines before accepting a change. For control plane nodes
+without an etcd member, the object holds only a count, because their instance group chooses their names.
 """
 
 import hashlib
@@ -17,15 +17,18 @@ from kube_ha.node.etcd.lock import Store
 from kube_ha.node.etcd.record import Stored
 
 KEY: Final = "agent/size.json"
-"""Key in the stack's bucket."""
+"""Key of the bucket object that holds the desired cluster size and etcd version."""
 
 
 class Size(Stored):
     masters: int
     members: dict[str, str] | None = None
-    """Address of each etcd member. None if an older kube-ha version wrote the object, and then no member is removed."""
+    """Maps the name of each desired etcd member to its address.
+
+    None if an older kube-ha version wrote this data. In that case, agents remove no member.
+    """
     etcd: str | None = None
-    """Desired etcd minor version. None if an older kube-ha version wrote the object."""
+    """Desired etcd minor version, such as 3.7. None if an older kube-ha version wrote this data to the bucket."""
 
     def write(self, folder: Path) -> Path:
         content = self.encode()
@@ -39,7 +42,7 @@ class Size(Stored):
 
 
 def read(store: Store) -> Size | None:
-    """Return the stored size, or None if it is missing or invalid. Raises `CloudError`."""
+    """Read the desired cluster size from the bucket. Return None if it is missing or invalid. Raises `CloudError`."""
     try:
         return Size.model_validate_json(store.get(KEY)[0])
     except (NotFoundError, ValidationError):

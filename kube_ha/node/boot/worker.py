@@ -34,23 +34,30 @@ REGISTER_UNIT: Final = "kube-ha-register.service"
 COMPLETE: Final = "/usr/local/sbin/kube-ha-complete-join"
 STOPPING: Final = "/etc/systemd/system.conf.d/kube-ha.conf"
 STOPPING_SECONDS: Final = 10
-"""Time that a shutdown waits for pods after the kubelet has stopped.
+"""Time that a worker's shutdown waits for pods to exit after the kubelet has stopped.
 
-kube-proxy ignores SIGTERM, and systemd's default is 90 s.
+It replaces systemd's default of 90 s, because kube-proxy ignores SIGTERM and would use the whole time.
 """
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
-"""File that exists once the kubelet has joined. The kubeconfig is no proof, because it is created earlier."""
+"""Path of the kubelet's client certificate, whose existence shows that the worker has joined the cluster. The
+kubeconfig cannot show this, because it is created before the join completes.
+"""
 HALF_JOINED: Final = tuple(
     f"/etc/kubernetes/{name}" for name in ("kubelet.conf", "bootstrap-kubelet.conf", "pki/ca.crt")
 )
-"""Files left by a failed `kubeadm join`, which make the next attempt fail as if the node were in another cluster."""
+"""Files that a failed `kubeadm join` leaves behind. They are deleted before the next attempt, which would otherwise
+fail as if the node were already in another cluster.
+"""
 MANIFESTS: Final = "/etc/kubernetes/manifests"
 """Static pod directory. The kubelet logs an error every second while it is missing."""
 MACHINE_API: Final = local.MACHINE_API
 SECRET_STORES: Final[Mapping[str, str]] = {
     cloud: platform.worker_boot for cloud, platform in platforms.PLATFORMS.items() if platform.worker_boot
 }
-"""Shell commands for each cloud that set `$TOKEN`, `$ZONE` and `$PROVIDER_ID`. Labels may use these variables."""
+"""Maps each cloud to the shell commands that set `$TOKEN`, `$ZONE` and `$PROVIDER_ID` on a booting worker.
+
+The bootstrap token comes from the cloud's secret store. Node labels may use these variables.
+"""
 PATH: Final = "/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
@@ -76,7 +83,9 @@ class Worker:
     taints: tuple[str, ...] = ()
     """Node taints in kubectl syntax."""
     drain_program: str = field(default_factory=draining.program, repr=False)
-    """Source of the program that drains the Node before shutdown. Empty if it is in `files`, to save user data."""
+    """Source code of the program that drains the Node before shutdown. Empty if the worker downloads the program
+    instead (see `files`), which keeps the user data small.
+    """
     lifecycle_hook: str = ""
     """Name of the Auto Scaling lifecycle hook that delays termination until the Node is drained."""
     host: Host
@@ -124,7 +133,9 @@ def render(worker: Worker) -> str:
 
 
 def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
-    """Yield the cloud-init entries of the programs that the worker does not download from the bucket."""
+    """Yield cloud-init `write_files` entries for the API failover and Node drain programs, unless the worker downloads
+    them from the bucket.
+    """
     if not fetches(worker, failover.PROGRAM):
         yield packed(failover.PROGRAM, failover.program(), compressed=bool(worker.files))
     if worker.drain_program:
@@ -132,7 +143,10 @@ def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
 
 
 def drains(worker: Worker) -> bool:
-    """Return whether the worker gets the drain program. Older stacks did not upload it."""
+    """Return whether the worker gets the program that drains its Node before shutdown.
+
+    The bucket of a stack that an older kube-ha version deployed does not contain that program.
+    """
     return bool(worker.drain_program) or fetches(worker, draining.PROGRAM)
 
 
@@ -141,7 +155,10 @@ def fetches(worker: Worker, path: str) -> bool:
 
 
 def group_units(worker: Worker) -> dict[str, str]:
-    """Return the extra units for a worker in an instance group. Only the local cloud needs a readiness report."""
+    """Return the extra systemd units for a worker in an instance group, by unit name.
+
+    One unit registers a missing Node again. With kube-ha's local provider, another unit reports when the Node is Ready.
+    """
     if not worker.secret:
         return {}
     ready = {READY_UNIT: ready_service(worker)} if worker.cloud == "local" else {}
@@ -149,11 +166,13 @@ def group_units(worker: Worker) -> dict[str, str]:
 
 
 def packed(path: str, source: str, *, compressed: bool = False) -> dict[str, str]:
-    """Return a program's cloud-init entry, without comments, so that editing a comment does not replace workers.
+    """Return a cloud-init `write_files` entry for a Python program, with its comments removed.
 
-    Compressed bytes depend on the workstation's Python and zlib, so they must not be part of a Pulumi resource. They
-    are only for `kube-ha worker` on an older cloud stack, whose bucket lacks the program and whose user data is
-    limited.
+    Without comments in the user data, editing a comment does not replace workers.
+
+    Never use `compressed` in a Pulumi resource, because the bytes depend on the workstation's Python and zlib. It is
+    only for `kube-ha worker` on an older cloud stack. That stack's bucket lacks the program, so the program must fit in
+    the user data.
     """
     entry = {"path": path, "permissions": "0755", "content": bare(source)}
     if not compressed:
@@ -178,7 +197,11 @@ def pod_network(worker: Worker) -> dict[str, str]:
 
 
 def join(worker: Worker) -> dict[str, Any]:
-    """Return the JoinConfiguration. If the token is in a secret, it has shell variables that `complete` expands."""
+    """Return kubeadm's JoinConfiguration for the worker.
+
+    If the bootstrap token is in a cloud secret, the result contains shell variables such as `$TOKEN`. A script on the
+    worker expands them before each join attempt.
+    """
     labels = ",".join(f"{name}={value}" for name, value in worker.labels.items())
     flags = {"node-labels": labels, **(identity(worker.cloud) if worker.secret else {})}
     # kubeadm's preflight check rejects cgroup v1, although the cluster's kubelet configuration allows it. The same
@@ -206,9 +229,10 @@ def join(worker: Worker) -> dict[str, Any]:
 
 
 def identity(cloud: str) -> dict[str, str]:
-    """Return the kubelet flags that identify the machine.
+    """Return the kubelet flags that set the machine's provider ID.
 
-    The external cloud provider flag requires a cloud controller manager, because nothing else removes its taint.
+    `--cloud-provider=external` is added only if the cloud has a cloud controller manager. That flag taints the Node,
+    and nothing else would remove the taint.
     """
     has_controller = platforms.get_platform(cloud).has_cloud_controller
     return kubelet.cloud_flags("$PROVIDER_ID") if has_controller else {"provider-id": "$PROVIDER_ID"}
@@ -220,7 +244,10 @@ def taint(text: str) -> dict[str, str]:
 
 
 def complete(worker: Worker) -> str:
-    """Render the script that rewrites the JoinConfiguration before each attempt, so an expired token is not reused."""
+    """Render the script that reads the current bootstrap token and writes kubeadm's JoinConfiguration.
+
+    The script runs before each join attempt, so an expired token is not reused.
+    """
     return f"""\
 #!/bin/sh
 set -eu
@@ -277,9 +304,9 @@ RequiredBy={containerd.UNIT}
 
 
 def join_service(worker: Worker) -> str:
-    """Render the unit that retries `kubeadm join` until it succeeds.
+    """Render the systemd unit that retries `kubeadm join` until it succeeds.
 
-    A join fails if the API is unreachable, or while the previous machine's Node is still Ready.
+    A join fails if the API is unreachable, or while the Node of a replaced machine with the same name is still Ready.
     """
     first = worker_files.imports(worker.files) + (f"ExecStartPre={COMPLETE}\n" if worker.secret else "")
     return f"""\
@@ -307,9 +334,9 @@ WantedBy=multi-user.target
 
 
 def ready_service(worker: Worker) -> str:
-    """Render the unit that reports to the local cloud when the Node is Ready.
+    """Render the systemd unit that notifies kube-ha's local provider when the worker's Node is Ready.
 
-    If the user installs the network plugin, the unit reports as soon as the worker has joined.
+    If the user installs the network plugin, the unit does so as soon as the worker has joined.
     """
     wait = "kubectl wait --for=condition=Ready node/%H --kubeconfig=/etc/kubernetes/kubelet.conf"
     waiting = f"ExecStart=/usr/bin/env {wait}\n" if worker.pod_cidr else ""

@@ -15,11 +15,17 @@ OBTAIN: Final = "/usr/local/sbin/kube-ha-obtain"
 PACKAGES: Final = ("nftables",)
 IMAGES: Final = "/opt/kube-ha/images"
 IMPORT: Final = "ctr --namespace=k8s.io images import --local --label=io.cri-containerd.pinned=pinned"
-"""Import command. Images are pinned against garbage collection, because a registry may be unreachable."""
+"""Command that imports an image archive into containerd. It pins the images against garbage collection, because a
+registry may be unreachable.
+"""
 
 
 def call(file: Artifact, *, own_plugin: bool) -> str:
-    """Return the command that downloads a file. A file that the user's network plugin may have replaced is kept."""
+    """Return the shell command that downloads a file to a worker.
+
+    `own_plugin` means that the user installs the network plugin. An existing CNI file is then kept, because that plugin
+    may have replaced it with its own version.
+    """
     path = shlex.quote(file.path)
     obtain = f"obtain {shlex.quote(file.key)} {path}"
     return f"{{ [ -e {path} ] || {obtain}; }}" if own_plugin and cni.replaceable(file.path) else obtain
@@ -33,9 +39,10 @@ def imports(files: Sequence[Artifact]) -> str:
 
 
 def script(cloud: str, bucket: str, files: Sequence[Artifact], *, own_plugin: bool) -> str:
-    """Render a script that retries until all files are downloaded and verified, so that containerd starts only once.
+    """Render the script that downloads and verifies a worker's files from the bucket.
 
-    The SHA-256 is taken from the key, `artifacts/<sha256>/<name>`, to keep the user data small.
+    The script retries until it has all files, so that containerd does not start without them. It takes each SHA-256
+    from the object key, `artifacts/<sha256>/<name>`, to keep the user data small.
     """
     calls = [f"  {call(file, own_plugin=own_plugin)}" for file in files]
     everything = " &&\n".join(calls)

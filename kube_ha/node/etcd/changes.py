@@ -21,10 +21,10 @@ from kube_ha.node.etcd.snapshots import stamp, time_of
 _NAME: Final = re.compile(r"(?P<time>[0-9]{8}T[0-9]{6}Z)-(?P<first>[0-9]+)-(?P<last>[0-9]+)\.gz")
 
 LAG_SECONDS: Final = 5.0
-"""Maximum delay until a write reaches the object store."""
+"""Maximum time from an etcd write until its backup in the change log is stored in the bucket."""
 
 TIME, EVENT = 1, 2
-"""Protobuf field numbers of a segment."""
+"""Protobuf field numbers of the timestamp and of the etcd watch event in a change log file."""
 
 GZIP: Final = 31
 """zlib `wbits` value for the gzip format."""
@@ -50,17 +50,20 @@ class ChangeKeys:
 
 @dataclass(frozen=True)
 class Segment:
-    """Time and revision range of a change log segment, as encoded in its name."""
+    """Time and revision range of one file of the change log, which backs up etcd's writes between snapshots.
+
+    The values are encoded in the file's name.
+    """
 
     time: int
-    """Unix time of the last change, in whole seconds."""
+    """Unix time of the last etcd change in this change log file, in whole seconds."""
     first: int
-    """Revision of the first change."""
+    """etcd revision of the first change in this change log file."""
     last: int
 
     @property
     def name(self) -> str:
-        """File name. Two segments with the same name hold the same changes."""
+        """Name of this change log file in the bucket. Two files with the same name hold the same etcd changes."""
         return f"{stamp(self.time)}-{self.first}-{self.last}.gz"
 
     @classmethod
@@ -83,7 +86,7 @@ class Change:
     """Number of writes since the key was created, or 0 for a deletion."""
     deleted: bool = False
     time: float = 0
-    """Unix time at which the segment's writer received the change."""
+    """Unix time at which the agent that backs up etcd's writes received this change."""
 
 
 def change(event: bytes, time: float = 0) -> Change:
@@ -97,7 +100,7 @@ def change(event: bytes, time: float = 0) -> Change:
 
 
 class SegmentWriter:
-    """Builder of a segment that keeps only the compressed content in memory."""
+    """Builder of one change log file from etcd watch events. It keeps only the compressed content in memory."""
 
     def __init__(self) -> None:
         self._packer = zlib.compressobj(wbits=GZIP)
@@ -116,13 +119,16 @@ class SegmentWriter:
         self._packed += self._packer.compress(encoded)
 
     def finish(self) -> tuple[Segment, bytes]:
-        """Return the segment and its content. No events can be added afterwards."""
+        """Return the change log file's time and revision range, and its compressed content.
+
+        No events can be added afterwards.
+        """
         self._packed += self._packer.flush()
         return Segment(self._time // 1000, self.first, self.last), bytes(self._packed)
 
 
 def read_segment(content: bytes) -> Iterator[Change]:
-    """Yield the changes in a segment. Raise `ValueError` or `zlib.error` if it is corrupt."""
+    """Yield the etcd changes in a compressed change log file. Raise `ValueError` or `zlib.error` if it is corrupt."""
     time = 0.0
     for number, value in fields(zlib.decompress(content, GZIP)):
         if number == TIME and isinstance(value, int):
@@ -132,7 +138,7 @@ def read_segment(content: bytes) -> Iterator[Change]:
 
 
 def following(segments: Iterable[Segment], revision: int) -> list[Segment]:
-    """Return the segments that continue from `revision` without a gap, in order."""
+    """Return the change log files that continue from etcd revision `revision` without a gap, in order."""
     chain: list[Segment] = []
     revision = max(revision, EMPTY)
     for segment in sorted(segments, key=lambda segment: segment.first):
@@ -150,7 +156,11 @@ def last_reachable_revision(segments: Iterable[Segment], revision: int) -> int:
 
 
 def retention_seconds(plan: Snapshots) -> float:
-    """Return a segment's retention: the first tier's plus one interval, to reach back to the preceding snapshot."""
+    """Return how long change log files are kept: as long as the first snapshot retention rule, plus one snapshot
+    interval.
+
+    The extra interval keeps the changes since the preceding snapshot, which a restore needs.
+    """
     return float(plan.interval_seconds + (plan.keep[0].for_seconds if plan.keep else 0))
 
 

@@ -1,8 +1,8 @@
-"""Decide which step etcd needs before a member can run an older minor version. This module does no I/O.
+"""Decide which action is needed before an etcd member can run an older minor version. This module does no I/O.
 
 An older etcd cannot start on newer data until `etcdctl downgrade enable` has converted the data. No member can join
-while a downgrade is enabled. The downgrade is therefore cancelled as soon as one member runs the older version, which
-from then on keeps the other members on the older format.
+while a downgrade is enabled. The downgrade is therefore cancelled as soon as one member runs the older version. From
+then on, that member keeps the other members on the older data format.
 """
 
 from collections.abc import Collection
@@ -24,15 +24,19 @@ class Member:
 
 class Task(Enum):
     NOTHING = auto()
-    """Any member can run the desired version now."""
+    """No action is needed: any etcd member can already run the desired version."""
     ENABLE = auto()
     CANCEL = auto()
     WAIT = auto()
-    """Wait for etcd's leader, which checks the members' versions every few seconds."""
+    """Wait until etcd's leader has updated the data format. The leader checks the members' versions every few seconds.
+    """
 
 
 def task(desired: Version, members: Collection[Member]) -> Task:
-    """Return the step needed before a member can run the `desired` version. No member may be known to be down."""
+    """Return the downgrade action that is needed before an etcd member can run the `desired` version.
+
+    Do not call this function while a member is known to be down.
+    """
     if not members:
         return Task.NOTHING
     oldest = min(member.version for member in members)
@@ -49,5 +53,8 @@ def task(desired: Version, members: Collection[Member]) -> Task:
 
 
 def minor(version: str) -> Version:
-    """Parse the minor version, which determines the storage format. An empty string (before etcd 3.6) gives ()."""
+    """Parse an etcd version such as "3.7.3" into (3, 7), the part that determines the storage format.
+
+    Return () for an empty string, which etcd before 3.6 reports as its storage version.
+    """
     return tuple(int(part) for part in version.split(".")[:2]) if version else ()

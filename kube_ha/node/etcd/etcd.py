@@ -19,7 +19,9 @@ USER: Final = "etcd"
 """User that runs etcd, and group that can read its keys. `agent/machine/host.py` creates both."""
 
 COMPACTION_RETENTION: Final = "30m"
-"""Fallback compaction. API servers compact every 5 minutes, and keep newer revisions so that watches can resume."""
+"""Length of history that etcd's own periodic compaction keeps. This compaction is only a fallback, because API servers
+compact every 5 minutes. They keep the newer revisions so that watches can resume.
+"""
 
 SNAPSHOT_COUNT: Final = 10_000
 """Number of entries between Raft snapshots. This is etcd's default since 3.6."""
@@ -61,18 +63,19 @@ class Start:
     token: str
     existing: bool
     compares: bool = True
-    """Whether the member runs etcd's initial corruption check, which compares its data with its peers'.
+    """Whether the member runs etcd's initial corruption check, which compares its data with the other members' data.
 
-    Members that start at the same time wait for each peer in turn, 6 s each with an election timeout of 400 ms. Five
-    members had no leader for 21 s after a power loss (measured), so the agent starts them one after another.
+    If members start at the same time, the check waits for each peer in turn, 6 s each with an election timeout of 400
+    ms. After a power loss, five members had no leader for 21 s (measured). The agent therefore starts members one after
+    another.
     """
 
     @classmethod
     def with_log(cls, data: Path, *, compares: bool = True) -> Self:
-        """Return settings with which etcd starts only if its write-ahead log exists.
+        """Return startup settings with which etcd starts only if its write-ahead log exists.
 
-        The data directory could be emptied between the unit's check and etcd's start. With valid initial cluster
-        settings, etcd would then rejoin under its old ID without the writes that it had acknowledged.
+        The initial cluster settings are deliberately invalid. With valid settings, a member whose data directory was
+        emptied just before its start would rejoin under its old ID, without the writes that it had acknowledged.
         """
         return cls(data, "nobody=https://nobody:2380", token="nobody", existing=True, compares=compares)  # noqa: S106
 

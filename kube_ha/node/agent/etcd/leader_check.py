@@ -2,7 +2,7 @@
 
 The API server's `/readyz` detects this too, but needs three checks that each wait a second for etcd. HAProxy applies an
 `agent-check` result immediately: `down` closes the node's connections, `up` defers to `/readyz`, and no response
-changes nothing. The result of the user's probe (`health/probe`) is reported in the same way.
+changes nothing. The result of the user's health check script (`health/probe.py`) is reported in the same way.
 """
 
 import socket
@@ -23,17 +23,22 @@ from kube_ha.node.etcd.etcd import METRICS_PORT
 from kube_ha.node.health import LEADER_PORT
 
 PATH: Final = "/health?exclude=NOSPACE&exclude=CORRUPT"
-"""Health path that fails immediately without a leader. It hangs on a member that wrongly considers itself leader."""
+"""URL path of the etcd health check that fails immediately if the member has no leader. The request hangs on a member
+that wrongly considers itself the leader.
+"""
 TIMEOUT_SECONDS: Final = 0.25
 ROUND_SECONDS: Final = 0.15
 
 LEADERLESS_SECONDS: Final = 0.75
-"""Time since the member last had a leader before the node is taken out. Querying unresponsive members adds 0.25 s. An
-election ends 0.4 to 0.8 s after the last heartbeat, so a normal election takes no node out.
+"""Time that an etcd member may be without a leader before its node is taken out of the load balancer. Querying
+unresponsive members adds 0.25 s. An election ends 0.4 to 0.8 s after the last heartbeat, so a normal election takes no
+node out.
 """
 
 STALE_SECONDS: Final = 1.0
-"""Age at which a response is ignored. The local etcd proxy handles a member that stops responding."""
+"""Age at which an etcd member's last health check response is ignored. If a member stops responding, the local etcd
+proxy switches to another member, so the node can stay in the load balancer.
+"""
 
 
 class LeaderStatus(Enum):
@@ -58,7 +63,7 @@ class LeaderHistory:
             self.led_at = now
 
     def leaderless(self, now: float) -> bool:
-        """Return whether the member lost its leader longer ago than a normal election takes."""
+        """Return whether the etcd member has been without a leader for longer than a normal election takes."""
         return (
             self.last is LeaderStatus.NO_LEADER
             and now - self.heard_at < STALE_SECONDS
@@ -68,7 +73,9 @@ class LeaderHistory:
 
 
 class LeaderCheck(Step):
-    """The step that monitors the local etcd member, or this node's preferred member if etcd is external."""
+    """Agent step that takes this node out of the load balancer while its etcd member has no leader. If etcd is
+    external, the step checks the member that this node uses by default.
+    """
 
     name = "leader-check"
 
@@ -95,7 +102,7 @@ class MemberCheck:
         self._connection = HTTPConnection(address, port, timeout=TIMEOUT_SECONDS)
 
     def ask(self) -> LeaderStatus:
-        """Run the health check. Never raises."""
+        """Query the etcd member and return whether it has a leader, or `NONE` if that is unknown. Never raises."""
         try:
             self._connection.request("GET", PATH)
             response = self._connection.getresponse()
@@ -109,9 +116,10 @@ class MemberCheck:
 
 
 class Watch:
-    """A monitor that polls one member, and queries the other members only when that member has no leader.
+    """Monitor that decides whether load balancers should skip this node because its etcd member has no leader.
 
-    If another member also has no leader, a slow election is in progress, and taking this node out would not help.
+    It queries the other members only when this node's member has no leader. If another member also has no leader, a
+    slow election is in progress, and taking this node out of the load balancer would not help.
     """
 
     def __init__(self, context: Context, member: MemberCheck, others: Sequence[MemberCheck]) -> None:
@@ -130,7 +138,8 @@ class Watch:
         if (leaderless := self._leaderless()) != self._marked_down:
             message = "this node's etcd member has no leader, so load balancers skip this node"
             self._context.log(
-                LeaderCheck.name, message if leaderless else "load balancers use /readyz for this node again"
+                LeaderCheck.name,
+                message if leaderless else "load balancers no longer skip this node because of a missing etcd leader",
             )
         self._marked_down = leaderless
 

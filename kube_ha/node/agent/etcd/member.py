@@ -1,4 +1,4 @@
-"""The `etcd` step: join this machine's member to the cluster and keep it healthy."""
+"""The `etcd` step: join this machine's etcd member to the cluster and keep the member healthy."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -28,13 +28,15 @@ from kube_ha.node.etcd.membership import Action, Situation, decide
 from kube_ha.node.etcd.record import RestoreOrder, peer_url
 
 RECONSIDER_SECONDS: Final = 10.0
-"""Time after which an unhealthy member checks whether it is still a member. An election takes a second or two."""
+"""Time after which the agent checks whether its unhealthy etcd member still belongs to the cluster. This is much longer
+than an election, which takes a second or two.
+"""
 
 RESIZE_SECONDS: Final = 10.0
-"""Interval between checks for members that were removed from the stack."""
+"""Interval between checks for etcd members that the stack no longer includes, as after a scale-down."""
 
 REVIEW_SECONDS: Final = 30.0
-"""Interval at which a healthy member checks whether it was removed or is still a learner."""
+"""Interval between checks of whether a healthy etcd member was removed from the cluster or is still a learner."""
 
 
 class Etcd(Step):
@@ -77,9 +79,9 @@ class Etcd(Step):
         context.services.stop(UNIT)
 
     def _release_stale_lock(self, context: Context) -> None:
-        """Release a cluster lock that this machine left behind in a crash or while the object store was unavailable.
+        """Release the cluster-wide lock if this machine failed to release it, in a crash or during a bucket outage.
 
-        Keep the lock if it is held for this machine's replacement.
+        Keep the lock if it was taken for the replacement of this machine.
         """
         if not self._stale_lock_released or context.lock.left_behind:
             with suppress(CloudError):
@@ -125,7 +127,9 @@ class Etcd(Step):
         return "etcd is not responding or has no quorum"
 
     def _handle_restore_order(self, context: Context) -> None:
-        """Carry out a pending restore order, and mark it finished when the restored cluster is serving."""
+        """Carry out a pending request to restore etcd from a snapshot. Mark the request as finished when the restored
+        cluster is serving.
+        """
         order = self._restore.orders.current(context)
         if order is None:
             return
@@ -136,13 +140,15 @@ class Etcd(Step):
             self._restore.finish(context, cluster(context).etcdctl, generation)
 
     def _await_generation(self, context: Context) -> None:
-        """Raise `NotYetError` until a restore has finished, including the cleanup of stale leases."""
+        """Raise `NotYetError` while an etcd restore is in progress, including its final cleanup of stale leases."""
         self._handle_restore_order(context)
         if (progress := self._restore.orders.unfinished(context)) is not None:
             raise NotYetError(f"generation {progress.order.generation}: {progress.stage()}")
 
     def _recheck_membership(self, context: Context) -> None:
-        """Check whether the member's data is still valid, and handle a removal, a restore order or a wiped disk."""
+        """Check whether the local etcd data is still valid. Rejoin or restore if the member was removed from the
+        cluster, its disk was wiped, or a restore was requested.
+        """
         situation = self._joining(context).observe()
         action = decide(situation).action
         if action in {Action.RESTORE, Action.SET_ASIDE}:

@@ -1,7 +1,7 @@
-"""The part of `slow-link` for external etcd: detect a slow link to a control plane node's preferred member.
+"""Detects a slow network link from a control plane node to the external etcd member that the node uses by default.
 
-Every API request uses that link, regardless of which member is the leader. A node with a local member keeps using it,
-because all other members are behind the same slow link.
+This is part of the agent's `slow-link` step. Every API request uses that link, regardless of which member is the
+leader. A node that runs its own member needs no such check: if its link is slow, all other members are slow to reach.
 """
 
 import socket
@@ -17,7 +17,9 @@ from kube_ha.node.etcd.etcd import CLIENT_PORT, METRICS_PORT
 from kube_ha.node.etcd.round_trips import Link, near_seconds
 
 ROUND_SECONDS: Final = 0.5
-"""Check interval. One check of the API server's 70 connections takes 2.2 ms of CPU time (measured)."""
+"""Interval between checks of the link to the etcd member. One check of the API server's 70 connections takes 2.2 ms of
+CPU time (measured).
+"""
 
 CAUSE: Final = Cause(
     name="slow-link",
@@ -30,7 +32,7 @@ CAUSE: Final = Cause(
 
 
 class Watch:
-    """A monitor of the local etcd proxy's connections to the preferred member."""
+    """Monitor of the round-trip time from this node to the external etcd member that the node uses by default."""
 
     def __init__(self, context: Context) -> None:
         self._member, *self._others = local_proxy.preferred_members(context.machine)

@@ -17,18 +17,23 @@ from kube_ha.node.boot.machine import Machine
 from kube_ha.node.etcd.record import PEER_PORT
 
 SILENT_SECONDS: Final = 5.0
-"""etcd's own read timeout (rafthttp, `DefaultConnReadTimeout`). Peers send three heartbeats in this time."""
+"""Time without incoming data after which a connection to an etcd peer counts as stalled. It equals etcd's own read
+timeout (rafthttp, `DefaultConnReadTimeout`). Peers send three heartbeats in this time.
+"""
 
 MAX_REQUEST_BYTES: Final = 16 * 1024
-"""Maximum bytes sent on a connection that etcd only reads from: a TLS handshake and one GET take 2 KiB. This excludes
-snapshot transfers, whose receiver may be slow to respond.
+"""Maximum number of bytes that etcd may have sent on a silent peer connection for the agent to close it. On a
+connection that etcd only reads from, it sends just a TLS handshake and one GET (2 KiB). The limit protects snapshot
+transfers, whose receiver may be slow to respond.
 """
 
 ROUND_SECONDS: Final = 1.0
 
 
 class Peers(Step):
-    """The step that closes stalled connections. It uses a thread, because the main loop may be stalled too."""
+    """Agent step that closes stalled connections between etcd members. It runs in its own thread, because the agent's
+    main loop may be stalled too.
+    """
 
     name = "peers"
 
@@ -53,9 +58,9 @@ def close_stalled(context: Context, port: int = PEER_PORT, seconds: float = SILE
 
 
 def drop_unsent(context: Context, address: str, port: int = PEER_PORT) -> None:
-    """Close the connections on which the member at `address` sends to its peers, discarding unsent data.
+    """Close the connections on which the etcd member at `address` sends to its peers, and discard the unsent data.
 
-    If the kernel does not support this, the peers receive the queued data first.
+    If the kernel cannot close another process's connections, they stay open and the peers receive the queued data.
     """
     _close(context, lambda: [conn for conn in sock_diag.accepted(port) if conn.own == address])
 
@@ -64,7 +69,9 @@ def _close(context: Context, find: Callable[[], Iterable[sock_diag.Connection]])
     closed = sock_diag.destroy_all(find)
     if closed is None:
         context.log.changed(
-            "peers", "this kernel cannot close connections, so stalled peer connections time out only after 30 s"
+            "peers",
+            "this kernel cannot close connections of other processes, so stalled etcd peer connections stay"
+            " open for 30 s",
         )
     return closed or 0
 

@@ -21,7 +21,9 @@ from kube_ha.node.etcd.etcd import UNIT, client_url
 from kube_ha.node.etcd.membership import Action, decide
 
 REPAIR_SECONDS: Final = 180.0
-"""Lock duration. It covers defragmenting the largest database or making one membership change."""
+"""Time for which a repair may hold the cluster-wide lock. It is long enough to defragment the largest etcd database or
+to make one membership change.
+"""
 
 FULL_SHARE: Final = 0.9
 """Fraction of the quota above which a database would immediately raise the NOSPACE alarm again."""
@@ -51,7 +53,9 @@ class Repair:
     def __init__(self, create_joining: Callable[[Context], Joining]) -> None:
         self._joining = create_joining
         self._rebuilt = 0.0
-        """Time of the last rebuild, on the monotonic clock that the journal also uses."""
+        """Time at which the member's data was last discarded and rebuilt, on the monotonic clock. The systemd journal
+        uses the same clock, so older log lines can be skipped.
+        """
 
     def handle_alarms(self, context: Context, etcd: EtcdCluster) -> str:
         """Handle the active alarms and return a status message.
@@ -64,26 +68,31 @@ class Repair:
         own_id = etcd.etcdctl.status(endpoint).member_id
         corrupt = [alarm for alarm in active_alarms if alarm.kind is AlarmKind.CORRUPT]
         if any(alarm.member_id == own_id for alarm in corrupt):
-            self.rebuild(context, etcd, "its data differs from the majority of members")
+            self.rebuild(context, etcd, "this member's data differs from the data of most other members")
             return "the etcd member was rebuilt because its data was corrupt"
         if corrupt:
             return self._others_corrupt(context, etcd, endpoint, corrupt)
         if active_alarms:
             return self._free_space(context, etcd, endpoint)
-        return "an alarm was raised and cleared"
+        return "etcd reported an alarm, which has already been cleared"
 
     def handle_crash(self, context: Context, etcd: EtcdCluster) -> None:
-        """Rebuild the member if its log shows that it cannot start on its data. Raises like `handle_alarms`."""
+        """Rebuild the etcd member from its peers if its log shows that it cannot start with its current data.
+
+        Raises:
+            NotYetError, LockedError, LockLostError, EtcdctlError, CloudError: The caller should retry later.
+        """
         output = context.services.output_end(UNIT, self._rebuilt)
         if (reason := find_corruption_error(output)) is not None:
             self.rebuild(context, etcd, reason)
         elif was_downgraded_too_early(context, output):
-            self.rebuild(context, etcd, "a newer etcd version wrote its data")
+            self.rebuild(context, etcd, "a newer etcd version wrote this member's data")
 
     def handle_wiped_disk(self, context: Context, etcd: EtcdCluster) -> None:
-        """Rebuild a running member whose disk was wiped, before it crashes and its vote is lost.
+        """Rebuild a running etcd member whose disk was wiped, before the member crashes and the cluster loses a voter.
 
-        Raises like `handle_alarms`.
+        Raises:
+            NotYetError, LockedError, LockLostError, EtcdctlError, CloudError: The caller should retry later.
         """
         joining = self._joining(context)
         with context.lock.hold("repair", REPAIR_SECONDS):
@@ -94,7 +103,7 @@ class Repair:
                 joining.settle()
 
     def rebuild(self, context: Context, etcd: EtcdCluster, reason: str) -> None:
-        """Set the data aside and rejoin the cluster.
+        """Stop the local etcd member, move its data directory aside, and rejoin the cluster with empty data.
 
         Raises:
             NotYetError: The other members have no quorum without this member. The data is left in place.
@@ -126,11 +135,11 @@ class Repair:
             return f"etcd rejects writes until {', '.join(corrupt_members)} is rebuilt: its data is corrupt"
         # The corrupt member has already been removed.
         etcd.etcdctl.disarm((endpoint,))
-        return "cleared the alarm of a removed member"
+        return "cleared the CORRUPT alarm of an etcd member that was already removed"
 
     @staticmethod
     def _free_space(context: Context, etcd: EtcdCluster, endpoint: str) -> str:
-        """Compact and defragment this member, and clear the alarm when all members have free space."""
+        """Compact and defragment the local etcd member. Clear the NOSPACE alarm once all members have free space."""
         limit = etcd.etcd.quota_bytes * FULL_SHARE
         with context.lock.hold("making room in etcd", REPAIR_SECONDS):
             local_size = database_size(context.machine.address)

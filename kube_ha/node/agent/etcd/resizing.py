@@ -1,7 +1,7 @@
-"""Removes etcd members that are no longer in the stack, and keeps the cluster record's member list current.
+"""Removes etcd members that the stack no longer includes, and updates the cluster's membership record in the bucket.
 
-The remaining members do the removal, whether or not the removed machine is still running. A running machine counts
-toward the quorum until then, so `rolling` asks the cloud to delay its termination.
+The remaining members do the removal, whether or not the removed machine is still running. A machine counts toward the
+quorum until its member is removed, so `health/rolling.py` asks the cloud to delay the machine's termination.
 """
 
 from collections.abc import Mapping
@@ -17,10 +17,12 @@ from kube_ha.node.etcd.record import Keys, State
 class Resizing:
     def __init__(self) -> None:
         self._settled: Mapping[str, str] | None = None
-        """The stack's members when etcd and the cluster record last matched them."""
+        """The desired etcd members (name to peer URL) that were last found to match the actual members. While the
+        desired members stay the same, no check is needed.
+        """
 
     def tick(self, joining: Joining) -> None:
-        """Remove surplus members one at a time, and only while the remaining members keep quorum.
+        """Remove the etcd members that the stack no longer includes, one at a time and only if the rest keep quorum.
 
         Raises:
             NotYetError, CloudError, LockLostError, EtcdctlError: The caller should retry later.
@@ -49,7 +51,10 @@ def members(joining: Joining, stack: Mapping[str, str]) -> Quorum | None:
 
 
 def remove_next_member(joining: Joining) -> bool:
-    """Remove one surplus member and return whether there was one. The caller must hold the lock."""
+    """Remove one etcd member that the stack no longer includes, and return whether a member was removed.
+
+    The caller must hold the cluster-wide lock.
+    """
     # Check again before each removal, because the stack may have changed and each removal shrinks the quorum.
     stack = joining.stack() or {}
     if not stack or (quorum := members(joining, stack)) is None:
@@ -64,10 +69,10 @@ def remove_next_member(joining: Joining) -> bool:
 
 
 def record_voters(joining: Joining, quorum: Quorum, *, removing: bool = False) -> Mapping[str, str]:
-    """Write the current voters to the cluster record, and return them.
+    """Write etcd's voting members to the cluster's membership record in the bucket, and return their peer URLs by name.
 
-    New members and restore orders use this list. Before a removal, the cluster is also marked as formed, so that an
-    empty disk cannot bootstrap it again with the initial members.
+    Joining members and restore requests use this list. If `removing` is set, the record also marks the cluster as fully
+    bootstrapped, so that a machine with an empty disk cannot bootstrap it again with the initial members.
     """
     voters = {member.name: member.peer_url for member in quorum.members if member.name and not member.learner}
     record, etag = read_record(joining.store, joining.uid)

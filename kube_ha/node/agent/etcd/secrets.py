@@ -12,7 +12,9 @@ from kube_ha.node.etcd.etcd import Files, requests
 from kube_ha.node.kubernetes.certificates import KeyPair, Request, is_current, issue, parse_ca, renewal_time
 
 AUTHORITIES: Final = {"server": "etcd-client-ca", "client": "etcd-client-ca", "peer": "etcd-peer-ca"}
-"""The CA secret that signs each certificate. Clients and servers share one CA, and peers use another."""
+"""Maps each kind of etcd certificate to the name of the secret that holds its CA. Client and server certificates share
+one CA, and peer certificates use another.
+"""
 
 CHECK_SECONDS: Final = 600.0
 
@@ -71,10 +73,10 @@ class Secrets(Step):
 
 
 def may_use_issuer(issuer: KeyPair, trusted: Path) -> bool:
-    """Return whether this machine may use `issuer`: the file `trusted` must match it or not exist yet.
+    """Return whether this machine may sign with the CA `issuer`.
 
-    Machines that started before a CA rotation step would not trust certificates from the new CA. A machine gets the new
-    CA when it is replaced.
+    It may if the CA file `trusted` holds the same certificate or does not exist yet. During a CA rotation, machines
+    that started earlier would not trust certificates from the new CA. A machine gets the new CA when it is replaced.
     """
     return not trusted.is_file() or trusted.read_bytes() == issuer.certificate
 

@@ -25,13 +25,13 @@ from kube_ha.node.etcd.sync_times import FAST_BUCKET, SLOW_BUCKET, MetricsSample
 ROUND_SECONDS: Final = 0.5
 
 GAUGE: Final = "etcd_volume_sync_seconds"
-"""Gauge with the duration of the agent's last test sync on the volume. The agent reads etcd's metrics only after a slow
-sync, because they are 200 kB and cost etcd 7 ms of CPU time (measured).
+"""Name of the metric with the duration of the agent's last test sync on the etcd volume. The agent reads etcd's own
+metrics only after a slow test sync, because they are 200 kB and cost etcd 7 ms of CPU time (measured).
 """
 
 CONFIRM_SECONDS: Final = 1.5
-"""Length of the confirmation window, in which the other members' disks are measured too. With 0.5 s, one second of load
-from a booting neighbor caused a needless leadership transfer (drill `balancer-and-master-kill`).
+"""Time for which all etcd members' disks are measured to confirm that one disk is slow. With 0.5 s, one second of load
+from another machine's boot caused a needless leadership transfer (failure test `balancer-and-master-kill`).
 """
 
 TIMEOUT_SECONDS: Final = 0.5
@@ -47,7 +47,9 @@ CAUSE: Final = Cause(
 
 
 class SlowDisk(Step):
-    """The step that detects a slow disk. It uses a thread, because a slow disk also delays the main loop."""
+    """Agent step that detects a slow etcd disk. It runs in its own thread, because a slow disk also delays the agent's
+    main loop.
+    """
 
     name = CAUSE.name
 
@@ -63,7 +65,9 @@ class SlowDisk(Step):
 
 
 class Watch:
-    """A monitor of the local member's disk, or of the preferred member's disk if etcd is external."""
+    """Monitor of the local etcd member's disk latency. If etcd is external, it monitors the member that this node uses
+    by default.
+    """
 
     def __init__(self, context: Context) -> None:
         machine = context.machine
@@ -90,9 +94,10 @@ class Watch:
         return seconds
 
     def _compare(self) -> tuple[bool, dict[str, MetricsSample]]:
-        """Return whether the member is the leader, and the other voters with the fast disks first.
+        """Compare the monitored etcd member's disk with the other members' disks.
 
-        Return no voters unless this member's disk is slow and another disk is fast.
+        Return whether the member is the leader, and the metrics of the other voting members by name, fast disks first.
+        The mapping is empty unless the monitored disk is slow and another disk is fast.
         """
         before, others = self._sample(), fetch_all_metrics(self._others)
         time.sleep(CONFIRM_SECONDS)

@@ -27,17 +27,18 @@ from kube_ha.node.etcd.round_trips import Link, near_seconds
 
 ROUND_SECONDS: Final = 0.25
 FOLLOWER_ROUNDS: Final = 4
-"""A follower checks only once in this many rounds, and the leader in every round. A check queries only the local kernel
-and takes 1.2 ms of CPU time (measured).
+"""Number of polling intervals between link checks on an etcd follower. The leader checks at every interval. A check
+queries only the local kernel and takes 1.2 ms of CPU time (measured).
 """
 
 FRESH_SECONDS: Final = 2.0
 """How long to cache the other members' link status."""
 
 MOVABLE_SHARE: Final = 0.25
-"""Maximum round-trip time for a leadership transfer, as a fraction of the election timeout. Within that timeout, the
-target must receive and acknowledge the last entries, and then receive the transfer message. With five members on 1
-Mbit/s and a 0.4 s timeout, round trips grew from 0.1 s to 0.2 s and one of nine transfers succeeded (measured).
+"""Maximum round-trip time at which an etcd leadership transfer is attempted, as a fraction of the election timeout.
+Within that timeout, the new leader must receive and acknowledge the last entries, and then receive the transfer
+message. In a test with five members, 1 Mbit/s and a 0.4 s timeout, round trips took 0.1 to 0.2 s and only one of nine
+transfers succeeded.
 """
 
 CAUSE: Final = replace(
@@ -48,7 +49,9 @@ CAUSE: Final = replace(
 
 
 class SlowLink(Step):
-    """The step that detects a slow link. It uses a thread, because a slow link also delays the main loop."""
+    """Agent step that detects a slow network link to an etcd member. It runs in its own thread, because a slow link
+    also delays the agent's main loop.
+    """
 
     name = CAUSE.name
 

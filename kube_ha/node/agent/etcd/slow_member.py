@@ -14,20 +14,22 @@ from kube_ha.node.etcd.etcd import UNIT, client_url
 from kube_ha.node.etcd.slowness import SlownessTracker
 
 IN_TRANSIT_SECONDS: Final = 0.5
-"""Allowance for messages from the leader that are still in transit. After that, a follower starts an election within
-two election timeouts.
+"""Extra time for which a slow etcd leader is paused, so that its messages in transit can arrive. After the last
+message, a follower starts an election within two election timeouts.
 """
 
 START_SECONDS: Final = 0.3
-"""Startup time of etcdctl, added to the election timeout after which Raft aborts a transfer (`abortLeaderTransfer`)."""
+"""Time allowed for etcdctl to start. The timeout of a leadership transfer is this time plus the election timeout, after
+which Raft aborts the transfer (`abortLeaderTransfer`).
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Cause:
-    """A reason why a member can be slow."""
+    """A reason why an etcd member can be slow, such as its disk or its network link, and how to report it."""
 
     name: str
-    """Name of the step that detects this cause."""
+    """Name of the agent step that detects this kind of slowness, such as `slow-disk`."""
     warning_subject: str
     gauge: str
     """Name of the gauge that is 1 while the member is slow."""
@@ -46,7 +48,9 @@ class SlowMember:
         self._was_slow: bool | None = None
 
     def record(self, now: float, *, slow: bool) -> None:
-        """Record one measurement and update the warning, the gauge and the proxy. `now` is monotonic time.
+        """Record whether the etcd member was slow in one measurement. `now` is monotonic time.
+
+        Update the member's warning and metric, and drain or re-enable the member in the local etcd proxy.
 
         Raises:
             OSError: The local etcd proxy is not running.
@@ -68,7 +72,9 @@ class SlowMember:
         self._was_slow = slow
 
     def may_hand_over(self, now: float) -> bool:
-        """Return whether the member is local and has not transferred leadership recently."""
+        """Return whether the slow etcd member may transfer its leadership now: it must run on this machine and must not
+        have tried a transfer recently.
+        """
         return self._member.name == self._context.machine.name and self._judgement.may_move(now)
 
     def hand_over(self, now: float, others: Mapping[str, int], *, movable: bool = True) -> None:

@@ -12,11 +12,13 @@ from typing import IO, Final
 from kube_ha.node.etcd.protobuf import fields
 
 METADATA: Final = 1
-"""Record type of the metadata."""
+"""Type number of the metadata record in etcd's write-ahead log."""
 
 FIRST_RECORDS: Final = 3
 LONGEST_BYTES: Final = 1024
-"""Maximum record length to read. The metadata is about 20 bytes, so a larger record is something else."""
+"""Length of the longest write-ahead log record to read. The metadata record has only about 20 bytes, so longer records
+are not needed.
+"""
 
 
 def cluster_id(log: Path) -> int | None:

@@ -19,7 +19,9 @@ class CompactedError(Exception):
     """The requested revision has been compacted."""
 
     def __init__(self, oldest: int) -> None:
-        super().__init__(f"compacted up to revision {oldest}")
+        super().__init__(
+            f"cannot watch from the requested revision: etcd has compacted its history up to revision {oldest}"
+        )
         self.oldest = oldest
 
 

@@ -18,7 +18,9 @@ from kube_ha.node.kubernetes import api_failover, cloud_controller, failover, ne
 
 CHECK_SECONDS: Final = 4.0
 FAILURE_THRESHOLD: Final = 2
-"""Number of consecutive failed checks before a warning. A pod is briefly missing while it is replaced."""
+"""Number of consecutive failed checks before a warning is raised. One failure is tolerated, because a pod is briefly
+missing while it is replaced.
+"""
 
 HANDSHAKES: Final = 4
 """Connection attempts before the `kubernetes` Service counts as down. One attempt may reach a dead API server."""
@@ -27,7 +29,9 @@ SYSTEM: Final = "namespaces/kube-system"
 DNS, PROXY, APIS = SUBJECTS = ("dns", "kube-proxy", "aggregated-apis")
 
 ADMINISTRATORS: Final = "kubeadm:cluster-admins"
-"""The group of the user in `kube-ha kubeconfig`, and the name of its ClusterRoleBinding."""
+"""Name of the admin group and of its ClusterRoleBinding. The user in the output of `kube-ha kubeconfig` belongs to this
+group.
+"""
 
 ADD_ONS: Final[Mapping[str, tuple[str, tuple[str, ...]]]] = {
     DNS: (
@@ -48,14 +52,18 @@ ADD_ONS: Final[Mapping[str, tuple[str, tuple[str, ...]]]] = {
         ),
     ),
 }
-"""The kubeadm phase that creates each add-on, and the objects that the add-on requires, by subject."""
+"""Maps the warning key of each add-on to the kubeadm phase that creates the add-on and the API paths of its required
+objects.
+"""
 
 MAX_CAUSE_LENGTH: Final = 200
-"""Maximum length of a cause that is quoted from the cluster."""
+"""Maximum number of characters that a warning quotes from a pod status or an Event."""
 
 
 class Limit(NamedTuple):
-    """The number of objects of a kind above which growth triggers a warning."""
+    """A warning threshold for the number of objects of one kind. The warning is raised if the count is above `most` and
+    still growing.
+    """
 
     kind: str
     path: str
@@ -67,16 +75,21 @@ LIMITS: Final[Mapping[str, Limit]] = {
     "many-namespaces": Limit("Namespace", "/api/v1/namespaces", 10_000),
     "many-events": Limit("Event", "/api/v1/events", 150_000),
 }
-"""Limits by warning subject. The CRD limit is the scale target of KEP 95 (the overload drill creates 800). The
-Namespace limit is SIG Scalability's threshold. Events share the main etcd, so they use that SIG's threshold for pods.
+"""Object counts above which further growth raises a warning, for each warning key. The CRD limit is the scale target of
+KEP 95 (the overload test creates 800 CRDs). The Namespace limit is SIG Scalability's threshold. Events are stored in
+the same etcd as other objects, so they use SIG Scalability's threshold for pods.
 """
 
 GROWTH: Final = 1.1
 COUNTS_KEPT: Final = 300
-"""Number of counts to keep, about one hour. A warning requires 10% growth within this window."""
+"""Number of past object counts to keep for each kind, which covers about one hour. A warning requires 10% growth within
+this window.
+"""
 
 COUNT_EVERY: Final = 3
-"""Objects are counted once in this many checks. Events are not cached, so etcd scans its index to count them."""
+"""Number of health checks from one count of the cluster's objects to the next. Counting is expensive, because the API
+server does not cache Events and etcd must scan its index.
+"""
 
 
 class ClusterHealth(PeriodicStep):
@@ -90,7 +103,10 @@ class ClusterHealth(PeriodicStep):
         self._counts = {subject: deque[int](maxlen=COUNTS_KEPT) for subject in LIMITS}
 
     def look(self, context: Context) -> None:
-        """Run the checks once. Skip them if the local API server is down, which other steps report."""
+        """Check DNS, Services, aggregated APIs and object counts once, and recreate deleted add-ons.
+
+        Do nothing if the local API server is down, because other agent steps report that.
+        """
         with suppress(ReadError):
             kubectl = local_kubectl(context)
             # Count first, because the larger reads may time out if there are too many objects.
@@ -108,11 +124,11 @@ class ClusterHealth(PeriodicStep):
 
 
 def check_object_counts(context: Context, kubectl: Kubectl, counts: Mapping[str, deque[int]]) -> None:
-    """Warn about object counts that are over their limit and still growing.
+    """Warn about each kind of Kubernetes object whose count is over its limit and still growing.
 
-    A cluster that stays large is not reported, because a permanent warning would hide new warnings from the cloud's
-    alarm. A failed count leaves the warning unchanged. The message omits the count, because each change updates the
-    Node.
+    A large but stable count raises no warning. A permanent warning would keep the cloud's monitoring alarm active and
+    hide new warnings. If counting fails, the warning stays as it is. The message omits the count, because each new
+    message causes a write to the Node's conditions.
     """
     for subject, (kind, path, maximum) in LIMITS.items():
         with suppress(ReadError):
@@ -124,7 +140,7 @@ def check_object_counts(context: Context, kubectl: Kubectl, counts: Mapping[str,
 
 
 def problems(context: Context, kubectl: Kubectl) -> Iterator[tuple[str, str]]:
-    """Yield the subject and message of each current problem."""
+    """Yield a warning key and a message for each current problem with DNS, kube-proxy or aggregated APIs."""
     slices = kubectl.read_items(
         f"/apis/discovery.k8s.io/v1/{SYSTEM}/endpointslices", labelSelector="kubernetes.io/service-name=kube-dns"
     )
@@ -207,7 +223,7 @@ def pod_problems(pod: Mapping[str, Any]) -> Iterator[str]:
 
 
 def recreate_deleted(context: Context, kubectl: Kubectl, current_problems: Mapping[str, str]) -> None:
-    """Recreate deleted objects. Objects that a user has modified are left unchanged."""
+    """Recreate the admin ClusterRoleBinding and the add-ons if they were deleted. Leave modified add-ons unchanged."""
     binding = kubectl.read(f"/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/{ADMINISTRATORS}") or {}
     if ADMINISTRATORS not in {subject["name"] for subject in binding.get("subjects") or ()}:
         kubectl.apply([admin_role_binding()])

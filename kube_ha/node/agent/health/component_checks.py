@@ -16,16 +16,18 @@ from kube_ha.node.remedies import Part
 
 KUBELET_PORT: Final = 10248
 PORTS: Final = {Part.CONTROLLER_MANAGER: 10257, Part.SCHEDULER: 10259}
-"""The components' default loopback ports, which kubeadm does not change."""
+"""Default loopback ports of the controller manager and the scheduler. kubeadm does not change these ports."""
 
 TIMEOUT_SECONDS: Final = 5.0
 
 LIVENESS_PATH: Final = "/livez?exclude=etcd"
-"""Liveness path without the etcd check, because a lost quorum is not a fault of the API server."""
+"""URL path of the API server's liveness check. It excludes etcd, because a lost quorum is not a fault of the API
+server.
+"""
 
 
 def check_components(context: Context) -> Mapping[Part, str | None]:
-    """Return each component's problem, or None if it is healthy.
+    """Check this node's components. Return a map from each component to its error message, or to None if it is healthy.
 
     Components that should not be running are omitted: static pods during a restore, and the kubelet during shutdown.
     """
@@ -86,5 +88,5 @@ def _containerd(context: Context) -> str | None:
     try:
         result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=2 * TIMEOUT_SECONDS)
     except subprocess.TimeoutExpired:
-        return "its socket is not responding"
+        return "the containerd socket is not responding"
     return None if result.returncode == 0 else " ".join(result.stderr.split())

@@ -36,7 +36,9 @@ that other files are using it.
 """
 
 CERTIFICATE_DAYS: Final = 14.0
-"""Remaining validity below which to warn. Certificates last a year and are normally renewed after two thirds of it."""
+"""Number of days before a certificate's expiry at which a warning is raised. Certificates last a year and are normally
+renewed after eight months.
+"""
 
 
 class Healing(Step):
@@ -64,7 +66,10 @@ class Healing(Step):
             self._conditions.publish(context)
 
     def heal(self, context: Context) -> None:
-        """Check this node's components, add a warning for each unhealthy component, and apply the due remedies."""
+        """Check this node's components and raise a warning for each unhealthy component.
+
+        If a component stays unhealthy, restart it, and finally request a replacement machine.
+        """
         problems, now = check_components(context), time.monotonic()
         unhealthy = [part for part in Part if problems.get(part) is not None]
         if not unhealthy:
@@ -120,14 +125,18 @@ def restart(context: Context, part: Part) -> None:
 
 
 def replacement_record(reason: str) -> bytes:
-    """Return the record of a replacement for health reasons. Its timestamp is only informational."""
+    """Return the JSON to store in the bucket when this machine requests its replacement because it is unhealthy.
+
+    The timestamp in the JSON is only informational.
+    """
     return json.dumps({"time": time.time(), "reason": reason}).encode()
 
 
 def replacement_blocker(context: Context) -> str | None:
-    """Return the reason why this machine must not be replaced now, or None. Raises `CloudError`.
+    """Return the reason why this unhealthy machine must not be replaced now, or None. Raises `CloudError`.
 
-    Ages use the object store's clock. With a wrong local clock, a machine could be replaced repeatedly or never.
+    A recent replacement or an API that rejects writes can block it. The time since earlier replacements is measured
+    with the bucket's clock, because a wrong local clock could cause endless replacements or none.
     """
     now, prefix = store_time(context), Keys(context.machine.uid).healed("").removesuffix(".json")
     ages = {

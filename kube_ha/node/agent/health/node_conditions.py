@@ -19,7 +19,10 @@ CONDITIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "ClockProblem": ("clock",),
     "DiskProblem": ("disk", "disk-speed"),
 }
-"""The warning subjects that each condition reports. The first condition reports all subjects not listed here."""
+"""Maps each Node condition type to the keys of the agent warnings that it reports.
+
+`ControlPlaneProblem` reports all warnings that are not listed.
+"""
 
 _NAMED: Final = frozenset(subject for subjects in CONDITIONS.values() for subject in subjects)
 
@@ -32,7 +35,7 @@ NAMESPACE: Final = "default"
 
 
 class NodeConditions:
-    """The publisher of one machine's conditions and Events. API errors are only logged."""
+    """Publisher of one machine's warnings as Node conditions and Events. API errors are logged, not raised."""
 
     def __init__(self) -> None:
         self._events: list[dict[str, Any]] = []
@@ -44,7 +47,10 @@ class NodeConditions:
         self._events.append(node_event(context.machine.name, reason, message, datetime.now(UTC)))
 
     def publish(self, context: Context) -> None:
-        """Write the changed conditions and queued Events. Skip the API if nothing is due or there is no kubeconfig."""
+        """Write the changed Node conditions and the queued Events to the Kubernetes API.
+
+        Send no request if nothing has changed and no heartbeat is due, or if this machine has no kubeconfig yet.
+        """
         if not (context.paths.root / KUBECONFIG).is_file():
             return
         warnings = dict(context.warnings)
@@ -75,7 +81,9 @@ class NodeConditions:
 def conditions_to_update(
     present: Iterable[Mapping[str, Any]], warnings: Mapping[str, str], now: datetime
 ) -> list[dict[str, Any]]:
-    """Return the conditions that differ from the Node's current conditions or need a new heartbeat."""
+    """Return the Node conditions to write for the agent's `warnings`: those that differ from the `present` conditions
+    or need a new heartbeat.
+    """
     by_type = {condition["type"]: condition for condition in present}
     due = []
     for kind, subjects in CONDITIONS.items():

@@ -21,13 +21,17 @@ from kube_ha.node.health import PROBE
 ARTIFACT: Final = "probe"
 ENVIRONMENT: Final = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8"}
 MAX_FILE_BYTES: Final = 1024**2
-"""File size limit in bytes for the script, including its output, so that it cannot fill the disk."""
+"""Maximum size of any file that the user's health check script writes, including its output. The limit keeps the script
+from filling the disk.
+"""
 MAX_MESSAGE_LENGTH: Final = 200
-"""Maximum number of characters to show from the script's last output line."""
+"""Maximum number of characters to show from the last output line of the user's health check script."""
 
 
 class Probe(PeriodicStep):
-    """The step that runs the user's probe script. The result changes only after several consecutive runs agree."""
+    """Agent step that runs the user's health check script. The node leaves or rejoins the load balancer only after
+    several consecutive runs have the same result.
+    """
 
     name = "probe"
     pause_seconds = PROBE.interval_seconds
@@ -40,7 +44,9 @@ class Probe(PeriodicStep):
         return any(artifact.name == ARTIFACT for artifact in machine.artifacts)
 
     def look(self, context: Context) -> None:
-        """Run the script once. Raise `StepError` while the node is out of the load balancer."""
+        """Run the user's health check script once. Raise `StepError` while its failures keep this node out of the load
+        balancer.
+        """
         path = next(artifact.path for artifact in context.machine.artifacts if artifact.name == ARTIFACT)
         failure = run_script(context.paths.root / path.lstrip("/"), PROBE.interval_seconds)
         self._opposite_results = (

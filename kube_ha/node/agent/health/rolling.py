@@ -1,8 +1,8 @@
-"""Rolling replacement: replace this machine when its template changes or its components cannot be repaired.
+"""Replaces this machine when its instance template changes or its components cannot be repaired.
 
 Only one machine is replaced at a time, and only while all other machines are healthy. The old instance takes the
-cluster lock, and the new instance releases it when it is ready. A broken template therefore stops the rollout after one
-machine. This module also shuts down gracefully when the cloud terminates the machine.
+cluster-wide lock, and the new instance releases the lock when it is ready. A broken template therefore stops the
+rollout after one machine. This module also shuts down gracefully when the cloud terminates the machine.
 """
 
 import json
@@ -31,27 +31,33 @@ PURPOSE: Final = "replacement"
 TEMPLATE_CHANGED: Final = "its group's template changed"
 
 LOCK_SECONDS: Final = 600.0
-"""Lock duration. It is longer than a replacement takes on any cloud."""
+"""Time after which the cluster-wide lock for a machine replacement expires. It is longer than a replacement takes on
+any cloud.
+"""
 
 CHECK_SECONDS: Final = 10.0
 
 BOOT_SECONDS: Final = 60.0
-"""Time during which a machine that is not serving may simply be starting."""
+"""Time that a machine gets to start. After this time, a machine that has never served counts as broken."""
 
 REGISTRATION_SECONDS: Final = 600.0
-"""Interval for rewriting the machine's registration, in case it was deleted."""
+"""Interval for writing this machine's name and address to the bucket again, in case the entry was deleted."""
 
 TERMINATION_TIMEOUT_SECONDS: Final = 300.0
-"""Timeout for the cloud to terminate the machine after a request."""
+"""Time that the agent waits for the cloud to terminate this machine after requesting it. The agent then restarts."""
 
 REQUEST_RETRY_SECONDS: Final = 30.0
-"""How long a machine that has left the cluster retries a failing cloud API before it starts serving again."""
+"""Time for which a machine that has stopped serving retries a failed request for its own termination. The machine then
+starts serving again.
+"""
 
 REQUEST_PAUSE_SECONDS: Final = 2.0
 
 
 class Rolling:
-    """A periodic check for whether this machine must be replaced. `leave` prepares all steps for termination."""
+    """Periodic check that replaces this machine if it is outdated or cannot be repaired. The `leave` callback stops the
+    machine's components before termination.
+    """
 
     def __init__(self, context: Context, leave: Callable[[], None]) -> None:
         self._context = context
@@ -62,7 +68,10 @@ class Rolling:
         self._released = self._left = False
 
     def tick(self, *, healthy: bool) -> None:
-        """Run the check if it is due. `healthy` is whether this machine is ready."""
+        """Check whether this machine must be replaced or is being terminated, unless it was checked recently.
+
+        `healthy` is whether this machine is ready.
+        """
         if time.monotonic() - self._checked < CHECK_SECONDS and not (healthy and not self._released):
             return
         self._checked = time.monotonic()
@@ -115,7 +124,7 @@ class Rolling:
         if current is not None and current.holder == self._context.machine.name and current.purpose == PURPOSE:
             lock.acquire(PURPOSE, LOCK_SECONDS)
             lock.release()
-            self._context.log("rolling", "the replacement is ready; released the cluster lock")
+            self._context.log("rolling", "this replacement machine is ready; released the cluster lock")
         self._released = True
 
     def _handle_termination(self) -> None:
@@ -142,7 +151,11 @@ class Rolling:
             self._leave_and_terminate(lambda: self._request_replacement(reason))
 
     def _request_replacement(self, reason: str) -> None:
-        """Request a replacement. An earlier request may have succeeded even though its response was lost."""
+        """Ask the cloud to replace this machine.
+
+        An earlier request may have succeeded although its response was lost. In that case, let the termination
+        continue.
+        """
         cloud = self._context.cloud
         if cloud.ending():
             cloud.let_go()
@@ -170,10 +183,10 @@ class Rolling:
         )
 
     def _never_served(self) -> bool:
-        """Return whether this machine booted from a broken template and can be replaced without affecting anything.
+        """Return whether this machine never started serving and has a newer template, so that replacing it now is safe.
 
-        A machine that fails during a stalled rollout also boots from that template. Without this exception, two such
-        machines would wait for each other forever.
+        Such a machine does not wait for the other machines to be healthy. Otherwise, two machines that booted from the
+        same broken template would wait for each other forever.
         """
         context, machine = self._context, self._context.machine
         if context.booted or self._reason() != TEMPLATE_CHANGED or time.monotonic() - self._started_at < BOOT_SECONDS:
@@ -194,9 +207,10 @@ class Rolling:
         return bool(others)
 
     def _without_network(self) -> str:
-        """Describe the control plane nodes that lack the user's CNI plugin, if this node has the plugin.
+        """Return a message that names the control plane nodes on which the user's CNI plugin is missing, or "".
 
-        This node's replacement might lack the plugin too.
+        The message postpones this node's replacement, because the new machine might lack the plugin too. It is empty if
+        this node also lacks the plugin.
         """
         machine = self._context.machine
         if machine.role is not Role.MASTER or machine.kubernetes.pod_network or self._context.replacement_reason:
@@ -235,7 +249,10 @@ class Rolling:
         return ", ".join(problems)
 
     def _registrations(self, stack: size.Size | None) -> list[dict[str, Any]]:
-        """Return the machines' registrations, after deleting those of members that were removed from the stack."""
+        """Return the entries (name, role, address) that the machines wrote to the bucket.
+
+        First delete the entries of etcd members that the stack no longer includes.
+        """
         prefix = Keys(self._context.machine.uid).presence("").removesuffix(".json")
         registrations = [
             json.loads(self._context.cloud.get(entry.key)[0]) for entry in self._context.cloud.list(prefix)
@@ -258,11 +275,14 @@ class Rolling:
         return stack is not None and machine.carries_member and stack.is_removed(machine.name)
 
     def _delete_records(self, name: str) -> None:
-        """Delete a removed machine's records. If the machine still exists, it registers again."""
+        """Delete a removed machine's address entry and replacement record from the bucket.
+
+        If the machine still exists, it writes its address entry again.
+        """
         keys = Keys(self._context.machine.uid)
         for key in (keys.presence(name), keys.healed(name)):
             self._context.cloud.delete(key)
-        self._context.log("rolling", f"deleted the records of {name}, which is no longer in the stack")
+        self._context.log("rolling", f"deleted the bucket entries of machine {name}, which is no longer in the stack")
 
 
 def is_healthy_voter(address: str) -> bool:

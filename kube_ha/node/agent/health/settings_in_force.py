@@ -1,6 +1,7 @@
-"""The `settings-in-force` step: upload the effective settings of this machine's components for `kube-ha cis`.
+"""The `settings-in-force` step: upload a report of the effective settings of this machine's components.
 
-The report contains only facts, so the rules can change without replacing machines. It contains no secrets.
+`kube-ha cis` checks the report against the CIS Benchmark. The checks run on the workstation, so they can change without
+replacing machines. The report contains no secrets.
 """
 
 import hashlib
@@ -25,9 +26,13 @@ from kube_ha.node.kubernetes import kubelet as kubelet_unit
 
 CHECK_SECONDS: Final = 60.0
 STARTING_PAUSES: Final = (5.0, 5.0, 10.0, 10.0, 20.0)
-"""Seconds between the first checks, while components are starting. `kube-ha cis` waits for a complete report."""
+"""Delays in seconds between the first collections of component settings after boot. They are short because components
+are still starting, and `kube-ha cis` waits for a complete report.
+"""
 REPEAT_SECONDS: Final = 3600.0
-"""Interval for rewriting an unchanged report, so that reports of deleted machines can be recognized by their age."""
+"""Interval for uploading an unchanged settings report again. Reports of deleted machines can then be recognized by
+their age.
+"""
 STALE_REPORT_SECONDS: Final = 86400.0
 
 PROGRAMS: Final = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "etcd")
@@ -68,7 +73,9 @@ class SettingsInForce(Step):
             self.look(context)
 
     def look(self, context: Context) -> None:
-        """Collect and upload the settings once. Ignore bucket errors, which other steps report."""
+        """Collect the components' effective settings and upload them to the bucket. Ignore bucket errors, because other
+        agent steps report them.
+        """
         with suppress(CloudError):
             self._write(context)
 

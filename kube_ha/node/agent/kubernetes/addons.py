@@ -35,9 +35,11 @@ from kube_ha.node.kubernetes import (
 CHECK_SECONDS: Final = 60.0
 UNHEALTHY_CHECK_SECONDS: Final = 5.0
 NODE_SECONDS: Final = 5.0
-"""Time that one run waits for the Node before raising `NotYetError`."""
+"""Time that each attempt waits for this machine's Node to register or become Ready, before raising `NotYetError`."""
 ABSENT_ROUNDS: Final = 4
-"""Runs without a Node before the kubelet is restarted. A kubelet normally registers within seconds."""
+"""Number of consecutive failed waits for this machine's Node after which the kubelet is restarted. A kubelet normally
+registers its Node within seconds.
+"""
 SUBJECT: Final = "node"
 MANAGED_ADDONS: Final = (
     "kube-proxy",
@@ -55,7 +57,9 @@ PHASES: Final = (("upload-config", "all"), ("bootstrap-token",))
 
 
 class Addons(Step):
-    """Idempotent step that installs the add-ons for the oldest Kubernetes version among the control plane nodes."""
+    """Agent step that installs the cluster's add-ons. During an upgrade, it installs the add-ons that match the oldest
+    Kubernetes version among the control plane nodes.
+    """
 
     name = "addons"
 
@@ -64,7 +68,7 @@ class Addons(Step):
         self._unhealthy_reason: str | None = None
         self._lock: ClusterLock | None = None
         self._absent = 0
-        """Number of consecutive runs in which this machine's Node was missing."""
+        """Number of consecutive attempts in which this machine's Node was missing."""
 
     def applies(self, machine: Machine) -> bool:
         return machine.role is Role.MASTER
@@ -88,14 +92,17 @@ class Addons(Step):
             # A user's webhook rejects writes. This node can still serve, and must not block the replacement of other
             # nodes.
             self._unhealthy_reason = str(error)
-            context.log(self.name, f"postponed until the API server accepts writes: {error}")
+            context.log(
+                self.name,
+                f"postponed the setup of the Node and the add-ons until the API server accepts writes: {error}",
+            )
         self._checked = time.monotonic()
 
     def _own_node(self, context: Context, kubectl: Kubectl) -> nodes.Node:
-        """Return this machine's Node, or raise `NotYetError`.
+        """Return this machine's Node, or raise `NotYetError`. Restart the kubelet if the Node stays missing.
 
-        A kubelet registers only at startup, and may find the previous machine's Node instead. If the cloud controller
-        manager deletes that Node later, the kubelet must be restarted.
+        A kubelet registers only at startup, when the Node of the replaced machine may still exist. If the cloud
+        controller manager deletes that old Node later, only a kubelet restart creates a new Node.
         """
         try:
             node = wait_for_node(kubectl, context.machine.name)
@@ -156,7 +163,10 @@ class Addons(Step):
 
 
 def addons_lock(context: Context) -> ClusterLock:
-    """Return a separate lock for add-ons, because an operation that waits for this node may hold the cluster lock."""
+    """Return the lock that lets only one node install add-ons at a time.
+
+    The cluster-wide lock cannot be used, because an operation that waits for this node may hold it.
+    """
     return ClusterLock(context.cloud, f"clusters/{context.machine.uid}/addons-lock.json", context.machine.name)
 
 
@@ -237,7 +247,10 @@ def proxy_replaced(kubectl: Kubectl, machine: Machine) -> bool:
 
 
 def apply_objects(kubectl: Kubectl, machine: Machine) -> None:
-    """Apply kube-ha's objects and delete disabled ones, in batches because kubectl is slow during boot."""
+    """Apply the manifests of kube-ha's own add-ons, and delete the add-ons that are disabled.
+
+    The objects are sent in batches, because kubectl is slow during boot.
+    """
     optional = [add_on.changes(kubectl, machine) for add_on in (metrics, storage, aws_addons)]
     unwanted = [] if network_policies.enforced(machine) else network_policies.objects()
     kubectl.apply([*manifests(machine), *chain.from_iterable(to_apply for to_apply, _ in optional)])
@@ -284,10 +297,10 @@ def wait_until_ready(kubectl: Kubectl, name: str) -> None:
 
 
 def check_node_ready(context: Context, node: nodes.Node) -> str | None:
-    """Return the reason why the Node makes this machine unhealthy, or None.
+    """Return an error message if the Node is NotReady, or None if it is Ready.
 
-    If the user provides the network plugin, a NotReady Node is only a warning, because the machine can still serve the
-    API.
+    If the user provides the network plugin, raise only a warning and return None, because a NotReady machine can still
+    serve the API.
     """
     context.warnings.pop(SUBJECT, None)
     if nodes.ready(node):

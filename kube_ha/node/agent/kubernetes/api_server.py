@@ -28,7 +28,7 @@ def not_ready(address: str, authority: Path) -> str | None:
 
 
 def describe_failed_checks(status: int, body: str) -> str:
-    """Summarize a failed health response, which lists both passed and failed checks."""
+    """Return a short message that names the failed checks in a Kubernetes component's health response."""
     failed = [line.split()[0].removeprefix("[-]") for line in body.splitlines() if line.startswith("[-]")]
     if status == http.client.FORBIDDEN:
         return "its RBAC roles do not exist yet"

@@ -21,11 +21,15 @@ from kube_ha.node.kubernetes import audit
 
 SHIP_SECONDS: Final = 60.0
 CHUNK_BYTES: Final = 8 * 1024**2
-"""Maximum amount of log data per object, because each chunk is held in memory."""
+"""Maximum amount of audit log data to upload as one object to the bucket. The limit exists because each chunk is held
+in memory.
+"""
 
 
 class AuditLog(Step):
-    """Step that starts before the API server, so that it stops after the API server."""
+    """Agent step that uploads the audit log to the bucket. It starts before the API server and therefore stops after
+    it, so the last lines are uploaded too.
+    """
 
     name = "audit-log"
 

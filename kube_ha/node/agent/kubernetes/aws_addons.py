@@ -8,7 +8,10 @@ from kube_ha.node.kubernetes.workloads import Document
 
 
 def offered(machine: Machine) -> list[tuple[bool, list[Document]]]:
-    """Return `(enabled, objects)` for each add-on. The first object is used to detect an installed add-on."""
+    """Return whether each optional AWS add-on is enabled, together with its Kubernetes objects.
+
+    An add-on counts as installed if the first of its objects exists in the cluster.
+    """
     if machine.cloud != "aws":
         return []
     kubernetes = machine.kubernetes
@@ -20,7 +23,10 @@ def offered(machine: Machine) -> list[tuple[bool, list[Document]]]:
 
 
 def changes(kubectl: Kubectl, machine: Machine) -> Changes:
-    """Return the objects to apply and delete. Existing pod tokens and load balancers are not removed."""
+    """Return the Kubernetes objects to apply for enabled AWS add-ons, and the objects to delete for disabled add-ons.
+
+    Disabling an add-on does not remove existing pod tokens or load balancers.
+    """
     addons = offered(machine)
     to_apply = [obj for enabled, objects in addons if enabled for obj in objects]
     if machine.kubernetes.load_balancers:

@@ -1,7 +1,7 @@
 """The `departed` step: delete the Nodes and pods of deleted workers on platforms without a cloud controller manager.
 
-Until then, a new machine cannot reuse the name, and Services route to pods that no longer run. Every control plane node
-runs this step without leader election, because deleting is idempotent.
+While the old Node exists, a new machine cannot reuse its name, and Services route to pods that no longer run. Every
+control plane node runs this step without leader election, because deleting is idempotent.
 """
 
 from collections.abc import Collection, Iterable
@@ -17,7 +17,7 @@ from kube_ha.node.kubernetes.kubelet import LOCAL_PROVIDER
 
 
 def orphaned_nodes(all_nodes: Iterable[nodes.Node], instances: Collection[str]) -> list[str]:
-    """Return the names of Nodes whose provider ID refers to a deleted machine of the local cloud."""
+    """Return the names of the Nodes of kube-ha's local provider whose machine is no longer in `instances`."""
     return [
         nodes.name(node)
         for node in all_nodes
@@ -26,7 +26,9 @@ def orphaned_nodes(all_nodes: Iterable[nodes.Node], instances: Collection[str]) 
 
 
 class Departed(PeriodicStep):
-    """Step that queries the API server only when the list of machines changes, which is cheap to check."""
+    """Agent step that deletes the Nodes of deleted machines. It polls the list of machines, which is cheap, and queries
+    the API server only when the list changes.
+    """
 
     name = "departed"
     pause_seconds = 2.0

@@ -13,9 +13,10 @@ NAME: Final = "coredns"
 
 
 def prepare_downgrade(context: Context, kubectl: Kubectl, configuration: Path) -> None:
-    """Set a newer CoreDNS Deployment to kubeadm's image, so that kubeadm agrees to replace the Deployment.
+    """Prepare CoreDNS for a Kubernetes downgrade, because kubeadm refuses to replace a newer CoreDNS version.
 
-    The Deployment is paused until then, so its pods are replaced only once.
+    If the Deployment's image is newer than kubeadm's, set it to kubeadm's image. The Deployment stays paused until
+    kubeadm replaces it, so its pods restart only once.
     """
     deployment = kubectl.get("deployment", NAME, f"--namespace={NAMESPACE}")
     if deployment is None:

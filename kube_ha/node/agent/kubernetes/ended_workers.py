@@ -28,7 +28,9 @@ def attached_to(attachment: Attachment) -> str:
 
 
 class EndedWorkers(PeriodicStep):
-    """Step that acts on only one control plane node at a time."""
+    """Agent step that deletes the Nodes, pods and volume attachments of terminated workers. Only one control plane node
+    does this at a time.
+    """
 
     name = "ended-workers"
     pause_seconds = 10.0

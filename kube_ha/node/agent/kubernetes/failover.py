@@ -7,7 +7,9 @@ from kube_ha.node.kubernetes import failover
 
 
 class Failover(Step):
-    """Step that installs a separate service, because pods also need failover while the agent is down."""
+    """Agent step that installs the systemd service that moves clients away from a failed API server. The service is
+    separate from the agent, because pods also need failover while the agent is down.
+    """
 
     name = "failover"
 

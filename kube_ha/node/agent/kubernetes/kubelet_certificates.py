@@ -26,7 +26,9 @@ class RefusedError(Exception):
 
 
 class KubeletCertificates(PeriodicStep):
-    """Step that approves a kubelet's request if the request covers only the kubelet's own Node."""
+    """Agent step that approves a kubelet's certificate signing request if it contains only the names and addresses of
+    the kubelet's own Node.
+    """
 
     name = "kubelet-certificates"
     pause_seconds = LOOK_SECONDS
@@ -73,7 +75,7 @@ def approve(context: Context) -> None:
 
 
 def reserved_addresses(machine: Machine) -> dict[str, str]:
-    """Return a map from each control plane address to its owner."""
+    """Return the addresses of the API endpoint and of the etcd members, each mapped to a name for error messages."""
     endpoint = machine.kubernetes.endpoint.rpartition(":")[0]
     members = {member.address: member.name for member in machine.etcd.members}
     return {endpoint: "the API", **members}

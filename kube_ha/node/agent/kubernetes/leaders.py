@@ -22,7 +22,10 @@ from kube_ha.node.kubernetes import cloud_controller
 from kube_ha.node.remedies import Part
 
 ELECTED_COMPONENTS: Final = (Part.CONTROLLER_MANAGER, Part.SCHEDULER, cloud_controller.NAME)
-"""Components with leader election, each named like its lease. Some platforms have no cloud controller manager."""
+"""Components that use leader election. Each component's Lease has the same name as the component.
+
+Some platforms have no cloud controller manager.
+"""
 
 GROUP: Final = "coordination.k8s.io"
 NAMESPACE: Final = "kube-system"
@@ -30,14 +33,19 @@ NAMESPACE: Final = "kube-system"
 LOOK_SECONDS: Final = 4.0
 
 REQUEST_TIMEOUT_SECONDS: Final = 5
-"""Time that a leader waits for a renewal: half of its renew deadline (see client-go's `NewFromKubeconfig`)."""
+"""Timeout for requests that read or write a Lease. It equals the timeout that Kubernetes components use to renew their
+Lease, which is half of the renew deadline (see client-go's `NewFromKubeconfig`).
+"""
 
 TRY_AFTER: Final = 1
-"""Consecutive checks with an unchanged lease before a test write is made. Leaders renew every 2 s."""
+"""Number of consecutive checks in which a Lease was not renewed before the agent tests whether the API accepts writes.
+A healthy leader renews its Lease every 2 s.
+"""
 
 IDLE_AFTER: Final = 15
-"""Consecutive checks with an unchanged lease before a warning is raised although writes work. Electing a new leader
-takes up to 24 s, and a container that crashed repeatedly, as during an API outage, waits for its restart back-off.
+"""Number of consecutive checks in which a Lease was not renewed before the agent warns, if the API accepts writes. The
+number is high because electing a new leader takes up to 24 s. A container that crashed repeatedly, as during an API
+outage, must also wait for its restart back-off.
 """
 
 
@@ -50,7 +58,10 @@ class Leaders(PeriodicStep):
         self._unchanged: Mapping[str, tuple[str, int]] = {}
 
     def look(self, context: Context) -> None:
-        """Raise `StepError` if a lease is not being renewed. Other steps report an unreachable API server."""
+        """Raise `StepError` if a controller manager or the scheduler is not renewing its leader election Lease.
+
+        Ignore an unreachable API server, because other agent steps report that.
+        """
         kubectl, versions = read_leases(context)
         context.write_rejection = None
         self._unchanged = count_unchanged(self._unchanged, versions)
@@ -68,9 +79,10 @@ class Leaders(PeriodicStep):
 def count_unchanged(
     before: Mapping[str, tuple[str, int]], versions: Mapping[str, str]
 ) -> Mapping[str, tuple[str, int]]:
-    """Return each lease's version and the number of consecutive checks in which it was unchanged.
+    """Return each Lease's resource version and the number of consecutive checks in which it was unchanged.
 
-    Checks are counted instead of seconds, because clocks differ and a paused machine observes nothing.
+    Counting checks is safer than measuring time, because clocks differ between machines, and time that this machine
+    spent suspended must not count.
     """
     return {
         name: (version, before[name][1] + 1 if name in before and before[name][0] == version else 0)
@@ -115,9 +127,9 @@ def try_lease_write(kubectl: Kubectl, lease: str) -> str | None:
 
 
 def lease_webhooks(configurations: Iterable[Mapping[str, Any]]) -> list[str]:
-    """Return the webhook configurations that match leases, as arguments for `kubectl delete`.
+    """Return the webhook configurations whose rules match Leases, as `kind/name` arguments for `kubectl delete`.
 
-    The API server's error does not name a webhook that never responds.
+    Warnings list them, because the API server's own error does not name a webhook that never responds.
     """
     return [
         f"{configuration['kind'].lower()}/{configuration['metadata']['name']}"

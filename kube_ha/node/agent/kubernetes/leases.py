@@ -19,7 +19,7 @@ UNRELEASED_LEASES: Final = {
 """Lease name for each program that does not release its lease on exit."""
 LEASES: Final = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
 KUBECONFIG: Final = Path("/etc/kubernetes/controller-manager.conf")
-"""Kubeconfig for the local API server, with permission to write these leases."""
+"""Path of the controller manager's kubeconfig, which has permission to write leader election Leases."""
 KUBECTL: Final = Path("/opt/kube-ha/bin/kubectl")
 TIMEOUT_SECONDS: Final = 3
 

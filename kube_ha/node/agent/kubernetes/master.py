@@ -25,13 +25,17 @@ from kube_ha.node.kubernetes import cni, containerd, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
 
 READY_SECONDS: Final = 5.0
-"""Time that one run waits for the API server before raising `NotYetError`. The agent then runs the step again."""
+"""Time that each attempt waits for the API server to become ready, before raising `NotYetError`. The agent then tries
+again.
+"""
 
 REQUEST_TIMEOUT_SECONDS: Final = 5
 """Timeout for requests to an API server that is about to stop."""
 
 BLACKHOLE_RETRY_SECONDS: Final = 60.0
-"""Interval between attempts. An unanswered cloud request blocks the agent's loop until it times out."""
+"""Interval between attempts to create the blackhole route for the pod network. The interval is long, because an
+unanswered cloud request blocks the agent's main loop until it times out.
+"""
 
 
 class Blackhole:
@@ -106,9 +110,11 @@ class Kubernetes(Step):
 
 
 def restart_running(context: Context) -> None:
-    """Restart the components that systemd started at boot, before their certificates were renewed.
+    """Restart the kubelet, the scheduler and the controller manager if they are running, so that they load new
+    certificates.
 
-    The API server reloads its certificates without a restart.
+    After a reboot they can start before the agent has renewed the certificates. The API server reloads its certificates
+    without a restart.
     """
     if context.services.active(kubelet.UNIT):
         context.services.restart(kubelet.UNIT, wait=False)

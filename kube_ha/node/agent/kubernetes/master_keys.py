@@ -71,8 +71,8 @@ def write_cas(context: Context) -> None:
 def encryption_configuration(context: Context, *, every: bool = False) -> dict[str, Any]:
     """Return the API server's EncryptionConfiguration, with the write key first and then the read-only keys.
 
-    Retired keys are included if `every` is set, or if etcd may still hold data that they encrypted, as after the
-    restore of an old snapshot.
+    Old keys from before a rotation are included if `every` is set. They are also included if etcd may still hold data
+    that they encrypted, as after the restore of an old snapshot.
     """
     known = encryption.keys_by_name(secret(context, "encryption-at-rest", "key"))
     keys = context.machine.keys
@@ -123,7 +123,10 @@ def ensure_etcd_client_certificate(context: Context) -> bool:
 
 
 def renewal_due(pki: Path) -> bool:
-    """Return whether any kubeadm leaf certificate is past two thirds of its lifetime. All renew together."""
+    """Return whether any leaf certificate that kubeadm issued is past two thirds of its lifetime.
+
+    If one is, the agent renews all of them.
+    """
     return any(renewal_time((pki / f"{leaf}.crt").read_bytes()).timestamp() < time.time() for leaf in LEAVES)
 
 

@@ -12,11 +12,16 @@ API_SERVICE: Final = f"/apis/apiregistration.k8s.io/v1/apiservices/{metrics_serv
 DEPLOYMENT: Final = f"/apis/apps/v1/namespaces/{NAMESPACE}/deployments/{metrics_server.NAME}"
 
 START: Final = timedelta(seconds=60)
-"""Startup allowance. metrics-server responds only after it has scraped all kubelets twice, 15 s apart."""
+"""Time for which a starting metrics-server may be unavailable without a warning. It responds only after it has scraped
+all kubelets twice, 15 s apart.
+"""
 
 
 def changes(kubectl: Kubectl, machine: Machine) -> Changes:
-    """Return the objects to apply and delete. Delete metrics-server if it is disabled or the user has their own."""
+    """Return the Kubernetes objects of metrics-server to apply and those to delete.
+
+    kube-ha's metrics-server is deleted if it is disabled or if the user has installed another one.
+    """
     api_service = kubectl.get("apiservice", metrics_server.API)
     is_managed = api_service is None or metrics_server.is_managed(api_service)
     if is_managed and machine.kubernetes.metrics_server:
@@ -42,7 +47,10 @@ def reconcile(machine: Machine, kubectl: Kubectl) -> str | None:
 
 
 def is_starting(kubectl: Kubectl, name: str) -> bool:
-    """Return whether the API `name` is kube-ha's metrics-server and has been unavailable for under `START`."""
+    """Return whether the APIService `name` belongs to kube-ha's metrics-server and is still starting.
+
+    It counts as starting during its first minute (`START`) of being unavailable.
+    """
     api_service = kubectl.read(API_SERVICE) if name == metrics_server.API else None
     if api_service is None or not metrics_server.is_managed(api_service):
         return False

@@ -41,7 +41,7 @@ def belongs_to_another_machine(node: Node, provider_id: str) -> bool:
 
 
 def has_agent(node: Node) -> bool:
-    """Return whether this is a control plane Node, whose agent manages its pod network. Workers have no agent."""
+    """Return whether the Node is a control plane node. Only those Nodes run the kube-ha agent; workers do not."""
     return CONTROL_PLANE in node["metadata"].get("labels", {})
 
 

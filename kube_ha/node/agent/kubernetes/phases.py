@@ -15,7 +15,8 @@ from kube_ha.node.kubernetes import audit, authentication, kubeadm, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
 
 LOCAL: Final = (("certs", "all"), ("kubeconfig", "all"), ("control-plane", "all"), ("kubelet-start",))
-"""Phases that lead from the keys to a running kubelet. Each takes about 50 ms."""
+"""The `kubeadm init` phases that set up this node, from certificates to starting the kubelet. Each takes about 50 ms.
+"""
 TIMEOUT_SECONDS: Final = 120
 
 KUBECONFIGS: Final = ("admin", "super-admin", "kubelet", "controller-manager", "scheduler")
@@ -33,7 +34,10 @@ class KubeadmError(Exception):
 
 
 def files(context: Context, host: Host) -> Mapping[str, str]:
-    """Return the files that kubeadm and the API server read, by path. Certificates and their keys are excluded."""
+    """Return a map from path to content for the configuration files of kubeadm and the API server.
+
+    Certificates and their keys are not included.
+    """
     machine = context.machine
     path, patch = kubeadm.VERIFYING_KUBELETS
     return {
@@ -55,15 +59,15 @@ def fingerprint(context: Context, contents: Mapping[str, str]) -> str:
 
 
 def fingerprint_file(context: Context) -> Path:
-    """Return the file that stores the fingerprint of the last successful run of the local phases."""
+    """Return the path of the file that stores a hash of the inputs of kubeadm's last successful run on this node."""
     return context.paths.state / "kubeadm.sha256"
 
 
 def run_local(context: Context, host: Host) -> bool:
-    """Write the files, run the local phases if their inputs changed, and return whether they ran.
+    """Write kubeadm's configuration files, and run the phases that set up this node if their inputs changed.
 
-    The phases also run if a certificate is due for renewal. On a machine that was off until its certificates expired,
-    the API server could not start otherwise.
+    Return whether the phases ran. They also run if a certificate is due for renewal. Otherwise, the API server could
+    not start on a machine that was off until its certificates expired.
 
     Raises:
         KubeadmError: A phase failed.
@@ -89,9 +93,10 @@ def run_local(context: Context, host: Host) -> bool:
 
 
 def trust_every_generation(context: Context) -> None:
-    """Add all trusted CAs to the kubeconfigs.
+    """Add all trusted CA certificates to this node's kubeconfigs.
 
-    kubeadm writes only the signing CA, but other nodes may have certificates from another CA generation.
+    kubeadm writes only the CA that currently signs. During a CA rotation, other nodes may have certificates from the
+    older or the newer CA.
     """
     for name in KUBECONFIGS:
         path = context.paths.root / f"etc/kubernetes/{name}.conf"

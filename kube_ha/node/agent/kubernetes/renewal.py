@@ -12,7 +12,9 @@ from kube_ha.node.kubernetes import kubelet
 
 CHECK_SECONDS: Final = 3600.0
 RESTART_SECONDS: Final = 60.0
-"""Delay between component restarts, long enough for the first component to regain its lease."""
+"""Delay between restarting the scheduler and the controller manager after a certificate renewal. It is long enough for
+the first component to regain its lease.
+"""
 
 EXIT_TIMEOUT_SECONDS: Final = 2.0
 """Time to wait for a component to exit before its lease can be released."""

@@ -19,7 +19,9 @@ from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.kubernetes import cni
 
 ROUND_SECONDS: Final = 10.0
-"""Maximum time that a new worker's pods wait for their route. The kubelet takes about as long to report Ready."""
+"""Interval between updates of the routes to worker pods. A new worker's pods wait at most this long for their route,
+and its kubelet takes about as long to report Ready.
+"""
 
 
 @dataclass(frozen=True)
@@ -33,10 +35,12 @@ class Changes:
 
 
 def changes(routes: Mapping[str, str], all_nodes: Iterable[nodes.Node], pod_cidr: str) -> Changes:
-    """Return the routes to create and delete. Routes outside the pod network are ignored.
+    """Return the routes to Nodes' pod CIDRs that must be created or deleted. Routes outside the pod network are
+    ignored.
 
-    Control plane nodes manage their own routes, because a machine's address can change before its Node is updated. If
-    several Nodes claim a CIDR, its route is left unchanged, because one claim is illegitimate.
+    No route is created for a control plane node. Each manages its own route, because its address can change before its
+    Node is updated. If several Nodes have the same pod CIDR, the route is left unchanged, because the right Node is
+    unknown.
     """
     pods, to_create, refused = ipaddress.ip_network(pod_cidr), {}, []
     claims = defaultdict(list)
@@ -64,7 +68,9 @@ def changes(routes: Mapping[str, str], all_nodes: Iterable[nodes.Node], pod_cidr
 
 
 class Routes(Step):
-    """Step that runs in the background, so that a slow API server or cloud cannot delay the agent's etcd work."""
+    """Agent step that maintains the routes to worker pods. It runs in its own thread, so that a slow API server or
+    cloud API cannot delay the agent's management of etcd.
+    """
 
     name = "routes"
 
@@ -87,7 +93,9 @@ def nodes_of(context: Context) -> list[nodes.Node]:
 
 
 def reconcile(context: Context, list_nodes: Callable[[], list[nodes.Node]]) -> None:
-    """Reconcile the routes once. `list_nodes` is called after the routes are listed.
+    """Create the missing routes to worker pods, and delete the routes whose Node no longer exists.
+
+    `list_nodes` is called after the routes are listed, so that a new Node's route is never mistaken for a stale route.
 
     Raises:
         StepError: The cloud rejected a route, or a Node has an invalid pod CIDR. All other routes are still created.

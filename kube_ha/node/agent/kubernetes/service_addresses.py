@@ -18,7 +18,9 @@ from kube_ha.node.boot.machine import Machine
 Service = Mapping[str, Any]
 
 ADDRESSES_ANNOTATION: Final = "kube-ha/addresses"
-"""Annotation with the addresses that this step last wrote. Others belong to another controller, such as MetalLB."""
+"""Service annotation that lists the load balancer addresses that the agent last wrote. If a Service has different
+addresses, another controller such as MetalLB set them, and the agent leaves them unchanged.
+"""
 RESERVED_PORTS: Final = frozenset({("TCP", port) for port in (22, 10249, 10250, 10256)})
 """Ports that the worker itself uses for SSH, kube-proxy and the kubelet."""
 
@@ -45,7 +47,9 @@ def outdated_services(
 
 
 class ServiceAddresses(PeriodicStep):
-    """Step that runs on every control plane node without leader election, because the patches are idempotent."""
+    """Agent step that writes the workers' addresses into the status of LoadBalancer Services. It runs on every control
+    plane node without leader election, because the updates are idempotent.
+    """
 
     name = "service-addresses"
     pause_seconds = 4.0

@@ -14,7 +14,9 @@ NOT_READY: Final = {"type": "Ready", "status": "False", "reason": "MachineLeaves
 
 
 def withdraw(kubectl: Kubectl, node: str) -> None:
-    """Mark the node's pods as not ready. The kubelet must be stopped first, and resets their status when it restarts.
+    """Mark the node's pods as not ready, so that Services stop sending traffic to them.
+
+    The caller must first stop the node's kubelet. The kubelet resets the pods' status when it starts again.
 
     Raises:
         KubectlError: The API server rejected the request or did not respond.

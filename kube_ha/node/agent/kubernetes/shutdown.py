@@ -28,7 +28,10 @@ KUBELET_SECONDS: Final = 2.0
 
 
 def main(seconds: str) -> None:
-    """Run as the unit's ExecStop, and wait at most `seconds` for the API server to exit."""
+    """Stop the control plane if the machine is shutting down. Wait at most `seconds` for the API server to exit.
+
+    systemd calls this function as the ExecStop command of kube-ha's shutdown unit.
+    """
     if going_down():
         print(leave(float(seconds)))
     else:

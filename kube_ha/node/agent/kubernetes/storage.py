@@ -12,7 +12,10 @@ Document = dict[str, Any]
 
 
 def changes(kubectl: Kubectl, machine: Machine) -> Changes:
-    """Return the objects to apply and delete. Volumes are never deleted, and the driver stays while a volume exists."""
+    """Return the Kubernetes objects of the default StorageClass and its driver to apply, and those to delete.
+
+    If storage is disabled, no volume is deleted, and the driver stays while it has a volume.
+    """
     default_class, *objects = offered(machine)
     if (
         machine.platform.has_ebs
@@ -36,7 +39,7 @@ def changes(kubectl: Kubectl, machine: Machine) -> Changes:
 
 
 def offered(machine: Machine) -> list[Document]:
-    """Return the StorageClass, followed by the objects of its provisioner."""
+    """Return the manifest of this platform's default StorageClass, followed by those of its provisioner."""
     if not machine.platform.has_ebs:
         return [local_storage.storage_class(), *local_storage.objects()]
     return [ebs.storage_class(machine), *ebs.objects(machine)]

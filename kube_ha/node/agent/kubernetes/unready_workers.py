@@ -18,9 +18,13 @@ from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
 UNREADY_TIMEOUT_SECONDS: Final = 600.0
-"""Time that a Node may be NotReady, long enough for a reboot or a manual kubelet upgrade."""
+"""Time that a worker's Node may be NotReady before the worker is replaced. It is long enough for a reboot or a manual
+kubelet upgrade.
+"""
 MAX_UNREADY_FRACTION: Final = 0.2
-"""Largest fraction of NotReady workers at which replacement continues. One NotReady worker is always allowed."""
+"""Largest fraction of workers that may be NotReady for automatic replacement to continue. If only one worker is
+NotReady, it is replaced regardless of this limit.
+"""
 
 
 def next_to_replace(all_nodes: Sequence[nodes.Node], now: datetime, *, own_plugin: bool = False) -> nodes.Node | None:
@@ -45,12 +49,14 @@ def next_to_replace(all_nodes: Sequence[nodes.Node], now: datetime, *, own_plugi
 
 
 def responsible_node(all_nodes: Sequence[nodes.Node]) -> str | None:
-    """Return the name of the control plane node that is currently responsible for workers."""
+    """Return the name of the control plane node that handles failed workers: the first Ready node by name, or None."""
     return min((nodes.name(node) for node in all_nodes if nodes.has_agent(node) and nodes.ready(node)), default=None)
 
 
 class UnreadyWorkers(PeriodicStep):
-    """Step that requests each replacement only once, because a machine can take minutes to terminate."""
+    """Agent step that replaces workers that stay NotReady. It requests each replacement only once, because a machine
+    can take minutes to terminate.
+    """
 
     name = "unready-workers"
     pause_seconds = 30.0

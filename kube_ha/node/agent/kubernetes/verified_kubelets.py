@@ -1,7 +1,8 @@
-"""Decide whether API servers require kubelet certificates signed by the cluster CA.
+"""Decide whether API servers require kubelet serving certificates that the cluster CA signed.
 
-Verification is enabled once every kubelet has such a certificate. In a new cluster that is immediately. In an older
-cluster it is after the last machine without one is gone. An API server picks up the setting when its machine boots.
+Verification is enabled once every kubelet has such a certificate. A new cluster enables it immediately. A cluster from
+an older kube-ha version enables it after the last machine without such a certificate is gone. An API server picks up
+the setting when its machine boots.
 """
 
 import http.client

@@ -19,7 +19,9 @@ ROUND_SECONDS: Final = 300.0
 
 
 class WorkerToken(Step):
-    """Step that runs in the background, so that a slow API server or cloud cannot delay the agent's etcd work."""
+    """Agent step that renews the workers' bootstrap token. It runs in its own thread, so that a slow API server or
+    cloud API cannot delay the agent's management of etcd.
+    """
 
     name = "worker-token"
 

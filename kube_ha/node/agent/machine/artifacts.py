@@ -1,4 +1,4 @@
-"""The `artifacts` step: download the files listed in the machine document and verify their SHA-256 before use."""
+"""The `artifacts` step: download the files listed in the machine configuration and verify their SHA-256 before use."""
 
 import json
 from pathlib import Path
@@ -28,9 +28,10 @@ class Artifacts(Step):
 
 
 class ChecksumCache:
-    """Cache of verified files, by size and modification time. Hashing 600 MB at every start would take seconds.
+    """Cache of file checksums. An entry is valid while the file's size and modification time are unchanged.
 
-    The machine image includes a cache for its preinstalled files. Any other file is hashed once.
+    Without the cache, hashing 600 MB would take seconds at every agent start. The machine image includes entries for
+    its preinstalled files. Any other file is hashed once.
     """
 
     def __init__(self, path: Path) -> None:
@@ -65,7 +66,9 @@ def fetch(cloud: Cloud, artifact: Artifact, path: Path) -> None:
     try:
         cloud.download(artifact.key, str(temporary))
         if (digest := sha256_of(temporary)) != artifact.sha256:
-            raise StepError(f"{artifact.key}: sha256 is {digest}, but the machine document expects {artifact.sha256}")
+            raise StepError(
+                f"{artifact.key}: sha256 is {digest}, but the machine configuration expects {artifact.sha256}"
+            )
         temporary.chmod(0o755 if artifact.executable else 0o644)
         temporary.replace(path)
     except CloudError as error:

@@ -13,7 +13,7 @@ from kube_ha.node.balancers import dead_sessions, haproxy, keepalived
 from kube_ha.node.boot.machine import Machine, Proxy, Role
 
 LISTENING_SECONDS: Final = 2.0
-"""Time that one run waits for a newly started Keepalived."""
+"""Time that each attempt waits until a newly started Keepalived can take over the virtual IP."""
 
 POLL_SECONDS: Final = 0.05
 
@@ -55,7 +55,9 @@ def create_proxy(context: Context) -> Front:
 
 
 class Balancer(Step):
-    """Step that is ready when a control plane node is healthy and this load balancer can take over the virtual IP."""
+    """Agent step that runs the load balancer and Keepalived. It is ready when a control plane node is healthy and this
+    machine can take over the virtual IP.
+    """
 
     name = "balancer"
 

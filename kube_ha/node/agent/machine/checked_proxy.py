@@ -21,12 +21,15 @@ from kube_ha.node.health import API_PORT, FRONT, LEADER_CHECK_MILLISECONDS, LEAD
 SUBJECT: Final = "balancer-checks"
 ROUND_SECONDS: Final = 0.05
 FIRST_RESULTS_SECONDS: Final = 2.0
-"""Time to wait for the first check results. Without them, a restarted agent would route clients to every node."""
+"""Time to wait for the first health check results before configuring the proxy. Without results, a restarted agent
+would route clients to every control plane node, including unhealthy nodes.
+"""
 LEADER_PAUSE_SECONDS: Final = LEADER_CHECK_MILLISECONDS / 1000
 
 HANDSHAKE_SECONDS: Final = 0.25
-"""TLS handshake timeout. A hung server accepts connections but never responds. HAProxy's checks allow 0.1 s for
-connection and handshake together, but the agent can be slower.
+"""TLS handshake timeout of the API server health check. It detects a hung server, which accepts connections but never
+responds. It is longer than the 0.1 s that HAProxy allows for connection and handshake together, because the agent can
+be slower.
 """
 
 READINESS_REQUEST: Final = b"GET /readyz?exclude=etcd HTTP/1.0\r\n\r\n"
@@ -72,7 +75,7 @@ class AgentCheckedProxy(ABC):
         return up
 
     def once(self) -> None:
-        """Update the backends from the latest check results, and close connections to unhealthy nodes."""
+        """Update the proxy's backends from the latest health checks, and close connections to unhealthy nodes."""
         up = self._up()
         # Update the backends first. A disconnected client reconnects immediately and could reach the same node again.
         with self._lock:
@@ -84,11 +87,14 @@ class AgentCheckedProxy(ABC):
 
     @abstractmethod
     def _start(self, up: Collection[str]) -> None:
-        """Install and start the proxy's unit with these nodes as backends."""
+        """Install and start the proxy's systemd unit, with the control plane nodes named in `up` as backends."""
 
     @abstractmethod
     def _lead(self, up: Collection[str]) -> None:
-        """Route new connections to these nodes, or to all nodes if `up` is empty. Open connections are kept."""
+        """Route new connections to the control plane nodes named in `up`, or to all nodes if `up` is empty.
+
+        Open connections are kept.
+        """
 
     @abstractmethod
     def _ping(self) -> None:
@@ -122,8 +128,8 @@ class AgentCheckedProxy(ABC):
             is None
         ):
             message = (
-                "this kernel cannot close connections: connections to an unreachable node stay open until"
-                " clients time out"
+                "this kernel cannot close connections of other processes, so connections to an unreachable"
+                " node stay open until clients time out"
             )
             self._context.log.changed("balancer-endings", message)
 
@@ -151,7 +157,10 @@ class AgentCheckedProxy(ABC):
 
 
 def ready(address: str) -> bool | None:
-    """Return whether the API server is ready, or None if connecting fails. Only clients verify its certificate."""
+    """Return whether the API server at `address` is ready, or None if connecting fails.
+
+    This health check does not verify the server's certificate. API clients verify it themselves.
+    """
     deadline = time.monotonic() + FRONT.timeout_check / 1000
     try:
         plain = socket.create_connection((address, API_PORT), FRONT.timeout_connect / 1000)

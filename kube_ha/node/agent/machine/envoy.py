@@ -1,7 +1,8 @@
-"""Envoy on a load balancer machine.
+"""Runs Envoy on a load balancer machine.
 
-The agent runs the health checks, as it does for Nginx. Envoy's own checks ignore etcd's leader, and close a busy node's
-connections whenever it responds late. See `dead_sessions` for the consequences.
+The agent runs the health checks, as it does for Nginx. Envoy's own checks cannot tell whether a node's etcd member has
+a leader. They also close a busy node's connections whenever it responds late, which adds to its load (see
+`balancers/dead_sessions.py`).
 """
 
 import socket

@@ -14,7 +14,9 @@ PATTERNS: Final = (
     "etc/kube-ha/etcd/*.crt",
     "var/lib/kubelet/pki/kubelet-client-current.pem",
 )
-"""Leaf certificates and CAs. Certificates in kubeconfigs are omitted, because kubeadm renews them with the leaves."""
+"""Glob patterns of the certificate and CA files whose expiry is monitored. Certificates inside kubeconfigs are omitted,
+because kubeadm renews them together with its other certificates.
+"""
 
 DAY: Final = 86400
 
@@ -35,7 +37,10 @@ def expiry_times(root: Path) -> Mapping[str, float]:
 
 
 def days_left(root: Path, metrics: Metrics) -> float | None:
-    """Export each expiry as a metric. Return the days until the first expiry, or None if there are no certificates."""
+    """Return the days until the first certificate on this machine expires, or None if there are no certificates.
+
+    Also export each certificate's expiry time as a metric.
+    """
     expiries = expiry_times(root)
     for path, expiry in expiries.items():
         metrics.set("certificate_end_timestamp_seconds", expiry, {"file": path})

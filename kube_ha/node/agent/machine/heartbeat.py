@@ -1,4 +1,4 @@
-"""Upload this machine's heartbeat to the bucket when it changes, and once a minute."""
+"""Upload this machine's heartbeat (a summary of its status) to the bucket when it changes, and once a minute."""
 
 import re
 import time
@@ -28,7 +28,7 @@ class HeartbeatWriter:
         self._written: heartbeat.Heartbeat | None = None
 
     def start(self) -> None:
-        """Write from a separate thread, because a slow bucket must not delay the main loop."""
+        """Start a thread that uploads this machine's status, so that a slow bucket cannot delay the main loop."""
         Background(self._context, "heartbeat", lambda: self.write(time.time()), CHECK_SECONDS).start()
 
     def write(self, now: float) -> None:

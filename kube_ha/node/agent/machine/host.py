@@ -13,7 +13,9 @@ from kube_ha.node.kubernetes.kubelet import Host
 
 
 class Kernel(Step):
-    """Step that must run before anything else that sets kernel parameters, such as etcd's unit."""
+    """Agent step that applies the kernel settings and creates the etcd user. It must run before anything else that sets
+    kernel parameters, such as etcd's systemd unit.
+    """
 
     name = "kernel"
 
@@ -33,7 +35,7 @@ def detect(root: Path = Path("/")) -> Host:
 
 
 def container() -> Host:
-    """Return the properties of a local cloud machine, which is a container on this host."""
+    """Return the properties of a machine of kube-ha's local provider. Such machines are containers on this host."""
     return Host(container=True, cgroup_v1=detect().cgroup_v1, swap=False)
 
 

@@ -1,4 +1,4 @@
-"""The `identity` step: complete the machine document with instance metadata, and assign the machine's address."""
+"""The `identity` step: complete the machine configuration with instance metadata, and assign the machine's address."""
 
 import dataclasses
 import json
@@ -13,7 +13,10 @@ from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine
 
 OUTSIDE: Final = "192.0.2.1"
-"""Address from a documentation range, used only for a route lookup. No packet is sent."""
+"""An IP address outside the cluster, used to look up the source address of the default route.
+
+It comes from a range reserved for documentation, and no packet is sent to it.
+"""
 
 
 def complete(machine: Machine, instance: Instance) -> Machine:
@@ -45,7 +48,9 @@ def load_instance(cloud: Cloud, state: Path) -> Instance:
 
 
 class Identity(Step):
-    """Step that assigns the machine's address and restores it when removed, because etcd depends on it."""
+    """Agent step that assigns the machine's reserved IP address. It assigns the address again if something removes it,
+    because etcd depends on the address.
+    """
 
     name = "identity"
 

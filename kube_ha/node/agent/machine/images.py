@@ -1,4 +1,4 @@
-"""Import container images from artifacts into containerd before the kubelet needs them."""
+"""Import container images from downloaded archives into containerd before the kubelet needs them."""
 
 import json
 import subprocess
@@ -48,7 +48,7 @@ def import_missing(context: Context) -> None:
 
 
 def substitute_missing(context: Context, required: Iterable[str]) -> None:
-    """Tag a local version of each missing image with the missing image's name.
+    """For each required image that is missing, tag another local version of that image with the required name.
 
     During an upgrade or downgrade, the add-ons can need a version that this machine does not have, and a registry may
     be unreachable.

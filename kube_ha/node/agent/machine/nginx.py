@@ -15,10 +15,10 @@ from kube_ha.node.balancers import nginx
 from kube_ha.node.balancers.haproxy import UNIT
 
 MAX_WORKERS: Final = 16
-"""Maximum number of worker processes. Above this limit, the oldest worker is stopped with its connections.
+"""Maximum number of Nginx worker processes. Above this limit, the oldest is stopped and its connections are closed.
 
-Each reload leaves an old worker of 5 to 6 MiB (measured), overloaded nodes cause many reloads, and the machine has 256
-MiB.
+Each reload leaves an old process of 5 to 6 MiB (measured). Overloaded control plane nodes cause many reloads, and the
+load balancer machine has only 256 MiB.
 """
 
 
@@ -45,7 +45,10 @@ class Nginx(AgentCheckedProxy):
 
 
 def stop_old_workers(pid_file: Path) -> None:
-    """Stop the oldest workers to make room for one more. Call this before a reload, because new workers start late."""
+    """Stop the oldest Nginx worker processes, so that one more can start without exceeding `MAX_WORKERS`.
+
+    Call this before a reload. Right after a reload, the new process may not exist yet and would not be counted.
+    """
     if not pid_file.is_file():  # Nginx is still starting.
         return
     result = subprocess.run(

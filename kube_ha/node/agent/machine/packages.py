@@ -1,4 +1,7 @@
-"""The `packages` step: install missing Debian packages from a repository artifact, without using a mirror."""
+"""The `packages` step: install missing Debian packages from a downloaded archive of an APT repository.
+
+No package mirror is needed.
+"""
 
 import os
 import shutil
@@ -12,16 +15,20 @@ from kube_ha.node.boot.machine import Artifact, Machine
 
 FOLDER: Final = "/opt/kube-ha/packages/"
 PACKAGE_LIST: Final = "wanted"
-"""File in the archive that lists the packages to install, one per line."""
+"""Name of the file in a package archive that lists the Debian packages to install, one per line."""
 
 MASKED_SERVICES: Final = ("haproxy.service",)
-"""Services that the packages would start. They are masked because the agent has its own units."""
+"""systemd services that installing the Debian packages would start. They are masked, because the agent runs these
+programs with its own units.
+"""
 
 TIMEOUT_SECONDS: Final = 300
 
 
 class Packages(Step):
-    """Step that installs each archive once and never upgrades an installed package."""
+    """Agent step that installs the Debian packages of each downloaded archive once. It never upgrades an installed
+    package.
+    """
 
     name = "packages"
 
@@ -53,7 +60,7 @@ def mask(unit: Path) -> None:
 
 
 def install(archive: Path, folder: Path) -> list[str]:
-    """Unpack a repository, install the packages that it lists, and return their names.
+    """Unpack the APT repository in `archive` into `folder`, install the packages it lists, and return their names.
 
     Raises:
         StepError: A command failed. The message includes its last output lines.
@@ -63,7 +70,7 @@ def install(archive: Path, folder: Path) -> list[str]:
     run("tar", "--extract", "--no-same-owner", "--file", str(archive), "--directory", str(folder))
     names = (folder / PACKAGE_LIST).read_text().split()
     sources = folder / "sources.list"
-    # The repository is trusted because the archive's SHA-256 was checked against the machine document.
+    # The repository is trusted because the archive's SHA-256 was checked against the machine configuration.
     sources.write_text(f"deb [trusted=yes] file:{folder} ./\n")
     lists = folder / "lists"
     lists.mkdir()

@@ -28,12 +28,15 @@ class Status:
     machine: str
     ready: bool
     phase: str
-    """Name of the step that is in progress or unhealthy, or `ready` if all steps are healthy."""
+    """Name of the agent step that is in progress or unhealthy, or `ready` if all steps are healthy."""
     message: str
     template: str
     incarnation: str
     fit: bool = True
-    """Whether the user's probe, if any, allows traffic to this machine. A rolling update also waits for this."""
+    """Whether this machine passes the user's health check script, or True if there is no script.
+
+    A rolling update continues only while this is true on the other machines.
+    """
 
 
 class Reporter:
@@ -80,8 +83,9 @@ class Reporter:
 def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> ThreadingHTTPServer:
     """Start the status server in a background thread.
 
-    It serves `/status` as JSON, `/metrics` for Prometheus, and `/readyz` for a cloud load balancer if the user has a
-    probe. It uses plain HTTP on all addresses, because no response contains a secret.
+    It serves `/status` as JSON and `/metrics` for Prometheus. It also serves `/readyz`, which a cloud load balancer
+    uses if the user has a health check script. It uses plain HTTP on all addresses, because no response contains a
+    secret.
     """
 
     class Handler(BaseHTTPRequestHandler):

@@ -13,7 +13,9 @@ from kube_ha.node.boot.machine import Machine
 FILE_SYSTEM: Final = "ext4"
 
 PROBED_BYTES: Final = 1024 * 1024
-"""Bytes to read before treating a device as blank, because an unreadable device also shows no signature."""
+"""Number of bytes to read from a device to confirm that it is readable. Without this test, an unreadable device would
+look blank and could be formatted.
+"""
 
 
 class Volume(Step):
@@ -70,7 +72,7 @@ def mounted_from(target: Path) -> str | None:
 
 
 def _attach(context: Context) -> Path:
-    """Attach the volume and return its device. Fall back to the last device if the cloud API is down."""
+    """Attach the etcd volume and return its device path. If the cloud API is down, return the path used last time."""
     cache_file = context.paths.state / "device"
     try:
         device = context.cloud.attach_volume()
