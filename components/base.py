@@ -1,4 +1,4 @@
-"""Base class of the component that creates a platform's resources, and the outputs that all platforms have."""
+"""Base class of the control plane components of all platforms (such as EKS or AKS), and their common outputs."""
 
 import asyncio
 import time
@@ -20,7 +20,7 @@ from kube_ha.settings.stack import Settings, SettingsError
 T = TypeVar("T")
 
 NETWORK_TIMEOUT_SECONDS: Final = 60
-"""Time to wait for the rest of a network that the same update creates."""
+"""Time to keep retrying the lookup of a user's network while the same Pulumi update is still creating parts of it."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -32,21 +32,27 @@ class ControlPlaneArgs:
     workers_version: str = ""
     """Kubernetes version of the workers, or empty if it equals the control plane's version."""
     saved: Mapping[str, Any] = field(default_factory=dict)
-    """Values saved by the last successful update."""
+    """Values that the last successful Pulumi update saved in the stack's state, such as checksums of downloads."""
     account: str = ""
     """Cloud account of the running control plane, or empty for a new control plane."""
     network: NetworkSource = NetworkSource.LITERAL
     parent: pulumi.Resource | None = None
-    """The public component that wraps the control plane, or None if the settings come from a stack file."""
+    """Component, such as `EksControlPlane`, through which a user's own program creates this control plane.
+
+    None if kube-ha runs as the Pulumi program and reads its settings from the stack's configuration file.
+    """
 
 
 class IncompleteNetworkError(SettingsError):
-    """A network lacks a resource that the same update may still be creating."""
+    """Error for a user's network that lacks a resource, such as a route table.
+
+    The same Pulumi update may still be creating the resource, so the lookup can be retried.
+    """
 
 
 @contextmanager
 def report_settings_errors(stack: str) -> Iterator[None]:
-    """Convert a SettingsError to a RunError that names the stack."""
+    """Catch a SettingsError in the `with` block, and raise it as a Pulumi RunError that names the stack."""
     try:
         yield
     except SettingsError as error:
@@ -54,14 +60,17 @@ def report_settings_errors(stack: str) -> Iterator[None]:
 
 
 def provider_options(args: ControlPlaneArgs) -> pulumi.ResourceOptions:
-    """Return the options for a provider that kube-ha creates. In 0.2.0 and earlier, the provider had no parent."""
+    """Return the resource options for a cloud provider that kube-ha creates.
+
+    In kube-ha 0.2.0 and earlier, the provider had no parent. An alias keeps Pulumi from replacing such a provider.
+    """
     if args.parent is None:
         return pulumi.ResourceOptions()
     return pulumi.ResourceOptions(parent=args.parent, aliases=[pulumi.Alias(parent=pulumi.ROOT_STACK_RESOURCE)])
 
 
 def check_account(name: str, args: ControlPlaneArgs, account: str | None) -> None:
-    """Raise `RunError` if the provider's account is unknown or differs from the running control plane's."""
+    """Raise `RunError` if the provider's cloud account is unknown, or is not the account of the deployed cluster."""
     source = CLOUDS[args.settings.cloud].account
     noun = source.noun if source else "account"
     if not account and not downloads.is_mocked():
@@ -78,9 +87,11 @@ def check_account(name: str, args: ControlPlaneArgs, account: str | None) -> Non
 
 
 class ControlPlane(pulumi.ComponentResource):
-    """Base component that registers the declaration for the policy pack and sets the topology outputs.
+    """Base component of every platform's control plane.
 
-    A platform's subclass creates the resources, sets `endpoint`, `kubeconfig` and `backups`, and calls `complete()`.
+    It registers a summary of the cluster as its inputs, for the Pulumi policy pack to check. It also sets the outputs
+    that list zones and machines. A subclass creates the resources, sets `endpoint`, `kubeconfig` and `backups`, and
+    then calls `complete()`.
     """
 
     endpoint: pulumi.Output[str]
@@ -105,7 +116,7 @@ class ControlPlane(pulumi.ComponentResource):
         self.member_addresses: Mapping[str, str] = {}
         """Map from machine name to its fixed address. Empty for a managed control plane."""
         self.to_save: dict[str, Any] = {}
-        """Values that the next run receives as `args.saved`."""
+        """Values to save in the stack's state. The next Pulumi run receives them as `args.saved`."""
         self.zones = pulumi.Output.from_input(list(topology.zones))
         self.masters = pulumi.Output.from_input([master.name for master in topology.masters])
         self.members = pulumi.Output.from_input([member.name for member in topology.members])
@@ -114,7 +125,10 @@ class ControlPlane(pulumi.ComponentResource):
         self.application = pulumi.Output.from_input("")
 
     def look_up_network(self, look_up: Callable[[], T], assume: Callable[[], T]) -> T:
-        """Return the result of looking up an existing network, or `assume()` if a preview cannot look it up."""
+        """Call `look_up` to read a user's existing network, and return the result.
+
+        If a Pulumi preview cannot read the network yet, return the placeholder network from `assume` instead.
+        """
         if self.args.network is NetworkSource.UNKNOWN:
             pulumi.info("The network does not exist yet. It will be checked during the update.", self)
             return assume()
@@ -135,7 +149,10 @@ class ControlPlane(pulumi.ComponentResource):
                 wait(asyncio.sleep(1))
 
     def attachments(self) -> Mapping[str, Any]:
-        """Return the outputs that the platform's public class has in addition to `OUTPUTS`."""
+        """Return this platform's own outputs, such as VPC and IAM role IDs, to which users attach their resources.
+
+        The outputs that all platforms share, such as `endpoint`, are not included.
+        """
         return {}
 
     def complete(self) -> None:

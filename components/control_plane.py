@@ -1,4 +1,4 @@
-"""The base of all public components, and `ControlPlane`, which selects a platform from its arguments."""
+"""Base class of kube-ha's public Pulumi components, and the generic `ControlPlane` component for any cloud."""
 
 import json
 from collections.abc import Mapping
@@ -20,7 +20,7 @@ TYPE = "kube-ha:index:ControlPlane"
 
 
 class Component(pulumi.ComponentResource):
-    """A Kubernetes control plane in a user's own program."""
+    """Base class of the control plane components that users create in their own Pulumi programs."""
 
     endpoint: pulumi.Output[str]
     """URL of the Kubernetes API."""
@@ -44,7 +44,10 @@ class Component(pulumi.ComponentResource):
     def _create(
         self, type_: str, name: str, settings: Mapping[str, Any], opts: pulumi.ResourceOptions | None
     ) -> dict[str, Any]:
-        """Register the component and its control plane. Return the outputs that only this platform has."""
+        """Register this component with Pulumi, and create the control plane's resources as its children.
+
+        Return the platform-specific outputs, such as the VPC ID on AWS.
+        """
         opts = opts or pulumi.ResourceOptions()
         state = saved_settings.read_state(saved_settings.current_stack())
         settings = with_region(settings, opts)
@@ -73,7 +76,7 @@ class Component(pulumi.ComponentResource):
 
 
 class ControlPlaneArgs(TypedDict):
-    """The inputs of a control plane. They have the same names as in a stack file."""
+    """Inputs of the `ControlPlane` component. They have the same names as the settings in `Pulumi.<stack>.yaml`."""
 
     cloud: str
     """Cloud to deploy to: aws, azure, gcp or local."""

@@ -24,18 +24,18 @@ class Subnets:
     private: IPv4Network
     public: IPv4Network
     reserved: IPv4Network
-    """Range within `private` whose addresses AWS assigns only on explicit request."""
+    """Part of the private subnet that is reserved for etcd members. AWS assigns its addresses only on request."""
 
 
 @dataclass(frozen=True)
 class Addresses:
     zones: Mapping[str, Subnets]
     members: Mapping[str, str]
-    """Map from etcd member to its reserved address. With stacked etcd, this is also the node's address."""
+    """Maps each etcd member's name to its reserved IP address. With stacked etcd, the node has the same address."""
 
 
 def plan(cidr: IPv4Network, topology: Topology) -> Addresses:
-    """Divide a /16 into subnets for each zone, and assign the members' addresses."""
+    """Divide the /16 range `cidr` into subnets for each zone, and assign an IP address to each etcd member."""
     first, *private = islice(cidr.subnets(new_prefix=ZONE_PREFIX), len(topology.zones) + 1)
     zones = {
         zone: Subnets(private=block, public=public, reserved=reserved(block))

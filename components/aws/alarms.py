@@ -20,10 +20,10 @@ class Alarm:
     comparison: str
     threshold: float
     minutes: int
-    """Time for which the threshold must be breached."""
+    """Number of minutes for which the metric must breach the threshold before the alarm fires."""
     period: int = MINUTE
     missing: str = "breaching"
-    """CloudWatch's treatment of missing data."""
+    """How CloudWatch treats missing data points (`TreatMissingData`), such as `breaching` or `notBreaching`."""
     description: str
 
 
@@ -89,7 +89,7 @@ def create_alarm(name: str, alarm: Alarm, topic_arn: pulumi.Input[str], opts: pu
 def create_ratio_alarm(
     name: str, share: RatioAlarm, topic_arn: pulumi.Input[str], opts: pulumi.ResourceOptions
 ) -> MetricAlarm:
-    """Create an alarm on a ratio. Each evaluation covers the whole window."""
+    """Create a CloudWatch alarm on the ratio of two metrics, each summed over the last `share.seconds` seconds."""
 
     def sum_query(name: str, metric: str) -> cloudwatch.MetricAlarmMetricQueryArgs:
         sums = cloudwatch.MetricAlarmMetricQueryMetricArgs(

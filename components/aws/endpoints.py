@@ -14,8 +14,10 @@ SELF_MANAGED: Final[Mapping[Scenario, Sequence[str]]] = {
     Scenario.PRODUCTION: (),
     Scenario.CRITICAL: ("autoscaling", "ec2", "secretsmanager"),
 }
-"""Services that a machine calls while it boots. With these endpoints, a failed machine can be replaced even if its zone
-has lost internet access. Running machines need neither the endpoints nor the internet.
+"""Maps each scenario to the AWS services that get a VPC endpoint in a self-managed cluster.
+
+A machine calls these services while it boots. With the endpoints, a failed machine can be replaced even if its zone has
+lost internet access. Running machines need neither the endpoints nor the internet.
 """
 
 EKS: Final = (
@@ -32,4 +34,7 @@ EKS: Final = (
     "ssmmessages",
     "sts",
 )
-"""Services that AWS lists for private EKS clusters, and services that the add-ons call."""
+"""AWS services that get a VPC endpoint in an EKS cluster's network.
+
+The list has the services that AWS documents for private EKS clusters, and the services that the add-ons call.
+"""

@@ -1,7 +1,7 @@
-"""Name the resources that are created for the entries of a list setting.
+"""Pulumi names for resources that come from a list setting, such as one firewall rule for each CIDR range.
 
-Resources are named by content, not by position. Pulumi deletes resources last, so with positional names an entry that
-moves up would be created while it still exists, which AWS rejects.
+Each resource is named after its list entry, not after the entry's position. With positions, removing an entry would
+renumber the later entries. Pulumi creates before it deletes, so it would create a duplicate, which AWS rejects.
 """
 
 from collections.abc import Iterable, Iterator
@@ -10,6 +10,9 @@ import pulumi
 
 
 def with_aliases(prefix: str, entries: Iterable[str]) -> Iterator[tuple[str, pulumi.Alias]]:
-    """Yield each distinct entry, with an alias for the positional name that an older state may have."""
+    """Yield each distinct list entry with a Pulumi alias for its resource's former name, `<prefix>-<position>`.
+
+    The state of an older stack may still use that name.
+    """
     for number, entry in enumerate(dict.fromkeys(entries), 1):
         yield entry, pulumi.Alias(name=f"{prefix}-{number}")

@@ -53,7 +53,7 @@ def look_up_network(settings: Settings, existing: ExistingNetworkSettings, opts:
 
 
 def placeholder_network(settings: Settings, existing: ExistingNetworkSettings) -> NetworkInfo:
-    """Return a typical network, for a preview that cannot look up the real network."""
+    """Return a network with made-up ranges and route tables, for a preview that cannot look up the real VPC."""
     private = {
         zone: Subnet(existing.private_subnets[zone], block, f"rtb-{UNKNOWN}-{zone}", f"arn:aws:ec2:::{UNKNOWN}-{zone}")
         for zone, block in zip(settings.chosen_zones, ASSUMED_RANGE.subnets(new_prefix=20), strict=False)
@@ -64,10 +64,13 @@ def placeholder_network(settings: Settings, existing: ExistingNetworkSettings) -
 def vpc_range(
     existing: ExistingNetworkSettings, others: Mapping[str, IPv4Network], opts: pulumi.InvokeOptions
 ) -> IPv4Network:
-    """Return the VPC's address range. `others` maps setting names to the cluster's other ranges.
+    """Look up and return the CIDR range of the existing VPC.
+
+    Args:
+        others: Maps setting names, such as `podCidr`, to ranges that must not overlap the VPC.
 
     Raises:
-        SettingsError: One of the other ranges overlaps the VPC.
+        SettingsError: A range in `others` overlaps the VPC.
     """
     vpc = IPv4Network(ec2.get_vpc(id=existing.vpc, opts=opts).cidr_block)
     for name, other in others.items():
@@ -81,7 +84,7 @@ def vpc_range(
 def describe_subnet(
     zone: str, existing: ExistingNetworkSettings, opts: pulumi.InvokeOptions
 ) -> tuple[str, ec2.GetSubnetResult]:
-    """Look up a zone's private subnet. Return the name of its setting and AWS's description.
+    """Look up a zone's private subnet in AWS. Return (name of the setting that lists the subnet, lookup result).
 
     Raises:
         SettingsError: The subnet is in another zone or VPC.
@@ -90,8 +93,8 @@ def describe_subnet(
     result = ec2.get_subnet(id=existing.private_subnets[zone], opts=opts)
     if (result.vpc_id, result.availability_zone) != (existing.vpc, zone):
         raise SettingsError(
-            f"{setting}: {result.id} is in {result.availability_zone} of {result.vpc_id}; choose a subnet in this"
-            " zone and VPC."
+            f"{setting}: {result.id} is in {result.availability_zone} of {result.vpc_id}; choose a subnet in"
+            f" {zone} of {existing.vpc}."
         )
     return setting, result
 
@@ -118,7 +121,10 @@ def look_up_subnet(zone: str, existing: ExistingNetworkSettings, opts: pulumi.In
 
 
 class ExistingNetwork(pulumi.ComponentResource):
-    """Counterpart of `Network` for an existing VPC. It only reserves addresses and tags route tables."""
+    """Component that prepares a user's existing VPC for the cluster, and has the same outputs as `Network`.
+
+    It only reserves IP addresses for etcd members and tags the route tables.
+    """
 
     vpc_id: pulumi.Output[str]
     machines_cidr: str

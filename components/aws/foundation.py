@@ -13,7 +13,7 @@ from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.settings import provider as provider_settings
 
 MANAGED_ARGUMENTS: Final = frozenset({"region", "default_tags"})
-"""Provider arguments that come from `kube-ha:region` and `kube-ha:tags`."""
+"""AWS provider arguments that kube-ha sets itself, from the settings `kube-ha:region` and `kube-ha:tags`."""
 
 
 class ControlPlaneOnAws(ControlPlane):
@@ -28,7 +28,8 @@ class ControlPlaneOnAws(ControlPlane):
         provider_region = region
         if provider is None:
             self.provider_arguments = provider_settings.configured_arguments("aws", aws.ProviderArgs, MANAGED_ARGUMENTS)
-            """The provider's other arguments, such as `profile` and `assume_roles`."""
+            """Arguments of the AWS provider except the region and default tags, such as `profile` and `assume_roles`.
+            """
             default_tags = aws.ProviderDefaultTagsArgs(tags=tags)
             provider = aws.Provider(
                 name, region=region, default_tags=default_tags, **self.provider_arguments, opts=provider_options(args)
@@ -55,7 +56,7 @@ class ControlPlaneOnAws(ControlPlane):
             )
 
     def region_of_profile(self) -> str:
-        """Return the region of a provider that takes it from the AWS configuration files."""
+        """Ask the AWS provider for its region. Use this if the region comes from the AWS configuration files."""
         return str(pulumi.runtime.invoke("aws:index/getRegion:getRegion", {}, self.invoke_options).value["region"])
 
     def create_key(self) -> Key:

@@ -9,7 +9,10 @@ from pulumi_aws import kms
 from kube_ha.components.aws import policies
 
 DELETION_DAYS: Final = 30
-"""Days for which a key deletion can be cancelled. This is AWS's maximum, because losing the key loses all data."""
+"""Number of days during which the deletion of the KMS key can be cancelled.
+
+This is the maximum that AWS allows, because the encrypted data is unreadable without the key.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)

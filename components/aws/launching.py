@@ -19,15 +19,18 @@ class LaunchArgs:
     subnets: Sequence[pulumi.Input[str]]
     image: pulumi.Input[str]
     image_is_chosen: bool
-    """Whether the stack sets the image. If not, the group keeps its first image."""
+    """Whether the user's settings name a machine image. If not, the Auto Scaling group keeps its original image."""
     user_data: pulumi.Output[str]
     instance_profile_arn: pulumi.Input[str]
     security_group: pulumi.Input[str]
     key_arn: pulumi.Input[str]
     tags: Mapping[str, str]
-    """The user's tags. A provider's default tags do not apply to instances that a group launches."""
+    """The user's tags. They are passed here because provider default tags do not reach Auto Scaling instances."""
     depends_on: Sequence[pulumi.Resource]
-    """Resources that must exist before the first machine. Children do not inherit a component's dependencies."""
+    """Resources that must exist before the first machine starts.
+
+    They are passed as an argument because a Pulumi component's children do not inherit its `depends_on`.
+    """
 
 
 def create_launch_template(
@@ -76,7 +79,10 @@ def tag_specifications(
 
 
 def metadata(*, tags: bool) -> ec2.LaunchTemplateMetadataOptionsArgs:
-    """Return IMDSv2 options that allow access only from the host. `tags` also exposes the instance's tags."""
+    """Return instance metadata (IMDSv2) options that allow access from the host but not from pods.
+
+    If `tags` is true, the metadata includes the instance's tags.
+    """
     return ec2.LaunchTemplateMetadataOptionsArgs(
         http_endpoint="enabled",
         http_tokens="required",

@@ -29,14 +29,14 @@ ARCHITECTURES: Final = {"x86_64": "amd64", "arm64": "arm64"}
 """Map from AWS architecture names to Debian's names. The first entry is the default."""
 
 IMAGE: Final = "/aws/service/debian/release/12/latest/{architecture}"
-"""Public SSM parameter with the newest Debian 12 image."""
+"""Name template of the public SSM parameter that holds the ID of the newest Debian 12 AMI."""
 
 
 @dataclass(frozen=True)
 class MachineType:
     name: str
     architecture: str
-    """Debian's name for the architecture."""
+    """CPU architecture as Debian names it: `amd64` or `arm64`."""
 
 
 def types_for_roles(
@@ -110,8 +110,8 @@ def look_up_type(name: str, role: Role, opts: pulumi.InvokeOptions, *, has_volum
     aws_architecture = next((item for item in ARCHITECTURES if item in info.supported_architectures), None)
     if aws_architecture is None:
         raise SettingsError(
-            f"kube-ha:machines.{SETTING[role]}: {name} is {', '.join(info.supported_architectures)}; accepted: "
-            f"{', '.join(ARCHITECTURES)}."
+            f"kube-ha:machines.{SETTING[role]}: {name} has unsupported architecture"
+            f" {', '.join(info.supported_architectures)}; accepted: {', '.join(ARCHITECTURES)}."
         )
     return MachineType(name, ARCHITECTURES[aws_architecture])
 
@@ -140,7 +140,7 @@ def newest_image(machine_type: MachineType, opts: pulumi.InvokeOptions) -> pulum
 def type_for_eks_nodes(
     names: Sequence[str], zones: Sequence[str], opts: pulumi.InvokeOptions, setting: str = "nodes.type"
 ) -> MachineType:
-    """Return the best instance type for EKS nodes that all zones offer. Both architectures are supported.
+    """Return the first instance type in `names` that all zones offer, for EKS nodes. It may be amd64 or arm64.
 
     Raises:
         SettingsError: No type is offered in all zones, or the type has too little memory for a node.
@@ -156,7 +156,9 @@ def type_for_eks_nodes(
 
 
 def types_for_node_pool(pool: NodePool, default: Sequence[str], opts: pulumi.InvokeOptions) -> Sequence[MachineType]:
-    """Return an EKS node pool's instance types. If it sets none, return the best available type in `default`.
+    """Return the instance types of an EKS node pool.
+
+    If the pool lists no types, use the first type in `default` that all of the pool's zones offer.
 
     Raises:
         SettingsError: A zone does not offer one of the types, or the types differ in architecture.

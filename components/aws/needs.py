@@ -31,18 +31,18 @@ NODE_TYPE_SETTING: Final = "nodes.type"
 @dataclass(frozen=True, kw_only=True)
 class Requirements:
     machines: Mapping[str, int]
-    """Instance type → number of on-demand instances."""
+    """Maps each instance type to the number of on-demand instances."""
     spot: Mapping[str, int] = field(default_factory=dict)
-    """Instance type → number of Spot instances, which have separate quotas and prices."""
+    """Maps each instance type to the number of Spot instances, which have separate quotas and prices."""
     zones: tuple[str, ...]
     networks: int
     gateways: int
     """Number of NAT gateways. Each gateway has a public address and is in a different zone."""
     endpoints: int
-    """Number of interface endpoints, counted once per zone."""
+    """Number of interface VPC endpoints: the number of AWS services times the number of zones."""
     balancers: int
     public_zones: int
-    """Number of zones in which a public load balancer has an address. No quota counts these addresses."""
+    """Number of zones in which a public load balancer has an IP address. These addresses count against no AWS quota."""
     disk_gib: int
     secrets: int
     managed: str | None
@@ -50,7 +50,7 @@ class Requirements:
 
 
 def candidate_types(settings: Settings) -> Mapping[str, Sequence[str]]:
-    """Return each instance type setting with its candidate types, best first.
+    """Return a map from setting name, such as `nodes.type`, to its candidate instance types in order of preference.
 
     The stack uses the first candidate that all of its zones offer.
     """
@@ -70,9 +70,9 @@ def candidate_types(settings: Settings) -> Mapping[str, Sequence[str]]:
 
 
 def pool_types(settings: Settings) -> Iterator[tuple[str, Sequence[str], Sequence[str]]]:
-    """Yield (setting, candidate instance types, zones) for the EKS worker groups.
+    """Yield (setting name, candidate instance types, zones) for each EKS worker group.
 
-    A group that lists several types uses all of them, so it yields one entry per type.
+    A group that lists several types uses all of them, so each of its types is yielded separately.
     """
     for pool in node_pools(settings) if settings.control_plane is Management.MANAGED else ():
         configured: list[Sequence[str]] = [(name,) for name in pool.types]
@@ -81,9 +81,9 @@ def pool_types(settings: Settings) -> Iterator[tuple[str, Sequence[str], Sequenc
 
 
 def worker_types(settings: Settings) -> Mapping[str, tuple[Sequence[str], Sequence[str]]]:
-    """Return the candidate instance types and the zones of each self-managed worker group, keyed by setting.
+    """Return a map from each self-managed worker group's `types` setting to (candidate instance types, zones).
 
-    The best candidate is first. Each zone must offer at least one candidate.
+    The preferred type is first. Each zone must offer at least one of the types.
     """
     if settings.control_plane is Management.MANAGED:
         return {}
@@ -100,7 +100,7 @@ def requirements(
     """Return the AWS resources that a stack with these settings requires.
 
     Args:
-        chosen: Setting → instance type, selected from `candidate_types`, `pool_types` and `worker_types`.
+        chosen: Maps each setting name, such as `nodes.type`, to the selected instance type.
         at_max_size: Whether to count each worker group at its autoscaling maximum.
     """
     chosen = chosen or preferred_types(settings)
@@ -145,7 +145,7 @@ def requirements(
 
 
 def preferred_types(settings: Settings) -> dict[str, str]:
-    """Return the preferred instance type for each setting, without checking what the region offers."""
+    """Return a map from setting name to its preferred instance type, without checking what the region offers."""
     pools = {setting: names[0] for setting, names, _ in reversed([*pool_types(settings)])}
     workers = {setting: names[0] for setting, (names, _) in worker_types(settings).items()}
     return {setting: names[0] for setting, names in candidate_types(settings).items()} | pools | workers
@@ -188,4 +188,4 @@ def monthly_cost(needs: Requirements, region: str, *, extended: bool = False) ->
         Item(f"{label}: {count}", count * unit_price) for label, (count, unit_price) in counted_items.items() if count
     ]
     source = f"AWS's price list of {prices.AS_OF} for {price_region}"
-    return Bill.of(items, source if price_region == region else f"an estimate for {region} by {source}")
+    return Bill.of(items, source if price_region == region else f"{source}, because kube-ha has no prices for {region}")

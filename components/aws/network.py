@@ -12,7 +12,10 @@ from kube_ha.components.aws import policies
 from kube_ha.components.aws.addresses import Subnets
 
 FLOW_LOG_DAYS: Final = 30
-"""Same retention as audit logs (kube_ha/node/kubernetes/audit.py), so that the two can be compared."""
+"""Retention of VPC flow logs in days.
+
+It equals the retention of audit logs (kube_ha/node/kubernetes/audit.py), so that the two logs can be compared.
+"""
 
 SUBNET_ROLES: Final = {"public": "kubernetes.io/role/elb", "private": "kubernetes.io/role/internal-elb"}
 """Tags that Kubernetes controllers use to find subnets for the load balancers of Services."""
@@ -33,7 +36,8 @@ class NetworkArgs:
 class Network(pulumi.ComponentResource):
     """VPC in which machines have no public address.
 
-    Routes are direct children of this component, because a dependency on a component does not cover grandchildren.
+    The routes are direct children of this component, so that a resource that depends on the component waits for them.
+    Pulumi's `depends_on` does not cover a component's grandchildren.
     """
 
     vpc_id: pulumi.Output[str]
@@ -45,9 +49,10 @@ class Network(pulumi.ComponentResource):
     route_tables: Sequence[pulumi.Output[str]]
     """ARNs of the private subnets' route tables, to which machines add pod routes."""
     groundwork: Sequence[pulumi.Resource]
-    """Resources that must exist before AWS assigns addresses in the subnets.
+    """Resources that must exist before AWS assigns any IP address in the subnets.
 
-    A reservation does not reclaim an address that is in use, and a public load balancer requires the internet gateway.
+    These are the CIDR reservations for etcd members, which cannot take back an address that is already in use, and the
+    internet gateway, which a public load balancer requires.
     """
 
     def __init__(self, name: str, args: NetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:

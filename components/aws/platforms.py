@@ -1,4 +1,4 @@
-"""Platform registry entries for AWS."""
+"""Descriptions of the two AWS platforms, self-managed and EKS, for kube-ha's list of supported platforms."""
 
 from __future__ import annotations
 

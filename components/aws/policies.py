@@ -1,7 +1,8 @@
 """IAM policy documents for each kind of machine. Makes no API calls, and accepts ARNs that are not known yet.
 
-A statement uses the resource `*` only if AWS cannot restrict the action: `READ_ONLY`, `SESSION_MANAGER`, and metrics,
-which are restricted by namespace. In a KMS key policy, `*` means that key.
+A statement uses the resource `*` only if AWS cannot limit the action to specific resources. This applies to the actions
+in `READ_ONLY` and `SESSION_MANAGER`, and to publishing metrics, which is limited by namespace instead. In a KMS key
+policy, `*` means the key itself.
 """
 
 import json
@@ -44,7 +45,7 @@ BALANCERS: Final = (
     "elasticloadbalancing:DescribeTargetGroups",
     "elasticloadbalancing:DescribeTargetHealth",
 )
-"""Additional actions that the cloud controller manager needs to create load balancers for Services."""
+"""Read-only IAM actions that the cloud controller manager needs to create load balancers for Services."""
 SCALING: Final = (
     "autoscaling:DescribeLaunchConfigurations",
     "autoscaling:DescribeScalingActivities",
@@ -53,7 +54,7 @@ SCALING: Final = (
     "ec2:DescribeLaunchTemplateVersions",
     "ec2:GetInstanceTypesFromInstanceRequirements",
 )
-"""Additional actions that cluster-autoscaler needs."""
+"""Read-only IAM actions that cluster-autoscaler needs, in addition to those that every control plane node has."""
 LOG_GROUPS: Final = ("logs:DescribeLogGroups",)
 READ_ONLY: Final = tuple(
     dict.fromkeys((*OWN_GROUP, *OWN_VOLUME, *ROUTES, *INSTANCES, *VOLUMES, *BALANCERS, *SCALING, *LOG_GROUPS))
@@ -79,9 +80,9 @@ PODS_TAG: Final = "kube-ha:pods"
 ROLE_TAG: Final = "kube-ha:role"
 UID_TAG: Final = "kube-ha:uid"
 WORKER: Final = "worker"
-"""Value of `ROLE_TAG` on the workers' Auto Scaling groups.
+"""Value of the `kube-ha:role` tag on the workers' Auto Scaling groups.
 
-Worker instances do not have the tag, because it is used to find the control plane's instances.
+The worker instances do not get this tag, because kube-ha uses it to find the control plane's instances.
 """
 
 
@@ -93,7 +94,7 @@ class MachineAccess:
     region: str
     account: str
     cluster: str
-    """Value of `CLUSTER_TAG` on this cluster's resources."""
+    """Cluster name, which is the value of the `kube-ha:cluster` tag on the cluster's resources."""
     bucket_arn: Text
     key_arn: Text
     secret_arns: Sequence[Text]
@@ -167,9 +168,10 @@ def machine_policy(access: MachineAccess) -> dict[str, Any]:
 
 
 def bucket_statements(access: MachineAccess) -> list[Statement]:
-    """Allow reading the agent and artifacts, and reading and writing shared cluster state and snapshots.
+    """Return IAM statements for a machine's access to the cluster's S3 bucket.
 
-    The statements do not allow bypassing an object lock.
+    The machine may read the agent's code and other artifacts. It may read and write shared cluster state and snapshots.
+    It may not bypass an S3 object lock.
     """
 
     def under(prefix: str) -> Text:
@@ -192,9 +194,10 @@ def secret_statements(access: MachineAccess) -> list[Statement]:
 
 
 def key_statements(access: MachineAccess) -> list[Statement]:
-    """Allow encryption, and allow decryption only through S3 and Secrets Manager.
+    """Return IAM statements that allow encryption with the KMS key, but decryption only via S3 and Secrets Manager.
 
-    A machine therefore cannot decrypt the recovery keys, which are encrypted a second time for the account's owner.
+    A machine therefore cannot decrypt the backup of the cluster's keys (the recovery keys). That backup is encrypted a
+    second time, for the owner of the AWS account.
     """
     return [
         allow(["kms:GenerateDataKey"], access.key_arn),
@@ -239,7 +242,10 @@ def allow_on_worker_groups(action: str, groups: str, cluster: str) -> Statement:
 
 
 def own_group(access: MachineAccess) -> list[Statement]:
-    """Allow a machine to find its Auto Scaling group, request its replacement and complete lifecycle hooks."""
+    """Return the IAM statements that a machine needs for its own Auto Scaling group.
+
+    The machine may find the group, terminate an instance so that AWS replaces it, and complete lifecycle hooks.
+    """
     actions = [
         "autoscaling:CompleteLifecycleAction",
         "autoscaling:RecordLifecycleActionHeartbeat",
@@ -251,13 +257,19 @@ def own_group(access: MachineAccess) -> list[Statement]:
 
 
 def autoscaler_statements(access: MachineAccess) -> list[Statement]:
-    """Return cluster-autoscaler's permissions, from its AWS README. `own_group` already allows termination."""
+    """Return the IAM statements that cluster-autoscaler needs, as listed in its README for AWS.
+
+    The permission to terminate instances is omitted, because every control plane node already has it.
+    """
     groups = access.arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/*")
     return [allow(SCALING, "*"), allow_on_worker_groups("autoscaling:SetDesiredCapacity", groups, access.cluster)]
 
 
 def own_volume(access: MachineAccess) -> list[Statement]:
-    """Allow an etcd member to attach its data volume and assign its reserved address, within this cluster."""
+    """Return IAM statements that let an etcd machine attach its data volume and take its reserved IP address.
+
+    The statements allow changes only to resources that have this cluster's tag.
+    """
     instances, volumes = access.arn("ec2", "instance/*"), access.arn("ec2", "volume/*")
     interfaces = access.arn("ec2", "network-interface/*")
     return [
@@ -287,7 +299,7 @@ def persistent_volume_statements(access: MachineAccess) -> list[Statement]:
 
 
 def kubernetes_tag(cluster: str) -> str:
-    """Return the key of the tag that Kubernetes sets to `OWNED` on the AWS resources that it creates.
+    """Return the key of the tag that marks the AWS resources that Kubernetes creates. The tag's value is `owned`.
 
     Load balancers of Services send traffic to instances that have this tag.
     """
@@ -295,9 +307,10 @@ def kubernetes_tag(cluster: str) -> str:
 
 
 def load_balancer_statements(access: MachineAccess) -> list[Statement]:
-    """Allow managing Network Load Balancers and security groups that have this cluster's Kubernetes tag.
+    """Return IAM statements that let Kubernetes manage Network Load Balancers and security groups for Services.
 
-    The API load balancer does not have the tag, so these statements do not cover it.
+    The statements allow changes only to resources with the tag `kubernetes.io/cluster/<name>`. The load balancer of the
+    Kubernetes API does not have that tag.
     """
     tag = kubernetes_tag(access.cluster)
     has_request_tag = {"StringEquals": {f"aws:RequestTag/{tag}": OWNED}}

@@ -18,11 +18,11 @@ Instance prices in us-east-1 are from 20 July 2026.
 """
 
 KEY_MONTH: Final = 1.0
-"""https://aws.amazon.com/kms/pricing/"""
+"""Monthly price of one KMS key in US dollars (https://aws.amazon.com/kms/pricing/)."""
 SECRET_MONTH: Final = 0.40
-"""https://aws.amazon.com/secrets-manager/pricing/"""
+"""Monthly price of one Secrets Manager secret in US dollars (https://aws.amazon.com/secrets-manager/pricing/)."""
 EKS_HOUR: Final[Mapping[str, float]] = {"standard": 0.10, "tier-xl": 0.10 + 1.65}
-"""Tier → hourly price of a cluster in standard support (https://aws.amazon.com/eks/pricing/)."""
+"""Maps each EKS tier to the hourly price of a cluster in standard support (https://aws.amazon.com/eks/pricing/)."""
 
 EKS_EXTENDED_HOUR: Final = 0.50
 """Hourly surcharge after standard support for the cluster's version ends."""
@@ -31,7 +31,7 @@ EKS_EXTENDED_HOUR: Final = 0.50
 @dataclass(frozen=True, kw_only=True)
 class Prices:
     machine: Mapping[str, float]
-    """Instance type → hourly price with Linux."""
+    """Maps each instance type to its hourly price with Linux."""
     gateway: float
     """Hourly price of a NAT gateway, without its public address."""
     endpoint: float
@@ -118,10 +118,13 @@ PRICES: Final[Mapping[str, Prices]] = {
 }
 
 NEAREST: Final = {"us": "us-east-1", "ca": "us-east-1"}
-"""Region prefix → region whose prices serve as an estimate. Other prefixes use eu-west-1."""
+"""Maps a region prefix, such as `us`, to the region whose prices serve as an estimate for unlisted regions.
+
+All other prefixes use the prices of eu-west-1.
+"""
 
 
 def for_region(region: str) -> tuple[str, Prices]:
-    """Return (source region, prices). If `region` has no price list, use the nearest region that has one."""
+    """Return the region that the prices are from, and the prices. An unlisted region uses the nearest listed one."""
     price_region = region if region in PRICES else NEAREST.get(region.split("-", maxsplit=1)[0], "eu-west-1")
     return price_region, PRICES[price_region]

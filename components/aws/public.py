@@ -21,9 +21,9 @@ class SelfManagedControlPlane(TypedComponent):
     vpc_id: pulumi.Output[str]
     """ID of the cluster's VPC."""
     private_subnet_ids: pulumi.Output[dict[str, str]]
-    """Zone → ID of the machines' subnet."""
+    """Map from zone to the ID of the machines' private subnet."""
     public_subnet_ids: pulumi.Output[dict[str, str]]
-    """Zone → ID of the public subnet."""
+    """Map from zone to the ID of the public subnet."""
     control_plane_security_group_id: pulumi.Output[str]
     """ID of the control plane nodes' security group."""
     etcd_security_group_id: pulumi.Output[str]
@@ -71,7 +71,7 @@ class EksControlPlane(TypedComponent):
     vpc_id: pulumi.Output[str]
     """ID of the cluster's VPC."""
     private_subnet_ids: pulumi.Output[dict[str, str]]
-    """Zone → ID of the nodes' subnet."""
+    """Map from zone to the ID of the nodes' private subnet."""
     control_plane_security_group_id: pulumi.Output[str]
     """ID of the security group that admits clients to the private API endpoint."""
     worker_security_group_id: pulumi.Output[str]

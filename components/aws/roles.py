@@ -12,7 +12,9 @@ from kube_ha.components.aws import policies
 def create_role(
     name: str, trust_policy: str, managed_policies: Sequence[str], partition: str, opts: pulumi.ResourceOptions
 ) -> tuple[iam.Role, list[pulumi.Resource]]:
-    """Create an IAM role. Return the role and its policy attachments, which users of the role must depend on.
+    """Create an IAM role, and return it with its policy attachments.
+
+    A resource that uses the role must depend on the attachments.
 
     Args:
         trust_policy: Trust policy of the role, as JSON.

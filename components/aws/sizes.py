@@ -44,17 +44,17 @@ an autoscaler assumes that all machines in a group are alike.
 """
 
 MIN_MEMORY_MIB: Final = {Role.MASTER: 4096, Role.MEMBER: 2048}
-"""Minimum memory for each role.
+"""Minimum memory of a control plane node and of a dedicated etcd machine.
 
-An idle control plane node with stacked etcd uses 0.9 GiB (docs/measurements.md) and needs more for watches. etcd
-memory-maps its 8 GiB quota and keeps the used part in the page cache.
+An idle control plane node with stacked etcd uses 0.9 GiB (docs/measurements.md), and needs more to serve watches. etcd
+memory-maps its database of up to 8 GiB, and keeps the used part in the page cache.
 """
 
 MIN_NODE_MEMORY_MIB: Final = 4096
 """Minimum memory of an EKS node. The kubelet reserves 1 GiB, and the add-ons use 1 GiB."""
 
 MIN_WORKER_MEMORY_MIB: Final = 2048
-"""Minimum memory of a worker. The system uses half of it."""
+"""Minimum memory of a worker. The operating system and Kubernetes components use half of this amount."""
 
 ROOT_DEVICE: Final = "/dev/xvda"
 ROOT_GIB: Final = {Role.MASTER: 30, Role.MEMBER: 20}
@@ -66,9 +66,12 @@ A control plane node also stores container images (compressed and unpacked), pod
 WORKER_GIB: Final = 50
 """Root volume size of a worker: enough for the images of a few dozen pods, as on an EKS node."""
 VOLUME_GIB: Final = 20
-"""Size of an etcd data volume: the 8 GiB quota, plus space for defragmentation and restores."""
+"""Size of an etcd data volume: etcd's 8 GiB database quota, plus space for defragmentation and restores."""
 VOLUME_IOPS: Final = 3000
-"""IOPS that gp3 includes at no extra cost. etcd recommends 500 sequential IOPS for a busy cluster."""
+"""IOPS of an etcd data volume, which gp3 includes at no extra cost.
+
+etcd recommends 500 sequential IOPS for a busy cluster.
+"""
 
 
 def first_available(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> str | None:

@@ -21,7 +21,10 @@ from kube_ha.settings.stack import Settings, SettingsError
 
 @dataclass(frozen=True, kw_only=True)
 class ExistingNetwork:
-    """An existing network, with the same attributes as the `Network` component."""
+    """Subnet IDs and outbound type of a user's existing Azure virtual network.
+
+    The attributes match those of the `Network` component, so callers can use either class.
+    """
 
     nodes_subnet: str
     api_server_subnet: str
@@ -50,7 +53,9 @@ def placeholder(network_settings: ExistingNetworkSettings) -> ExistingNetwork:
 
 
 def get_resource(kind: str, resource_id: str, opts: pulumi.InvokeOptions) -> dict[str, Any]:
-    """Return a network resource with the property names of the Azure API, as `kube-ha check` also reads it.
+    """Look up an Azure virtual network or route table, and return it as a dict.
+
+    The dict keeps the Azure API's property names, so that `kube-ha check` can share the validation code.
 
     Raises:
         SettingsError: The resource does not exist or is not readable.

@@ -14,7 +14,7 @@ from kube_ha.components.azure.roles import Role, after_propagation, assign
 class IdentityArgs:
     place: Placement
     subnets: Mapping[str, pulumi.Input[str]]
-    """Map from name to ID of each subnet that the cluster uses."""
+    """Subnets that the cluster uses, as a map from a label (`nodes` or `api-server`) to the subnet's ID."""
 
 
 class Identity(pulumi.ComponentResource):
@@ -25,7 +25,11 @@ class Identity(pulumi.ComponentResource):
     """
 
     id: pulumi.Output[str]
-    """ID of the control plane's identity. It resolves after the role assignments propagate, because AKS checks them."""
+    """Resource ID of the control plane's managed identity.
+
+    The output resolves only after the identity's role assignments take effect, because AKS checks the roles when it
+    creates the cluster.
+    """
     principal_id: pulumi.Output[str]
     kubelet: managedidentity.UserAssignedIdentity
 

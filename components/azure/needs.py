@@ -18,16 +18,17 @@ CLUSTER_TAG: Final = "kube-ha:cluster"
 """Tag on all resources of a stack, including the scale sets that AKS creates."""
 
 DISKLESS_CORES: Final = 2
-"""Number of vCPUs of the VM sizes that have less than 128 GiB of local storage.
+"""vCPU count of the VM sizes whose local storage is too small (under 128 GiB) to hold the OS disk.
 
-AKS gives these sizes a managed OS disk ("Storage options for applications in AKS").
+AKS gives these VMs a managed OS disk, which adds to the cost (Microsoft Learn, "Storage options for applications in
+AKS").
 """
 
 
 @dataclass(frozen=True, kw_only=True)
 class Pool:
     setting: str
-    """Name of the setting that selects the VM size."""
+    """Name of the kube-ha setting that selects this pool's VM size, such as `nodes.type`."""
     type: str
     nodes: int
     zones: tuple[str, ...]
@@ -67,7 +68,7 @@ def requirements(settings: Settings, *, at_max_size: bool = False) -> Requiremen
 
 
 def namespaces(availability: AvailabilitySettings) -> tuple[str, ...]:
-    """Return the Azure resource providers that a scenario uses."""
+    """Return the namespaces of the Azure resource providers that the cluster needs, such as `Microsoft.Compute`."""
     return (
         *("Microsoft.Compute", "Microsoft.ContainerService", "Microsoft.Insights"),
         *("Microsoft.ManagedIdentity", "Microsoft.Network"),

@@ -1,4 +1,4 @@
-"""Platform registry entry for Azure."""
+"""Description of the Azure (AKS) platform, for kube-ha's list of supported platforms."""
 
 from __future__ import annotations
 

@@ -52,13 +52,19 @@ CORE_HOUR: Final[Mapping[str, tuple[float, ...]]] = {
     "westus2": (0.0565, 0.06225, 0.057),
     "westus3": (0.0565, 0.06225, 0.057),
 }
-"""Region → hourly price of one Linux vCPU for each of `SERIES`. Prices are proportional to the number of vCPUs."""
+"""Maps each region to the hourly price of one Linux vCPU in each VM series, in the order of `SERIES`.
+
+A VM's price is proportional to its number of vCPUs.
+"""
 
 SIZE: Final = re.compile(r"Standard_(D)(\d+)(a?ds_v\d+)")
 
 
 def parse_size(node_type: str) -> tuple[str, int]:
-    """Return the series and vCPU count of a VM size, or `("", 0)` if the series is not in `SERIES`."""
+    """Return the series and vCPU count of a VM size, such as `("Dds_v5", 4)` for `Standard_D4ds_v5`.
+
+    Return `("", 0)` if this module has no prices for the series.
+    """
     match = SIZE.fullmatch(node_type)
     series = f"{match[1]}{match[3]}" if match else ""
     return (series, int(match[2])) if match and series in SERIES else ("", 0)

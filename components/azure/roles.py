@@ -61,9 +61,9 @@ def assign(
 
 
 def after_propagation(value: pulumi.Input[str], grants: Sequence[authorization.RoleAssignment]) -> pulumi.Output[str]:
-    """Return `value` as an output that resolves after the role assignments have propagated.
+    """Return `value` as a Pulumi output that resolves only after the role assignments in `grants` take effect.
 
-    Only an update that has just created the assignments waits.
+    The wait is counted from the creation of the assignments, so later Pulumi updates do not wait.
     """
 
     async def wait(values: Sequence[str]) -> str:
@@ -78,7 +78,8 @@ def after_propagation(value: pulumi.Input[str], grants: Sequence[authorization.R
 def principal_of(resource: pulumi.CustomResource, identity: pulumi.Output[Any]) -> pulumi.Output[str]:
     """Return the principal ID of a resource's system-assigned identity.
 
-    The result depends on the resource's ID, because in a preview the identity has no principal ID yet.
+    In a preview, a new identity has no principal ID yet. The result therefore also depends on the resource's ID, so
+    that Pulumi treats it as unknown.
     """
     principal = identity.apply(lambda resolved: resolved.principal_id if resolved else None)
     return pulumi.Output.all(resource.id, principal).apply(lambda values: str(values[1]))

@@ -1,7 +1,7 @@
-"""Validate the description of an existing virtual network, and determine its outbound type. Makes no API calls.
+"""Check that AKS can use an existing Azure virtual network, and determine its outbound type. Makes no API calls.
 
-The Pulumi provider and the Azure REST API return the same data, except that the API nests it under `properties` (see
-`flatten`).
+The network's data can come from the Pulumi provider or from the Azure REST API. Pass REST responses through `flatten`
+first, because the API nests the same fields under `properties`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -19,7 +19,10 @@ from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 API_SERVER_PREFIX: Final = 28
-"""Smallest subnet that API Server VNet Integration accepts (Microsoft Learn, aks/api-server-vnet-integration)."""
+"""Prefix length of the smallest subnet that AKS accepts for the API server.
+
+Source: Microsoft Learn, aks/api-server-vnet-integration.
+"""
 AKS_DELEGATION: Final = "Microsoft.ContainerService/managedClusters"
 """Service to which the API server's subnet must be delegated."""
 STORAGE: Final = "Microsoft.Storage"
@@ -37,7 +40,7 @@ class Outbound(StrEnum):
     """AKS outbound type: the path of a cluster's egress traffic ("Outbound types in AKS")."""
 
     LOAD_BALANCER = "loadBalancer"
-    """AKS creates a load balancer with a public address."""
+    """Outbound traffic leaves through a load balancer with a public address, which AKS creates."""
     NAT_GATEWAY = "userAssignedNATGateway"
     ROUTE = "userDefinedRouting"
 
@@ -55,7 +58,10 @@ class ResourceId:
 
 
 def flatten(data: Any) -> Any:
-    """Convert a REST API response to the provider's format by merging `properties` into its parent."""
+    """Return an Azure REST API response with the fields of each `properties` object copied into its parent.
+
+    The result has the same layout as the data from the Pulumi provider.
+    """
     if isinstance(data, list):
         return [flatten(item) for item in data]
     if not isinstance(data, dict):
@@ -84,9 +90,10 @@ def next_hop(routes: Sequence[Properties]) -> str | None:
 
 
 def outbound_type(nodes: Properties | None, routes: Sequence[Properties]) -> Outbound:
-    """Return the outbound type of the node subnet.
+    """Return the AKS outbound type (load balancer, NAT gateway or user-defined route) that suits the nodes' subnet.
 
-    A route to an appliance or a gateway takes precedence over a NAT gateway ("What is Azure NAT Gateway?").
+    A default route to a virtual appliance or a virtual network gateway takes precedence over a NAT gateway (Microsoft
+    Learn, "What is Azure NAT Gateway?").
     """
     if next_hop(routes) in ("VirtualAppliance", "VirtualNetworkGateway"):
         return Outbound.ROUTE
@@ -128,7 +135,11 @@ def find_problems(
 
 
 def overlaps(settings: Settings, network: Properties) -> Iterator[str]:
-    """Yield a message for each overlap with the pod range, the Service range or a range that AKS reserves."""
+    """Yield an error message for each address range conflict of the existing virtual network.
+
+    The network and its peered networks must not overlap the pod or Service range. The network must also not overlap the
+    ranges that AKS reserves.
+    """
     spaces = {network["name"]: network["addressSpace"]}
     for peering in network.get("virtualNetworkPeerings") or []:
         spaces[f"its peering {peering['name']}"] = peering.get("remoteAddressSpace") or {}
@@ -170,7 +181,10 @@ def node_subnet_problems(settings: Settings, resource: Properties) -> Iterator[s
 
 
 def api_server_subnet_problems(settings: Settings, resource: Properties) -> Iterator[str]:
-    """Yield the problems of the API server's subnet ("API Server VNet Integration", bring your own VNet)."""
+    """Yield an error message if the API server's subnet is not delegated to AKS, and if it is too small.
+
+    The requirements are from "API Server VNet Integration" on Microsoft Learn.
+    """
     services = [item["serviceName"] for item in resource.get("delegations") or []]
     if AKS_DELEGATION.lower() not in map(str.lower, services):
         yield f"is delegated to {', '.join(services) or 'no service'}. Delegate it to {AKS_DELEGATION}"

@@ -6,4 +6,4 @@ PREREQUISITE_APIS: Final = ("cloudresourcemanager", "serviceusage")
 """APIs that must already be enabled. The provider uses them to read the project and to enable other APIs."""
 
 APIS: Final = ("cloudkms", "compute", "container", "gkebackup", "iam", "logging", "monitoring", "pubsub")
-"""APIs that the program enables."""
+"""Google Cloud APIs that kube-ha enables in the project."""

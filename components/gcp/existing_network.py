@@ -15,7 +15,10 @@ from kube_ha.settings.stack import Settings, SettingsError
 
 @dataclass(frozen=True, kw_only=True)
 class ExistingNetwork:
-    """An existing network, with the same attributes as the `Network` component."""
+    """Names and address ranges of a user's existing VPC network.
+
+    The attributes match those of the `Network` component, so callers can use either class.
+    """
 
     network: str
     subnetwork: str
@@ -51,7 +54,9 @@ def placeholder(settings: Settings, network_settings: ExistingNetworkSettings) -
 
 
 def get_subnetwork(use: str, name: str, opts: pulumi.InvokeOptions) -> dict[str, Any]:
-    """Return a subnetwork with the property names of the Google API, as `kube-ha check` also reads it.
+    """Look up a subnetwork in Google Cloud, and return it as a dict.
+
+    The dict keeps the Google API's property names, so that `kube-ha check` can share the validation code.
 
     Raises:
         SettingsError: The subnetwork does not exist or is not readable.

@@ -31,7 +31,10 @@ class IdentityArgs:
 
 
 class Identity(pulumi.ComponentResource):
-    """Least-privilege service account for the nodes. The default account would be allowed to edit the project."""
+    """Least-privilege service account for the GKE nodes, and IAM bindings for the cluster's administrators.
+
+    The nodes do not use Compute Engine's default service account, because that account may edit the whole project.
+    """
 
     email: pulumi.Output[str]
     """Email address of the service account. It resolves after the account has its roles."""

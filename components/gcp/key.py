@@ -9,7 +9,10 @@ from pulumi_gcp import kms
 
 ROTATION_DAYS: Final = 90
 DELETION_DAYS: Final = 30
-"""Time for which a deleted key version can be restored. This is Google's default; a lost key means lost data."""
+"""Days during which a deleted key version can be restored. This is Google's default.
+
+After that time, data that the version encrypted is lost.
+"""
 DAY: Final = 86_400
 
 
@@ -17,7 +20,7 @@ DAY: Final = 86_400
 class KeyArgs:
     region: str
     users: Mapping[str, pulumi.Input[str]]
-    """Map from name to an IAM member that may encrypt and decrypt with the key."""
+    """IAM members that may encrypt and decrypt with the key. Each map key is a label for the Pulumi resource name."""
     outlives_the_stack: bool
     """Whether to keep the key when the stack is destroyed, because retained backups need it."""
 
@@ -26,7 +29,7 @@ class Key(pulumi.ComponentResource):
     """Key ring with one automatically rotated key. A key ring cannot be deleted, and its name cannot be reused."""
 
     id: pulumi.Output[str]
-    """ID of the key. It resolves after the key's users have access."""
+    """ID of the KMS key. The output resolves only after the IAM members that use the key have been granted access."""
 
     def __init__(self, name: str, args: KeyArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Key", name, None, opts)

@@ -11,10 +11,10 @@ from kube_ha.components.aws.roles import POD_IDENTITY, create_role
 from kube_ha.control_plane import spreading
 
 BEFORE_NODES: Final = ("vpc-cni", "kube-proxy", "eks-pod-identity-agent", "eks-node-monitoring-agent")
-"""Add-ons that run on every node and are installed before the nodes.
+"""EKS add-ons that run on every node and are installed before the nodes are created.
 
-A node cannot become ready without the first two. The monitoring agent reports faults that the kubelet does not detect
-to node auto repair.
+A node cannot become ready without vpc-cni and kube-proxy. The node monitoring agent finds faults that the kubelet does
+not detect, so that EKS can repair the node.
 """
 
 COREDNS_LABELS: Final = {"k8s-app": "kube-dns"}
@@ -48,7 +48,7 @@ class AddOnsArgs:
 
 
 class AddOns(pulumi.ComponentResource):
-    """EKS add-ons in two phases: add-ons that nodes depend on, and add-ons that depend on nodes."""
+    """Installs EKS add-ons in two phases: first the add-ons that nodes need, then the add-ons that need nodes."""
 
     before_nodes: Sequence[pulumi.Resource]
 
@@ -59,7 +59,7 @@ class AddOns(pulumi.ComponentResource):
         self.register_outputs({})
 
     def create_after_nodes(self, nodes: pulumi.Resource) -> list[pulumi.Resource]:
-        """Create the add-ons that stay degraded until the cluster has nodes."""
+        """Create the EKS add-ons that cannot become healthy until the cluster has nodes, such as CoreDNS."""
         observability = ["amazon-cloudwatch-observability"] if self.args.container_insights else []
         add_ons: list[pulumi.Resource] = [
             self.create_add_on("coredns", coredns_config(self.args.zones), depends_on=[nodes]),

@@ -14,11 +14,18 @@ from kube_ha.control_plane.scenarios import Scenario, Tier
 
 @dataclass(frozen=True, kw_only=True)
 class AvailabilitySettings:
-    """Availability settings of one scenario. Each field name is a key of `TRADEOFFS`."""
+    """Values of the EKS options that affect availability, for one scenario (development, production or critical).
+
+    `TRADEOFFS` describes the benefit and cost of each field.
+    """
 
     zonal_shift: bool
     support: str
-    """EKS support type. With STANDARD, AWS upgrades a version after 14 months. EXTENDED adds 12 months."""
+    """EKS support type: STANDARD or EXTENDED.
+
+    AWS upgrades the cluster automatically when support for its Kubernetes version ends. Standard support lasts 14
+    months, and extended support adds 12 months.
+    """
     deletion_protection: bool
     private_endpoints: bool
     """Whether each zone has its own NAT gateway and interface endpoints for the services that nodes call."""

@@ -16,7 +16,7 @@ SCHEDULES: Final = {timedelta(hours=1): "cron(0 * ? * * *)", timedelta(days=1): 
 """Map from backup interval to cron expression in UTC."""
 
 START_MINUTES: Final = 60
-"""Shortest start window that AWS Backup allows. A job that has not started by then is canceled."""
+"""Minutes within which a scheduled backup job must start, or AWS Backup cancels it. This is the minimum allowed."""
 COMPLETION_MINUTES: Final = 24 * 60
 
 POLICIES: Final = ("service-role/AWSBackupServiceRolePolicyForBackup",)

@@ -53,7 +53,10 @@ class Cluster(pulumi.ComponentResource):
     ca_certificate: pulumi.Output[str]
     """Base64-encoded CA certificate."""
     issuer: pulumi.Output[dict[str, str]]
-    """OIDC issuer URL and cluster name. EKS Pod Identity needs only the name, and no IAM OIDC provider."""
+    """Values for giving pods IAM roles: the OIDC issuer's `url` and the `clusterName`.
+
+    EKS Pod Identity needs only the cluster name. It needs no IAM OIDC provider.
+    """
 
     def __init__(self, name: str, args: ClusterArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         policy = key_access_policy(policies.UnknownArn())

@@ -25,9 +25,12 @@ from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.node_pools import node_pools
 
 PRACTICE_OUTCOME_ALARM: Final = "unschedulable"
-"""Alarm that stops a zonal shift practice run. The CloudFormation schema allows only one."""
+"""Name suffix of the CloudWatch alarm that stops a practice run of an AWS zonal shift.
+
+AWS's CloudFormation schema allows only one such alarm.
+"""
 PRACTICE_BLOCKING_ALARM: Final = "nodes"
-"""Alarm that prevents a zonal shift practice run from starting."""
+"""Name suffix of the CloudWatch alarm that prevents a practice run of an AWS zonal shift from starting."""
 
 
 class ControlPlane(ControlPlaneOnAws):
@@ -72,7 +75,7 @@ class ControlPlane(ControlPlaneOnAws):
     def validate_and_select_types(
         self,
     ) -> tuple[machine_types.MachineType, Sequence[Sequence[machine_types.MachineType]]]:
-        """Validate the settings against AWS. Return the instance types of the nodes and of each worker group."""
+        """Validate the settings against AWS. Return (default node group's instance type, each worker group's types)."""
         self.pools = tuple(node_pools(self.settings))
         network_settings = self.settings.network.existing
         self.existing = network_settings and self.look_up_network(
@@ -89,10 +92,13 @@ class ControlPlane(ControlPlaneOnAws):
             ]
 
     def create_network(self) -> None:
-        """Create the KMS key, which also encrypts flow logs, and the VPC unless the stack uses an existing one."""
+        """Create the stack's KMS key, and then a VPC unless the stack uses an existing VPC.
+
+        The key comes first because it encrypts the VPC's flow logs.
+        """
         self.key = self.create_key()
         self.egress: Sequence[pulumi.Resource] = ()
-        """Resources that nodes need to reach the registry and the API. Empty for an existing network."""
+        """Network resources that nodes need to reach the image registry and the API. Empty for an existing VPC."""
         if self.existing:
             self.cluster_network = self.existing
             return

@@ -16,7 +16,7 @@ from kube_ha.settings.managed import FailoverSettings, WatchedTargets
 TTL_SECONDS: Final = 30
 
 INTERVAL_SECONDS: Final = 10
-"""Shortest health check interval that Route 53 allows. The default is 30 seconds."""
+"""Interval between Route 53 health checks. This is the shortest that Route 53 allows; its default is 30 seconds."""
 THRESHOLD: Final = 3
 """Number of consecutive failed checks after which the target is unhealthy."""
 
@@ -40,7 +40,10 @@ class DnsFailoverArgs:
 
 
 class DnsFailover(pulumi.ComponentResource):
-    """One record of a failover pair. The other cluster's stack creates the other record."""
+    """This cluster's Route 53 failover record (primary or secondary) and its health check.
+
+    The stack of a second cluster creates the other record of the pair.
+    """
 
     def __init__(self, name: str, args: DnsFailoverArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         settings = args.settings

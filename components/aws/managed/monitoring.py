@@ -21,7 +21,7 @@ from kube_ha.control_plane.scenarios import Scenario, Tier
 from kube_ha.monitoring import objectives
 
 EKS: Final = "AWS/EKS"
-"""Namespace of the free metrics that EKS publishes for Kubernetes 1.28 and later."""
+"""CloudWatch namespace of the free metrics that EKS publishes for Kubernetes 1.28 and later."""
 
 INSIGHTS: Final = "ContainerInsights"
 
@@ -33,7 +33,11 @@ more.
 """
 
 MAX_ALARM_PERIOD_SECONDS: Final = 24 * 3600
-"""Longest period of the backup alarm. A new cluster has no backups for the period that the alarm evaluates."""
+"""Longest time window that the alarm for missing backups may evaluate.
+
+If the backup schedule needs a longer window, the alarm is not created, because a new cluster has no backups in that
+window.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -100,9 +104,10 @@ class ClusterMonitoring(pulumi.ComponentResource):
 
 
 def no_requests_alarm(cluster: dict[str, Any]) -> Alarm:
-    """Return an alarm for an API that receives no requests.
+    """Return an alarm that fires when the Kubernetes API receives no requests.
 
-    Kubelets send requests constantly, so the API is then unreachable, or EKS publishes no metrics.
+    Kubelets send requests constantly. No requests therefore means that the API is unreachable, or that EKS publishes no
+    metrics.
     """
     return Alarm(
         namespace=EKS,
@@ -117,7 +122,10 @@ def no_requests_alarm(cluster: dict[str, Any]) -> Alarm:
 
 
 def burn_rate_alarms(cluster: dict[str, Any], objective: float) -> Iterator[tuple[str, RatioAlarm]]:
-    """Yield the SLO burn rate alarms. EKS counts failed requests, including watches, but not slow requests."""
+    """Yield (name suffix, alarm) pairs that fire when API errors use up the SLO's error budget too quickly.
+
+    The EKS metrics count failed requests, including watches, but not slow requests.
+    """
     for burn in objectives.BURNS:
         yield (
             "errors" if burn is objectives.BURNS[0] else f"errors-{burn.long}",

@@ -37,10 +37,16 @@ class NodeGroupArgs:
     machine_type: str
     architecture: str
     keep_deployed_type: bool
-    """Whether to keep the deployed instance type when the default changes. True if the stack sets no type."""
+    """Whether to keep the nodes' current instance type when kube-ha's default type changes.
+
+    True if the user's settings name no instance type.
+    """
     key_arn: pulumi.Input[str]
     depends_on: Sequence[pulumi.Resource]
-    """Resources that must exist before the first node. Children do not inherit a component's dependencies."""
+    """Resources that must exist before the first node starts.
+
+    They are passed as an argument because a Pulumi component's children do not inherit its `depends_on`.
+    """
 
 
 class NodeGroup(pulumi.ComponentResource):
@@ -50,7 +56,7 @@ class NodeGroup(pulumi.ComponentResource):
     resource: eks.NodeGroup
     role_arn: pulumi.Output[str]
     policy_attachments: Sequence[pulumi.Resource]
-    """Policy attachments that must exist before a node can use the role."""
+    """Policy attachments of the nodes' IAM role. They must exist before a node starts."""
 
     def __init__(self, name: str, args: NodeGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:NodeGroup", name, None, opts)

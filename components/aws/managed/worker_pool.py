@@ -38,7 +38,7 @@ class WorkerPoolArgs:
     role_arn: pulumi.Input[str]
     key_arn: pulumi.Input[str]
     tags: Mapping[str, str]
-    """The user's tags. A provider's default tags do not reach the instances that a node group launches."""
+    """The user's tags. They are passed here because provider default tags do not reach instances that EKS launches."""
     depends_on: Sequence[pulumi.Resource]
 
 
@@ -98,9 +98,10 @@ def desired_size(pool: NodePool, deployed: Sequence[DeployedGroup]) -> int:
 
 
 def autoscaler_owns_size(pool: NodePool, deployed: Sequence[DeployedGroup]) -> bool:
-    """Return whether only the autoscaler sets the node count in this update.
+    """Return whether this Pulumi update should leave the node group's size to the cluster autoscaler.
 
-    When the range changes, the provider also sends the desired count, so the program must then set it.
+    This is true for a deployed, autoscaled group whose minimum and maximum are unchanged. If either limit changes, the
+    AWS provider also sends the desired size, so kube-ha must set that size.
     """
     unchanged = (
         (group.name, group.min_size, group.max_size) == (pool.name, pool.min_size, pool.max_size) for group in deployed

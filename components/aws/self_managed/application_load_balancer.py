@@ -1,8 +1,10 @@
 """Optional second API endpoint on AWS: an Application Load Balancer that terminates TLS with the user's certificate.
 
-Client certificates do not pass through it, so it serves only users and pipelines that have tokens. The administrator
-and the cluster's machines use the Network Load Balancer. It checks and reaches each API server directly, because an
-Nginx proxy in each zone would be another point of failure.
+Client certificates do not pass through this load balancer, so it serves only users and pipelines that have tokens. The
+administrator and the cluster's machines use the Network Load Balancer instead.
+
+The Application Load Balancer sends traffic and health checks directly to each API server. A proxy between them, such as
+Nginx, would be another point of failure.
 """
 
 from dataclasses import dataclass

@@ -1,4 +1,7 @@
-"""S3 bucket that stores a control plane's artifacts, membership record and snapshots."""
+"""S3 bucket of a self-managed control plane.
+
+It stores the files that machines download, the record of the cluster's etcd membership, and etcd snapshots.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -28,11 +31,14 @@ class Upload:
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
     uploads: Mapping[str, Upload]
-    """Map from object key to file."""
+    """Files to upload to the bucket, as a map from S3 object key to local file."""
     key_arn: pulumi.Input[str]
     snapshots: SnapshotPlan
     changes_prefix: pulumi.Input[str]
-    """Prefix of the etcd change segments. Thousands of these objects are deleted each day."""
+    """S3 key prefix of the change log, which holds etcd's writes between snapshots.
+
+    The prefix has its own lifecycle rule, because thousands of its objects are deleted each day.
+    """
     outlives_the_stack: bool
 
 
@@ -131,7 +137,11 @@ class Backups(pulumi.ComponentResource):
         )
 
     def configure_lifecycle(self, versioning: s3.BucketVersioning) -> None:
-        """Expire deleted objects after the longest snapshot retention period, and incomplete uploads after one day."""
+        """Add S3 lifecycle rules that purge old object versions and incomplete uploads.
+
+        Old versions are kept for the longest snapshot retention period, but only two days for the log of etcd's writes.
+        Incomplete uploads are kept for one day.
+        """
         longest = max((tier.keep for tier in self.args.snapshots.tiers), default=timedelta(days=7))
         s3.BucketLifecycleConfiguration(
             self.name,

@@ -20,7 +20,7 @@ class Balancers:
     """A stack's API load balancers. A field is None if the settings do not enable that load balancer."""
 
     private: LoadBalancer | None
-    """Load balancer that machines and pods always use."""
+    """Internal Network Load Balancer of the API. Machines and pods use it even if a public load balancer exists."""
     public: LoadBalancer | None
     application: ApplicationLoadBalancer | None
 

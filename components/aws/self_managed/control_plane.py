@@ -91,7 +91,10 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         }
 
     def provide_files(self) -> None:
-        """Collect the files that machines download from the bucket. During an upgrade, workers use another version."""
+        """Collect the binaries and other files that machines download from the S3 bucket.
+
+        During an upgrade, the workers may run a different Kubernetes version, so collect that version's files too.
+        """
         probe_files = self.probe_files()
         provide = partial(
             user_data.provisions,
@@ -214,7 +217,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         )
         public = self.balancers.public
         self.client_address = pulumi.Output.concat(public.dns_name, f":{API_PORT}") if public else self.host
-        """API address for clients. Machines and pods always use the private address, `host`."""
+        """`host:port` at which external clients reach the API. Machines and pods use the private address, `self.host`.
+        """
 
     def create_vpc(self) -> Network:
         cidr = self.settings.network.cidr
@@ -281,9 +285,9 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         )
 
     def create_machine_group(self, group: machine_groups.Group) -> MachineGroup:
-        """Create a group of control plane nodes or etcd members.
+        """Create an Auto Scaling group of control plane nodes or etcd members.
 
-        A group with a data volume has one machine in a fixed zone. Other groups span all zones.
+        A group with an etcd data volume has one machine in a fixed zone. Other groups span all zones.
         """
         role, durable = group.role, None
         subnets = self.network.private_subnets
@@ -398,8 +402,9 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
 
 def snapshot_only_prefix(uid: str) -> str:
-    """Return a key prefix that matches snapshots, whose names start with the year, but not their locks.
+    """Return an S3 key prefix that matches the cluster's etcd snapshots but not the lock objects stored beside them.
 
-    Locks are rewritten on every attempt, including failed attempts.
+    Snapshot names start with the year, so the prefix ends in `2`. The alarm for missing snapshots must not count lock
+    objects, because even a failed snapshot attempt writes one.
     """
     return f"{SnapshotKeys(uid).prefix}2"

@@ -10,7 +10,7 @@ from pulumi_aws import route53
 from kube_ha.settings.load_balancer import is_ip_address
 
 TTL_SECONDS: Final = 60
-"""TTL of the address records. Addresses survive machine replacement, so the records change only with the stack."""
+"""TTL of the DNS records. A replaced machine keeps its IP address, so only a Pulumi update changes the records."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -24,7 +24,7 @@ class DnsArgs:
     domain: str
     vpc_id: pulumi.Input[str]
     api: Alias | str
-    """Target of the `api` record: the stack's or the user's load balancer, or the only control plane node."""
+    """Target of the `api` DNS record: kube-ha's load balancer, the user's own, or the only control plane node."""
     members: Mapping[str, str]
     """Map from etcd member name to IP address."""
 

@@ -13,7 +13,7 @@ from kube_ha.components.aws import policies
 @dataclass(frozen=True, kw_only=True)
 class IdentityArgs:
     policy: Mapping[str, Any]
-    """Policy document of the role. Its ARNs may still be unknown."""
+    """IAM policy document of the role. It may contain ARNs as Pulumi outputs that are not resolved yet."""
 
 
 class Identity(pulumi.ComponentResource):

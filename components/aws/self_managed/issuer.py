@@ -1,6 +1,7 @@
-"""OIDC issuer that lets AWS verify a cluster's service account tokens: two public documents and an IAM provider.
+"""OIDC issuer that lets AWS verify a cluster's service account tokens.
 
-The bucket contains only these documents. Their public keys can verify tokens but cannot sign them.
+The issuer consists of an IAM OIDC provider and a public S3 bucket. The bucket contains only the OIDC discovery document
+and the public keys, which can verify tokens but cannot sign them.
 """
 
 from dataclasses import dataclass
@@ -19,11 +20,14 @@ class IssuerArgs:
     uid: pulumi.Output[str]
     region: str
     keys: pulumi.Output[str]
-    """PEM-encoded public keys of all trusted key generations."""
+    """PEM-encoded public keys that verify service account tokens. A key rotation includes both old and new keys."""
 
 
 class Issuer(pulumi.ComponentResource):
-    """OIDC issuer whose keys are published on every update, and therefore at every step of a key rotation."""
+    """OIDC issuer for service account tokens.
+
+    Every Pulumi update publishes the current public keys, so AWS has them at each stage of a key rotation.
+    """
 
     url: pulumi.Output[str]
     provider_arn: pulumi.Output[str]

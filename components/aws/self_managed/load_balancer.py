@@ -25,7 +25,10 @@ class LoadBalancerArgs:
     Machines and pods never use a public load balancer: its name resolves to public addresses even in the VPC.
     """
     probes_agents: bool = False
-    """Whether health checks go to the node's agent, which also runs the user's probe, instead of the API server."""
+    """Whether the load balancer checks the kube-ha agent on each node instead of the API server.
+
+    The agent's answer also includes the result of the user's custom health check (`loadBalancer.probe`).
+    """
     depends_on: Sequence[pulumi.Resource] = ()
 
 

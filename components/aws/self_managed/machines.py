@@ -15,20 +15,24 @@ from kube_ha.node.boot.machine import Role
 from kube_ha.node.health import grace_period_seconds
 
 HOOK_SECONDS: Final = grace_period_seconds("aws") + 45
-"""Time that a terminating machine gets to shut down: the API server's grace period plus the etcd handover.
+"""Timeout of the Auto Scaling lifecycle hook that lets a terminating machine shut down.
 
-Keep it short, because a failed machine also holds its etcd volume for this long.
+It covers the API server's grace period and the handover of the machine's etcd member. Keep it short, because the etcd
+volume of a failed machine also stays attached for this long.
 """
 
 METADATA_TAG_KEY: Final = re.compile(r"[0-9a-zA-Z\-_+=,.@:]{1,255}")
-"""Tag keys that EC2 allows in instance metadata, as stated by its error message."""
+"""Pattern of the tag keys that EC2 allows in instance metadata. It is taken from EC2's error message."""
 
 METRICS: Final = (autoscaling.Metric.GROUP_DESIRED_CAPACITY, autoscaling.Metric.GROUP_IN_SERVICE_INSTANCES)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Durable:
-    """Name and zone of the machine in a single-machine group, whose data volume survives replacement."""
+    """Name and zone of a machine that has an etcd data volume, which is kept when the machine is replaced.
+
+    Such a machine is the only one in its Auto Scaling group.
+    """
 
     machine: str
     zone: str
@@ -41,7 +45,7 @@ class MachineGroupArgs(launching.LaunchArgs):
     count: int
     machine_type: str
     machine_type_is_chosen: bool
-    """Whether the stack sets the instance type. If not, the group keeps its original type, like its image."""
+    """Whether the user's settings name an instance type. If not, the Auto Scaling group keeps its original type."""
     target_groups: Sequence[pulumi.Input[str]] = ()
     durable: Durable | None = None
 
@@ -108,7 +112,10 @@ class MachineGroup(pulumi.ComponentResource):
 
     @property
     def tags(self) -> Mapping[str, pulumi.Input[str]]:
-        """Tags that a machine uses to find its identity and volume, and that IAM policies use to match the cluster."""
+        """Tags of the Auto Scaling group, its machines and its etcd volume.
+
+        A machine uses the tags to find its name, role and volume. IAM policies use them to match the cluster.
+        """
         args = self.args
         machine = {MACHINE_TAG: args.durable.machine} if args.durable else {}
         return {CLUSTER_TAG: args.cluster, UID_TAG: args.uid, ROLE_TAG: str(args.role), "Name": self.name, **machine}
@@ -141,9 +148,9 @@ class MachineGroup(pulumi.ComponentResource):
         )
 
     def launched_tags(self, kind: str) -> Mapping[str, pulumi.Input[str]]:
-        """Return the tags of a resource that is launched with an instance.
+        """Return the tags that the launch template sets on a resource of type `kind`, such as `instance` or `volume`.
 
-        `MACHINE_TAG` is omitted, because it must identify only the etcd data volume.
+        The `kube-ha:machine` tag is omitted, because a search for that tag must find only the etcd data volume.
         """
         tags = {**self.args.tags, **self.tags}
         return {
@@ -154,8 +161,9 @@ class MachineGroup(pulumi.ComponentResource):
 
 
 def is_metadata_tag_key(key: str) -> bool:
-    """Return whether a tag key is allowed on an instance that exposes its tags in instance metadata.
+    """Return whether EC2 allows this tag key on an instance that exposes its tags in instance metadata.
 
-    Agents read their tags from the metadata, so EC2 rejects other keys. Volumes and interfaces accept all keys.
+    Control plane instances expose their tags so that the kube-ha agent can read them. Volumes and network interfaces
+    have no such restriction.
     """
     return METADATA_TAG_KEY.fullmatch(key) is not None

@@ -15,15 +15,17 @@ from kube_ha.components.aws.self_managed.worker_group import JOIN_SECONDS, Worke
 from kube_ha.control_plane.topology import Topology
 
 CERTIFICATE_DAYS: Final = 30
-"""Alarm threshold for the remaining validity of a certificate.
+"""Days of remaining certificate validity below which the expiry alarm fires.
 
-Leaf certificates last one year and are renewed with a third left. At 30 days, renewal has failed for three months.
+Leaf certificates last one year and are renewed four months before they expire. With 30 days left, renewal has therefore
+been failing for three months.
 """
 
 WARNING_MINUTES: Final = 30
-"""Time for which a warning must last to raise an alarm.
+"""Minutes for which a kube-ha agent must report a warning before the CloudWatch alarm fires.
 
-Failed tasks are retried every minute. The result of a restore drill stays for an hour, until the next drill.
+The agent retries failed tasks every minute, so brief failures raise no alarm. The warning for a failed test restore of
+a snapshot lasts an hour, until the next test.
 """
 
 
@@ -72,7 +74,10 @@ class Monitoring(pulumi.ComponentResource):
             self.create_alarm(f"{group.name}-volume", stalled_volume_alarm(group.name, group.volume_id))
 
     def missing_snapshot_alarm(self) -> Alarm:
-        """Create an S3 request metric, and return an alarm for two snapshot intervals without an upload."""
+        """Return an alarm that fires when no etcd snapshot is uploaded for two snapshot intervals.
+
+        Also create the S3 request metric that the alarm reads.
+        """
         upload_metric = s3.BucketMetric(
             f"{self.name}-snapshots",
             bucket=self.args.bucket,
@@ -141,7 +146,10 @@ def healthy_host_count_alarm(
 
 
 def group_size_alarm(group: MachineGroup | WorkerGroup) -> Alarm:
-    """Return an alarm for a group that cannot replace a machine: no capacity, a bad template or an exhausted quota."""
+    """Return an alarm that fires when an Auto Scaling group stays below its expected size.
+
+    Typical causes are a lack of EC2 capacity, a broken launch template or an exhausted quota.
+    """
     return Alarm(
         namespace="AWS/AutoScaling",
         metric="GroupInServiceInstances",
@@ -181,7 +189,10 @@ def stalled_volume_alarm(machine: str, volume: pulumi.Input[str]) -> Alarm:
 def agent_metric_alarm(
     cluster: str, metric: str, minutes: int, description: str, *, missing: str = "notBreaching"
 ) -> Alarm:
-    """Return an alarm on a problem count that agents publish. `unhealthy_agents_alarm` covers missing data."""
+    """Return an alarm that fires when a metric of the kube-ha agents stays above zero for `minutes`.
+
+    By default, missing data does not fire the alarm, because a separate alarm reports agents that send no metrics.
+    """
     return NonZeroAlarm(
         namespace=METRICS_NAMESPACE,
         metric=metric,
@@ -214,22 +225,28 @@ def certificate_expiry_alarm(cluster: str) -> Alarm:
 
 
 def agent_warning_alarm(cluster: str) -> Alarm:
-    """Return an alarm for agent warnings, such as a failed restore drill, failed snapshots or clock skew.
+    """Return an alarm for warnings from kube-ha agents, such as a failed test restore, failed snapshots or clock skew.
 
-    These problems do not make a machine unready, and they need an operator to fix them.
+    These problems do not make a machine unready, but an operator must fix them.
     """
     description = "an agent reports a warning, such as a failed restore test: run kube-ha status"
     return agent_metric_alarm(cluster, "Concerns", WARNING_MINUTES, description)
 
 
 def outage_alarm(cluster: str) -> Alarm:
-    """Return an alarm for in-cluster outages that users can cause: no controller leader, no DNS or no Services."""
+    """Return an alarm that fires when the controllers have no leader, or cluster DNS or Services do not work.
+
+    A user's changes inside the cluster can cause these outages.
+    """
     description = "controllers, cluster DNS or Services are not working: run kube-ha status"
     return agent_metric_alarm(cluster, "Outages", 2, description)
 
 
 def agent_series(metric: str, cluster: str) -> list[list[Any]]:
-    """Return a dashboard series with the worst value of all agents: the maximum, or the minimum for days left."""
+    """Return a CloudWatch dashboard series that shows the worst value of `metric` among the kube-ha agents.
+
+    The worst value is the minimum for `CertificateDays`, and the maximum for all other metrics.
+    """
     return [
         [
             METRICS_NAMESPACE,

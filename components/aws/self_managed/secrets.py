@@ -23,7 +23,7 @@ class SecretsArgs:
 
 
 class Secrets(pulumi.ComponentResource):
-    """One secret per CA or key. The machines' IAM roles control which secrets they can read."""
+    """One Secrets Manager secret for each CA or key of the cluster. A machine's IAM role limits which it can read."""
 
     readable: Mapping[Role, Sequence[pulumi.Output[str]]]
     """Map from role to the ARNs of the secrets that its machines may read."""

@@ -51,14 +51,14 @@ API: Final = (API_PORT, API_PORT)
 ETCD_CLIENTS: Final = (CLIENT_PORT, CLIENT_PORT)
 ETCD_METRICS: Final = (METRICS_PORT, METRICS_PORT)
 ETCD: Final = (CLIENT_PORT, METRICS_PORT)
-"""etcd's client, peer and metrics ports."""
+"""Port range (first, last) that covers etcd's client, peer and metrics ports."""
 STATUS: Final = (AGENT_PORT, AGENT_PORT)
 HTTPS: Final = (443, 443)
 NODE_PORTS: Final = (30000, 32767)
 EVERY_PORT: Final = (0, 65535)
 BELOW_ETCD: Final = (53, CLIENT_PORT - 1)
 ABOVE_ETCD: Final = (METRICS_PORT, 65535)
-"""Together with `BELOW_ETCD`: all ports from 53 (DNS) up, except etcd's client and peer ports."""
+"""Port range (first, last) of all ports above etcd's client and peer ports, which workers must not reach."""
 ANYWHERE: Final = "0.0.0.0/0"
 
 
@@ -76,21 +76,22 @@ class SecurityGroupsArgs:
     endpoint: str | None = None
     """`host:port` of the user's own load balancer."""
     services: bool = False
-    """Whether Services can have load balancers. Each of those restricts its own sources.
+    """Whether Kubernetes Services of type LoadBalancer are enabled.
 
-    This opens node ports to all sources, but workers have no public address.
+    If true, the workers' node ports are open to all sources. The workers have no public address, and each Service's
+    load balancer restricts its own clients.
     """
 
 
 class SecurityGroups(pulumi.ComponentResource):
-    """Security groups for each machine role, the load balancers and the workers.
+    """Security groups for the control plane nodes, etcd members, load balancers and workers.
 
-    The launch command that `kube-ha worker` prints uses the workers' group.
+    Workers that a user launches by hand, with the command from `kube-ha worker`, also use the workers' group.
     """
 
     masters: pulumi.Output[str]
     members: pulumi.Output[str]
-    """ID of the etcd members' group. With stacked etcd it is the control plane nodes' group."""
+    """ID of the etcd members' security group. With stacked etcd, it is the control plane nodes' security group."""
     load_balancer: pulumi.Output[str] | None
     application: pulumi.Output[str] | None
     workers: pulumi.Output[str]
@@ -138,9 +139,10 @@ class SecurityGroups(pulumi.ComponentResource):
             self.ingress(f"{role}-clients-{cidr}", group, port, aliases=[alias], cidr=cidr)
 
     def allow_external_endpoint(self, endpoint: str, masters: ec2.SecurityGroup) -> None:
-        """Allow control plane nodes to reach the user's own load balancer.
+        """Allow control plane nodes to reach the user's own load balancer at `endpoint` (`host:port`).
 
-        Rules cannot contain DNS names, so a named endpoint opens its port to all destinations. 443 is already open.
+        Security group rules cannot contain DNS names. If the host is a DNS name, the rule therefore allows the port to
+        all destinations. Port 443 needs no rule, because it is already allowed.
         """
         host, _, port = endpoint.partition(":")
         ports = (int(port), int(port))
@@ -173,7 +175,10 @@ class SecurityGroups(pulumi.ComponentResource):
     def add_node_rules(
         self, masters: ec2.SecurityGroup, members: ec2.SecurityGroup, workers: ec2.SecurityGroup
     ) -> None:
-        """Allow traffic between nodes on port ranges, because pods and network plugins choose their own ports."""
+        """Add security group rules for traffic between nodes.
+
+        The rules open wide port ranges, because pods and network plugins choose their own ports.
+        """
         self.allow("masters-all", masters, masters, None)
         self.egress("masters-workers-all", masters, None, group=workers)
         self.ingress("workers-masters-udp", masters, EVERY_PORT, group=workers, protocol="udp")

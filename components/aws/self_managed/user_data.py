@@ -15,17 +15,21 @@ from kube_ha.toolchain.image.catalogue import PROGRAMS, WORKER_ARTIFACT_PATHS
 from kube_ha.toolchain.platforms import host_platform
 
 LIBRARIES: Final = "agent-libraries-aws"
-"""Archive that the agent needs in order to start. The agent downloads the other artifacts."""
-AUTOSCALER: Final = "image-cluster-autoscaler"
-"""Artifact that is uploaded only if the stack enables the autoscaler.
+"""Name of the archive with the Python libraries that the kube-ha agent needs in order to start.
 
-The EBS CSI driver is always uploaded, because it keeps running after it is disabled while volumes exist.
+A machine downloads this archive at boot. The running agent then downloads the other files.
+"""
+AUTOSCALER: Final = "image-cluster-autoscaler"
+"""Name of the cluster-autoscaler image archive, which is uploaded to S3 only if the autoscaler is enabled.
+
+In contrast, the EBS CSI driver's images are always uploaded, because a disabled driver keeps running while volumes
+exist.
 """
 
 CHECKSUMS: Final = "checksums"
-"""Key of `Checksums` among the saved settings."""
+"""Key under which a Pulumi update saves the checksums of the machines' files, for use by later previews."""
 Checksums = Mapping[str, Mapping[str, str]]
-"""Artifact checksums (name → sha256), keyed by a fingerprint of all pinned versions."""
+"""Maps a hash of all pinned software versions to the checksums of those versions' files (file name → SHA-256)."""
 
 
 @dataclass(frozen=True)
@@ -65,9 +69,12 @@ def provisions(
     substitutes: bool = False,
     checksums: Checksums | None = None,
 ) -> Provisions:
-    """Return the files for machines of an architecture (default: this host's), and download the missing files.
+    """Return the files that EC2 machines need, and download those that are not in the local cache.
 
-    A preview downloads nothing. It takes the checksums of missing files from the last update's `checksums`.
+    A Pulumi preview downloads nothing. For missing files it uses `checksums`, which the last update saved.
+
+    Args:
+        architecture: CPU architecture of the machines. Default: this host's architecture.
 
     Raises:
         RunError: A download failed.
@@ -93,7 +100,7 @@ def provisions(
 
 
 def worker_script(name: str) -> artifacts.Artifact:
-    """Write a kube-ha worker script to the cache, and return it as an artifact."""
+    """Write the named Python script, which runs on worker nodes, to the local cache. Return it as a file to upload."""
     content = bare(PROGRAMS[name].program()).encode()
     sha256 = hashlib.sha256(content).hexdigest()
     source = cache.root() / "agent" / f"{name}-{sha256}.py"

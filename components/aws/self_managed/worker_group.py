@@ -1,7 +1,7 @@
 """Worker group on AWS: one Auto Scaling group that replaces and updates its machines across its zones.
 
-AWS replaces workers without coordination by an agent, because their pods can run elsewhere. Each worker is drained
-before it terminates (`kube_ha/node/kubernetes/worker_drain.py`).
+Unlike control plane machines, workers are replaced without coordination by the kube-ha agent, because their pods can
+run elsewhere. Each worker is drained before it terminates (`kube_ha/node/kubernetes/worker_drain.py`).
 """
 
 from collections.abc import Mapping, Sequence
@@ -23,12 +23,16 @@ from kube_ha.settings.workers import WorkerGroup as WorkerSettings
 
 MIN_HEALTHY_PERCENT: Final = 100
 MAX_HEALTHY_PERCENT: Final = 110
-"""Capacity limits during replacement ("launch before terminating"): one extra machine, or 10% of the group."""
+"""Largest size of the Auto Scaling group while it replaces machines, as a percentage of its desired size.
+
+AWS launches new machines before it terminates old machines. It adds 10% of the group, and at least one machine.
+"""
 
 JOIN_SECONDS: Final = 600
-"""Longest time from the start of an instance until its Node is Ready.
+"""Time that a new worker instance has to become a Ready Node before Auto Scaling terminates it.
 
-A rollback cancels the instance refresh, which waits for this timeout. The provider allows 15 minutes for that.
+Keep it under 15 minutes. A rollback cancels the running instance refresh, which can take this long, and the AWS
+provider waits only 15 minutes for the cancellation.
 """
 
 WARMUP_SECONDS: Final = 180
@@ -38,10 +42,13 @@ DaemonSets start and load balancers register the new Node during this time.
 """
 
 HOOK_SECONDS: Final = int(NOTICE_SECONDS + LEAVE_SECONDS)
-"""Time that a terminating machine gets to drain. A failed machine does not delay its replacement."""
+"""Timeout of the Auto Scaling lifecycle hook that lets a terminating worker drain its pods.
+
+The replacement of a failed worker does not wait for this timeout.
+"""
 
 DELETE_TIMEOUT: Final = "30m"
-"""Timeout for deleting a group. Draining can take longer than the provider's default."""
+"""Pulumi timeout for deleting the Auto Scaling group. Draining can take longer than the provider's default timeout."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -49,7 +56,10 @@ class WorkerGroupArgs(launching.LaunchArgs):
     """Inputs of a worker group. `subnets` has one subnet in each of the group's zones."""
 
     group_name: pulumi.Output[str]
-    """Name of the Auto Scaling group and its drain hook. The user data needs the name before the group exists."""
+    """Name of the Auto Scaling group, and of its lifecycle hook for draining.
+
+    The name is chosen in advance, because the workers' user data contains it.
+    """
     settings: WorkerSettings
     types: Sequence[str]
     """Instance types, preferred type first."""
@@ -140,7 +150,11 @@ class WorkerGroup(pulumi.ComponentResource):
 
     @property
     def tags(self) -> Mapping[str, str]:
-        """Tags of the group's resources. The control plane uses the cluster tag to find interfaces for pod routes."""
+        """Tags of the worker group's AWS resources.
+
+        The control plane uses the `kube-ha:cluster` tag to find the workers' network interfaces when it adds pod
+        routes.
+        """
         return {**self.args.tags, CLUSTER_TAG: self.args.cluster, "Name": self.name}
 
     def launched_tags(self, kind: str) -> Mapping[str, str]:
@@ -161,7 +175,11 @@ class WorkerGroup(pulumi.ComponentResource):
         }
 
     def mixed_instances_policy(self, template: ec2.LaunchTemplate) -> autoscaling.GroupMixedInstancesPolicyArgs:
-        """Return a policy that launches the first available type, or cheap Spot capacity with few interruptions."""
+        """Return the Auto Scaling policy that chooses among the group's instance types.
+
+        An on-demand group uses the first type that is available. A Spot group uses cheap capacity that is rarely
+        interrupted.
+        """
         return autoscaling.GroupMixedInstancesPolicyArgs(
             instances_distribution=autoscaling.GroupMixedInstancesPolicyInstancesDistributionArgs(
                 on_demand_allocation_strategy="prioritized",

@@ -25,13 +25,13 @@ class WorkersArgs:
 
 
 class Workers(pulumi.ComponentResource):
-    """Token secret and IAM role for workers.
+    """Secrets Manager secret for the workers' bootstrap token, and the workers' IAM role.
 
     The secret is created empty. The control plane nodes write the token and renew it before it expires.
     """
 
     secret: pulumi.Output[str]
-    """Name of the token secret."""
+    """Name of the Secrets Manager secret that holds the workers' bootstrap token."""
     token_arn: pulumi.Output[str]
     instance_profile_arn: pulumi.Output[str]
 

@@ -23,12 +23,15 @@ class BackupPlan:
 
 @dataclass(frozen=True, kw_only=True)
 class AvailabilitySettings:
-    """Availability settings of one scenario. Each field name is a key of `TRADEOFFS`."""
+    """Values of the AKS options that affect availability, for one scenario (development, production or critical).
+
+    `TRADEOFFS` describes the benefit and cost of each field.
+    """
 
     own_system_pool: bool
-    """Whether system pods have dedicated nodes, and workloads have one pool per zone."""
+    """Whether system pods get a dedicated node pool. If true, workloads run in separate pools, one in each zone."""
     node_type: str
-    """Default VM size. The larger size can hold the OS on its local disk, so new nodes boot faster."""
+    """Default VM size of the nodes. Standard_D4ds_v5 can hold the OS on its local disk, so its nodes boot faster."""
     etcd_key: bool
     """Whether Secrets in etcd are encrypted with a customer-managed key."""
     disk_key: bool
@@ -122,7 +125,7 @@ TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
 }
 """Benefit and cost of each availability setting, published in the reference documentation.
 
-No scenario uses the Premium tier, which adds support for old versions but no uptime.
+The AKS Premium tier is never used. It adds support for old Kubernetes versions, but no higher uptime SLA.
 """
 
 ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {

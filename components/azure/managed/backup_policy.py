@@ -1,4 +1,4 @@
-"""Convert a backup plan to an Azure Backup policy. Makes no API calls."""
+"""Build an AKS cluster's Azure Backup policy from a backup interval and a retention period. Makes no API calls."""
 
 from typing import Final
 
@@ -8,7 +8,7 @@ from kube_ha.components.azure.managed.availability_settings import BackupPlan
 
 CLUSTERS: Final = "Microsoft.ContainerService/managedClusters"
 SCHEDULE_START: Final = "2026-01-01T01:00:00+00:00"
-"""Start of the schedule, one hour before the maintenance windows for node upgrades."""
+"""Start time of the repeating backup schedule. 01:00 UTC is one hour before the AKS maintenance windows begin."""
 TAG: Final = "Default"
 
 

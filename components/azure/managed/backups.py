@@ -14,14 +14,14 @@ from kube_ha.components.azure.roles import Role, after_propagation, assign, prin
 
 CONTAINER: Final = "backups"
 EXTENSION: Final = "azure-aks-backup"
-"""Extension name that Azure's own tools use and look for."""
+"""Name of the AKS backup extension. Azure's own tools look for the extension under this name."""
 DELETED_BLOBS_DAYS: Final = 14
 
 
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
     place: Placement
-    """Resource group for the resources that are kept when the stack is destroyed."""
+    """Resource group, region and tags of the backup resources. This group is kept when the stack is destroyed."""
     plan: BackupPlan
     cluster: containerservice.ManagedCluster
     cluster_group: pulumi.Input[str]
@@ -119,7 +119,7 @@ class Backups(pulumi.ComponentResource):
         return account
 
     def trust_vault(self) -> pulumi.Resource:
-        """Allow the vault to communicate with the backup extension in the cluster."""
+        """Create the AKS Trusted Access binding that lets the backup vault reach the cluster's backup extension."""
         return containerservice.TrustedAccessRoleBinding(
             self.name,
             trusted_access_role_binding_name="backup",
@@ -183,7 +183,10 @@ class Backups(pulumi.ComponentResource):
         )
 
     def protect_cluster(self, assignments: list[authorization.RoleAssignment], trusted_access: pulumi.Resource) -> None:
-        """Start the backups. Azure validates the role assignments first, so they must have propagated."""
+        """Create the backup policy and the backup instance, which start the cluster's scheduled backups.
+
+        Azure checks the roles in `assignments` when it creates the backup instance, so wait until they take effect.
+        """
         plan = backup.BackupPolicy(
             self.name,
             resource_group_name=self.args.place.resource_group,

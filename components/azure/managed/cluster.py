@@ -23,10 +23,10 @@ DNS_ADDRESS_OFFSET: Final = 10
 """Offset of the cluster DNS address in the Service range. This is the AKS convention."""
 
 WINDOWS: Final = {"aksManagedAutoUpgradeSchedule": "Tuesday", "aksManagedNodeOSUpgradeSchedule": "Wednesday"}
-"""Weekday of each AKS maintenance schedule. They are different working days, when operators are available."""
+"""Maps each AKS maintenance schedule to its weekday. Each has its own working day, when operators are available."""
 WINDOW_START: Final = "02:00"
 WINDOW_HOURS: Final = 4
-"""Length of a maintenance window, which is the AKS minimum. `WINDOW_START` is in UTC."""
+"""Length of an AKS maintenance window in hours. This is the minimum that AKS allows."""
 
 ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 
@@ -49,7 +49,7 @@ class ClusterArgs:
     identity: Identity
     encryption: Encryption | None
     logs: pulumi.Input[str] | None
-    """ID of the workspace to which Container insights writes."""
+    """ID of the Log Analytics workspace to which Container insights writes, or None if logs are disabled."""
 
 
 class Cluster(pulumi.ComponentResource):

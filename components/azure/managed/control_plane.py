@@ -102,10 +102,10 @@ class ControlPlane(control_plane.ControlPlane):
         }
 
     def look_up_existing_network(self, provider_config: Mapping[str, Any]) -> ExistingNetwork | None:
-        """Look up the existing network, or return None if the stack creates its own.
+        """Look up the user's existing virtual network. Return None if the stack creates its own network.
 
-        A provider reads only its own subscription, so a network in another subscription gets a second provider with the
-        same `provider_config`.
+        An Azure provider reads only one subscription. If the network is in another subscription, create a second
+        provider for that subscription from `provider_config`.
         """
         network_settings, invoke_options = self.settings.network.existing, self.invoke_options
         if network_settings is None:
@@ -185,10 +185,10 @@ class ControlPlane(control_plane.ControlPlane):
         )
 
     def grant_deployer_access(self) -> None:
-        """Make the cluster's creator an administrator, as on the other clouds.
+        """Give the AKS cluster admin role to the principal that creates the cluster, as EKS and GKE do.
 
-        Local accounts are disabled, and AKS assigns no role by default. Other people who run `up` later have access
-        only if they are in `administrators`.
+        Local accounts are disabled, and AKS assigns no role by default. Other people who later run `pulumi up` have
+        access only through the `administrators` setting.
         """
         assign(
             f"{self.name}-deployer",
@@ -251,9 +251,10 @@ class ControlPlane(control_plane.ControlPlane):
 
 
 def azure_cli_kubeconfig(kubeconfig: bytes) -> str:
-    """Change a kubeconfig to use the Azure CLI's login.
+    """Return the kubeconfig, changed to authenticate with the Azure CLI's login.
 
-    AKS returns a kubeconfig with device code login, which fails in pipelines and which Conditional Access blocks.
+    The kubeconfig from AKS uses device code login, which fails in CI pipelines and which Entra Conditional Access
+    blocks.
     """
     document = yaml.safe_load(kubeconfig)
     exec_config = document["users"][0]["user"]["exec"]
@@ -263,7 +264,10 @@ def azure_cli_kubeconfig(kubeconfig: bytes) -> str:
 
 
 def check_administrators(stack: str, administrators: Sequence[str]) -> None:
-    """Raise `RunError` unless each administrator is an object ID. AKS checks this only after creating the cluster."""
+    """Raise `RunError` unless each administrator is an Entra ID object ID (a UUID).
+
+    AKS itself checks the IDs only after it has created the cluster.
+    """
     for administrator in administrators:
         if not OBJECT_ID.fullmatch(administrator):
             raise pulumi.RunError(

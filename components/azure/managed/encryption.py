@@ -10,7 +10,10 @@ from kube_ha.components.azure.placement import Placement
 from kube_ha.components.azure.roles import Role, after_propagation, assign, principal_of
 
 SOFT_DELETE_DAYS: Final = 90
-"""Time for which a deleted key can be recovered. It is Azure's maximum, because a lost key means lost data."""
+"""Days during which a deleted key can be recovered.
+
+This is the maximum that Azure allows, because the encrypted data is unreadable without the key.
+"""
 KEY_SIZE: Final = 4096
 DISK_KEY_LIFETIME: Final = "P1Y"
 """Age at which Key Vault rotates the disk key. Disks switch to the new version automatically."""
@@ -22,7 +25,7 @@ class EncryptionArgs:
     tenant: pulumi.Input[str]
     cluster_principal: pulumi.Input[str]
     disks: bool
-    """Whether to create a key for disks too."""
+    """Whether to create an encryption key for disks, in addition to the key for Secrets in etcd."""
 
 
 class Encryption(pulumi.ComponentResource):
@@ -34,7 +37,11 @@ class Encryption(pulumi.ComponentResource):
 
     vault_id: pulumi.Output[str]
     etcd_key: pulumi.Output[str]
-    """Versioned key URI, which resolves after the cluster has access. `pulumi up --refresh` adopts a new version."""
+    """URI, including the version, of the Key Vault key that encrypts Secrets in etcd.
+
+    The output resolves only after the cluster's identity has access to the key. After a key rotation, run `pulumi up
+    --refresh` to use the new version.
+    """
     disk_encryption_set: pulumi.Output[str] | None
 
     def __init__(self, name: str, args: EncryptionArgs, opts: pulumi.ResourceOptions | None = None) -> None:

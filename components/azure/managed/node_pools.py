@@ -14,7 +14,7 @@ SYSTEM_PODS_ONLY: Final = "CriticalAddonsOnly=true:NoSchedule"
 
 SPOT_KEY: Final = "kubernetes.azure.com/scalesetpriority"
 SPOT_TAINT: Final = Taint(SPOT_KEY, "spot", "NoSchedule")
-"""Taint that AKS adds to Spot nodes. It is declared here too, so that it does not appear as a diff."""
+"""Taint that AKS adds to Spot nodes. kube-ha sets it too, so that Pulumi does not report it as a change."""
 
 DRAIN_MINUTES: Final = 30
 """Time that an upgrade waits for pods to be evicted within their disruption budgets. This is the AKS default."""
@@ -57,7 +57,7 @@ def pool_properties(nodes: Nodes, mode: str, zones: Sequence[str], taints: Seque
 def system_pool(
     nodes: Nodes, zones: Sequence[str], *, exclusive: bool
 ) -> containerservice.ManagedClusterAgentPoolProfileArgs:
-    """Return the cluster's initial pool. If `exclusive` is set, a taint keeps workloads off its nodes."""
+    """Return the profile of the AKS system node pool. If `exclusive` is true, a taint keeps workloads off its nodes."""
     taints = [SYSTEM_PODS_ONLY] if exclusive else []
     return containerservice.ManagedClusterAgentPoolProfileArgs(
         name="system", **pool_properties(nodes, "System", zones, taints)
@@ -67,9 +67,10 @@ def system_pool(
 def create_workload_pools(
     name: str, nodes: Nodes, zones: Sequence[str], cluster: pulumi.Input[str], opts: pulumi.ResourceOptions
 ) -> None:
-    """Create one pool per zone.
+    """Create one AKS user node pool in each zone.
 
-    A pool that spans zones places nodes where there is capacity, which may not be where the volumes are.
+    A single pool across zones would place nodes wherever Azure has capacity. A zone could then have persistent volumes
+    but no node.
     """
     for zone in zones:
         containerservice.AgentPool(
@@ -85,7 +86,10 @@ def create_workload_pools(
 def create_worker_pool(
     name: str, nodes: Nodes, pool: NodePool, cluster: pulumi.Input[str], opts: pulumi.ResourceOptions
 ) -> None:
-    """Create the pool of a worker group. The group's VM size and node count override the values in `nodes`."""
+    """Create the AKS node pool for a worker group.
+
+    The VM size and node count come from `pool`. Shared properties, such as the subnet, come from `nodes`.
+    """
     properties = pool_properties(
         replace(nodes, type=pool.types[0]), "User", pool.zones, [str(taint) for taint in pool.taints]
     )

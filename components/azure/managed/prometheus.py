@@ -58,7 +58,10 @@ SEVERITIES: Final = {"critical": 0, "warning": 2}
 
 
 def burn_rate_rules(objective: float) -> Iterator[Rule]:
-    """Yield the SLO burn rate rules, which match the rules for a user's own Prometheus."""
+    """Yield alert rules that fire when the API uses up the error budget of its SLO (`objective`) too quickly.
+
+    They match the rules that kube-ha provides for a user's own Prometheus server.
+    """
     for burn in objectives.BURNS:
         yield Rule(
             name=f"BadRequests{burn.long}",

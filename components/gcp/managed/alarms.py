@@ -18,11 +18,11 @@ SEVERITIES: Final = {"critical": "CRITICAL", "warning": "WARNING"}
 
 @dataclass(frozen=True, kw_only=True)
 class Alarm:
-    """Alert that fires when a PromQL query in Cloud Monitoring returns a result for `seconds`."""
+    """Cloud Monitoring alert that fires when its PromQL query keeps returning a result for `seconds` seconds."""
 
     name: str
     query: str
-    """PromQL query, with `CLUSTER` as a placeholder for the cluster's name, which is unknown before creation."""
+    """PromQL query. `$cluster` stands for the cluster's name, which is not known until the cluster is created."""
     seconds: int
     severity: str
     description: str
@@ -74,7 +74,10 @@ def cluster_alarms(location: str, nodes: int, metrics: Sequence[str], scenario: 
 
 
 def burn_rate_alarms(selector: str, objective: float) -> Iterator[Alarm]:
-    """Yield the SLO burn rate alerts, which match the rules for a user's own Prometheus."""
+    """Yield alerts that fire when the API uses up the error budget of its SLO (`objective`) too quickly.
+
+    They match the rules that kube-ha provides for a user's own Prometheus server.
+    """
     share = partial(objectives.bad_ratio_query, selector=selector, latency=objectives.GKE_LATENCY)
     for burn in objectives.BURNS:
         yield Alarm(

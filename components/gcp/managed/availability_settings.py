@@ -17,20 +17,29 @@ class BackupTier:
     name: str
     every: timedelta
     keep: timedelta
-    """Retention period. Google allows at most 360 times `every` (gkebackup v1, RetentionPolicy.backupRetainDays)."""
+    """Retention period of a backup.
+
+    Google allows at most 360 times the backup interval (gkebackup v1, RetentionPolicy.backupRetainDays).
+    """
     locked: bool = False
-    """Whether backups are protected from deletion until `keep` has passed."""
+    """Whether backups are protected from deletion until their retention period ends."""
     cross_region: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
 class AvailabilitySettings:
-    """Availability settings of one scenario. Each field name is a key of `TRADEOFFS`."""
+    """Values of the GKE options that affect availability, for one scenario (development, production or critical).
+
+    `TRADEOFFS` describes the benefit and cost of each field.
+    """
 
     release_channel: str
     minor_upgrades_by_hand: bool
     upgrade_interval: timedelta | None
-    """Minimum time between two minor upgrades of the control plane. For patches it is a quarter of this time."""
+    """Minimum time between two minor version upgrades of the control plane.
+
+    The minimum time between two patch upgrades is a quarter of this value.
+    """
     control_plane_logs: tuple[str, ...]
     control_plane_metrics: tuple[str, ...]
     global_access: bool

@@ -62,7 +62,7 @@ def test_vpc_range_can_reach_the_load_balancer(found: list[Registration]) -> Non
     ("changed", "says"),
     [
         ({"availabilityZone": "eu-west-1c"}, r"privateSubnets.eu-west-1a: subnet-a is in eu-west-1c of vpc-1"),
-        ({"vpcId": "vpc-2"}, r"subnet-a is in eu-west-1a of vpc-2; choose a subnet in this zone and VPC"),
+        ({"vpcId": "vpc-2"}, r"subnet-a is in eu-west-1a of vpc-2; choose a subnet in eu-west-1a of vpc-1"),
         ({"cidrBlock": "172.20.0.0/28"}, r"172.20.0.0/28 is too small for etcd members; use a /27 or larger"),
     ],
 )

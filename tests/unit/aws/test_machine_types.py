@@ -63,7 +63,7 @@ def test_type_with_too_little_memory_is_refused() -> None:
 
 
 def test_unsupported_architecture_is_refused() -> None:
-    with pytest.raises(pulumi.RunError, match=r"x9.large is mips; accepted: x86_64, arm64"):
+    with pytest.raises(pulumi.RunError, match=r"x9.large has unsupported architecture mips; accepted: x86_64, arm64"):
         register("small-aws", with_types("small-aws", masterType="x9.large"), aws=Aws(architecture="mips"))
 
 
