@@ -1,4 +1,4 @@
-"""Looks up earlier states of a cluster in the snapshots and recorded changes in its object store."""
+"""Looks up earlier states of a cluster, using the etcd snapshots and the log of etcd changes in its bucket."""
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
@@ -13,7 +13,10 @@ from kube_ha.node.kubernetes.stored import Name, is_kind, is_terminating, parse_
 
 
 class History:
-    """A cluster's snapshots and recorded changes. Methods raise `CloudError` if the object store is unreachable."""
+    """A cluster's etcd snapshots and its log of etcd changes.
+
+    Methods raise `CloudError` if the object store is unreachable.
+    """
 
     def __init__(self, storage: ClusterStorage) -> None:
         self._store = ChangeStore(storage.store, storage.uid)
@@ -21,7 +24,7 @@ class History:
         self.snapshots = SnapshotStore(storage.store, storage.uid).catalogue().snapshots
 
     def since(self, moment: float) -> Iterator[Change]:
-        """Yield each change since a Unix time exactly once."""
+        """Yield each recorded etcd change that was made at or after the Unix time `moment`, without duplicates."""
         return (
             entry
             for entry in self._store.read(entry for entry in self.segments if entry.time >= moment)
@@ -40,13 +43,19 @@ class History:
             oldest_seen = min(oldest_seen, batch[0].first)
 
     def base_snapshot(self, revision: int) -> Snapshot | None:
-        """Return the newest snapshot from which the recorded changes reach `revision` without a gap, or None."""
+        """Return the newest snapshot onto which the recorded etcd changes can be replayed up to `revision`.
+
+        Return None if there is no such snapshot, for example because some changes were not recorded.
+        """
         candidates = [snapshot for snapshot in self.snapshots if snapshot.revision <= revision]
         newest = max(candidates, key=lambda snapshot: (snapshot.revision, snapshot.time), default=None)
         return newest if newest and last_reachable_revision(self.segments, newest.revision) >= revision else None
 
     def revision_at(self, snapshot: Snapshot, moment: float) -> int:
-        """Return the last revision written by Unix time `moment`, starting from an earlier snapshot."""
+        """Return the etcd revision that was current at the Unix time `moment`.
+
+        `snapshot` must be older than `moment`. The search reads the changes that were recorded after that snapshot.
+        """
         changes = self._store.read(following(self.segments, snapshot.revision), snapshot.revision)
         revision = snapshot.revision
         with suppress(BrokenSegmentError):

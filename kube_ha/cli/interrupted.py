@@ -51,10 +51,10 @@ def is_stale(lock: dict[str, object]) -> bool:
 
 
 def clear_pending_creates(engine: Engine) -> None:
-    """Clear the pending create operations if all of them are for local resources.
+    """Clear Pulumi's pending create operations if all of them are for resources on this host.
 
-    The local cloud deletes unconfirmed resources automatically. In a real cloud only the account's owner can tell
-    whether a resource was created, so Pulumi's warning remains.
+    The local cloud automatically deletes a resource whose creation was interrupted. In a real cloud, only the account's
+    owner can check whether the resource exists, so the operations stay pending and Pulumi warns about them.
     """
     pending = [operation["resource"] for operation in engine.pending() if operation["type"] == "creating"]
     if pending and stack_state.is_local(pending):

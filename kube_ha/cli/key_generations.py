@@ -1,4 +1,7 @@
-"""Reads, validates and writes the generations of a stack's CAs and keys."""
+"""Reads, validates and writes the settings that select which versions of a stack's CAs and keys are in use.
+
+Each rotation creates a new numbered version, called a generation.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -18,9 +21,12 @@ class KeySet:
     """A set of keys that are rotated together."""
 
     name: str
-    """Name of the setting. The control plane's declaration and the machines' records use the same name."""
+    """Name of the stack setting for these keys: `authorities` or `keys`.
+
+    The control plane component's inputs and each machine's record in the bucket use the same field name.
+    """
     machine_roles: tuple[str, ...]
-    """Roles of the machines that hold these keys, as named in the declaration."""
+    """Roles of the machines that hold these keys: `masters` (control plane nodes) or `members` (etcd members)."""
 
     @property
     def config_key(self) -> str:
@@ -35,7 +41,10 @@ class KeySet:
         return generations
 
     def from_record(self, record: Mapping[str, Any]) -> AuthoritySettings:
-        """Return the generations in a control plane's declaration or in a machine's record."""
+        """Return which versions (generations) of these keys sign and which are trusted, according to `record`.
+
+        `record` is either the control plane component's inputs or a machine's record in the bucket.
+        """
         return AuthoritySettings.model_validate(record.get(self.name, {}))
 
 
@@ -45,7 +54,7 @@ SERVICE_KEYS: Final = KeySet("keys", machine_roles=("masters",))
 
 
 def validate_rotation_step(engine: Engine) -> None:
-    """Check that an update advances each rotation by at most one step.
+    """Check that an update advances a CA rotation or a key rotation by at most one of its three steps.
 
     Raises:
         RefusedError: The update skips a step, so old and new machines would not trust each other.

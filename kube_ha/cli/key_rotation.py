@@ -1,4 +1,7 @@
-"""`kube-ha rotate-keys`: rotates the service account key and the Secret encryption key, in the same steps as CAs."""
+"""`kube-ha rotate-keys`: rotates the service account signing key and the Secret encryption key.
+
+As in a CA rotation, there are three steps: trust the new keys, start to use them, and remove the old keys.
+"""
 
 from datetime import UTC, datetime
 from typing import Final
@@ -21,7 +24,10 @@ NOW_HINT: Final = "If a key has leaked, add --now to continue anyway. Old tokens
 
 
 class ServiceKeyRotation(Rotation):
-    """Rotates both keys together, because anyone who can read one of them can also read the other."""
+    """Rotation of the service account signing key and the Secret encryption key.
+
+    The two keys are rotated together, because anyone who can read one of them can also read the other.
+    """
 
     key_set = SERVICE_KEYS
     trust = (
@@ -37,7 +43,7 @@ class ServiceKeyRotation(Rotation):
 
     def __init__(self, *, at_once: bool = False) -> None:
         self.at_once = at_once
-        """Whether to continue even though old tokens that are still in use will be rejected."""
+        """Whether to continue the rotation even if that invalidates service account tokens still in use (`--now`)."""
 
     def finish_step(self, engine: Engine, storage: ClusterStorage, current: AuthoritySettings) -> None:
         """Re-encrypt every Secret with the current key, including Secrets that a restore brought back."""
@@ -50,7 +56,11 @@ class ServiceKeyRotation(Rotation):
         storage.store.put(Keys(storage.uid).encrypted, marker.encode())
 
     def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
-        """Check that no old token is still in use, and that cached copies of the published keys have expired."""
+        """Check that the next key rotation step breaks no clients.
+
+        No service account token that the old key signed may still be in use, and external caches of the API server's
+        public keys must have expired.
+        """
         if len(current.trusted) == 1:
             return
         is_retiring = current.signing == current.trusted[-1]

@@ -50,7 +50,10 @@ def via_local_port(kubeconfig: str, port: int) -> str:
 
 
 def is_api_reachable(kubeconfig: str) -> bool:
-    """Return whether a TLS handshake with the API server succeeds. Another server at its address does not count."""
+    """Return whether a TLS handshake with the kubeconfig's API server succeeds.
+
+    The certificate is verified, so an unrelated server at the same address gives False.
+    """
     entry = cluster_entry(yaml.safe_load(kubeconfig))
     host, port = endpoint(kubeconfig)
     ca_bundle = ca_certificates(kubeconfig).decode() or None

@@ -6,9 +6,9 @@ from kube_ha.components.registry import Management
 
 
 def sweep(engine: Engine) -> list[str]:
-    """Delete leftovers that would block a new cluster with the same name.
+    """Delete cloud resources that a deleted managed cluster left behind and that would block reuse of its name.
 
-    Return a line for each remaining resource, with the command that deletes it.
+    Return one line of text for each leftover resource that was kept, with the command that deletes it.
     """
     settings = configuration.load_settings(engine)
     return (
@@ -17,7 +17,10 @@ def sweep(engine: Engine) -> list[str]:
 
 
 def pod_volumes(engine: Engine) -> list[str]:
-    """Return a line, with the delete command, for each pod volume of a destroyed self-managed cluster."""
+    """List the cloud disks of PersistentVolumes that a destroyed self-managed cluster left behind.
+
+    Return one line of text for each disk, with the command that deletes it.
+    """
     settings = configuration.load_settings(engine)
     if settings.control_plane is Management.MANAGED or engine.resources():
         return []

@@ -1,4 +1,4 @@
-"""Command behavior that is specific to the local cloud."""
+"""CLI behavior that is specific to the local cloud, which runs a cluster's machines on this host."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -45,7 +45,10 @@ class LocalCommands(CloudCommands):
 
 
 def machine_views(engine: Engine) -> list[MachineView]:
-    """Return the machines in the cluster's network. A user's own program can have several clusters in one stack."""
+    """Return the local machines of the selected cluster.
+
+    Machines are filtered by network, because a stack can contain several clusters, each with its own network.
+    """
     networks = [resource["inputs"]["network"] for resource in engine.resources() if resource["type"] == GROUP]
     client = Client()
     try:

@@ -17,11 +17,16 @@ GROUP: Final = "local:index:MachineGroup"
 READINESS: Final = "local:index:Readiness"
 POLL_SECONDS: Final = 0.5
 NO_QUORUM_SECONDS: Final = 90.0
-"""Time without etcd quorum after which lost disks are a more likely cause than members that are still booting."""
+"""How long to wait for etcd quorum before failing with advice to restore a snapshot.
+
+After this time, lost disks are a more likely cause than members that are still booting.
+"""
 
 
 def require_machines_exist(engine: Engine) -> None:
-    """Check that the state's machine groups exist on this host. They are missing on another host or after cleanup.
+    """Check that the machine groups in the Pulumi state exist on this host.
+
+    They are missing if the stack was deployed on another host, or if its data was deleted from this host.
 
     Raises:
         RefusedError: A group is missing. An update would see no changes and would not create the machines.
@@ -38,7 +43,9 @@ def require_machines_exist(engine: Engine) -> None:
 
 
 def await_ready(engine: Engine, client: Client | None = None) -> None:
-    """Wait until all machines are ready. After an interrupted update, Pulumi sees no changes and does not wait.
+    """Wait until all machines of a local stack are ready.
+
+    Pulumi normally waits for this. But after an interrupted update, the next update sees no changes and does not wait.
 
     Raises:
         EngineError: The machines did not become ready in time.
@@ -72,7 +79,7 @@ def await_ready(engine: Engine, client: Client | None = None) -> None:
 
 
 def unready_machines(client: Client, readiness: Readiness) -> dict[str, str]:
-    """Return the reason why each unready machine is not ready, by machine name."""
+    """Return a map from the name of each machine that is not ready to the reason."""
     views = {view.machine: view for view in client.machines(network=readiness.network)}
     reasons = {
         name: progress.not_ready_reason(views[name], readiness.templates) if name in views else "machine not found"

@@ -13,7 +13,10 @@ from kube_ha.toolchain import environment, workstation
 
 BACKEND: Final = "PULUMI_BACKEND_URL"
 CREDENTIALS: Final = "PULUMI_CREDENTIALS_PATH"
-"""Variable that points Pulumi to its login credentials. The default is PULUMI_HOME, which kube-ha overrides."""
+"""Environment variable that names the folder with Pulumi's login credentials.
+
+Pulumi uses PULUMI_HOME by default, but kube-ha points PULUMI_HOME to another folder.
+"""
 
 
 def environ_of(stack: str, repository: Path = environment.REPOSITORY) -> dict[str, str]:
@@ -22,9 +25,10 @@ def environ_of(stack: str, repository: Path = environment.REPOSITORY) -> dict[st
 
 
 def backend_variables(stack: str, repository: Path, environ: Mapping[str, str]) -> dict[str, str]:
-    """Return the variables that select the user's backend.
+    """Return the environment variables that make Pulumi use the backend that the user is logged in to.
 
-    The result is empty if the user is not logged in, or if the project's own state has the stack.
+    The result is empty if the user is not logged in, or if the stack already exists in the file backend that kube-ha
+    keeps in the project's `.state` folder.
     """
     folder = Path(environ.get(CREDENTIALS) or environ.get("PULUMI_HOME") or Path.home() / ".pulumi")
     if url := environ.get(BACKEND):

@@ -1,4 +1,7 @@
-"""`kube-ha logs`: prints an agent's log from the machine's console, which needs neither the API nor the agent."""
+"""`kube-ha logs`: prints the log of the kube-ha agent on a machine.
+
+The log is read from the machine's console output, so the command works while the API server or the agent is down.
+"""
 
 import re
 from typing import Final
@@ -14,12 +17,15 @@ from kube_ha.cli.upgrade_state import DesiredVersions
 from kube_ha.toolchain.progress import print_info
 
 AGENT_LINE: Final = re.compile(r"kube-ha [\w -]+: .*")
-"""An agent's line may follow unfinished output of another program, such as a login prompt."""
+"""Pattern of a kube-ha agent's log line in console output.
+
+A match can start in the middle of a line, after the output of another program such as a login prompt.
+"""
 CONTROL_CODES: Final = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|[\x00-\x08\x0b-\x1f\x7f]")
 
 
 def print_log(engine: Engine, machine: str, lines: int) -> int:
-    """Print the last lines. `machine` is a machine name or an instance ID."""
+    """Print the last `lines` lines of the agent's log on `machine`, which is a machine name or an instance ID."""
     declaration = DesiredVersions.from_state(engine).declaration
     if is_managed(declaration):
         raise RefusedError(

@@ -133,10 +133,10 @@ def write_configuration(settings: Settings, identity: Identity, folder: Path) ->
 
 
 def server_arguments(folder: Path, stack: str) -> Mapping[str, Sequence[str]]:
-    """Return the arguments of both servers, which listen on loopback only.
+    """Return the command-line arguments of VictoriaMetrics and vmalert, which listen on loopback only.
 
-    By default both ignore the last 30 s of data, in case samples arrive late. Local samples are never late, so the
-    offset is reduced to avoid delaying alerts.
+    By default, both ignore the last 30 s of data, in case samples arrive late. Local samples are never late, so the
+    arguments reduce this to 1 s and alerts fire sooner.
     """
     database, alerter = f"127.0.0.1:{PORT}", f"127.0.0.1:{ALERTS_PORT}"
     return {
@@ -166,8 +166,10 @@ def server_arguments(folder: Path, stack: str) -> Mapping[str, Sequence[str]]:
 
 @contextmanager
 def run_servers(folder: Path, stack: str) -> Iterator[Sequence["subprocess.Popen[bytes]"]]:
-    """Run both servers for the duration of the block. Raise `RefusedError` if a port is in use or a server does not
-    start.
+    """Run VictoriaMetrics and vmalert for the duration of the `with` block.
+
+    Raises:
+        RefusedError: A port is in use, or a server does not start.
     """
     for port in (PORT, ALERTS_PORT):
         with socket.socket() as probe:

@@ -16,7 +16,7 @@ from kube_ha.toolchain.progress import print_info
 
 
 def write(engine: Engine, folder: Path) -> int:
-    """Write the files to `folder`. The stack does not have to be deployed.
+    """Write the dashboards, alert rules and scrape configuration to `folder`. The stack does not have to be deployed.
 
     Raises:
         EngineError: The stack's settings are invalid.
@@ -46,7 +46,10 @@ def write(engine: Engine, folder: Path) -> int:
 
 
 def cloud_dashboards(cloud: Cloud) -> dict[str, dict[str, Any]]:
-    """Return the dashboard for the cloud's managed Prometheus, by file name. AWS stacks create one in CloudWatch."""
+    """Return a map from file name to dashboard for the managed Prometheus of Azure or Google Cloud.
+
+    The map is empty for other clouds. An AWS stack creates its own dashboard in CloudWatch.
+    """
     if cloud is Cloud.AZURE:
         return {"azure-monitor.json": grafana.dashboard(managed_dashboard(objectives.AKS_JOB))}
     if cloud is Cloud.GCP:

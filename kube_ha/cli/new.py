@@ -42,9 +42,12 @@ LOGINS: Final = {
           workload_identity_provider: ${{ vars.GOOGLE_WORKLOAD_IDENTITY_PROVIDER }}
 """,
 }
-"""GitHub workflow step that logs in with OpenID Connect, by cloud."""
+"""Maps each cloud to the GitHub Actions step that logs in to that cloud with OpenID Connect."""
 SALT: Final = "encryptionsalt:"
-"""Prefix of the line that is not copied, because the salt belongs to another state."""
+"""Start of the line that is left out when an example stack file is copied.
+
+The line holds the encryption salt of the example's Pulumi state, which the new project must not reuse.
+"""
 
 
 def main(arguments: Sequence[str], folder: Path) -> int:

@@ -22,11 +22,17 @@ MANAGED_ALTERNATIVES: Final = {
     Cloud.AZURE: ("Azure Backup (az dataprotection backup-instance restore)", "the audit log in Log Analytics"),
     Cloud.GCP: ("Backup for GKE (gcloud beta container backup-restore restores create)", "Cloud Audit Logs"),
 }
-"""Each cloud's replacements for snapshots and for the change history of a managed control plane."""
+"""Maps each cloud to two services that errors suggest for a managed cluster, whose etcd kube-ha cannot access.
+
+The first service restores backups. The second shows the history of changes.
+"""
 
 
 class Store(Protocol):
-    """The agent's object store interface, plus `unwrap` for the stack's owner. Methods raise `CloudError`."""
+    """The CLI's interface to a cluster's bucket. Methods raise `CloudError`.
+
+    It has the same methods that the node agent uses, plus `unwrap`, which decrypts data with the cloud's key service.
+    """
 
     def get(self, key: str) -> tuple[bytes, str]: ...
 

@@ -26,7 +26,10 @@ CONFIG_MAP: Final = "kube-root-ca.crt"
 """The ConfigMap that the leading controller manager publishes in every namespace."""
 PUBLISHER: Final = "kube-controller-manager"
 TIMEOUT_SECONDS: Final = 300.0
-"""Maximum wait for the CA bundle to be published. A replaced controller manager's lease expires within 15 s."""
+"""Maximum wait for the controller manager to publish the CA bundle in all namespaces.
+
+This includes up to 15 s for the leader lease to expire after the leader's machine is replaced.
+"""
 POLL_SECONDS: Final = 2.0
 
 
@@ -79,7 +82,10 @@ def fingerprints(certificates: bytes) -> frozenset[bytes]:
 
 
 def published_at(config_map: Object) -> datetime:
-    """Return when the ConfigMap was last written. If unknown, return now, so that all workers count as older."""
+    """Return when the controller manager last wrote the CA bundle to this ConfigMap.
+
+    If the time is unknown, return the current time. Callers then assume that every worker still has the old bundle.
+    """
     writes = [
         datetime.fromisoformat(field["time"])
         for field in config_map["metadata"].get("managedFields", [])

@@ -1,4 +1,4 @@
-"""Builds the source of a point-in-time restore by replaying recorded changes onto an earlier snapshot."""
+"""Builds the snapshot for a point-in-time restore by replaying recorded etcd changes onto an earlier snapshot."""
 
 import time
 from collections.abc import Iterator
@@ -23,10 +23,11 @@ from kube_ha.toolchain.progress import step
 
 
 def replay_changes(storage: ClusterStorage, source: Source, at: float | None, folder: Path) -> Source:
-    """Return a source with the state at Unix time `at`, or with the latest recorded state if `at` is None.
+    """Replay recorded etcd changes onto a snapshot, and return the resulting snapshot to restore.
 
     Args:
         source: An earlier snapshot. Its data is used unchanged if there is nothing to replay.
+        at: Unix time at which the replay stops. With None, all recorded changes are replayed.
         folder: Directory for temporary files. It must exist until the restore has started.
 
     Raises:
@@ -79,10 +80,13 @@ class ReplayPosition:
     def __init__(self, revision: int, time: float) -> None:
         self.revision, self.time = revision, time
         self.damage = ""
-        """Description of the damaged segment that ended the replay. Empty if there was none."""
+        """Error message if a damaged file of recorded etcd changes ended the replay early. Otherwise empty."""
 
     def track(self, changes: Iterator[Change]) -> Iterator[Change]:
-        """Yield the changes and record the position. Stop at a damaged segment."""
+        """Yield each etcd change, and remember the revision and time of the last one.
+
+        If a file of recorded changes is damaged, stop and store the error message in `damage`.
+        """
         try:
             for change in changes:
                 self.revision, self.time = change.revision, change.time
@@ -92,7 +96,7 @@ class ReplayPosition:
 
 
 def describe_gap(segments: list[Segment], revision: int, at: float | None) -> str:
-    """Describe a gap in the recorded changes between `revision` and time `at`. Return "" if there is none."""
+    """Return a message if etcd changes after `revision` and before Unix time `at` were not recorded, or else ""."""
     beyond = [
         segment.first for segment in segments if segment.first > revision + 1 and segment.time <= (at or time.time())
     ]

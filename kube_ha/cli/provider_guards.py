@@ -9,11 +9,14 @@ from kube_ha.cli.stack_state import Resource
 from kube_ha.policy.clusters import GKE
 
 GUARDS: Final[Mapping[str, str]] = {GKE: "deletionProtection"}
-"""The output property that the provider checks before a delete, by resource type."""
+"""Maps a resource type to the output property that makes the provider refuse to delete such a resource."""
 
 
 def disable(engine: Engine, resources: Sequence[Resource]) -> None:
-    """Turn the protections off by editing the state. The next update turns them on again."""
+    """Turn off the providers' deletion protection on `resources` by editing the Pulumi state.
+
+    The next update turns the protection on again.
+    """
     if not any(active_guard(resource) for resource in resources):
         return
     exported = json.loads(engine.read("stack", "export", "--stack", engine.stack))

@@ -20,7 +20,9 @@ from kube_ha.toolchain.progress import print_info
 
 
 def export_keys(storage: ClusterStorage, file: Path) -> int:
-    """Write the newest recovery keys as JSON to a private file.
+    """Write the cluster's newest recovery keys as JSON to a file that only its owner can read.
+
+    These are the CAs and keys that another stack needs to restore this cluster's snapshots.
 
     Raises:
         RefusedError: No keys are stored yet, or the file already exists.
@@ -80,10 +82,10 @@ def adopt(engine: Engine, file: Path) -> int:
 
 
 def from_kubeadm_pki(pki: Path) -> str:
-    """Build recovery keys from a copy of a kubeadm cluster's `/etc/kubernetes/pki`.
+    """Convert a copy of a kubeadm cluster's `/etc/kubernetes/pki` to the JSON that `kube-ha recovery-keys` writes.
 
-    The encryption key is newly generated, because kubeadm does not encrypt Secrets by default. Errors are those of
-    `text_files.read`.
+    The Secret encryption key is newly generated, because kubeadm does not encrypt Secrets by default. Errors from
+    `text_files.read`, such as for a missing file, are passed on.
     """
 
     def pair(base: str, certificate: str = "certificate", extension: str = "crt") -> dict[str, str]:

@@ -1,8 +1,8 @@
 """Rewrites every Secret so that the API server encrypts it with the current key.
 
-On any write, even an empty patch, the API server stores an object again if an older key encrypted it (`stale` in
-storage/etcd3/store.go). It leaves other objects untouched, so the process is safe to interrupt and repeat. Only names
-are listed, and no Secret's content is kept on the workstation.
+Each Secret gets an empty patch. The API server then stores the Secret again if an older key encrypted it (`stale` in
+storage/etcd3/store.go). Secrets that already use the current key are not rewritten, so the process is safe to interrupt
+and repeat. Only names are listed, and no Secret's content is kept on the workstation.
 """
 
 import json
@@ -17,15 +17,18 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.toolchain.progress import update_progress
 
 BATCH_SIZE: Final = 500
-"""Secrets per batch. A busy API server rewrites about 40 per second."""
+"""Number of Secrets to re-encrypt with one kubectl command. A busy API server rewrites about 40 per second."""
 RETRY_SECONDS: Final = 300.0
-"""How long a failing batch is retried. A stack's only control plane node may still be starting."""
+"""How long to retry a batch of Secrets whose re-encryption fails.
+
+The time is long because the only control plane node of a small stack may still be starting.
+"""
 POLL_SECONDS: Final = 2.0
 
 NOT_FOUND: Final = "Error from server (NotFound)"
 
 Name = tuple[str, str]
-"""Namespace and name."""
+"""A Secret's (namespace, name)."""
 ResultT = TypeVar("ResultT")
 
 

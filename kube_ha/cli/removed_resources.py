@@ -18,7 +18,10 @@ BALANCER: Final = "aws:lb/loadBalancer:LoadBalancer"
 
 @contextmanager
 def unprotect_removed_volumes(engine: Engine) -> Iterator[None]:
-    """Let Pulumi delete the volumes of removed etcd members. On exit, protect the volumes that still exist again."""
+    """Unprotect the volumes of etcd members that were removed from the settings, so that Pulumi can delete them.
+
+    When the `with` block ends, any of these volumes that still exists is protected again.
+    """
     protected = [resource for resource in engine.resources() if resource["type"] in VOLUMES and resource.get("protect")]
     member_names = configured_members(engine) if protected else set()
     removed = [resource for resource in protected if resource_name(resource) not in member_names]

@@ -1,6 +1,7 @@
 """`kube-ha restore`: replaces etcd's data with a snapshot.
 
-The command writes a restore order to the object store and reports progress. The machines perform the restore.
+The command writes a restore request to the cluster's bucket and reports progress. The agents on the machines read the
+request and perform the restore.
 """
 
 import json
@@ -30,7 +31,7 @@ from kube_ha.toolchain.progress import console, print_error, print_info
 
 POLL_SECONDS: Final = 0.5
 QUIET_SECONDS: Final = 20.0
-"""Time without a new event after which the current stage is printed."""
+"""If a restore shows no progress for this long, the command prints which stage the restore is in."""
 READY_SECONDS: Final = 180.0
 
 
@@ -46,12 +47,15 @@ class RestoreOptions:
 
     @property
     def is_newest(self) -> bool:
-        """Whether no source or time was given, which selects the latest recoverable state."""
+        """Whether the user chose no snapshot, file or time, so the latest recoverable state is restored."""
         return self.snapshot is None and self.at is None and self.source is None
 
 
 def restore(engine: Engine, options: RestoreOptions) -> int:
-    """Select and check the source, show the data loss, ask for confirmation, then start and follow the restore.
+    """Run `kube-ha restore` and return the exit status.
+
+    Select and validate a snapshot, show what data would be lost, and ask for confirmation. Then start the restore and
+    print its progress.
 
     Raises:
         RefusedError: A check failed, or the user did not confirm. Nothing was changed.
@@ -137,7 +141,7 @@ def watch(
     *,
     started: float,
 ) -> int:
-    """Print the machines' progress until the API server is ready. Return the exit status."""
+    """Print the progress of a restore until the API server is ready. Return the exit status."""
     printed: set[str] = set()
     last_output = time.monotonic()
     try:
@@ -169,7 +173,7 @@ def watch(
 
 
 def events(progress: Progress) -> list[str]:
-    """Return one line for each event so far, in the order of the restore steps."""
+    """Return one line of text for each restore step that a machine has reported so far, sorted by step."""
     return [
         *(f"{name}: has the snapshot" for name in sorted(progress.prepared)),
         *(f"{name}: cannot restore the snapshot: {reason}" for name, reason in progress.failed.items()),
@@ -182,7 +186,7 @@ def events(progress: Progress) -> list[str]:
 
 
 def print_event(started: float, line: str) -> float:
-    """Print a line with the elapsed seconds. Return the current monotonic time."""
+    """Print `line`, prefixed with the seconds since `started`. Return the current monotonic time."""
     print_info(f"  {time.monotonic() - started:5.1f} s  {line}")
     return time.monotonic()
 

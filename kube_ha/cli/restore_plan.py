@@ -12,12 +12,15 @@ from kube_ha.node.etcd.restore import Progress
 from kube_ha.node.etcd.snapshots import Metadata, Snapshot
 
 MAX_CLOCK_SKEW_SECONDS: Final = 60.0
-"""Tolerated clock skew. A snapshot that is further in the future than this indicates a wrong clock."""
+"""How far a snapshot's timestamp may be ahead of the workstation's clock.
+
+A larger difference means that a clock is wrong, and the restore is refused.
+"""
 
 
 @dataclass(frozen=True)
 class Loss:
-    """The writes that were acknowledged after a snapshot."""
+    """The writes that a restore would lose: all that etcd accepted after the snapshot was taken."""
 
     revisions: int | None
     """Number of lost revisions, or None if no member reported its revision."""
@@ -31,7 +34,10 @@ class Loss:
 
 
 def select_snapshot(snapshots: Sequence[Snapshot], name: str | None, at: str | None, now: float) -> Snapshot:
-    """Return the snapshot named `name`, else the newest one taken by time `at`, else the newest.
+    """Return the snapshot to restore.
+
+    This is the snapshot called `name`, or the newest snapshot taken at or before the time `at`. If both are None, it is
+    the newest snapshot.
 
     Raises:
         RefusedError: No snapshot matches.
@@ -122,7 +128,10 @@ def loss(
 
 
 def lost_revisions(revision: int, newest: int, previous_order: RestoreOrder | None) -> int:
-    """Count the revisions written after a snapshot, excluding those that restores skipped (see `revision_bump`)."""
+    """Count the etcd revisions written between a snapshot's `revision` and the `newest` revision.
+
+    Each restore makes the revision number jump ahead (see `revision_bump`). The skipped numbers are not counted.
+    """
     if previous_order is None or newest < previous_order.begins_at or revision >= previous_order.begins_at:
         return max(newest - revision, 0)
     # The snapshot is older than the last restore, so count the writes on both sides of that restore's bump.
@@ -143,18 +152,20 @@ def require_no_active_restore(progress: Progress | None, now: float) -> None:
 
 
 def revision_bump(revision: int, order: RestoreOrder | None) -> int:
-    """Return the number to add to a snapshot's revision so that no revision is used twice.
+    """Return the number to add to a snapshot's etcd revision during a restore, so that no revision is used twice.
 
-    Otherwise a client that resumes a watch would miss events at revisions that it has already seen. Two restores of the
-    same snapshot need different bumps.
+    If revisions were reused, a client that resumes a watch would miss events. `order` is the previous restore request,
+    if any. It is needed because a second restore of the same snapshot must jump further than the first.
     """
     return max(order.begins_at - revision if order else 0, 0) + REVISIONS
 
 
 def next_generation(record: Record, order: RestoreOrder | None, now: float) -> int:
-    """Return a generation that no machine has seen.
+    """Return the generation number for a new restore. It is higher than any number that a machine has used.
 
-    If the record was lost and empty members started a new one, the generation of an unreachable machine is unknown. The
-    Unix time `now` is then used, because it is higher than any earlier generation.
+    Each restore creates a new etcd cluster, which this number identifies. The last number normally comes from `record`
+    (the cluster's membership record in the bucket) or `order` (the previous restore request). If the record was lost
+    and recreated, an unreachable machine may have a higher number. The Unix time `now` is then used, because it is
+    higher than any earlier number.
     """
     return max(record.generation, order.generation if order else 0, 0 if record.begun else int(now)) + 1

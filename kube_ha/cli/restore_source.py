@@ -33,25 +33,28 @@ MAX_NAMES: Final = 8
 
 @dataclass(frozen=True)
 class Source:
-    """A snapshot that has passed validation."""
+    """The validated etcd snapshot that a restore will use."""
 
     key: str
-    """Key in the object store. A local file is uploaded to this key."""
+    """The snapshot's object key in the cluster's bucket. A local snapshot file is uploaded to this key."""
     sha256: str
     revision: int
     details: tuple[str, ...]
     time: float | None
-    """Unix time of the snapshot, or None for a user's file, which belongs to another history."""
+    """Unix time at which the snapshot was taken, or None for a file given with `--from`.
+
+    Such a file may come from another cluster, so its time says nothing about what this cluster would lose.
+    """
     file: Path | None = None
     survivor: str | None = None
-    """Name of the member whose disk the snapshot came from, if it was taken after quorum was lost."""
+    """Name of the surviving etcd member, if the snapshot was copied from its disk after quorum was lost."""
 
     def describe_expected_loss(self, newest: int | None, previous_order: RestoreOrder | None) -> str:
-        """Describe the data that a restore would lose now.
+        """Describe the data that would be lost if this snapshot were restored now.
 
         Args:
-            newest: The cluster's current revision, if known.
-            previous_order: The restore that started the current history, if any.
+            newest: The cluster's current etcd revision, if known.
+            previous_order: The request of the most recent earlier restore, if any.
         """
         if self.time is None:
             return "all data that is in the cluster now"
@@ -60,7 +63,7 @@ class Source:
         return str(plan.loss(self.revision, self.time, newest, time.time(), previous_order))
 
     def describe_actual_loss(self, ended_at: int, previous_order: RestoreOrder | None) -> str:
-        """Describe the data that the restore discarded. `ended_at` is the last revision of the old history."""
+        """Describe the data that a finished restore discarded. `ended_at` is the last etcd revision before it."""
         if self.time is None:
             return f"the stack's previous history of {ended_at % REVISIONS} revisions"
         return f"{plan.lost_revisions(self.revision, ended_at, previous_order)} revisions"

@@ -1,4 +1,8 @@
-"""`kube-ha rotate-cas` and `kube-ha rotate-keys`: perform a rotation's next step once the last is complete."""
+"""Shared logic of `kube-ha rotate-cas` and `kube-ha rotate-keys`.
+
+A rotation has three steps: trust the new keys, sign with them, and remove the old keys. Each run of a command performs
+one step, and only if the previous step is complete.
+"""
 
 import time
 from abc import ABC, abstractmethod
@@ -23,12 +27,16 @@ from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.toolchain.progress import console, print_info
 
 ROLLOUT_SECONDS: Final = 3600.0
-"""Maximum time for a step to reach all machines. In a cloud, each replacement takes one to five minutes."""
+"""Maximum wait for one rotation step to replace all machines. In a cloud, each takes one to five minutes."""
 POLL_SECONDS: Final = 5.0
 
 
 class Rotation(ABC):
-    """One kind of key rotation: the descriptions of its three steps, their preconditions and their follow-up work."""
+    """Base class for a rotation of CAs or keys.
+
+    A rotation has three steps: trust the new keys, sign with them, and remove the old keys. A subclass provides the
+    text that describes each step, the checks before a step, and the work after it.
+    """
 
     key_set: ClassVar[KeySet]
     trust: ClassVar[str]
@@ -37,14 +45,17 @@ class Rotation(ABC):
 
     @abstractmethod
     def finish_step(self, engine: Engine, storage: ClusterStorage, current: AuthoritySettings) -> None:
-        """Complete a step after all machines are replaced. Must be safe to repeat. Raise `EngineError` on failure."""
+        """Do the remaining work of a rotation step, after the step has replaced all machines.
+
+        Implementations must be safe to repeat, and raise `EngineError` on failure.
+        """
 
     @abstractmethod
     def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
-        """Report anything that is not ready for the next step. Raise `RefusedError` if the step would be unsafe."""
+        """Print what the user must do before the next rotation step. Raise `RefusedError` if the step is unsafe."""
 
     def explain(self, current: AuthoritySettings) -> str:
-        """Describe the next step's effect and what the user must do first."""
+        """Describe what the next rotation step does, and what the user must do before it."""
         text = self.retire if len(current.trusted) == 2 else self.trust
         if current.signing != current.next_step.signing:
             text = self.sign
@@ -74,11 +85,11 @@ class CaRotation(Rotation):
 
 
 def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
-    """Perform the next step and wait until it has reached every machine.
+    """Perform the next step of a CA or key rotation, and wait until the step has reached every machine.
 
     Raises:
         RefusedError: The previous step is incomplete, or the user did not confirm.
-        EngineError: A machine replacement or the follow-up work timed out.
+        EngineError: A machine replacement, or the work after the replacements, timed out.
     """
     storage, key_set = open_storage(engine), rotation.key_set
     declaration = deployed_declaration(engine)
@@ -119,13 +130,13 @@ def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
 def pending_machines(
     declaration: Mapping[str, Any], machines: Iterable[Mapping[str, Any]], key_set: KeySet, desired: AuthoritySettings
 ) -> Sequence[str]:
-    """Return the machines that have not reported starting with these generations."""
+    """Return the names of the machines that have not yet reported that they use the `desired` CA or key versions."""
     names = {machine["name"] for role in key_set.machine_roles for machine in declaration[role]}
     return sorted(names - {record["machine"] for record in machines if key_set.from_record(record) == desired})
 
 
 def wait_for_rollout(engine: Engine, storage: ClusterStorage, key_set: KeySet, desired: AuthoritySettings) -> None:
-    """Wait until every machine runs with these generations. `up` itself waits only for local stacks.
+    """Wait until every machine uses the `desired` CA or key versions. `kube-ha up` waits only for local stacks.
 
     Raises:
         EngineError: The wait timed out. One unhealthy machine stops the rollout.

@@ -18,7 +18,10 @@ POLL_SECONDS = 0.5
 TIMEOUT_SECONDS = {
     RequestKind.SNAPSHOT: 120.0, RequestKind.DRILL: 600.0, RequestKind.UNDELETE: 1800.0, RequestKind.VERSIONS: 1800.0,
 }  # fmt: skip
-"""Timeout for each kind of request. Machines poll every 10 s, and the rest of the time depends on the database size."""
+"""How long the CLI waits for the machines to answer each kind of backup request, such as taking a snapshot.
+
+Machines check for requests every 10 s. The time for the work itself depends on the size of the etcd database.
+"""
 
 UNITS = (("d", 86400), ("h", 3600), ("min", 60))
 
@@ -141,7 +144,9 @@ def find_snapshot(snapshot_store: SnapshotStore, name: str) -> Snapshot:
 def request_and_wait(
     storage: ClusterStorage, kind: RequestKind, sleep: Callable[[float], None] = time.sleep, **parameters: Any
 ) -> Response:
-    """Send a request to the machines and wait for the response. If an identical request is pending, wait for that one.
+    """Write a request, such as for a snapshot, to the cluster's bucket and wait until a machine responds.
+
+    If an identical request is already pending, wait for its response instead.
 
     Raises:
         RefusedError: The request failed or timed out, or a different request of this kind is pending.
@@ -165,7 +170,7 @@ def request_and_wait(
 
 
 def submit_request(storage: ClusterStorage, key: str, request: Request) -> Request:
-    """Store the request unless one is already pending. Return the request that is now pending."""
+    """Write `request` to `key` in the bucket, unless a request is already there. Return the stored request."""
     while True:
         try:
             storage.store.put(key, request.encode(), if_absent=True)

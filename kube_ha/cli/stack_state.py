@@ -10,9 +10,12 @@ STASH: Final = "pulumi:index:Stash"
 LOCAL_PACKAGES = {"pulumi", "kube-ha", "local", "tls", "random"}
 """Pulumi packages whose resources exist only on this host or in the state."""
 DATA_TYPES = ("Volume", "Bucket", "BucketV2", "Disk", "ManagedDisk", "StorageAccount")
-"""Last segment of the resource types that hold cluster data, in any cloud."""
+"""Type names, without package and module, of the Pulumi resources that hold cluster data in any cloud."""
 DATALESS_TYPES = ("Readiness", "Stash")
-"""Last segment of the resource types that hold no data. They are protected only for the sake of their dependents."""
+"""Type names, without package and module, of Pulumi resources that are protected but hold no data.
+
+They are protected only because other resources depend on them, so they are not listed as data that will be lost.
+"""
 
 Resource = dict[str, Any]
 
@@ -23,12 +26,15 @@ def is_local(resources: Sequence[Resource]) -> bool:
 
 
 def control_plane_inputs(resources: Sequence[Resource]) -> dict[str, Any] | None:
-    """Return the control plane's declaration (its inputs), or None if the stack is not deployed."""
+    """Return the inputs of the ControlPlane component, or None if the stack is not deployed."""
     return next((resource["inputs"] for resource in resources if resource["type"] in CONTROL_PLANES), None)
 
 
 def outputs_of(resources: Sequence[Resource], kind: str, cluster: str) -> dict[str, Any]:
-    """Return the outputs of a resource of type `kind`, preferring the one named like the cluster, or `{}`."""
+    """Return the outputs of a resource of type `kind`, or `{}` if there is none.
+
+    If several resources have this type, prefer the resource whose name equals `cluster`.
+    """
     matches = sorted(
         (resource for resource in resources if resource["type"] == kind),
         key=lambda resource: resource_name(resource) != cluster,
@@ -37,12 +43,18 @@ def outputs_of(resources: Sequence[Resource], kind: str, cluster: str) -> dict[s
 
 
 def saved_settings(resources: Sequence[Resource]) -> dict[str, Any]:
-    """Return the settings saved by the last complete update. Empty if an older kube-ha version ran that update."""
+    """Return the stack settings that the last complete update saved in the Pulumi state.
+
+    The result is empty if that update was run by an older kube-ha version, which saved no settings.
+    """
     return next((resource["outputs"]["input"] for resource in resources if resource["type"] == STASH), {})
 
 
 def describe_data(resources: Sequence[Resource], *, kept: bool = False) -> list[str]:
-    """Describe the data that is deleted with the stack, or with `kept` the data that is retained."""
+    """Return one line for each resource that holds data and is deleted when the stack is destroyed.
+
+    With `kept=True`, list the data resources that are retained instead.
+    """
     return [
         describe_resource(resource)
         for resource in resources

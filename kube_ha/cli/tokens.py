@@ -21,7 +21,10 @@ from typing import Any, Final
 from kube_ha.cli.kubectl import Kubectl
 
 TOKEN_LIFETIME: Final = timedelta(seconds=3607)
-"""Lifetime of a pod's token. This also covers the 3600 s for which published keys may be cached."""
+"""Lifetime of a pod's service account token.
+
+Waiting this long also covers the 3600 s for which external services may cache the API server's public keys.
+"""
 
 SECRET_TYPE: Final = "kubernetes.io/service-account-token"  # noqa: S105
 SYSTEM: Final = "kube-system"
@@ -30,7 +33,10 @@ Object = Mapping[str, Any]
 
 
 def signed_since(kubectl: Kubectl) -> datetime:
-    """Return the time since which all API servers use the current keys. An API server reads its keys at startup."""
+    """Return the time since which all API servers have used the current service account keys.
+
+    This is the start time of the newest API server, because an API server reads its keys only at startup.
+    """
     pods = kubectl.get("pods", f"--namespace={SYSTEM}", "--selector=component=kube-apiserver")["items"]
     return max(max(created_at(pod), started_at(pod)) for pod in pods)
 
@@ -45,7 +51,10 @@ def secrets_with_old_tokens(kubectl: Kubectl) -> list[str]:
 
 
 def pods_with_old_tokens(kubectl: Kubectl, since: datetime) -> list[str]:
-    """Return the pods that may have read a token before `since`. Pods in kube-system reload their tokens."""
+    """Return the running pods that may still use a service account token that was issued before `since`.
+
+    Pods in kube-system are left out, because they reload their tokens.
+    """
     selector = f"--field-selector=metadata.namespace!={SYSTEM},status.phase=Running"
     pods = kubectl.get("pods", "--all-namespaces", selector)["items"]
     old = [pod for pod in pods if created_at(pod) < since and started_at(pod) < since + TOKEN_LIFETIME]

@@ -30,7 +30,10 @@ class UndeleteOptions:
     overwrite: bool = False
 
     def normalized(self) -> "UndeleteOptions":
-        """Split `kind/namespace/name`, as `kube-ha changes` prints it, or `namespace/NAME` into separate fields."""
+        """Return a copy of the options in which a namespace given inside `object` is moved to `namespace`.
+
+        This accepts `kind/namespace/name`, as `kube-ha changes` prints it, and `namespace/NAME` for a whole namespace.
+        """
         match self.object.split("/"):
             case [kind, namespace, name] if self.namespace in ("", namespace):
                 return replace(self, namespace=namespace, object=f"{kind}/{name}")
@@ -40,7 +43,9 @@ class UndeleteOptions:
 
 
 def undelete(engine: Engine, options: UndeleteOptions) -> int:
-    """List the objects, ask for confirmation and recreate them. Return 1 if an object could not be created.
+    """Run `kube-ha undelete`: list the deleted objects, ask for confirmation, and recreate them.
+
+    Return the exit status, which is 1 if an object could not be created.
 
     Raises:
         RefusedError: No object was selected, no snapshot contains it, or the user did not confirm.
@@ -77,14 +82,20 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
 @dataclass(frozen=True)
 class State:
     snapshot: str | None = None
-    """Base snapshot. With None, the machines use the newest snapshot that contains the requested objects."""
+    """Name of the etcd snapshot to recover objects from. None selects the newest snapshot that contains them."""
     revision: int = 0
-    """Revision up to which recorded changes are replayed onto the snapshot, or 0 for no replay."""
+    """The etcd revision to recover objects from, or 0 to use the snapshot as it is.
+
+    The revision is reached by replaying recorded etcd changes onto the snapshot.
+    """
     description: str = ""
 
 
 def select_state(storage: ClusterStorage, options: UndeleteOptions) -> State:
-    """Return the state that the options select. The default is the state just before the deletion, if recorded."""
+    """Return the snapshot and etcd revision from which to recover the deleted objects.
+
+    Without `--snapshot` or `--at`, this is the revision just before the deletion, if the deletion was recorded.
+    """
     if options.snapshot:
         snapshots = SnapshotStore(storage.store, storage.uid).catalogue().snapshots
         return State(restore_plan.select_snapshot(snapshots, options.snapshot, options.at, time.time()).name)
@@ -108,7 +119,10 @@ def select_state(storage: ClusterStorage, options: UndeleteOptions) -> State:
 def request_undelete(
     storage: ClusterStorage, options: UndeleteOptions, state: State, progress_label: str, *, carry_out: bool = False
 ) -> Response:
-    """Send an undelete request to the machines. Without `carry_out`, they only report what they would do."""
+    """Ask the cluster's agents to recreate the deleted objects, and wait for the response.
+
+    With `carry_out=False` this is a dry run: the response only lists what would be recreated.
+    """
     with step(progress_label):
         return request_and_wait(
             storage,

@@ -80,7 +80,9 @@ def up(engine: Engine) -> int:
 
 
 def check_policies(engine: Engine) -> None:
-    """Preview the stack with the policy pack. During an update, stack policies would run only after the changes.
+    """Run `pulumi preview` with the policy pack, to find violations before anything changes.
+
+    `pulumi up` would run the policies that check the whole stack only after it has made its changes.
 
     Raises:
         EngineError: A mandatory policy is violated, or the program fails. The details are printed first.
@@ -93,7 +95,10 @@ def check_policies(engine: Engine) -> None:
 
 
 def uses_remote_kubectl(engine: Engine, path: Path) -> bool:
-    """If kubectl works only through the cloud, print how to use it and return True."""
+    """Return whether kubectl must run through a cloud service, such as `az aks command invoke`.
+
+    If so, also print how to run it.
+    """
     try:
         return explain_remote_kubectl(engine, path.read_text())
     except RefusedError as error:
@@ -102,7 +107,10 @@ def uses_remote_kubectl(engine: Engine, path: Path) -> bool:
 
 
 def show_nodes(engine: Engine, path: Path) -> tuple[bool, int]:
-    """Print the Nodes and create the default StorageClass. Return whether API access is direct, and the exit status."""
+    """Print the Nodes and create the default StorageClass.
+
+    Return a pair: whether the API server is reachable without a tunnel, and the exit status for the command.
+    """
     text = path.read_text()
     try:
         with open_kubeconfig(engine) as working_config:
@@ -145,7 +153,8 @@ def preview(engine: Engine) -> int:
 def require_private_passphrase(engine: Engine) -> None:
     """Raise `RefusedError` if the stack's secrets would be encrypted with a publicly known passphrase.
 
-    The program checks this too, but too late: selecting a stack already creates it with the current passphrase.
+    The Pulumi program has the same check, but it runs too late: by then the CLI has already created the stack with that
+    passphrase.
     """
     file = engine.repository / "stacks" / f"Pulumi.{engine.stack}.yaml"
     config = state_secrets.read(file).get("config") or {}

@@ -66,7 +66,7 @@ def upgrade(engine: Engine, to: str) -> int:
 
 
 def read_node_versions(engine: Engine, desired: DesiredVersions) -> NodeVersions:
-    """Return the nodes' versions. If the API is down during an unfinished upgrade, return an empty result.
+    """Return each node's Kubernetes version, or an empty result if the API is down during an unfinished upgrade.
 
     Raises:
         RefusedError: The API is unreachable and no upgrade is in progress.
@@ -108,7 +108,11 @@ def describe_unfinished(engine: Engine, desired: DesiredVersions, actual: NodeVe
 
 
 def validate_version(engine: Engine, to: str) -> str:
-    """Validate and normalize `--to` as the stack's settings would. Raise `RefusedError` if it is invalid."""
+    """Return the `--to` version, validated and normalized like the Kubernetes version in a stack file.
+
+    Raises:
+        RefusedError: The version is invalid.
+    """
     config = {f"{NAMESPACE}:{key}": value for key, value in configuration.read_namespace(engine, NAMESPACE).items()}
     try:
         return load({**config, f"{NAMESPACE}:{VERSION}": to}).kubernetes_version
@@ -168,9 +172,10 @@ def upgrade_managed(engine: Engine, to: str) -> int:
 
 
 def check_managed(engine: Engine, target: str, *, by_hand: bool = False) -> None:
-    """Run the preflight checks for a managed cluster. Raise `UpgradeBlockedError` if they find a problem.
+    """Run the preflight checks for upgrading a managed cluster. Raise `UpgradeBlockedError` on a problem.
 
-    With `by_hand`, the version comes from an edited stack file and may equal the running version.
+    `by_hand` means that the user set `target` in the stack file instead of running `kube-ha upgrade`. In that case, the
+    cluster is not checked if it already runs `target`.
     """
     with managed_cluster(engine) as (kubectl, current):
         if reason := version_change_error(target, {VERSION: current}, managed=True):

@@ -20,7 +20,10 @@ from kube_ha.node.health import AGENT_PORT
 from kube_ha.settings.kubernetes_version import SKEW, minor
 
 REQUESTS_PER_SERVER: Final = 4
-"""Metrics requests per API server. Each request reaches only one server, chosen by the load balancer."""
+"""Maximum number of /metrics requests to send for each API server when checking for use of removed APIs.
+
+The load balancer chooses the server for each request, so several attempts are needed to reach all servers.
+"""
 
 START_TIME: Final = re.compile(r"^process_start_time_seconds (\S+)$", re.MULTILINE)
 REQUESTED: Final = re.compile(r"^apiserver_requested_deprecated_apis\{(.+)\} 1$", re.MULTILINE)
@@ -73,7 +76,7 @@ def check_agents(kubectl: Kubectl, control_plane: Collection[str], expected_coun
 
 
 def check_ungrouped_workers(workers: Mapping[str, str], target: str) -> Iterator[Finding]:
-    """Report workers outside the stack's groups whose kubelet is newer than the target version."""
+    """Report manually joined workers whose kubelet is newer than the target version. kube-ha cannot replace them."""
     for name, version in workers.items():
         if minor(version) > minor(target):
             yield problem(
@@ -83,7 +86,10 @@ def check_ungrouped_workers(workers: Mapping[str, str], target: str) -> Iterator
 
 
 def check_cluster(kubectl: Kubectl, target: str, servers: int, *, drains: bool) -> Iterator[Finding]:
-    """Run the checks that apply to every cluster. `drains` is whether the upgrade drains workers."""
+    """Run the upgrade checks that apply to both managed and self-managed clusters.
+
+    `servers` is the number of API servers. `drains` is whether the upgrade drains workers.
+    """
     yield from check_nodes(kubectl.get("nodes")["items"], target)
     yield from check_removed_apis(kubectl, target, servers)
     webhooks = kubectl.get("validatingwebhookconfigurations,mutatingwebhookconfigurations")["items"]

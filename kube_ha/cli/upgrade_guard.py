@@ -27,7 +27,10 @@ from kube_ha.toolchain.install_method import InstallMethodError
 
 
 class RunningStack(Engine):
-    """An engine for the stack whose program is currently running, using that program's environment."""
+    """Runs Pulumi CLI commands on a stack from inside that stack's running Pulumi program.
+
+    The commands inherit the program's environment variables.
+    """
 
     def __init__(self) -> None:
         super().__init__(pulumi.get_stack(), Path(pulumi.get_root_directory()))
@@ -38,7 +41,10 @@ class RunningStack(Engine):
         return shutil.which("pulumi") or super().pulumi
 
     def read(self, *arguments: str, typed: str | None = None) -> str:
-        """Run a command with the fully qualified stack name. Retry if the running engine is writing the state."""
+        """Run a Pulumi CLI command with the fully qualified stack name, and return its output.
+
+        Retry if the command reads the state while the running update is writing it.
+        """
         qualified = (
             saved_settings.current_stack() if previous == "--stack" else argument
             for previous, argument in pairwise(("", *arguments))
@@ -49,7 +55,10 @@ class RunningStack(Engine):
         )
 
     def outputs(self) -> dict[str, Any]:
-        """Read the outputs from the running engine, because a new process would not know a typed passphrase."""
+        """Return the stack's outputs, read from the running Pulumi engine.
+
+        A new `pulumi` process could not decrypt them if the user entered the passphrase at a prompt.
+        """
         values = next(
             resource["outputs"]
             for resource in saved_settings.read_state(saved_settings.current_stack()).values()
@@ -69,7 +78,9 @@ class RunningComponent(RunningStack, ComponentEngine):
 
 
 def guard(target: str, component: str = "") -> None:
-    """Check an upgrade and take its snapshot. Call this before any resource is registered.
+    """Run the preflight checks and take an etcd snapshot before `pulumi up` upgrades Kubernetes to `target`.
+
+    Call this before any resource is registered.
 
     Raises:
         RunError: A check failed, or no verified snapshot could be taken.
@@ -87,7 +98,9 @@ def guard(target: str, component: str = "") -> None:
 
 
 def prepare(engine: Engine, target: str, *, preview: bool) -> None:
-    """Run the checks and take the snapshot. Only warn if the API is unreachable, because a pipeline may have no access.
+    """Run the preflight checks for a Kubernetes upgrade, and take an etcd snapshot unless this is a preview.
+
+    If the API server is unreachable, skip the checks with a warning, because a CI pipeline may have no access to it.
 
     Raises:
         UpgradeBlockedError: The checks found a problem.
@@ -109,7 +122,10 @@ def prepare(engine: Engine, target: str, *, preview: bool) -> None:
 
 
 def run_checks(engine: Engine, desired: DesiredVersions, target: str) -> bool:
-    """Run the checks unless an upgrade is in progress. Return whether this update starts a self-managed upgrade."""
+    """Run the preflight checks, unless an earlier upgrade is still in progress.
+
+    Return True if this update starts a new upgrade of a self-managed cluster, which needs an etcd snapshot first.
+    """
     if desired.managed:
         upgrade.check_managed(engine, target, by_hand=True)
         return False

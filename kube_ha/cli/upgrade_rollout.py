@@ -1,4 +1,4 @@
-"""Rolls a Kubernetes version out to all machines, with as many updates as needed, and reports the progress."""
+"""Runs `kube-ha up` once or twice until all machines run a new Kubernetes version, and reports the progress."""
 
 import math
 import time
@@ -16,14 +16,23 @@ from kube_ha.settings.stack import NAMESPACE
 from kube_ha.toolchain.progress import print_info
 
 STEPS: Final = 2
-"""Maximum number of updates. Control plane nodes and worker groups may have to change one after the other."""
+"""Maximum number of Pulumi updates in one Kubernetes upgrade.
+
+The control plane and the worker groups may each need their own update.
+"""
 STALL_SECONDS: Final = 1200.0
-"""Timeout without progress. A worker has 10 minutes to drain, and its replacement needs several more to boot."""
+"""How long an upgrade may make no progress before the command fails.
+
+A worker has 10 minutes to drain, and its replacement needs several more minutes to boot.
+"""
 POLL_SECONDS: Final = 5.0
 
 
 def set_version(engine: Engine, version: str) -> None:
-    """Write the version to the stack file, and turn off the program's own checks so that they do not run twice."""
+    """Write the Kubernetes version to the stack file.
+
+    Also turn off the Pulumi program's upgrade checks for this engine, because `kube-ha upgrade` runs them itself.
+    """
     engine.env[CHECKS] = "no"
     engine.read("config", "set", f"{NAMESPACE}:{VERSION}", version, "--stack", engine.stack)
 
@@ -65,9 +74,13 @@ def roll_out(engine: Engine, target: str, previous: str) -> int:
 
 
 def await_first_step(engine: Engine, desired: DesiredVersions, target: str) -> None:
-    """Wait for the first of two upgrade steps if it has started. Raise `EngineError` on timeout.
+    """Wait for the first half of an upgrade to finish, if an earlier run started it.
 
-    The next update starts the second step, and machine groups do not wait for each other.
+    An upgrade replaces the control plane nodes first and then the workers. A rollback uses the opposite order. The next
+    update would start the second half at once, because the cloud's machine groups do not wait for each other.
+
+    Raises:
+        EngineError: The wait timed out.
     """
     if desired.control_plane == desired.workers:
         return
@@ -91,7 +104,9 @@ def all_have(machines: Mapping[str, str], version: str) -> bool:
 def await_machines(
     engine: Engine, desired: DesiredVersions, done: Callable[[NodeVersions, DesiredVersions], bool]
 ) -> NodeVersions:
-    """Wait until `done` is true, and return the nodes' versions. For a local stack, `up` has already waited.
+    """Poll the nodes' Kubernetes versions until `done` returns True for them, and return those versions.
+
+    A local stack normally needs no wait, because `kube-ha up` has already waited for its machines.
 
     Raises:
         EngineError: There was no progress for `STALL_SECONDS`.

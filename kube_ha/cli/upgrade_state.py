@@ -18,9 +18,9 @@ from kube_ha.settings.kubernetes_version import VERSION, WORKERS, keep_running_v
 @dataclass(frozen=True)
 class DesiredVersions:
     declaration: Mapping[str, Any]
-    """The control plane's declaration from the most recently started update."""
+    """Inputs of the ControlPlane component from the most recent Pulumi update, even if it did not finish."""
     saved: Mapping[str, Any]
-    """The settings saved by the last complete update."""
+    """The stack settings that the last complete Pulumi update saved in the state."""
 
     @classmethod
     def from_state(cls, engine: Engine) -> Self:
@@ -49,9 +49,9 @@ class NodeVersions:
 
     control_plane: Mapping[str, str]
     grouped: Mapping[str, str]
-    """Workers in the stack's worker groups."""
+    """Maps the name of each worker in the stack's worker groups to its kubelet version."""
     ungrouped: Mapping[str, str]
-    """Workers that the user joined and must replace manually."""
+    """Maps the name of each manually joined worker to its kubelet version. An upgrade does not replace them."""
     unready: frozenset[str]
 
     @classmethod
@@ -72,7 +72,7 @@ class NodeVersions:
 
     @property
     def stack_owned(self) -> dict[str, str]:
-        """All nodes that the stack replaces during an upgrade."""
+        """Kubelet version by Node name, for the nodes that an upgrade replaces: control plane and worker groups."""
         return {**self.control_plane, **self.grouped}
 
     def outdated(self, desired: DesiredVersions) -> dict[str, str]:
@@ -80,12 +80,17 @@ class NodeVersions:
         return outdated | {name: version for name, version in self.grouped.items() if version != desired.workers}
 
     def remaining(self, desired: DesiredVersions) -> dict[str, str]:
-        """Return the nodes that are outdated, not Ready or missing, with the reason."""
+        """Return a map from each node that the upgrade still waits for to the reason: old version, not Ready or
+        missing.
+        """
         unready = {name: "not Ready" for name in self.stack_owned if name in self.unready}
         return {**unready, **self.outdated(desired), **self.missing(desired)}
 
     def missing(self, desired: DesiredVersions) -> dict[str, str]:
-        """Count the control plane nodes without a Node object. In a cloud, a Node is deleted with its machine."""
+        """Return `{"control plane nodes": "N missing"}` if N control plane nodes have no Node object, or else `{}`.
+
+        In a cloud, a Node object is deleted with its machine, so it is absent during a replacement.
+        """
         count = len(desired.declaration["masters"]) - len(self.control_plane)
         return {"control plane nodes": f"{count} missing"} if count > 0 else {}
 
@@ -109,7 +114,10 @@ def is_unfinished(desired: DesiredVersions, actual: NodeVersions) -> bool:
 
 
 def involved_versions(desired: DesiredVersions, actual: NodeVersions) -> tuple[str, ...]:
-    """Return all desired and actual versions, starting with the version of the last complete update."""
+    """Return every Kubernetes version that appears in the Pulumi state or on a node that the stack manages.
+
+    The version of the last complete update comes first.
+    """
     return (desired.saved[VERSION], desired.workers, *actual.stack_owned.values(), desired.control_plane)
 
 
@@ -119,13 +127,14 @@ def previous_version(desired: DesiredVersions, actual: NodeVersions, target: str
 
 
 def require_first_step_done(engine: Engine) -> None:
-    """Prevent an update from starting the second step of an upgrade before the first step is complete.
+    """Prevent an update from starting the second half of an upgrade before the first half is complete.
 
-    In a cloud, control plane nodes and worker groups do not wait for each other. The check is skipped if the API is
-    unreachable, because the update may be the repair.
+    An upgrade replaces the control plane nodes first and then the workers. A rollback uses the opposite order. In a
+    cloud, nothing else makes one half wait for the other. The check is skipped if the API is unreachable, because the
+    update may be needed to repair the API.
 
     Raises:
-        RefusedError: The first step is still in progress.
+        RefusedError: The first half is still in progress.
     """
     if not saved_settings(engine.resources()):
         return

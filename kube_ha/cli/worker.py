@@ -26,7 +26,10 @@ from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 SECRET: Final = ("aws:secretsmanager/secret:Secret", f"-{bootstrap_token.SECRET}")
 PROFILE: Final = ("aws:iam/instanceProfile:InstanceProfile", "-worker")
 BUCKET: Final = ("aws:s3/bucket:Bucket", "")
-"""The AWS resources that a worker needs to join, each as a type and a name suffix."""
+"""Pulumi type and name suffix that identify the S3 bucket from which an AWS worker downloads its files.
+
+`SECRET` and `PROFILE` have the same form.
+"""
 OBJECT: Final = "aws:s3/bucketObjectv2:BucketObjectv2"
 
 
@@ -36,10 +39,11 @@ def print_user_data(engine: Engine, zone: str) -> int:
 
 
 def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
-    """Return the `#cloud-config` of a worker in `zone`. `kind` overrides the cloud's usual kind of host.
+    """Return the `#cloud-config` user data that joins a machine in `zone` as a worker.
 
-    For a local stack it contains a new bootstrap token that is valid for one day. In a cloud, the worker reads the
-    token from a secret.
+    For a local stack, the user data contains a new bootstrap token that is valid for one day. In a cloud, the worker
+    reads the token from a secret. `kind` overrides the default host properties (container or not, cgroup version,
+    swap).
 
     Raises:
         EngineError: The stack is not deployed.
@@ -87,10 +91,12 @@ def create_token(zone: str, kubeconfig: str) -> str:
 
 
 def worker_artifacts(resources: Sequence[Resource]) -> tuple[Artifact, ...]:
-    """Return the artifacts in the stack's bucket that a worker's image lacks. Each key contains the file's sha256.
+    """Return the binaries that a worker downloads from the stack's bucket because its machine image lacks them.
+
+    Each file's sha256 is taken from its object key.
 
     Raises:
-        RefusedError: An artifact has two versions, because an upgrade has not reached the workers yet.
+        RefusedError: The bucket has two versions of a file, because an upgrade has not reached the workers yet.
     """
     keys = [str(resource["outputs"]["key"]) for resource in resources if resource["type"] == OBJECT]
     key_parts = [key.split("/") for key in keys if key.startswith("artifacts/")]
@@ -124,7 +130,11 @@ def resource_output(resources: Sequence[Resource], selector: tuple[str, str], ou
 
 
 def labels_of(zone: str, control_plane_nodes: dict[str, Any]) -> dict[str, str]:
-    """Return a Node's region and zone labels. Raise `RefusedError` if `zone` has no control plane node."""
+    """Return the region and zone labels for a new worker in `zone`, copied from a control plane node there.
+
+    Raises:
+        RefusedError: `zone` has no control plane node.
+    """
     regions = {
         node["metadata"]["labels"][ZONE_LABEL]: node["metadata"]["labels"][REGION_LABEL]
         for node in control_plane_nodes["items"]
@@ -135,5 +145,8 @@ def labels_of(zone: str, control_plane_nodes: dict[str, Any]) -> dict[str, str]:
 
 
 def default_host(*, local: bool) -> Host:
-    """Return the usual kind of host. A local worker is a container on this host."""
+    """Return the default host properties of a worker: whether it is a container, uses cgroup v1, and has swap.
+
+    A worker of a local stack is a container on this host.
+    """
     return host.container() if local else Host(container=False, cgroup_v1=False, swap=False)

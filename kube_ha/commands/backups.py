@@ -39,7 +39,7 @@ def open_bucket(stack: str, cluster: str) -> "ClusterStorage":
 
 
 def parse_at(text: str | None) -> str | None:
-    """Return `--at` in ISO format with its time zone, and print how it was understood."""
+    """Convert the value of `--at` to ISO 8601 with a time zone, and print the result for the user to check."""
     from kube_ha.cli import time_parsing
     from kube_ha.toolchain.progress import print_info
 

@@ -40,7 +40,7 @@ class UsageError(ValueError):
 
 
 def expand_home(_: type, tokens: Sequence[Token]) -> Path:
-    """Expand `~/`, which shells leave alone in `--file=~/keys.json`."""
+    """Convert an argument to a `Path` and expand a leading `~/`, which shells do not do in `--file=~/keys.json`."""
     text = tokens[0].value
     return Path(text).expanduser() if text.partition("/")[0] == "~" else Path(text)
 
@@ -61,15 +61,18 @@ OptionalFile = Annotated[Path | None, Parameter(converter=expand_home)]
 
 @dataclass(frozen=True)
 class Command:
-    """A command's group in the help, and what must be prepared before it runs."""
+    """Metadata of a CLI command: its group in `--help`, and the setup that it needs before it runs."""
 
     group: Group
     tools: bool = False
-    """Check the host and install the stack's tools."""
+    """Whether to check this host and install the stack's tools before the command runs."""
     emulated: bool = False
-    """The stack runs on an emulated cloud, which only a clone has. Substitutes for downloads are allowed."""
+    """Whether the command runs the stack on an emulated cloud, which is available only in a git clone of kube-ha.
+
+    Such a command may use source builds and mock providers instead of official downloads.
+    """
     exports: bool = False
-    """Set the environment variables that `kube-ha env` prints."""
+    """Whether to set the environment variables that `kube-ha env` prints before the command runs."""
 
 
 COMMANDS: Final[dict[str, Command]] = {}
@@ -80,7 +83,10 @@ Function = TypeVar("Function", bound=Callable[..., int])
 def command(
     group: Group, name: str = "", *, tools: bool = False, emulated: bool = False, exports: bool = False
 ) -> Callable[[Function], Function]:
-    """Register a function that returns an exit status. The default name is the function's name with hyphens."""
+    """Return a decorator that registers a function as a `kube-ha` command.
+
+    The function must return an exit status. The default command name is the function's name, with `-` for `_`.
+    """
 
     def register(function: Function) -> Function:
         command_name = name or function.__name__.replace("_", "-")
@@ -92,7 +98,11 @@ def command(
 
 
 def open_stack(stack: str) -> "Engine":
-    """Return the engine for a command that needs a stack file."""
+    """Return the Pulumi CLI wrapper (`Engine`) for a stack that is configured by a kube-ha stack file.
+
+    Raises:
+        RefusedError: The project is the user's own Pulumi program, which uses kube-ha only as a component.
+    """
     from kube_ha.cli.component_engine import is_own_program
     from kube_ha.cli.engine import Engine
     from kube_ha.cli.refused import RefusedError
@@ -107,7 +117,11 @@ def open_stack(stack: str) -> "Engine":
 
 
 def open_cluster(stack: str, cluster: str, *, kubectl: bool = False) -> "Engine":
-    """Return the engine for a command that also works on a component in the user's own program."""
+    """Return the Pulumi CLI wrapper (`Engine`) for one cluster.
+
+    The cluster is either a stack that a kube-ha stack file configures, or the component named `cluster` in the user's
+    own Pulumi program. In the second case, `kubectl=True` installs kubectl if it is missing.
+    """
     from kube_ha.cli.component_engine import ComponentEngine, is_own_program
     from kube_ha.cli.kubectl import install_kubectl
     from kube_ha.cli.refused import RefusedError
@@ -134,11 +148,14 @@ def writable(file: Path) -> Path:
 
 
 def module_command(module: str, *arguments: str) -> list[str]:
-    """Return the command that runs a module. It keeps the working directory off sys.path if this process does."""
+    """Return the `python -m MODULE` command line for a child process.
+
+    If this process runs with `-P`, which keeps the working directory off sys.path, the child does too.
+    """
     return [sys.executable, *(["-P"] if sys.flags.safe_path else []), "-m", module, *arguments]
 
 
 def exec_module(module: str, *arguments: str) -> NoReturn:
-    """Replace this process with a module that sets up its own signal handling."""
+    """Replace this process with `python -m MODULE`. Use this for modules that install their own signal handlers."""
     sys.stdout.flush()
     os.execv(sys.executable, module_command(module, *arguments))  # noqa: S606 - no shell is involved

@@ -91,7 +91,7 @@ def status(
 
 @command(CLUSTERS)
 def logs(machine: str, *, stack: Stack = DEFAULT_STACK, lines: Count = 200, cluster: Cluster = "") -> int:
-    """Print the log of a machine's agent.
+    """Print the log of the kube-ha agent on a machine.
 
     The log is read from the machine's console, so this works while the API is down. AWS keeps the last 64 KB.
 

@@ -37,7 +37,7 @@ def stack_kubeconfig(stack: str) -> Path:
 
 @command(DRILLS)
 def faults(*, as_json: Json = False) -> int:
-    """List the faults and negative controls that drills can run."""
+    """List the faults that drills can inject, and the deliberate misconfigurations (negative controls)."""
     from kube_ha.drills import operations
 
     operations.list_faults(as_json=as_json)
@@ -67,17 +67,17 @@ def drill(
     fault
         Fault to run. Can be repeated. Default: all faults except the long ones.
     repeat
-        Number of runs per fault. Matching runs that are already in --output count.
+        Number of runs per fault. Matching runs already saved in --output count toward this number.
     load
         YAML file that declares background load.
     times
         Multiplier for the request rate of the background load.
     pace
-        Divide the probe's request rate by this factor (1 to 5) on a busy host. Outages are measured less precisely.
+        Divide the rate of test requests by this factor (1 to 5) on a busy host. Outages are measured less precisely.
     inventory
         File with the cloud, region and name of a cloud cluster to test instead of a local stack.
     harm
-        Name of the inventory's cluster. Required as confirmation before faults are injected into that cluster.
+        Name of the cluster in the --inventory file. Required, to confirm that faults may be injected into it.
     """
     from kube_ha.drills import operations
 
@@ -89,7 +89,7 @@ def drill(
 
 @command(DRILLS)
 def drill_report(folder: File) -> int:
-    """Evaluate saved drills again and rewrite their reports.
+    """Evaluate the saved results of `kube-ha drill` again and rewrite the reports.
 
     Parameters
     ----------
@@ -139,7 +139,7 @@ def drill_controls(
     Parameters
     ----------
     control
-        Negative control to run. Default: all.
+        Misconfiguration (negative control) to test, as listed by `kube-ha faults`. Default: all.
     """
     from kube_ha.drills import operations
 
@@ -148,12 +148,12 @@ def drill_controls(
 
 @command(DRILLS)
 def kube_burner(load_file: File, folder: File, *, seconds: float = 120) -> int:
-    """Convert a load declaration to a configuration for kube-burner.
+    """Convert a drill's background load file to a configuration for kube-burner.
 
     Parameters
     ----------
     load_file
-        The load declaration, such as kube_ha/drills/loads/configmaps.yaml.
+        YAML file that describes the load, such as kube_ha/drills/loads/configmaps.yaml.
     folder
         Directory for the configuration and the object templates.
     seconds
@@ -167,7 +167,7 @@ def kube_burner(load_file: File, folder: File, *, seconds: float = 120) -> int:
 
 @command(DRILLS, tools=True, emulated=True, exports=True)
 def bench(*, stack: Stack = DEFAULT_STACK, runs: Count = 3) -> int:
-    """Measure boot time, memory use and the Pulumi program's overhead. Needs a clone.
+    """Measure boot time, memory use and the Pulumi program's overhead. Needs a git clone of kube-ha.
 
     Parameters
     ----------
@@ -179,7 +179,9 @@ def bench(*, stack: Stack = DEFAULT_STACK, runs: Count = 3) -> int:
 
 @command(DRILLS, tools=True, emulated=True)
 def emulate(*, stack: Stack, boot: Flag = False) -> int:
-    """Create, update and destroy a cloud stack on an emulated cloud. Needs a clone, but no account.
+    """Create, update and destroy a cloud stack on an emulated cloud.
+
+    Needs a git clone of kube-ha, but no cloud account.
 
     Parameters
     ----------

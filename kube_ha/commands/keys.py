@@ -6,7 +6,10 @@ from kube_ha.commands.base import DEFAULT_STACK, KEYS, Cluster, File, Flag, Stac
 
 @command(KEYS, tools=True)
 def rotate_cas(*, stack: Stack = DEFAULT_STACK, yes: Yes = False) -> int:
-    """Run the next of the three steps that replace the certificate authorities."""
+    """Run the next step of a CA rotation.
+
+    There are three steps: trust the new CAs, sign with them, and remove the old CAs.
+    """
     from kube_ha.cli.rotation import CaRotation, rotate
 
     return rotate(open_stack(stack), CaRotation(), yes=yes)

@@ -35,7 +35,7 @@ def console(machine: Machine, *, stack: Stack = DEFAULT_STACK, lines: Count = 20
 def execute(
     machine: Machine, *arguments: Annotated[str, Parameter(allow_leading_hyphen=True)], stack: Stack = DEFAULT_STACK
 ) -> int:
-    """Run a command in a machine, even while it is cut off.
+    """Run a command in a local machine, even while the machine is disconnected from the network.
 
     Parameters
     ----------
@@ -49,7 +49,7 @@ def execute(
 
 @command(LOCAL)
 def kill(machine: Machine, *, stack: Stack = DEFAULT_STACK) -> int:
-    """Kill a machine to simulate a power failure. Its group boots a replacement."""
+    """Kill a machine to simulate a power failure. A replacement boots automatically."""
     from kube_ha.local.provider import operations
 
     return operations.kill(stack, machine)
@@ -89,7 +89,7 @@ def cut(
 
 @command(LOCAL)
 def heal(*, stack: Stack = DEFAULT_STACK) -> int:
-    """Undo all network cuts."""
+    """Reconnect all zones and machines that `kube-ha cut` disconnected."""
     from kube_ha.local.provider import operations
 
     return operations.heal(stack)

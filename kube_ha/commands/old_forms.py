@@ -1,7 +1,7 @@
-"""Translates the released forms of commands into the standard form.
+"""Translates the command syntax of earlier releases into the current `kube-ha COMMAND --option` syntax.
 
-They are old command names, a stack as the first word, `NAME=value` arguments, and the variables of `make`. A variable
-is an option's name in capitals: `DRY_RUN=1` is `--dry-run`.
+The old syntax includes old command names, a stack name as the first argument, `NAME=value` arguments, and `make`
+variables. A variable is an option's name in capitals: `DRY_RUN=1` means `--dry-run`.
 """
 
 import re
@@ -16,7 +16,7 @@ from kube_ha.commands import COMMANDS, UsageError, app
 
 OLD_NAMES: Final = {"prove": "verify-snapshot", "rotate-authorities": "rotate-cas", "rehearse": "emulate"}
 IGNORE_STACK: Final = ("env", "tools", "cloud-tools", "outdated")
-"""Commands that accept a stack in the old forms, although they do not use it."""
+"""Commands that do not use a stack, but accept and ignore one in the old syntax, such as `STACK=name`."""
 ON: Final = ("1", "yes", "true")
 OFF: Final = ("", "0", "no", "false")
 ASSIGNMENT: Final = re.compile(r"([A-Z_]+)=(.*)", re.DOTALL)
@@ -26,15 +26,18 @@ FROM_ENVIRONMENT: Final = frozenset({
     "LOAD", "MACHINE", "NAMESPACE", "NOW", "OBJECT", "OUTPUT", "OVERWRITE", "PACE", "REHEARSAL", "REPEAT", "SINCE",
     "SNAPSHOT", "STACK", "SUPERSEDE", "TIMES", "TO", "YES", "ZONE",
 })  # fmt: skip
-"""Variables that `make` also takes from the shell. Others count only on its command line: shells set LINES too."""
+"""The `make` variables that may also be set as environment variables.
+
+Any other variable counts only on the `make` command line, because a name such as LINES is also set by shells.
+"""
 TYPED: Final = "KUBE_HA_TYPED"
-"""Environment variable in which the Makefile lists the names on its command line."""
+"""Environment variable in which the Makefile passes the names of the variables on the `make` command line."""
 SIMILARITY: Final = 0.75
 
 
 @cache
 def options_of(name: str) -> dict[str, Argument]:
-    """Return a command's options by each of their spellings."""
+    """Return a map from each option name of a command, including aliases such as `-s`, to the option's definition."""
     arguments = app[name].assemble_argument_collection()
     return {option: argument for argument in arguments for option in argument.names if option.startswith("-")}
 
@@ -44,7 +47,10 @@ def option_for(variable: str) -> str:
 
 
 def to_options(name: str, variable: str, value: str) -> list[str]:
-    """Return the arguments for one variable. An empty value counts as not set."""
+    """Convert an old-style `VARIABLE=value` argument of the command `name` to `--option` arguments.
+
+    An empty value counts as not set.
+    """
     option = option_for(variable)
     if variable == "STACK" and name in IGNORE_STACK:
         return []
@@ -58,7 +64,10 @@ def to_options(name: str, variable: str, value: str) -> list[str]:
 
 
 def from_words(words: Sequence[str]) -> list[str]:
-    """Translate a command line. Arguments that are already in the standard form stay as they are."""
+    """Convert a command line from the syntax of earlier releases to the current `--option` syntax.
+
+    Arguments that already use the current syntax are unchanged.
+    """
     if not words or words[0] == "help":
         return [*words[1:2], "--help"]
     name = OLD_NAMES.get(words[0], words[0])
@@ -87,10 +96,10 @@ def from_words(words: Sequence[str]) -> list[str]:
 
 
 def from_make(target: str, environ: Mapping[str, str]) -> list[str]:
-    """Translate a make target and its variables, which make puts in the environment.
+    """Convert a `make` target and its variables, which `make` puts in `environ`, to `kube-ha` arguments.
 
     Raises:
-        UsageError: A variable is misspelled. Otherwise `make down STAK=x` would delete the default stack.
+        UsageError: A variable is misspelled. Without this check, `make down STAK=x` would delete the default stack.
     """
     name = OLD_NAMES.get(target, target)
     typed = set(environ.get(TYPED, "").split())

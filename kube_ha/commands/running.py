@@ -23,9 +23,9 @@ OUTPUT_OPTIONS: Final = ("file", "folder", "output")
 
 
 def run(words: Sequence[str], *, prepare: bool = True) -> int:
-    """Run a command line in the standard form and return the exit status.
+    """Run a `kube-ha` command line and return the exit status. Old syntax must already have been translated.
 
-    With `prepare=False`, the caller has already installed the tools and set up the environment.
+    Pass `prepare=False` if the tools are already installed and the environment is already set up.
     """
     try:
         function, arguments = parse(words)
@@ -73,7 +73,7 @@ def prepare_command(name: str, needs: Command, arguments: BoundArguments) -> int
 
 
 def belongs_to_root(stack: str) -> bool:
-    """Return whether a stack is local, and the local cloud has files that this user may not read."""
+    """Return whether `stack` is a local stack whose files the current user may not read, so that sudo is needed."""
     if os.geteuid() == 0:
         return False
     from kube_ha.toolchain import workstation
@@ -87,7 +87,7 @@ def belongs_to_root(stack: str) -> bool:
 
 
 def run_for_sudo_user(user: tuple[int, int], arguments: BoundArguments) -> int:
-    """Run this command again in a child process, then give its files to the user who ran sudo."""
+    """Run this command in a child process, then make the user who ran sudo the owner of the files that it wrote."""
     from kube_ha.toolchain import cache
 
     project, started = find_project(), time.time() - 1  # File systems round times down.
@@ -104,7 +104,7 @@ def run_for_sudo_user(user: tuple[int, int], arguments: BoundArguments) -> int:
 
 
 def expected_errors() -> tuple[type[Exception], ...]:
-    """Return the errors whose message is enough for the user. Any other error is a bug and keeps its traceback."""
+    """Return the exception types that are printed as a message only. Any other is a bug and shows a traceback."""
     from kube_ha.cli.engine import EngineError
     from kube_ha.cli.refused import RefusedError
     from kube_ha.local.provider.client import CloudRefusalError, UnreachableError

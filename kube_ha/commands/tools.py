@@ -16,7 +16,7 @@ def env(*, emulated: Annotated[Flag, Parameter(name=("--emulated", "--rehearsal"
     Parameters
     ----------
     emulated
-        Select the mock providers, to preview any Pulumi program without a cloud account. Needs a clone.
+        Select the mock providers, to preview any Pulumi program without a cloud account. Needs a git clone of kube-ha.
     """
     exec_module("kube_ha.toolchain", "env", *(["--rehearsal"] if emulated else []))
 
@@ -44,7 +44,7 @@ def tools() -> int:
 
 @command(TOOLS)
 def cloud_tools(*, cloud: str = "aws", architecture: str | None = None) -> int:
-    """Download the programs for a cloud's machines ahead of `kube-ha up`.
+    """Download the binaries that a cloud's machines need now, instead of during `kube-ha up`.
 
     Parameters
     ----------

@@ -7,7 +7,7 @@ from typing import Self
 
 @dataclass(frozen=True)
 class Item:
-    """A resource that is billed by the hour, whether or not it is used."""
+    """One line of the cost estimate: a resource that is billed by the hour, whether or not it is used."""
 
     description: str
     dollars: float | None

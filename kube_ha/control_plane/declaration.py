@@ -1,7 +1,7 @@
-"""Build a control plane's declaration: the inputs of its component resource.
+"""Build the inputs of the ControlPlane component, which summarize the planned cluster (its "declaration").
 
-All values are known during a preview, unlike most properties of machines and networks. The policy pack reads the
-declaration, so it can reject a stack with poor availability before any resource is created.
+All of these values are known during a preview, unlike most properties of machines and networks. The policy pack reads
+them, so it can reject a stack with poor availability before any resource is created.
 """
 
 from collections.abc import Sequence

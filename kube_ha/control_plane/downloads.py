@@ -1,4 +1,7 @@
-"""Download the machines' files during a Pulumi run, and prevent the use of substitutes in real clouds."""
+"""Helpers for downloading the machines' binaries during a Pulumi run.
+
+They also keep source builds, locally built images and mock providers out of stacks in real clouds.
+"""
 
 import os
 from collections.abc import Iterator
@@ -36,7 +39,7 @@ def is_mocked() -> bool:
 
 
 def needs_files() -> bool:
-    """Return whether this run creates machines. Previews and unit tests download nothing."""
+    """Return whether this Pulumi run must download the machines' binaries. Previews and unit tests do not."""
     return not pulumi.runtime.is_dry_run() and not is_mocked()
 
 

@@ -1,7 +1,7 @@
 """OIDC discovery documents that let other services verify service account tokens.
 
-They must match the API server's documents (`serviceaccount/openidmetadata.go` in Kubernetes), because each token
-contains the ID of its key.
+The key IDs must be computed as the API server computes them (`serviceaccount/openidmetadata.go` in Kubernetes), because
+a verifier finds the key by the ID in the token.
 """
 
 import hashlib
@@ -19,7 +19,10 @@ END: Final = "-----END PUBLIC KEY-----"
 
 
 def discovery(url: str) -> str:
-    """Return the discovery document. It lists both signing algorithms, and each key specifies its own."""
+    """Return the OIDC discovery document for the issuer `url`, as JSON.
+
+    The document always lists both ES256 and RS256. Each published key states which of them it uses.
+    """
     document = {
         "issuer": url,
         "jwks_uri": f"{url}/{KEYS}",
@@ -37,7 +40,9 @@ def keys(public_keys: str) -> str:
 
 
 def web_key(pem: bytes) -> dict[str, str]:
-    """Convert a PEM public key to a JSON Web Key. Clusters created by kubeadm use RSA keys.
+    """Convert a PEM public key to a JSON Web Key.
+
+    RSA is supported as well as P-256, because keys imported from a kubeadm cluster are RSA keys.
 
     Raises:
         ValueError: The key is neither P-256 nor RSA.
@@ -63,7 +68,9 @@ def web_key(pem: bytes) -> dict[str, str]:
 
 
 def encode_integer(value: int, size: int = 0) -> str:
-    """Encode an integer as RFC 7518 specifies. Curve coordinates are padded to `size` bytes."""
+    """Encode an integer as big-endian base64url (RFC 7518). For curve coordinates, pass `size` to pad to that many
+    bytes.
+    """
     return base64url(value.to_bytes(size or (value.bit_length() + 7) // 8))
 
 

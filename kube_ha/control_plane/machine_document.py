@@ -1,4 +1,4 @@
-"""Build machine documents from the settings and the topology. Every cloud passes them to machines as user data."""
+"""Build each machine's configuration from the stack's settings and topology. A machine receives it as user data."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -28,7 +28,7 @@ from kube_ha.toolchain import artifacts
 
 @dataclass(frozen=True, kw_only=True)
 class Cluster:
-    """The part of the document that all machines of a control plane share."""
+    """The configuration values that are the same for all machines of a control plane."""
 
     name: str
     """Name of the stack."""
@@ -37,7 +37,7 @@ class Cluster:
     endpoint: str
     """host:port of the API."""
     certificate_names: tuple[str, ...]
-    """DNS names and IP addresses that clients use for the API server, in addition to each node's own."""
+    """Extra DNS names and IP addresses for the API server's certificate, besides each node's own name and address."""
     member_addresses: Mapping[str, str]
     settings: Settings
     topology: Topology
@@ -45,7 +45,10 @@ class Cluster:
 
 @dataclass(frozen=True, kw_only=True)
 class Identity:
-    """A machine's identity. `name`, `zone` and `address` are empty in a group of several: the cloud sets them."""
+    """The role, name, zone and address in a machine's configuration.
+
+    If several machines share one configuration, only `role` is set. Each machine then gets the rest from the cloud.
+    """
 
     role: Role
     name: str = ""
@@ -104,12 +107,18 @@ def artifact(file: artifacts.Artifact) -> Artifact:
 
 
 def version(settings: Settings, identity: Identity) -> str:
-    """Return a machine's Kubernetes version. Load balancers ignore the setting, so an upgrade does not replace them."""
+    """Return the Kubernetes version to write to a machine's configuration.
+
+    Load balancers get a fixed version instead of the stack's setting, so that an upgrade does not replace them.
+    """
     return NEWEST.kubernetes if identity.role is Role.BALANCER else settings.kubernetes_version
 
 
 def size(settings: Settings, topology: Topology, addresses: Mapping[str, str]) -> Size:
-    """Return the cluster size that machines read. `addresses` maps member names to reserved addresses."""
+    """Return the desired number of control plane nodes, the etcd members and the etcd version, for the agents to read.
+
+    `addresses` maps each etcd member's name to its reserved IP address.
+    """
     return Size(
         masters=len(topology.masters),
         members={member.name: addresses[member.name] for member in topology.members},
@@ -118,13 +127,20 @@ def size(settings: Settings, topology: Topology, addresses: Mapping[str, str]) -
 
 
 def authorities(settings: Settings, identity: Identity) -> Authorities:
-    """Return the CA generations. Load balancers have no certificates, so a rotation does not replace them."""
+    """Return which CA versions (generations) a machine signs with and trusts.
+
+    Load balancers have no certificates. They always get the default value, so that a CA rotation does not replace them.
+    """
     generations = AuthoritySettings() if identity.role is Role.BALANCER else settings.authorities
     return Authorities(signing=generations.signing, trusted=generations.trusted)
 
 
 def keys(settings: Settings, identity: Identity) -> Authorities:
-    """Return the key generations. Only control plane nodes hold these keys, so a rotation replaces only them."""
+    """Return which versions (generations) of the service account and Secret encryption keys a machine uses.
+
+    Only control plane nodes hold these keys. Other machines always get the default value, so that a key rotation does
+    not replace them.
+    """
     generations = settings.keys if identity.role is Role.MASTER else AuthoritySettings()
     return Authorities(signing=generations.signing, trusted=generations.trusted)
 

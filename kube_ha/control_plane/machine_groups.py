@@ -1,4 +1,4 @@
-"""Assign the machines of a self-managed control plane to groups, in the same way on every cloud."""
+"""Divide a self-managed control plane's machines into groups, such as Auto Scaling groups, for any cloud."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -21,7 +21,10 @@ class Group:
     """
 
     def identity(self, addresses: Mapping[str, str]) -> Identity:
-        """Return the identity that the group's machines share. `addresses` maps machine names to reserved addresses."""
+        """Return the role, name, zone and address to write to the group's machine configuration.
+
+        A group without an etcd member gets only the role. `addresses` maps machine names to reserved IP addresses.
+        """
         if not self.durable:
             return Identity(role=self.role)
         (machine,) = self.machines
@@ -29,7 +32,10 @@ class Group:
 
 
 def groups(topology: Topology) -> Sequence[Group]:
-    """Return one group per machine that runs etcd. With external etcd, all control plane nodes share one more group."""
+    """Return the machine groups of a control plane. Each machine that runs etcd has its own group.
+
+    With external etcd, one additional group contains all control plane nodes.
+    """
     if not topology.external_etcd:
         return [single_machine_group(Role.MASTER, master) for master in topology.masters]
     masters = Group(name="masters", role=Role.MASTER, machines=topology.masters, durable=False)

@@ -30,12 +30,15 @@ class Agreement:
 
 @dataclass(frozen=True, kw_only=True)
 class AvailabilitySetting:
-    """Description of a cloud's availability setting, which each scenario enables or disables."""
+    """Documentation of one availability feature of a managed cluster: its benefit and its cost.
+
+    Each scenario (development, production or critical) turns the feature on or off.
+    """
 
     benefit: str
     """The failure or loss that the setting prevents."""
     cost: str
-    """The cloud's billing unit. No price is given, because prices change and differ by region."""
+    """What the cloud charges for when the setting is on. It has no price, because prices vary by time and region."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -90,12 +93,15 @@ versions are available.
 """
 
 NEWEST_MINOR: Final = 37
-"""Newest Kubernetes minor version (1.x), as in `KUBERNETES_VERSIONS`. Clouds offer it weeks after release."""
+"""Newest Kubernetes minor version (the x in 1.x) that is accepted for a managed cluster.
+
+It matches the newest entry of `KUBERNETES_VERSIONS`. A cloud may offer a version only weeks after its release.
+"""
 
 NODE_TYPES: Final[Mapping[Cloud, tuple[re.Pattern[str], str]]] = {
     cloud: spec.machine_type for cloud, spec in CLOUDS.items() if spec.machine_type
 }
-"""Pattern and example of a machine type on each cloud."""
+"""Maps each cloud to a regular expression for its machine type names, and to an example name."""
 
 RESERVED_RANGES: Final[Mapping[Cloud, tuple[IPv4Network, ...]]] = {
     # See "IP address planning for your Azure Kubernetes Service (AKS) clusters". The last address is Azure's DNS.
@@ -117,13 +123,16 @@ CLIENT_RANGES: Final[Mapping[Cloud, int]] = {
     Cloud.AZURE: 200,  # "Secure access to the API server using authorized IP address ranges in AKS"
     Cloud.GCP: 99,  # "Add authorized networks for control plane access": 100, of which the stack's own network is one
 }
-"""Maximum number of client ranges for a managed control plane's endpoint."""
+"""Maximum number of CIDR ranges in the allowlist of a managed API server endpoint, for each cloud."""
 
 SECURITY_GROUP_RANGES: Final = 50
-"""Maximum number of client ranges in an AWS security group. The quota is 60 rules, and kube-ha uses some of them."""
+"""Maximum number of CIDR ranges that a user may allow to reach the API server through an AWS security group.
+
+The AWS quota is 60 rules per group, and kube-ha needs some of them for its own rules.
+"""
 
 PRIVATE_RANGES: Final = (IPv4Network("10.0.0.0/8"), IPv4Network("172.16.0.0/12"), IPv4Network("192.168.0.0/16"))
-"""RFC 1918 ranges. EKS requires one of them for Services (`KubernetesNetworkConfigRequest`)."""
+"""The private IPv4 ranges of RFC 1918. On EKS, the Service CIDR must lie in one (`KubernetesNetworkConfigRequest`)."""
 
 
 def check_minor(version: str, cloud: Cloud | None) -> str:

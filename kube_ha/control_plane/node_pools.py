@@ -13,7 +13,7 @@ from kube_ha.settings.workers import TAINT
 MAX_NAME_LENGTH: Final = 12
 """Maximum length of a node pool name. AKS has the lowest limit."""
 HASH_LENGTH: Final = 4
-"""Length of the hash suffix that distinguishes a pool from the pool that it replaces."""
+"""Number of hash characters at the end of a node pool's name. They give a replacement pool a different name."""
 
 
 @dataclass(frozen=True)
@@ -40,13 +40,16 @@ class Taint:
 
 @dataclass(frozen=True, kw_only=True)
 class NodePool:
-    """A worker group with all defaults filled in."""
+    """A node pool of a managed cluster: one entry of the `workers` setting, with all defaults filled in."""
 
     group: str
     setting: str
-    """The group's key in a stack file, such as `workers[0]`."""
+    """Path of this pool's entry in the stack file, such as `workers[0]`."""
     types: Sequence[str]
-    """Machine types in order of preference. Empty if the group sets none and the choice depends on the region."""
+    """Machine types for the pool's nodes, in order of preference.
+
+    Empty if the stack file sets none and the default type must be chosen later, based on the region.
+    """
     zones: Sequence[str]
     min_size: int
     max_size: int
@@ -64,8 +67,8 @@ class NodePool:
     def name(self) -> str:
         """The pool's name in the cloud.
 
-        It includes a hash of the properties that no cloud can change in place, so a replacement pool is created before
-        the old pool is deleted.
+        It ends with a hash of the properties that cannot be changed in place. Changing one of them changes the name, so
+        the new pool can be created before the old pool is deleted.
         """
         properties = json.dumps([self.group, list(self.types), sorted(self.zones), self.spot])
         return self.group[: MAX_NAME_LENGTH - HASH_LENGTH] + sha256(properties.encode()).hexdigest()[:HASH_LENGTH]

@@ -11,12 +11,14 @@ from kube_ha.toolchain import cache
 from kube_ha.toolchain.artifacts import Artifact
 
 PATH: Final = "/opt/kube-ha/probe"
-"""Path of the script on the machine."""
+"""Path at which the user's health probe script is installed on a control plane node."""
 LIMIT_KIB: Final = 64
 
 
 def artifacts(script_path: str | None) -> Sequence[Artifact]:
-    """Return the script as an artifact for control plane nodes, or nothing if no script is set.
+    """Return the user's health probe script as a file to install on control plane nodes.
+
+    The result is empty if `script_path` is None.
 
     Raises:
         SettingsError: The script does not exist or cannot run on a machine.

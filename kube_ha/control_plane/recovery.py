@@ -21,7 +21,10 @@ FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "kubernetes-ca": ("certificate", "key"),
     "service-account": ("public", "key"),
 }
-"""JSON fields of each secret, by name. The etcd CAs are omitted: nothing that they sign outlives the members."""
+"""Maps each secret in a recovery keys file to the JSON fields that it must have.
+
+The etcd CAs are not included, because a new cluster's etcd members get new certificates.
+"""
 
 
 class RecoveryKeysError(ValueError):
@@ -55,5 +58,8 @@ def parse(text: str | None) -> Mapping[str, Mapping[str, str]]:
 
 
 def generation(keys: Mapping[str, Mapping[str, str]]) -> int:
-    """Return the generation of the keys that signed tokens and encrypted Secrets in the source cluster."""
+    """Return the version number (generation) of the service account and encryption keys in the recovery keys.
+
+    Each key rotation in the original cluster increased this number.
+    """
     return encryption.generation(keys[ENCRYPTION])

@@ -1,4 +1,4 @@
-"""The scenarios and their requirements, as listed in the README's scenario matrix."""
+"""The three availability scenarios (development, production and critical) and what each one requires."""
 
 from dataclasses import dataclass
 from datetime import timedelta
@@ -14,7 +14,7 @@ class Scenario(StrEnum):
 
 @dataclass(frozen=True)
 class Tier:
-    """A retention tier: one snapshot per `every` is kept for the duration `keep`."""
+    """A retention rule for etcd snapshots, such as one snapshot `every` hour, each with a `keep` time of 7 days."""
 
     every: timedelta
     keep: timedelta
@@ -22,7 +22,10 @@ class Tier:
 
 @dataclass(frozen=True)
 class SnapshotPlan:
-    """The etcd snapshot schedule. Snapshots are taken at the first tier's interval and thinned out as they age."""
+    """The schedule and retention of etcd snapshots.
+
+    The first entry of `tiers` sets how often a snapshot is taken. Later entries keep fewer snapshots for longer.
+    """
 
     tiers: tuple[Tier, ...]
     locked: bool
@@ -36,7 +39,7 @@ class SnapshotPlan:
 
 @dataclass(frozen=True)
 class Shape:
-    """A scenario's requirements, independent of the actual zones."""
+    """What a scenario requires: the numbers of machines and zones, the etcd layout, load balancer and snapshots."""
 
     masters: int
     members: int

@@ -24,7 +24,10 @@ class AddOn:
     name: str
     labels: Mapping[str, str] = field(default_factory=dict)
     budget: bool = True
-    """Whether to add a PodDisruptionBudget. False if one exists: two budgets for one pod block all evictions."""
+    """Whether to create a PodDisruptionBudget for the add-on.
+
+    False if the cloud already creates one, because two budgets for the same pod block all evictions.
+    """
 
 
 ADD_ONS: Final[Mapping[Cloud, tuple[AddOn, ...]]] = {
@@ -45,7 +48,10 @@ because multi-zone clusters use Cloud DNS (`components/gcp/managed/availability_
 
 
 def anti_affinity(labels: Mapping[str, str]) -> Object:
-    """Return anti-affinity by zone, then by node. It is only preferred, so pods can still run after a zone fails."""
+    """Return a pod anti-affinity that spreads the pods with `labels` across zones first, and then across nodes.
+
+    The rule is preferred, not required, so that pods can still be scheduled after a zone fails.
+    """
 
     def away_from(topology_key: str, weight: int) -> Object:
         selector = {"matchLabels": dict(labels)}
@@ -78,7 +84,10 @@ def manifests(cloud: Cloud, zones: int) -> list[Object]:
 
 
 def deployment(add_on: AddOn) -> Object:
-    """Return a partial Deployment with scheduling rules. The cloud's autoscaler still controls the replica count."""
+    """Return a partial Deployment, for server-side apply, that spreads the add-on's pods across zones.
+
+    It does not set `replicas`, so the cloud's autoscaler still controls the number of pods.
+    """
     pod = {
         "affinity": anti_affinity(add_on.labels),
         "topologySpreadConstraints": spread_over_zones(add_on.labels),

@@ -1,7 +1,7 @@
-"""The default StorageClass of a managed cluster, which encrypts volumes with the stack's key.
+"""Builds a default StorageClass for EKS and GKE that encrypts volumes with the stack's KMS key.
 
-EKS creates no default StorageClass. GKE's default uses a Google-managed key, but Kubernetes prefers the newest default.
-The default on AKS already uses the cluster's key.
+EKS has no default StorageClass. GKE has one that uses a Google-managed key, but Kubernetes uses the newest default
+class, which is the one built here. AKS needs no new class, because its default already uses the cluster's key.
 """
 
 from collections.abc import Mapping
@@ -20,7 +20,10 @@ def eks(key_arn: str) -> dict[str, Any]:
 
 
 def gke(labels: Mapping[str, str], key_id: str) -> dict[str, Any]:
-    """Return a StorageClass for balanced disks. The labels identify their owner after the stack is destroyed."""
+    """Return GKE's default StorageClass, which creates `pd-balanced` disks encrypted with the KMS key `key_id`.
+
+    Each disk gets `labels`, so that the stack's disks can still be found after the stack is destroyed.
+    """
     label_list = ",".join(f"{name}={value}" for name, value in labels.items())
     return default(
         NAME, "pd.csi.storage.gke.io", {"type": "pd-balanced", "disk-encryption-kms-key": key_id, "labels": label_list}

@@ -20,10 +20,14 @@ MEMBERS: Final = "kube-ha:etcd.members"
 MASTERS: Final = "kube-ha:masters"
 
 MAX_MEMBERS: Final = 7
-"""Limit recommended by the etcd FAQ ("What is maximum cluster size?"). More members slow down writes."""
+"""Maximum number of etcd members, as the etcd FAQ recommends. More members slow down writes."""
 
 MASTERS_PER_ZONE: Final = 200
-"""A local zone has 234 addresses for control plane nodes, from .21 (components/local/self_managed/addresses.py)."""
+"""Maximum number of control plane nodes in one zone.
+
+The limit comes from the local cloud, where a zone has 234 IP addresses for control plane nodes, starting at .21
+(components/local/self_managed/addresses.py).
+"""
 
 
 @dataclass(frozen=True)
@@ -160,7 +164,11 @@ def managed(scenario: Scenario, zones: Sequence[str], min_zones: int, survives: 
 
 
 def stacked_count(shape: Shape, masters: int | None, members: int | None) -> int:
-    """Return the number of control plane nodes with stacked etcd, which must equal the number of members."""
+    """Return the number of control plane nodes in a scenario where each node also runs an etcd member.
+
+    Raises:
+        TopologyError: `masters` and `members` are both set, and they differ.
+    """
     if masters is not None and members is not None and masters != members:
         raise TopologyError(
             f"{MEMBERS}: {members} members do not match {masters} control plane nodes ({MASTERS}). In this"
@@ -183,7 +191,10 @@ def check_zones(scenario: Scenario, zones: Sequence[str], needed: int) -> None:
 
 
 def check_members(scenario: Scenario, count: int, key: str) -> None:
-    """Require an odd member count within the limits of etcd and the scenario. `key` names the setting in errors."""
+    """Raise `TopologyError` unless the number of etcd members is odd and within the scenario's limits.
+
+    `key` is the name of the setting to show in the error.
+    """
     minimum = SHAPES[scenario].members
     if scenario is Scenario.DEVELOPMENT and count != minimum:
         raise TopologyError(
@@ -192,7 +203,8 @@ def check_members(scenario: Scenario, count: int, key: str) -> None:
         )
     if not minimum <= count <= MAX_MEMBERS:
         raise TopologyError(
-            f"{key}: {count} for the {scenario} scenario; set an odd number from {minimum} to {MAX_MEMBERS}."
+            f"{key}: {count} is out of range for the {scenario} scenario; set an odd number from {minimum} to"
+            f" {MAX_MEMBERS}."
         )
     if count % 2 == 0:
         raise TopologyError(
@@ -206,12 +218,17 @@ def check_masters(scenario: Scenario, count: int, zones: Sequence[str]) -> None:
     minimum = max(shape.masters, len(zones)) if shape.external_etcd else shape.masters
     if not minimum <= count <= maximum:
         raise TopologyError(
-            f"{MASTERS}: {count} for the {scenario} scenario over {len(zones)} zone(s); set {minimum} to {maximum}."
+            f"{MASTERS}: {count} is out of range for the {scenario} scenario over {len(zones)} zone(s); set"
+            f" {minimum} to {maximum}."
         )
 
 
 def check_invariants(topology: Topology) -> None:
-    """Check the availability invariants, as a safeguard in case the checks of the counts miss a case."""
+    """Raise `TopologyError` if the planned topology is less available than its scenario requires.
+
+    For example, with three or more zones, no zone may hold a majority of the etcd members. This is a safeguard in case
+    the earlier checks of the machine counts miss a case.
+    """
     per_zone = Counter(member.zone for member in topology.members)
     if len(topology.zones) >= 3:
         for zone, count in per_zone.items():

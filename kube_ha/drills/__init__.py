@@ -1,4 +1,7 @@
-"""Drills inject faults, measure the client-visible outage with an open-loop probe, and give a verdict."""
+"""Drills: tests that inject faults into a cluster, measure the outage that clients see, and judge it against SLOs.
+
+The outage is measured by a client that sends requests on a schedule, without waiting for earlier responses.
+"""
 
 from kube_ha.toolchain import interruption
 

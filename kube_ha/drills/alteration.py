@@ -1,6 +1,7 @@
-"""Deliberate configuration changes for drills: negative controls, and the kubeadm reference setup.
+"""Temporary configuration changes that drills make to a cluster.
 
-This module only computes the changed configuration. It performs no I/O.
+Some are deliberate misconfigurations that the drills must detect (negative controls). Another reproduces the setup in
+the kubeadm documentation, for comparison. This module only computes the changed configuration and performs no I/O.
 """
 
 import json
@@ -19,23 +20,26 @@ from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.etcd import etcd
 
 FOLDER: Final = kubeadm_reference.CHECK_FILE.rsplit("/", 1)[0]
-"""Directory for changed files. Like the overrides, it is not persistent, so a replaced machine is unaltered."""
+"""Directory on a machine for the configuration files that a drill temporarily substitutes for the normal ones.
+
+The directory is not persistent, so a replacement machine starts with the normal configuration.
+"""
 DROP_IN_PATTERN: Final = "/run/systemd/system/*.d/kube-ha-drill.conf"
-"""Glob pattern of the systemd drop-ins that drills create. They last until the machine stops."""
+"""Glob pattern of the systemd drop-in files that drills create. The files disappear when the machine stops."""
 
 
 class Balancer(StrEnum):
     OURS = "ours"
     TCP_CHECK = "tcp-check"
-    """The health check only tests that the API server's port accepts connections."""
+    """A misconfigured load balancer whose health check tests only that the API server's port accepts connections."""
     ONE_MASTER = "one-master"
-    """Only the first control plane node is behind the endpoint."""
+    """A misconfigured load balancer that sends all traffic to the first control plane node."""
     USUAL = "usual"
     """HAProxy and Keepalived as in the kubeadm documentation."""
 
 
 class Alteration(BaseModel):
-    """A deviation from kube-ha's configuration."""
+    """A temporary change that a drill makes to the configuration of etcd, the load balancers or the API servers."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -47,7 +51,10 @@ class Alteration(BaseModel):
 
 
 KUBEADM_REFERENCE: Final = Alteration(balancer=Balancer.USUAL, every_member=True)
-"""The reference setup: load balancers as in the kubeadm documentation, and all members in --etcd-servers."""
+"""The configuration changes that reproduce the HA setup in the kubeadm documentation, for comparison.
+
+The load balancers are configured as described there, and each API server lists all members in --etcd-servers.
+"""
 
 
 @dataclass(frozen=True)
@@ -69,7 +76,10 @@ class Override:
 
 
 def overrides(alteration: Alteration, machine: Machine, read: Callable[[str], str]) -> Iterator[Override]:
-    """Yield the overrides that the alteration needs on a machine. `read` reads a file on the machine."""
+    """Yield the replacement configuration files that `machine` needs for a drill's configuration change.
+
+    `read` returns the content of a file on that machine.
+    """
     if alteration.etcd and machine.carries_member:
         path = str(etcd.Files(Paths().etcd_configuration).configuration)
         yield Override(etcd.UNIT, path, json.dumps(json.loads(read(path)) | alteration.etcd, indent=1))
@@ -91,7 +101,10 @@ def with_tcp_check(configuration: str) -> str:
 
 
 def with_first_server_only(configuration: str) -> str:
-    """Return the HAProxy configuration with only the first checked server and the first unchecked server."""
+    """Return the HAProxy configuration reduced to the first control plane node.
+
+    Two `server` lines are kept: the first with a health check, and the first fallback line with `no-check`.
+    """
     seen: set[bool] = set()
     lines = []
     for line in configuration.splitlines():
@@ -105,7 +118,10 @@ def with_first_server_only(configuration: str) -> str:
 
 
 def drop_in(unit: str, override: Override) -> str:
-    """Return a drop-in that starts a unit with the replacement file. `unit` is the text of the unit file."""
+    """Return a systemd drop-in that makes a service use the configuration file of `override` instead of its own.
+
+    `unit` is the text of the service's unit file.
+    """
     command = re.search(r"^ExecStart=(.*)$", unit.replace("\\\n", ""), re.MULTILINE)
     if command is None or override.original_path not in command[1]:
         raise ValueError(f"ExecStart of {override.unit} does not refer to {override.original_path}:\n{unit}")

@@ -1,4 +1,4 @@
-"""Apply an alteration to a running cluster, one machine at a time, and revert it."""
+"""Apply a drill's temporary configuration change to a running cluster, one machine at a time, and revert it."""
 
 import re
 import time
@@ -19,25 +19,31 @@ from kube_ha.waiting import wait_until, wait_until_empty
 MANIFEST: Final = f"/{MANIFESTS}/{API_SERVER}.yaml"
 SERVERS: Final = re.compile(r"--etcd-servers=(\S+)")
 RECOVERY_SECONDS: Final = 120.0
-"""Seconds to wait for recovery after a machine is altered. A terminating API server keeps serving for a while."""
+"""Maximum wait for the cluster to become fully healthy after a drill changes a machine's configuration.
+
+The time is long because an old API server keeps serving for a while before it exits.
+"""
 POLL_SECONDS: Final = 0.5
 SETTLE_SECONDS: Final = 1.0
-"""Delay before the first health check, because a restarting service may still look healthy."""
+"""Delay between changing a machine's configuration and the first health check.
+
+Without the delay, a service that is about to restart could still look healthy.
+"""
 
 
 class Alterer:
-    """Applies and reverts alterations on the machines of a cluster.
+    """Applies a drill's temporary configuration changes to the machines of a cluster, and reverts them.
 
     Raises:
         InjectionError: A command on a machine failed.
-        UnhealthyError: Full redundancy did not return after a change. The remaining machines are not changed.
+        UnhealthyError: The cluster did not become fully healthy after a change. The remaining machines are not changed.
     """
 
     def __init__(self, cluster: Cluster, injector: Injector, log: Callable[[str], None]) -> None:
         self._cluster, self._injector, self._log = cluster, injector, log
 
     def apply(self, config: Alteration) -> None:
-        """Alter every machine that is not altered yet, including machines that were replaced after a fault."""
+        """Apply the configuration change to every machine that lacks it, such as a replacement after a fault."""
         for name in self._names():
             machine = self._document(name)
             if self._apply_overrides(machine, config) | self._use_all_members(machine, config):
@@ -67,7 +73,10 @@ class Alterer:
         return [machine.name for machine in self._cluster.machines]
 
     def _document(self, name: str) -> Machine:
-        """Return a machine's document. A group shares one document, so fill in the name, zone and address."""
+        """Read a machine's configuration file, and fill in the machine's name, zone and address.
+
+        The file may lack these values, because all machines of a group share the same file.
+        """
         shared = Machine.model_validate_json(self._read(name, str(MACHINE_FILE)))
         cluster_machine = next(machine for machine in self._cluster.machines if machine.name == name)
         return shared.model_copy(
@@ -135,4 +144,6 @@ class Alterer:
     def _wait_for_redundancy(self) -> None:
         time.sleep(SETTLE_SECONDS)
         if problems := wait_until_empty(self._cluster.redundancy_problems, RECOVERY_SECONDS, POLL_SECONDS):
-            raise UnhealthyError("no full redundancy after a change: " + "; ".join(problems))
+            raise UnhealthyError(
+                "the cluster did not become fully healthy after a configuration change: " + "; ".join(problems)
+            )

@@ -7,7 +7,10 @@ from typing import Any, Final
 from kube_ha.drills.kubeconfig import Access
 
 TIMEOUT: Final = 15.0
-"""Request timeout in seconds. During an election, etcd's own request timeout is 7 s."""
+"""Timeout of a Kubernetes API request, in seconds.
+
+It is longer than etcd's own 7 s timeout, for which a request can be blocked during a leader election.
+"""
 
 
 class ApiError(Exception):

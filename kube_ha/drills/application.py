@@ -38,10 +38,13 @@ COLLECTIONS: Final = {
 }
 PODS: Final = f"/api/v1/namespaces/{NAMESPACE}/pods"
 START_SECONDS: Final = 120.0
-"""Startup timeout. It includes time to pull the image."""
+"""Maximum wait for the drill's test application to become ready, including the time to pull its image."""
 POLL_SECONDS: Final = 0.5
 REQUIRED_SUCCESSES: Final = 20
-"""Consecutive successful responses that show that kube-proxy routes to the new pods and no old ones."""
+"""Number of successful responses in a row after which the test application counts as ready.
+
+Several are needed to show that kube-proxy routes only to the new pods, not to pods from an earlier run.
+"""
 
 
 @dataclass(frozen=True)
@@ -54,7 +57,10 @@ NOT_DEPLOYED: Final = Application("", 0)
 
 
 def objects(image: str, pods: int) -> list[dict[str, Any]]:
-    """Return the application's objects. The pods are spread across nodes, and a drain may evict one pod at a time."""
+    """Return the test application's manifests: a ConfigMap, Deployment, PodDisruptionBudget and NodePort Service.
+
+    The pods are spread across nodes, and a drain may evict one pod at a time.
+    """
     metadata = {"name": NAME, "labels": LABELS}
     selector = {"matchLabels": LABELS}
     spread = {

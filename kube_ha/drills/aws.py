@@ -28,17 +28,20 @@ ROLE_TAG: Final = "kube-ha:role"
 EXISTING_STATES: Final = ("pending", "running", "stopping", "stopped")
 ZONE_TARGETS: Final = frozenset({TargetSelector.ZONE_OF_LEADER, TargetSelector.ZONE_OF_BALANCER})
 STOP_SECONDS: Final = 600.0
-"""Time to wait for an instance to stop before it can be started. An unresponsive instance takes minutes."""
+"""Maximum wait for an EC2 instance to finish stopping, so that it can be started again.
+
+An unresponsive instance takes several minutes to stop.
+"""
 POLL_SECONDS: Final = 2.0
 NOT_STARTABLE_ERRORS: Final = frozenset({"IncorrectInstanceState", "InvalidInstanceID.NotFound"})
-"""Error codes for an instance that is still stopping, or that its Auto Scaling group is replacing."""
+"""EC2 error codes that mean an instance cannot be started, because it is still stopping or is being replaced."""
 
 
 def connect(region: str, cluster: str, config: Path) -> "AwsInjector":
-    """Return an injector that uses the AWS credentials from the environment.
+    """Return a fault injector for an AWS cluster. It uses the AWS credentials from the environment.
 
     Raises:
-        DrillError: The kubeconfig, which is needed to look up node names, is invalid.
+        DrillError: The kubeconfig at `config`, which is needed to look up node names, is invalid.
     """
     api = Api(kubeconfig.load(config))
     return AwsInjector(boto3.client("ec2", region_name=region), cluster, lambda: node_names_by_address(api))
@@ -140,7 +143,10 @@ class AwsInjector:
         raise self._unsupported(" ".join(command), machine)
 
     def heal(self) -> None:
-        """Remove network cuts, and restart the stopped instances that their groups have not replaced yet."""
+        """Reconnect the zones that a drill cut off, and start the instances that it stopped.
+
+        Instances that their Auto Scaling group has already replaced are skipped.
+        """
         with _as_injection_error(f"revert the faults in {self._cluster}"):
             aws_cut.heal(self._ec2, self._cluster)
             self._restart_stopped()
@@ -167,7 +173,10 @@ class AwsInjector:
             time.sleep(POLL_SECONDS if waiting else 0)
 
     def _try_start(self, instance: Mapping[str, Any]) -> bool:
-        """Start a stopped instance and remove its drill tag. Return False if it is still stopping or terminating."""
+        """Start an instance that a drill stopped, and remove its `kube-ha:drill` tag.
+
+        Return False if the instance is still stopping or is being terminated.
+        """
         instance_id = instance["InstanceId"]
         try:
             self._ec2.start_instances(InstanceIds=[instance_id])

@@ -14,7 +14,10 @@ from kube_ha.node.agent.clouds.aws_routes import filters
 DRILL_TAG: Final = "kube-ha:drill"
 """Tag on resources that a drill changed or created. The value is the cluster name."""
 PREVIOUS_ACL_TAG: Final = "kube-ha:drill-was/"
-"""Tag prefix, followed by a subnet ID. The value is the subnet's previous network ACL."""
+"""Prefix of the tag keys on a drill's deny-all network ACL that record how to undo the drill.
+
+The rest of each key is a subnet ID. The tag's value is the ID of the ACL that the subnet had before.
+"""
 
 
 def cut(ec2: Any, cluster: str, zone: str) -> None:

@@ -1,4 +1,4 @@
-"""Child processes of a drill. Each reads one line of instructions and exits when its standard input closes."""
+"""Runs a drill's helper processes. Each reads one line of parameters from stdin, and exits when stdin closes."""
 
 import subprocess
 import sys
@@ -21,7 +21,7 @@ class Child:
 
 @contextmanager
 def run_child(module: str, line: str) -> Iterator[Child]:
-    """Run a Python module for the duration of the block.
+    """Run `python -m MODULE` for the duration of the `with` block, and send `line` to its standard input.
 
     The process has its own session, so Ctrl-C reaches only the drill, which then stops the process gracefully.
 

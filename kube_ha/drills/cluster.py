@@ -1,4 +1,4 @@
-"""Observe a cluster from outside: find the etcd leader and check for full redundancy."""
+"""Observe a cluster during a drill: find the etcd leader, and check that every control plane machine is healthy."""
 
 import gzip
 import http.client
@@ -27,7 +27,10 @@ TIER: Final = "control-plane"
 """Value of the `tier` label on kubeadm's static pods."""
 ETCD_METRICS_PORT: Final = 2381
 BACKOFF_RESTARTS: Final = 3
-"""After this many container restarts within ten minutes, the kubelet's back-off is 40 s or more."""
+"""Restart count from which a control plane container is assumed to be in a long restart back-off.
+
+After this many restarts within ten minutes, the kubelet waits 40 s or more before the next restart.
+"""
 HEALTH_TIMEOUT: Final = 1.0
 """Health check timeout in seconds. A slower machine counts as unhealthy."""
 
@@ -65,10 +68,11 @@ def redundancy_problems(
     pods: Sequence[Mapping[str, Any]],
     balancers: Mapping[str, bool],
 ) -> list[str]:
-    """Return the problems that prevent full redundancy.
+    """Return a message for each unhealthy etcd member, control plane node, load balancer and system pod.
 
-    `members` and `masters` map every expected machine to its /readyz error, or to None if it is ready. `balancers` maps
-    every load balancer to whether it is serving and can take over the virtual IP.
+    An empty list means that the cluster has its full redundancy. `members` and `masters` map every expected machine to
+    its /readyz error, or to None if it is ready. `balancers` maps every load balancer to whether it is serving and can
+    take over the virtual IP.
     """
     problems = [f"etcd member {name}: {readyz_error}" for name, readyz_error in members.items() if readyz_error]
     problems += [
@@ -118,7 +122,10 @@ def _has_condition(resource: Mapping[str, Any], kind: str) -> bool:
 
 
 def scenario(machines: Sequence[Machine]) -> str:
-    """Infer the scenario from the machines. The scenario determines which SLOs apply."""
+    """Infer the cluster's scenario (development, production or critical) from its machines.
+
+    The scenario determines which SLOs apply.
+    """
     if any(machine.role == "member" for machine in machines):
         return "critical"
     return "development" if sum(machine.role == "master" for machine in machines) == 1 else "production"
@@ -149,7 +156,7 @@ class Cluster:
         return None if leader is None else leader.name
 
     def view(self) -> View:
-        """Return the current state that fault targets are chosen from."""
+        """Return the machines, the etcd leader and the active load balancer, from which a fault's target is chosen."""
         return View(self.machines, self.leader(), self._active_balancer())
 
     def redundancy_problems(self) -> list[str]:
@@ -182,7 +189,10 @@ class Cluster:
         return [machine for machine in self.machines if machine.member]
 
     def _refresh_machines(self) -> None:
-        """Refresh the machines, because a replacement may have a new address. Keep machines that are not listed now."""
+        """Reload the list of machines, because a replaced machine may have a new address.
+
+        A known machine that the cloud does not list at the moment stays in the list.
+        """
         with suppress(InjectionError):
             current = {machine.name: machine for machine in self._injector.machines()}
             self.machines = tuple(({machine.name: machine for machine in self.machines} | current).values())
@@ -224,7 +234,10 @@ def _is_leader(machine: Machine) -> bool:
 
 
 def _is_balancer_healthy(address: str) -> bool:
-    """Return whether a load balancer is serving and can take over the virtual IP, which is possible 0.5 s later."""
+    """Return whether a load balancer accepts connections and is ready to take over the virtual IP.
+
+    Both are checked, because a load balancer can take over only 0.5 s after it starts serving.
+    """
     try:
         socket.create_connection((address, API_PORT), timeout=HEALTH_TIMEOUT).close()
     except OSError:

@@ -1,4 +1,4 @@
-"""Compares a stack's demand and the project's other usage with the Compute Engine quotas."""
+"""Checks whether the Compute Engine quotas are enough for a stack plus the other resources in its project."""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
@@ -15,7 +15,10 @@ SPOT: Final = "PREEMPTIBLE_CPUS"
 DISKS: Final = "SSD_TOTAL_GB"
 NETWORKS: Final = "NETWORKS"
 LABELS: Final = {DISKS: "GB of SSD and balanced disks", NETWORKS: "networks"}
-"""Labels of the metrics that do not count vCPUs. Addresses that Cloud NAT allocates automatically use no quota."""
+"""Display names of the quota metrics that do not count vCPUs.
+
+IP addresses are not listed, because the addresses that Cloud NAT allocates automatically use no quota.
+"""
 
 
 @dataclass(frozen=True)
@@ -33,7 +36,10 @@ class Region:
     """vCPU count by machine type."""
 
     def metrics(self, machine: Machine) -> tuple[str, str]:
-        """Return the metrics that a machine counts against. Spot VMs use their own quota only if one was granted."""
+        """Return the names of the regional and the global vCPU quota that a machine counts against.
+
+        Spot VMs count against the separate Spot quota only if the project has one.
+        """
         family = machine.kind.partition("-")[0].upper()
         has_spot_quota = machine.spot and SPOT in self.quotas and self.quotas[SPOT].limit > 0
         return SPOT if has_spot_quota else "CPUS" if family in ("E2", "N1") else f"{family}_CPUS", GLOBAL_CPUS
@@ -46,7 +52,10 @@ class Region:
         return totals
 
     def surge(self, needs: Requirements) -> Counter[str]:
-        """Return the extra demand during an upgrade: one additional node, in one pool at a time."""
+        """Return the extra amount of each quota that an upgrade needs.
+
+        An upgrade adds one node to one pool at a time.
+        """
         totals = Counter({DISKS: needs.largest_disk_gb})
         for machine in needs.machines:
             for metric in self.metrics(machine):

@@ -1,4 +1,4 @@
-"""The commands' Google Cloud client, which uses the same credentials as the program's provider.
+"""The CLI's Google Cloud client, which uses the same credentials as the Pulumi GCP provider.
 
 The client honors `gcp:project`, `gcp:credentials`, `gcp:accessToken` and `gcp:impersonateServiceAccount`, and the
 equivalent GOOGLE_* variables. Otherwise it uses application default credentials.
@@ -35,7 +35,7 @@ VARIABLES: Final[Mapping[str, tuple[str, ...]]] = {
     "impersonateServiceAccount": ("GOOGLE_IMPERSONATE_SERVICE_ACCOUNT",),
     "project": ("GOOGLE_PROJECT", "GOOGLE_CLOUD_PROJECT", "GCLOUD_PROJECT", "CLOUDSDK_CORE_PROJECT"),
 }
-"""Environment variables that the provider reads for each `gcp:` key that the stack file does not set."""
+"""Maps each `gcp:` setting to the environment variables that the provider reads if the stack file omits it."""
 
 TIMEOUT_SECONDS: Final = 30
 
@@ -55,7 +55,7 @@ class ApiError(Exception):
 
 class Google:
     def __init__(self, region: str, provider: Mapping[str, str]) -> None:
-        """Raise `RefusedError` if no project is selected or there are no credentials."""
+        """Open an authorized session. Raise `RefusedError` if no project is selected or there are no credentials."""
         self.region = region
         self.project = setting(provider, "project")
         if not self.project:

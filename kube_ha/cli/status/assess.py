@@ -25,14 +25,19 @@ NEXT_STEPS: Final = {
     "disk-speed": "Check what else writes to the disk of {machine}, and the disk's IOPS limit",
     "dns": LIST_PODS,
     "kube-proxy": LIST_PODS,
-    "leaders": "Check `kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations` for a dead webhook",
+    "leaders": "Check `kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations` for a webhook that"
+    " does not respond",
     "link-speed": CHECK_LINK,
-    "many-crds": "Stop the client that creates them. The audit log names it",
-    "many-events": "Stop the client that creates them: `kubectl get --raw '/api/v1/events?limit=100'`",
-    "many-namespaces": "Stop the client that creates them. The audit log names it",
+    "many-crds": "Stop the client that creates the CustomResourceDefinitions. Find the client in the audit log",
+    "many-events": "Stop the client that creates the Events. To find the client, run `kubectl get --raw"
+    " '/api/v1/events?limit=100'`",
+    "many-namespaces": "Stop the client that creates the Namespaces. Find the client in the audit log",
     "proof": RETEST,
 }
-"""Next step by the subject of an agent's warning. For other subjects it is `READ_LOG`."""
+"""Maps the subject of a node agent's warning to the advice that `kube-ha status` prints with the warning.
+
+For any other subject, the advice is to read the agent's log (`READ_LOG`).
+"""
 
 
 def assess(observed: Observations) -> Report:
@@ -76,7 +81,7 @@ def is_managed(declaration: Mapping[str, Any]) -> bool:
 
 
 def declared_machines(declaration: Mapping[str, Any]) -> dict[str, tuple[str, str]]:
-    """Return the role and zone of each control plane node and etcd member, by name."""
+    """Return a map from machine name to (role, zone) for all control plane nodes and etcd members."""
     machines = {entry["name"]: (str(Role.MASTER), entry["zone"]) for entry in declaration["masters"]}
     for entry in declaration["members"]:
         machines.setdefault(entry["name"], (str(Role.MEMBER), entry["zone"]))
@@ -84,7 +89,10 @@ def declared_machines(declaration: Mapping[str, Any]) -> dict[str, tuple[str, st
 
 
 def find_instance(observed: Observations, machine: str) -> Instance | None:
-    """Return a machine's instance. While the cloud lists an old and a new instance, prefer the one without problems."""
+    """Return the cloud instance that runs the named machine, or None.
+
+    During a replacement, the cloud may list both the old and the new instance. The healthy instance is then preferred.
+    """
     reported = observed.heartbeats[machine].instance if machine in observed.heartbeats else None
     matches = [
         instance for instance in observed.instances or () if machine == instance.machine or reported == instance.id
@@ -130,7 +138,10 @@ def machine_statuses(observed: Observations) -> Iterator[MachineStatus]:
 def machine_problem(
     instance: Instance | None, beat: Heartbeat | None, node: nodes.Node | None, *, cloud_known: bool
 ) -> str:
-    """Return why a machine is unhealthy, or "". The most current evidence comes first."""
+    """Return why a machine is unhealthy, or "" if it is healthy.
+
+    The sources are checked from most to least up to date: the cloud instance, the Node, then the agent's heartbeat.
+    """
     if instance is None and cloud_known:
         return "has no instance"
     if instance and (instance.problem or instance.ready):
@@ -155,8 +166,8 @@ def cluster_problems(observed: Observations, machines: Sequence[MachineStatus]) 
     if machines and observed.api_error and not observed.errors and len(running) <= len(members) // 2:
         yield Issue(
             f"etcd has no quorum: {len(running)} of {len(members)} members are running",
-            "Wait for the machines, which return with their disks. If most disks are lost, run"
-            f" `kube-ha restore --stack {stack} --dry-run`",
+            "Wait for the machines to restart or be replaced. They keep their disks. If most disks are lost,"
+            f" run `kube-ha restore --stack {stack} --dry-run`",
         )
     for machine in machines:
         if not machine.healthy:
@@ -167,7 +178,10 @@ def cluster_problems(observed: Observations, machines: Sequence[MachineStatus]) 
 
 
 def agent_issues(stack: str, heartbeats: Mapping[str, Heartbeat], *, outages: bool) -> Iterator[Issue]:
-    """Yield the agents' warnings that are outages, or the others. Identical warnings are merged."""
+    """Yield an issue for each distinct warning in the node agents' heartbeats.
+
+    With `outages=True`, yield only the warnings that report an outage. With `outages=False`, yield all the others.
+    """
     reporters: dict[tuple[str, str], list[str]] = {}
     for machine, beat in heartbeats.items():
         for subject, message in beat.warnings.items():

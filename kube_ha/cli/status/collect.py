@@ -1,4 +1,7 @@
-"""Gathers a cluster's status from the Kubernetes API, the cloud and the bucket. Each source may fail on its own."""
+"""Gathers a cluster's status from the Kubernetes API, the cloud and the bucket.
+
+If one of these sources fails, the others are still read.
+"""
 
 import time
 from collections.abc import Iterable, Iterator
@@ -22,7 +25,11 @@ from kube_ha.node.agent.cloud import CloudError, NotFoundError
 
 
 class Collector:
-    """Reads the sources, repeatedly if needed. A tunnel to the API stays open until `exit_stack` closes."""
+    """Reads a cluster's status from the Kubernetes API, the cloud and the bucket.
+
+    `collect` can be called repeatedly. If a tunnel to the API server is needed, it stays open until `exit_stack`
+    closes.
+    """
 
     def __init__(self, engine: Engine, exit_stack: ExitStack) -> None:
         self._engine, self._exit_stack = engine, exit_stack

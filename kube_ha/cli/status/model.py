@@ -14,14 +14,17 @@ class Instance:
 
     id: str
     machine: str
-    """Machine name. Empty if only the machine's agent knows it."""
+    """kube-ha's name for the machine, such as master-1.
+
+    Empty if the cloud does not report the name. The agent's heartbeat then links the instance to its name.
+    """
     role: str
     zone: str
     outdated: bool = False
-    """Whether a rolling update has yet to replace the instance."""
+    """Whether the instance has an old configuration and is waiting to be replaced by a rolling update."""
     problem: str = ""
     ready: bool = False
-    """Whether the cloud has current evidence that the agent is ready."""
+    """Whether the cloud currently reports the machine's kube-ha agent as ready. False can also mean unknown."""
 
 
 @dataclass(frozen=True)
@@ -31,7 +34,7 @@ class ManagedPart:
     name: str
     version: str
     state: str
-    """The cloud's own term, such as ACTIVE or RECONCILING."""
+    """Status of the control plane or node pool, as the cloud's API names it, such as ACTIVE or RECONCILING."""
     updating: bool = False
     problem: str = ""
 
@@ -45,12 +48,12 @@ class Observations:
     nodes: Sequence[Mapping[str, Any]] = ()
     api_error: str = ""
     instances: Sequence[Instance] | None = None
-    """None if the cloud could not be asked."""
+    """The cluster's instances as the cloud lists them, or None if the list could not be read."""
     parts: Sequence[ManagedPart] = ()
     heartbeats: Mapping[str, Heartbeat] = field(default_factory=dict)
     snapshot: Snapshot | None = None
     proof: Proof | None = None
-    """Result of the newest restore test, which may be of an older snapshot."""
+    """Result of the most recent test restore of a snapshot. The tested snapshot is not always the newest one."""
     errors: dict[str, str] = field(default_factory=dict)
     """Error message for each source that could not be read: `cloud` or `bucket`."""
 
@@ -65,7 +68,7 @@ class MachineStatus:
     kubernetes_version: str = ""
     etcd_version: str = ""
     etcd_role: str = ""
-    """`leader`, `follower` or `learner`. Empty without a running member."""
+    """Role of the machine's etcd member: `leader`, `follower` or `learner`. Empty if no member is running."""
     outdated: bool = False
 
 
@@ -93,7 +96,7 @@ class Report:
     restore_test: Proof | None
     certificate_expiry: float | None
     updating: Sequence[str]
-    """Machines or managed parts that a rolling update has not finished with."""
+    """Names of the machines, node pools or managed control plane for which a rolling update is not finished."""
     problems: Sequence[Issue]
     """Reasons why the cluster is not healthy."""
     warnings: Sequence[Issue]

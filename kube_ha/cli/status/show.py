@@ -1,4 +1,4 @@
-"""Prints the status report as text or JSON, optionally after waiting for the cluster to settle."""
+"""Prints the status report as text or JSON. With `--wait`, first waits until the cluster is healthy and updated."""
 
 import time
 from collections.abc import Callable, Iterator
