@@ -115,9 +115,9 @@ class AuthoritySettings(TypedDict, total=False):
     """Generations of keys that rotate together: the four CAs, or the keys for service accounts and Secrets."""
 
     signing: int
-    """The generation that signs and encrypts. Default: 1."""
+    """Number of the key generation that signs and encrypts. Each rotation creates the next generation. Default: 1."""
     trusted: Sequence[int]
-    """The generations that are accepted: one, or two consecutive ones."""
+    """Numbers of the key generations that machines accept: one number, or two consecutive numbers during a rotation."""
 
 
 class WorkerGroup(TypedDict, total=False):
