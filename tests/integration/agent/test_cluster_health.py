@@ -85,37 +85,37 @@ def check_warnings(step: ClusterHealth, context: Context) -> dict[str, str]:
 def test_broken_components_are_reported_and_deleted_objects_are_recreated(
     api: ApiServer, context: Context, service: socket.socket
 ) -> None:
-    said = partial(check_warnings, ClusterHealth(), context)
+    current_warnings = partial(check_warnings, ClusterHealth(), context)
 
     # In an empty cluster all objects are created, but no pod runs.
-    assert set(said()) == {"dns", "kube-proxy"}
+    assert set(current_warnings()) == {"dns", "kube-proxy"}
     for made in ("deployment/coredns", "service/kube-dns", "daemonset/kube-proxy"):
         assert api.kubectl.get(made, SYSTEM) is not None
     assert api.kubectl.get("clusterrolebinding", ADMINISTRATORS) is not None
     api.kubectl("create", "--filename=-", stdin=json.dumps(event("coredns-5d4f", FORBIDDEN)))
-    assert FORBIDDEN in said()["dns"]
+    assert FORBIDDEN in current_warnings()["dns"]
 
     # The pods run.
     api.kubectl("create", "--filename=-", stdin=json.dumps(proxy_pod()))
     set_proxy_status(api, {"conditions": [{"type": "Ready", "status": "True"}]})
     api.kubectl.apply([endpoints()])
-    assert said() == {}
+    assert current_warnings() == {}
 
     # An image cannot be pulled.
     waiting = {"reason": "ImagePullBackOff", "message": "Back-off pulling image"}
     container = {"name": "p", "image": "i", "imageID": "", "ready": False, "restartCount": 0}
     stuck = [{"type": "Ready", "status": "False"}]
     set_proxy_status(api, {"conditions": stuck, "containerStatuses": [{**container, "state": {"waiting": waiting}}]})
-    assert "Services are unreachable from master-1" in said()["kube-proxy"]
-    assert "proxy-1: ImagePullBackOff: Back-off pulling image" in said()["kube-proxy"]
+    assert "Services are unreachable from master-1" in current_warnings()["kube-proxy"]
+    assert "proxy-1: ImagePullBackOff: Back-off pulling image" in current_warnings()["kube-proxy"]
     set_proxy_status(api, {"conditions": [{"type": "Ready", "status": "True"}]})
 
     # The Service of an aggregated API is missing, which the API server reports.
     api.kubectl.apply([dead_api()])
     dead = "v1beta1.gone.example.test (default/gone: False ("
-    eventually(lambda: dead in said().get("aggregated-apis", ""), "the API causes a warning")
+    eventually(lambda: dead in current_warnings().get("aggregated-apis", ""), "the API causes a warning")
     api.kubectl("delete", "apiservice", "v1beta1.gone.example.test")
-    assert said() == {}
+    assert current_warnings() == {}
 
     # The user changes the Corefile and deletes other objects.
     corefile = api.kubectl("get", "configmap", "coredns", SYSTEM, "--output=jsonpath={.data.Corefile}")
@@ -124,15 +124,17 @@ def test_broken_components_are_reported_and_deleted_objects_are_recreated(
     api.kubectl("patch", "configmap", "coredns", SYSTEM, f"--patch={json.dumps({'data': {'Corefile': own}})}")
     api.kubectl("delete", "endpointslice/dns", "deployment/coredns", SYSTEM)
     api.kubectl("delete", "clusterrolebinding", ADMINISTRATORS)
-    said()
+    current_warnings()
     assert api.kubectl.get("deployment/coredns", SYSTEM) is not None
     assert api.kubectl.get("clusterrolebinding", ADMINISTRATORS) is not None
     assert api.kubectl("get", "configmap", "coredns", SYSTEM, "--output=jsonpath={.data.Corefile}") == own
 
     # kube-proxy is Ready, but its rules are gone.
-    assert "kube-proxy" not in said()
+    assert "kube-proxy" not in current_warnings()
     service.close()
-    assert "Services are unreachable from master-1 although its kube-proxy is running" in said()["kube-proxy"]
+    assert (
+        "Services are unreachable from master-1 although its kube-proxy is running" in current_warnings()["kube-proxy"]
+    )
 
 
 def test_coredns_is_downgraded_to_the_version_of_an_older_kubeadm(
@@ -169,16 +171,16 @@ def test_object_flood_is_reported_while_it_grows_even_if_other_reads_fail(
     monkeypatch.setattr(cluster_health, "GROWTH", 1)
     step = ClusterHealth()
 
-    def said() -> str:
+    def growth_warning() -> str:
         for _ in range(cluster_health.COUNT_EVERY):
             step.look(context)
         return context.warnings.get(subject, "")
 
-    assert not said()
+    assert not growth_warning()
     api.kubectl.apply([last])
-    assert f"more than {most} {limit.kind}s" in said()
+    assert f"more than {most} {limit.kind}s" in growth_warning()
     assert (step.tick(context), context.replacement_reason) == (None, None)
-    assert not said(), "it has stopped growing"
+    assert not growth_warning(), "it has stopped growing"
 
 
 def object_of_kind(kind: str, name: str) -> dict[str, Any]:

@@ -163,12 +163,12 @@ def test_blocking_webhook_is_named_with_a_real_api_server(
         }  # fmt: skip
         api.kubectl.apply([configuration(kind, webhooks[kind])])
         eventually(lambda: try_lease_write(kubectl, MANAGER) is not None, "the API server asks the webhook")
-        with pytest.raises(StepError) as said:
+        with pytest.raises(StepError) as raised:
             step.look(context)
         assert context.write_rejection is not None
-        assert f"{MANAGER}, {SCHEDULER} is not being renewed because writes fail" in str(said.value)
-        assert f"webhooks that match leases: validatingwebhookconfiguration/{kind}" in str(said.value)
-        assert kind == "silent" or REFUSAL in str(said.value)
+        assert f"{MANAGER}, {SCHEDULER} is not being renewed because writes fail" in str(raised.value)
+        assert f"webhooks that match leases: validatingwebhookconfiguration/{kind}" in str(raised.value)
+        assert kind == "silent" or REFUSAL in str(raised.value)
         # The fix that docs/on-call.md recommends.
         api.kubectl("delete", f"validatingwebhookconfiguration/{kind}")
         eventually(lambda: try_lease_write(kubectl, MANAGER) is None, "writes are taken again")

@@ -14,13 +14,13 @@ WITH_WORKERS = workers("2", "Standard_D8ads_v6")
 
 
 @pytest.mark.parametrize("grown", [False, True])
-@pytest.mark.parametrize(("stack", "said"), [*((stack, {}) for stack in NAMES), ("prod-aks", WITH_WORKERS)])
-def test_requirements_match_the_registered_resources(stack: str, said: dict[str, Any], grown: bool) -> None:
-    found = record_resources(stack, **said)
+@pytest.mark.parametrize(("stack", "config"), [*((stack, {}) for stack in NAMES), ("prod-aks", WITH_WORKERS)])
+def test_requirements_match_the_registered_resources(stack: str, config: dict[str, Any], grown: bool) -> None:
+    found = record_resources(stack, **config)
     (cluster,) = inputs(found, "containerservice:ManagedCluster").values()
     pools = [*cluster["agentPoolProfiles"], *inputs(found, "containerservice:AgentPool").values()]
     size = "maxCount" if grown else "minCount"
-    required = needs.requirements(settings_of(stack, **said), at_max_size=grown)
+    required = needs.requirements(settings_of(stack, **config), at_max_size=grown)
     assert required.tier == cluster["sku"]["tier"]
     # Pools are created in parallel, so their order varies.
     assert sorted((item.type, item.nodes, list(item.zones), item.spot) for item in required.pools) == sorted(

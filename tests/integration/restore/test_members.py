@@ -44,7 +44,7 @@ def test_cluster_with_all_databases_corrupt_reports_it_and_is_restored(machines:
     pending = set(machines.names)
 
     def all_said_so() -> bool:
-        pending.difference_update(name for name, agent in machines.agents.items() if "data is damaged" in agent.said)
+        pending.difference_update(name for name, agent in machines.agents.items() if "data is damaged" in agent.message)
         return not pending
 
     eventually(all_said_so, "each names the damage")
@@ -128,7 +128,7 @@ def test_restore_resumes_after_an_object_store_outage(machines: Restorable) -> N
         for cloud in clouds:
             cloud.down = True  # type: ignore[attr-defined]
         unavailable = re.compile("does not respond|is not responding")
-        eventually(lambda: all(unavailable.search(machines.agents[n].said) or machines.serving(n)
+        eventually(lambda: all(unavailable.search(machines.agents[n].message) or machines.serving(n)
                                for n in machines.names), "they go on serving or say why not")  # fmt: skip
         for cloud in clouds:
             cloud.down = False  # type: ignore[attr-defined]

@@ -53,8 +53,8 @@ def test_crashing_version_stops_the_rolling_update_and_can_be_rolled_back(stack:
             crash_api_server(waiting[0])
         finally:
             os.killpg(upgrade.pid, signal.SIGINT)
-            said, _ = upgrade.communicate(timeout=120)
-        assert f"To roll back, run `kube-ha upgrade --stack {stack.name} --to {OLDER.kubernetes}`" in said
+            output, _ = upgrade.communicate(timeout=120)
+        assert f"To roll back, run `kube-ha upgrade --stack {stack.name} --to {OLDER.kubernetes}`" in output
         upgrade_to(stack, OLDER)
 
 

@@ -37,7 +37,7 @@ class DeployedEngine:
     def __init__(self, *resources: dict[str, Any]) -> None:
         self.stack = "prod-aws"
         self.found = list(resources)
-        self.told: list[str] = []
+        self.commands: list[str] = []
 
     @property
     def cluster(self) -> str:
@@ -50,8 +50,8 @@ class DeployedEngine:
         return []
 
     def read(self, *arguments: str) -> str:
-        self.told.append(" ".join(arguments[:2]))
+        self.commands.append(" ".join(arguments[:2]))
         return ""
 
     def run(self, *arguments: str) -> None:
-        self.told.append(arguments[0])
+        self.commands.append(arguments[0])

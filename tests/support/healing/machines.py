@@ -35,7 +35,7 @@ class Agent:
     context: Context
     tick: Callable[[], object]
     run: Callable[[], object]
-    said: str = ""
+    message: str = ""
     closed: bool = False
     done: bool = False
     thread: threading.Thread = field(init=False)
@@ -48,12 +48,12 @@ class Agent:
         while not self.closed:
             try:
                 if self.done:
-                    self.said = str(self.tick() or "")
+                    self.message = str(self.tick() or "")
                 else:
                     self.run()
-                    self.done, self.said = True, "started"
+                    self.done, self.message = True, "started"
             except Exception as error:
-                self.said = str(error)
+                self.message = str(error)
             time.sleep(TICK_SECONDS)
 
 
@@ -106,7 +106,7 @@ class Machines(World):
         return closing(EtcdClient(self.machines[name], self.machines[name].machine.address))
 
     def await_said(self, name: str, words: str) -> None:
-        eventually(lambda: words in self.agents[name].said, f"{name} reports {words!r}")
+        eventually(lambda: words in self.agents[name].message, f"{name} reports {words!r}")
 
     def data(self, name: str) -> Path:
         """Return etcd's data directory."""
@@ -155,7 +155,7 @@ class Machines(World):
         """Return whether all members serve, vote and have data on disk, and no agent reports a problem."""
         wanted = set(names or self.names)
         return (
-            all(self.agents[name].done and not self.agents[name].said for name in wanted)
+            all(self.agents[name].done and not self.agents[name].message for name in wanted)
             and all(self.serving(name) and self.has_data(name) for name in wanted)
             and self.voters() == wanted
         )
@@ -171,7 +171,7 @@ class Machines(World):
     def words(self) -> str:
         """Describe the state of each machine, for failure messages."""
         return "; ".join(
-            f"{name}: {agent.said or 'healthy'}, {'serves' if self.serving(name) else 'does not serve'},"
+            f"{name}: {agent.message or 'healthy'}, {'serves' if self.serving(name) else 'does not serve'},"
             f" has {sorted(path.name for path in self.volume(name).iterdir())}"
             for name, agent in self.agents.items()
         )

@@ -113,5 +113,5 @@ def format_condition(condition: Mapping[str, Any]) -> str:
 
 
 if __name__ == "__main__":
-    for said in report_lines(Path(sys.argv[1])):
-        print(said, flush=True)
+    for report_line in report_lines(Path(sys.argv[1])):
+        print(report_line, flush=True)

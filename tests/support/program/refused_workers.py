@@ -5,8 +5,8 @@ from typing import Any
 from tests.support.program.refused_networks import AWS, AZURE, GCP, MANAGED
 
 
-def workers(**said: Any) -> dict[str, Any]:
-    return {"workers": [said]}
+def workers(**pool: Any) -> dict[str, Any]:
+    return {"workers": [pool]}
 
 
 WORKERS: list[tuple[dict[str, Any], str]] = [

@@ -11,8 +11,8 @@ from tests.support.program.stacks import settings_of
 ADDRESS = "192.0.2.10"
 
 
-def external_settings(endpoint: str = ADDRESS, **said: Any) -> Settings:
-    return settings_of("local", loadBalancer={"endpoint": endpoint}, **said)
+def external_settings(endpoint: str = ADDRESS, **config: Any) -> Settings:
+    return settings_of("local", loadBalancer={"endpoint": endpoint}, **config)
 
 
 def text(settings: Settings, kind: str, address: str = "") -> str:
@@ -21,5 +21,5 @@ def text(settings: Settings, kind: str, address: str = "") -> str:
     return balancer.KINDS[kind](replace(frontend, nodes=nodes))
 
 
-def render_default(kind: str, **said: Any) -> str:
-    return text(external_settings(**said), kind)
+def render_default(kind: str, **config: Any) -> str:
+    return text(external_settings(**config), kind)

@@ -51,9 +51,9 @@ class AzureWithExistingNetwork(Azure):
         return super().call(args) if answer is None else flatten(answer)
 
 
-def register_in_existing_network(cloud: Azure, stack: str = "prod-aks", **said: Any) -> list[Registration]:
+def register_in_existing_network(cloud: Azure, stack: str = "prod-aks", **network_config: Any) -> list[Registration]:
     existing = {"vpc": HUB, "privateSubnets": SUBNETS}
-    return register(stack, settings_of(stack, network={"existing": existing, **said}), cloud=cloud)
+    return register(stack, settings_of(stack, network={"existing": existing, **network_config}), cloud=cloud)
 
 
 def test_cluster_uses_the_existing_subnets_and_creates_no_network() -> None:

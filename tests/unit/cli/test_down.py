@@ -64,7 +64,7 @@ def test_stack_created_by_another_checkout_is_not_destroyed(tmp_path: Path, monk
     engine.stack = "local"
     with pytest.raises(RefusedError, match=f"stack local on this host belongs to {tmp_path}/theirs"):
         down.down(engine)
-    assert engine.told == []
+    assert engine.commands == []
 
 
 def test_stack_with_a_cloud_resource_is_not_local() -> None:
@@ -89,7 +89,7 @@ def test_cloud_stack_is_destroyed_only_after_its_name_is_typed(
     engine = DeployedEngine(resource("aws:ec2/vpc:Vpc", "network"))
     with pytest.raises(RefusedError, match=refused) if refused else nullcontext():
         down.down(engine)
-    assert engine.told == ([] if refused else ["state unprotect", "destroy"])
+    assert engine.commands == ([] if refused else ["state unprotect", "destroy"])
 
 
 def test_pod_volumes_are_listed_after_the_destroy(
@@ -99,7 +99,7 @@ def test_pod_volumes_are_listed_after_the_destroy(
         """Fake engine whose state is empty after `destroy`."""
 
         def resources(self) -> list[dict[str, Any]]:
-            return [] if "destroy" in self.told else super().resources()
+            return [] if "destroy" in self.commands else super().resources()
 
     monkeypatch.setattr(down, "confirm", lambda *_: None)
     monkeypatch.setattr(down, "disable_cloud_protections", lambda *_: [])

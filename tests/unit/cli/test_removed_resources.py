@@ -19,7 +19,7 @@ class RecordingEngine(DeployedEngine):
     """Fake engine that records the resource names in each command."""
 
     def read(self, *arguments: str) -> str:
-        self.told.append(" ".join(word.split("::")[-1] for word in arguments[1:-3]))
+        self.commands.append(" ".join(word.split("::")[-1] for word in arguments[1:-3]))
         return ""
 
 
@@ -32,23 +32,23 @@ def engine(monkeypatch: pytest.MonkeyPatch) -> RecordingEngine:
 
 def test_only_volumes_of_removed_members_are_unprotected(engine: RecordingEngine) -> None:
     with removed_resources.unprotect_removed_volumes(engine):
-        assert engine.told == ["unprotect master-4 master-5"]
+        assert engine.commands == ["unprotect master-4 master-5"]
         engine.found = engine.found[:3]
-    assert engine.told == ["unprotect master-4 master-5"]
+    assert engine.commands == ["unprotect master-4 master-5"]
 
 
 def test_remaining_volumes_are_protected_again_after_a_failure(engine: RecordingEngine) -> None:
     with pytest.raises(EngineError), removed_resources.unprotect_removed_volumes(engine):
         del engine.found[3]
         raise EngineError("up")
-    assert engine.told == ["unprotect master-4 master-5", "protect master-5"]
+    assert engine.commands == ["unprotect master-4 master-5", "protect master-5"]
 
 
 def test_nothing_is_unprotected_when_no_member_is_removed(engine: RecordingEngine) -> None:
     engine.found = engine.found[:3]
     with removed_resources.unprotect_removed_volumes(engine):
         pass
-    assert engine.told == []
+    assert engine.commands == []
 
 
 def existing_balancers(**internal: bool) -> list[dict[str, Any]]:

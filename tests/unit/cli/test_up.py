@@ -61,7 +61,7 @@ class FailingEngine(DeployedEngine):
     """Fake engine whose `up` raises an error, which ends the test."""
 
     def select(self) -> None:
-        self.told.append("select")
+        self.commands.append("select")
 
     def run(self, *arguments: str) -> None:
         raise EngineError(arguments[0])
@@ -69,7 +69,7 @@ class FailingEngine(DeployedEngine):
 
 def test_up_runs_all_checks_before_it_creates_anything(steps: list[str]) -> None:
     engine = FailingEngine()
-    engine.told = steps
+    engine.commands = steps
     with pytest.raises(EngineError, match="up"):
         up.up(engine)
     # Selecting a stack creates it with the current passphrase, so the passphrase check comes first.

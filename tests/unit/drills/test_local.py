@@ -19,7 +19,7 @@ class Cloud:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.entered: list[str] = []
-        self.said: tuple[str, ...] = ()
+        self.command: tuple[str, ...] = ()
         self.deaf: set[str] = set()
         self.injector = LocalInjector("local")
         views = [SimpleNamespace(machine=name, init_pid=number) for number, name in enumerate(MACHINES, start=100)]
@@ -32,7 +32,7 @@ class Cloud:
 
     def run(self, machine: str, *command: str, timeout: float = 20) -> str:
         self.entered.append(machine)
-        self.said = command
+        self.command = command
         if machine in self.deaf:
             raise InjectionError(f"{machine}: no answer")
         return ""
@@ -85,6 +85,6 @@ def test_unreachable_machine_is_retried_by_the_next_heal(cloud: Cloud) -> None:
 
 def test_haproxy_signal_matches_every_load_balancer_program(cloud: Cloud) -> None:
     cloud.injector.signal("balancer-1", "haproxy", "KILL")
-    assert [re.fullmatch(cloud.said[-1], name) is not None for name in ("haproxy", "nginx", "envoy", "etcd")] == [
+    assert [re.fullmatch(cloud.command[-1], name) is not None for name in ("haproxy", "nginx", "envoy", "etcd")] == [
         True, True, True, False,
     ]  # fmt: skip

@@ -185,7 +185,7 @@ def test_public_endpoint_is_verified_with_the_cluster_ca() -> None:
 
 
 @pytest.mark.parametrize(
-    ("said", "says"),
+    ("config", "says"),
     [
         ({"zones": ["europe-west1-b", "europe-west1-c"]}, "kube-ha:zones: got 2 .* needs 3"),
         ({"zones": ["europe-west1-a"]}, "europe-west1-a not found in europe-west1"),
@@ -195,9 +195,9 @@ def test_public_endpoint_is_verified_with_the_cluster_ca() -> None:
         ({"masters": 3}, "masters: does not apply to a managed control plane on gcp"),
     ],
 )
-def test_invalid_settings_are_refused(said: dict[str, Any], says: str) -> None:
+def test_invalid_settings_are_refused(config: dict[str, Any], says: str) -> None:
     with pytest.raises(ValueError, match=says):
-        _ = settings_of("small-gke", **said).topology
+        _ = settings_of("small-gke", **config).topology
 
 
 def test_administrator_that_is_not_an_iam_principal_is_refused() -> None:

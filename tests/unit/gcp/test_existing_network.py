@@ -43,8 +43,8 @@ class GcpWithExistingNetwork(Gcp):
         return self.there[args.args["name"]]
 
 
-def register_in_existing_network(cloud: Gcp, **said: Any) -> list[Registration]:
-    network = {"existing": {"vpc": VPC, "privateSubnets": SUBNETS, **said}}
+def register_in_existing_network(cloud: Gcp, **overrides: Any) -> list[Registration]:
+    network = {"existing": {"vpc": VPC, "privateSubnets": SUBNETS, **overrides}}
     return register("prod-gke", settings_of("prod-gke", network=network), cloud=cloud)
 
 

@@ -10,15 +10,15 @@ WORKERS = workers("europe-west1-c", "n2-standard-8")
 GENERAL, BATCH = "small-gke-workers-general", "small-gke-workers-applications"
 
 
-def registered(**said: Any) -> list[Registration]:
-    return register("small-gke", settings_of("small-gke", **{**WORKERS, **said}))
+def registered(**config: Any) -> list[Registration]:
+    return register("small-gke", settings_of("small-gke", **{**WORKERS, **config}))
 
 
-def pools(**said: Any) -> dict[str, Registration]:
+def pools(**config: Any) -> dict[str, Registration]:
     """Return the node pools by Pulumi resource name."""
     return {
         resource.name: resource
-        for resource in registered(**said)
+        for resource in registered(**config)
         if resource.type.endswith(":NodePool") and resource.custom
     }
 

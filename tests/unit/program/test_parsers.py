@@ -47,10 +47,10 @@ SETTINGS = [(key, inner) for key in fields(Settings) for inner in ("", *fields(g
 @example("local", ("zones", ""), "")
 def test_any_value_of_any_setting_is_taken_or_refused(cloud: str, setting: tuple[str, str], value: Any) -> None:
     key, inner = setting
-    said = {"cloud": cloud, "scenario": "production", "region": "local" if cloud == "local" else "eu-west-1"}
-    said[key] = json.dumps({inner: value}) if inner else value if isinstance(value, str) else json.dumps(value)
+    config = {"cloud": cloud, "scenario": "production", "region": "local" if cloud == "local" else "eu-west-1"}
+    config[key] = json.dumps({inner: value}) if inner else value if isinstance(value, str) else json.dumps(value)
     with suppress(SettingsError):
-        load({f"kube-ha:{name}": text for name, text in said.items()})
+        load({f"kube-ha:{name}": text for name, text in config.items()})
 
 
 @quick
@@ -147,8 +147,8 @@ def test_a_connection_is_read_after_any_other_attributes(others: list[bytes], si
 class Recorded:
     """A socket on which etcd has said all, and that gives it in pieces."""
 
-    def __init__(self, said: bytes, piece: int) -> None:
-        self._pieces = (said[at : at + piece] for at in range(0, len(said), piece))
+    def __init__(self, response: bytes, piece: int) -> None:
+        self._pieces = (response[at : at + piece] for at in range(0, len(response), piece))
 
     def recv(self, _: int) -> bytes:
         return next(self._pieces, b"")
@@ -168,8 +168,8 @@ RESPONSE_HEADERS = frame(HEADERS, b"\x88", END_HEADERS)
 OK_TRAILERS = frame(HEADERS, b"\0\x0bgrpc-status\x010", END_HEADERS | END_STREAM)
 
 
-def answers(said: bytes, piece: int) -> list[bytes]:
-    connection = grpc.Connection(cast(socket.socket, Recorded(said, piece)))
+def answers(response: bytes, piece: int) -> list[bytes]:
+    connection = grpc.Connection(cast(socket.socket, Recorded(response, piece)))
     connection.open("etcdserverpb.Watch/Watch", b"")
     return list(iter(connection.receive, None))
 

@@ -111,12 +111,12 @@ def test_incompatible_snapshot_is_refused(wrong: dict[str, Any], words: str) -> 
 
 
 @pytest.mark.parametrize(
-    ("told", "runs"), [(Size(masters=1, etcd="3.6"), "3.6"), (Size(masters=1), "3.7"), (None, "3.7")]
+    ("stored_size", "runs"), [(Size(masters=1, etcd="3.6"), "3.6"), (Size(masters=1), "3.7"), (None, "3.7")]
 )
 def test_file_is_checked_against_the_configured_etcd_version(
-    told: Size | None, runs: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+    stored_size: Size | None, runs: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    store = MemoryCloud(objects={KEY: (told.encode(), "e")} if told else {})
+    store = MemoryCloud(objects={KEY: (stored_size.encode(), "e")} if stored_size else {})
     written = SimpleNamespace(etcd="3.8.0")
     monkeypatch.setattr(restore_source, "inspect", lambda *_, **__: written)
     monkeypatch.setattr(restore_source, "summarize", lambda _: None)

@@ -49,10 +49,10 @@ def test_etcd_key_is_parsed_into_an_object_name(key: str, name: Name | None) -> 
     assert parse_key(key.encode()) == name
 
 
-@pytest.mark.parametrize("said", ["deploy", "deployment", "Deployments", "deployments.apps"])
-def test_kind_matches_its_short_singular_and_qualified_names(said: str) -> None:
-    assert is_kind("deployments", said)
-    assert not is_kind("daemonsets", said)
+@pytest.mark.parametrize("kind", ["deploy", "deployment", "Deployments", "deployments.apps"])
+def test_kind_matches_its_short_singular_and_qualified_names(kind: str) -> None:
+    assert is_kind("deployments", kind)
+    assert not is_kind("daemonsets", kind)
 
 
 def test_kind_matches_irregular_plurals() -> None:
@@ -134,11 +134,11 @@ def test_changes_are_attributed_from_the_audit_log() -> None:
             event("deletecollection", 104.9, "deployments", user=f"{controllers}namespace-controller"),
         ]
     )
-    said = [
+    rows = [
         (row.action, str(row.name), ", ".join(row.authors))
         for row in build_rows(LIFE, ChangesOptions("30m", namespace="shop"), trail)
     ]
-    assert said == [
+    assert rows == [
         ("created", "namespaces/shop", "ada (kubectl)"),
         ("created", "deployments/shop/web", "ada (kubectl)"),
         ("changed", "deployments/shop/web", "bob (kubectl), deployment-controller"),
@@ -164,8 +164,10 @@ def test_last_manager_is_read_from_managed_fields() -> None:
     value = b"k8s\0" + field(1, field(1, b"v1")) + field(2, field(1, field(1, b"shop") + packed))
     assert last_manager(value) == "kube-controller-manager"
     assert last_manager(stored()) == last_manager(b"k8s:enc:secretbox:v1:key1:\xff\xfe") == last_manager(b"") == ""
-    said = [{"manager": name, "time": f"2026-01-01T00:00:0{at}Z"} for name, at in entries]
-    assert last_manager(json.dumps({"metadata": {"managedFields": said}}).encode()) == "kube-controller-manager"
+    managed_fields = [{"manager": name, "time": f"2026-01-01T00:00:0{at}Z"} for name, at in entries]
+    assert (
+        last_manager(json.dumps({"metadata": {"managedFields": managed_fields}}).encode()) == "kube-controller-manager"
+    )
 
 
 def test_differences_are_listed_per_field() -> None:

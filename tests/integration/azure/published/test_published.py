@@ -39,7 +39,7 @@ def test_stacks_are_within_documented_limits(stack: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "change", "said"),
+    ("kind", "change", "message"),
     [
         ("storage:StorageAccount", {"tags": {"team/shop": "a"}}, "tag team/shop: a"),
         ("containerservice:AgentPool", {"agentPoolName": "zone-one"}, "pool zone-one: up to 12 small letters"),
@@ -50,7 +50,7 @@ def test_stacks_are_within_documented_limits(stack: str) -> None:
         ("dataprotection:BackupVault", {"properties": vault(7)}, "soft delete for 7 days"),
     ],
 )
-def test_violations_of_documented_limits_are_reported(kind: str, change: dict[str, Any], said: str) -> None:
+def test_violations_of_documented_limits_are_reported(kind: str, change: dict[str, Any], message: str) -> None:
     resource = next(resource for resource in resources_of("prod-aks") if resource.type == kind)
     (wrong, *_) = limits.violations([replace(resource, inputs={**resource.inputs, **change})])
-    assert said in wrong
+    assert message in wrong

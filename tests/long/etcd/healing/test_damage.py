@@ -84,7 +84,8 @@ def test_full_database_is_reported_and_accepts_deletions(small: Machines) -> Non
     ):
         fill(small, keys=10_000)
         eventually(
-            lambda: any("Delete objects" in small.agents[name].said for name in small.names), "an agent reports the fix"
+            lambda: any("Delete objects" in small.agents[name].message for name in small.names),
+            "an agent reports the fix",
         )
         small.etcdctl("member-1", "del", "--prefix", "fill")
         small.heal()

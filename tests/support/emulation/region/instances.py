@@ -8,7 +8,7 @@ from tests.emulation.runs.region.listing import Instance
 SUBNET = IPv4Network("10.77.16.0/20")
 
 
-def instance(number: int, **said: Any) -> Instance:
+def instance(number: int, **overrides: Any) -> Instance:
     """Return an instance with the address 10.77.17.<number>."""
     address = f"10.77.17.{number}"
     defaults: dict[str, Any] = {
@@ -23,4 +23,4 @@ def instance(number: int, **said: Any) -> Instance:
         "pods": (),
         "volumes": (),
     }
-    return Instance(**{**defaults, **said})
+    return Instance(**{**defaults, **overrides})

@@ -101,8 +101,8 @@ def test_nothing_is_public(stack: str) -> None:
 
 
 def test_public_endpoint_allows_only_the_configured_ranges() -> None:
-    said = {"public": True, "cidrs": ["9.9.9.0/24"]}
-    found = register("small-eks", settings_of("small-eks", loadBalancer=said))
+    load_balancer = {"public": True, "cidrs": ["9.9.9.0/24"]}
+    found = register("small-eks", settings_of("small-eks", loadBalancer=load_balancer))
     config = only(found, "Cluster").inputs["vpcConfig"]
     assert (config["endpointPublicAccess"], config["publicAccessCidrs"]) == (True, ["9.9.9.0/24"])
     assert config["endpointPrivateAccess"] is True
@@ -153,8 +153,8 @@ def test_every_alarm_notifies_the_stack_topic(stack: str) -> None:
 def test_kubeconfig_uses_the_deployer_profile_and_role() -> None:
     from kube_ha.components.aws.managed.control_plane import aws_cli_kubeconfig
 
-    def user(**said: Any) -> dict[str, Any]:
-        written = aws_cli_kubeconfig("dev-eks", "eu-west-1", "https://1.eks.amazonaws.com", "Q0E=", said)
+    def user(**provider_config: Any) -> dict[str, Any]:
+        written = aws_cli_kubeconfig("dev-eks", "eu-west-1", "https://1.eks.amazonaws.com", "Q0E=", provider_config)
         found: dict[str, Any] = yaml.safe_load(written)["users"][0]["user"]["exec"]
         return found
 

@@ -14,8 +14,8 @@ WORKERS = workers("eu-west-1b", "m7i.2xlarge", "m7a.2xlarge")
 GENERAL, BATCH = "small-eks-workers-general", "small-eks-workers-applications"
 
 
-def settings(**said: Any) -> Settings:
-    return settings_of("small-eks", **{**WORKERS, **said})
+def settings(**config: Any) -> Settings:
+    return settings_of("small-eks", **{**WORKERS, **config})
 
 
 def groups(settings: Settings, aws: Aws | None = None) -> dict[str, Registration]:
