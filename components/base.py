@@ -20,7 +20,10 @@ from kube_ha.settings.stack import Settings, SettingsError
 T = TypeVar("T")
 
 NETWORK_TIMEOUT_SECONDS: Final = 60
-"""Time to keep retrying the lookup of a user's network while the same Pulumi update is still creating parts of it."""
+"""Time for which kube-ha retries the lookup of a user's network if a part of the network is missing.
+
+The same Pulumi update may still be creating that part, such as a route table.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -34,12 +37,13 @@ class ControlPlaneArgs:
     saved: Mapping[str, Any] = field(default_factory=dict)
     """Values that the last successful Pulumi update saved in the stack's state, such as checksums of downloads."""
     account: str = ""
-    """Cloud account of the running control plane, or empty for a new control plane."""
+    """ID of the cloud account in which the control plane is already deployed, or empty for a new control plane."""
     network: NetworkSource = NetworkSource.LITERAL
     parent: pulumi.Resource | None = None
-    """Component, such as `EksControlPlane`, through which a user's own program creates this control plane.
+    """Public component, such as `EksControlPlane`, that is the parent of this control plane in a user's own Pulumi
+    program.
 
-    None if kube-ha runs as the Pulumi program and reads its settings from the stack's configuration file.
+    None if kube-ha itself is the Pulumi program, and reads its settings from the stack's configuration file.
     """
 
 
@@ -60,9 +64,10 @@ def report_settings_errors(stack: str) -> Iterator[None]:
 
 
 def provider_options(args: ControlPlaneArgs) -> pulumi.ResourceOptions:
-    """Return the resource options for a cloud provider that kube-ha creates.
+    """Return the Pulumi resource options for a provider resource (such as `aws.Provider`) that kube-ha creates.
 
-    In kube-ha 0.2.0 and earlier, the provider had no parent. An alias keeps Pulumi from replacing such a provider.
+    In kube-ha 0.2.0 and earlier, the provider had no parent resource. The options include an alias, so that Pulumi does
+    not replace the provider of such an older stack.
     """
     if args.parent is None:
         return pulumi.ResourceOptions()
@@ -75,23 +80,25 @@ def check_account(name: str, args: ControlPlaneArgs, account: str | None) -> Non
     noun = source.noun if source else "account"
     if not account and not downloads.is_mocked():
         raise pulumi.RunError(
-            f"stack {name}:\nthe provider's {noun} is not known yet, so kube-ha cannot look up resources."
-            " First create the resources that the provider's settings depend on, with `pulumi up --target`."
+            f"stack {name}:\nthe provider's {noun} is not known yet, so kube-ha cannot look up cloud"
+            " resources. The provider's configuration depends on resources that do not exist yet. Create"
+            " those resources first with `pulumi up --target`."
         )
     if account and args.account and args.account.lower() != account.lower():
         raise pulumi.RunError(
-            f"stack {name}:\nthe cluster is in {noun} {args.account}, but its provider is for {account}. A"
-            f" cluster cannot move, so nothing was changed. Use a provider or credentials for {args.account}."
-            " Before 0.3.0, kube-ha ignored a provider in the component's options (docs/upgrades.md)."
+            f"stack {name}:\nthe cluster is in {noun} {args.account}, but its provider is for {account}."
+            f" Nothing was changed, because a cluster cannot move to another {noun}. Use a provider or"
+            f" credentials for {args.account}. If you just upgraded kube-ha, see docs/upgrades.md: versions"
+            " before 0.3.0 ignored a provider in the component's options."
         )
 
 
 class ControlPlane(pulumi.ComponentResource):
-    """Base component of every platform's control plane.
+    """Base Pulumi component for the control plane of every platform, such as EKS or AKS.
 
-    It registers a summary of the cluster as its inputs, for the Pulumi policy pack to check. It also sets the outputs
-    that list zones and machines. A subclass creates the resources, sets `endpoint`, `kubeconfig` and `backups`, and
-    then calls `complete()`.
+    This class registers a summary of the cluster as the component's inputs, so that the Pulumi policy pack can check
+    the cluster. It also sets the outputs that list zones and machines. A subclass creates the resources, sets
+    `endpoint`, `kubeconfig` and `backups`, and then calls `complete()`.
     """
 
     endpoint: pulumi.Output[str]
@@ -116,7 +123,7 @@ class ControlPlane(pulumi.ComponentResource):
         self.member_addresses: Mapping[str, str] = {}
         """Map from machine name to its fixed address. Empty for a managed control plane."""
         self.to_save: dict[str, Any] = {}
-        """Values to save in the stack's state. The next Pulumi run receives them as `args.saved`."""
+        """Values to save in the stack's state for the next Pulumi run, such as checksums of downloads."""
         self.zones = pulumi.Output.from_input(list(topology.zones))
         self.masters = pulumi.Output.from_input([master.name for master in topology.masters])
         self.members = pulumi.Output.from_input([member.name for member in topology.members])
@@ -130,7 +137,11 @@ class ControlPlane(pulumi.ComponentResource):
         If a Pulumi preview cannot read the network yet, return the placeholder network from `assume` instead.
         """
         if self.args.network is NetworkSource.UNKNOWN:
-            pulumi.info("The network does not exist yet. It will be checked during the update.", self)
+            pulumi.info(
+                "The network that you specified does not exist yet, so this preview cannot check it. kube-ha"
+                " will check it during `pulumi up`.",
+                self,
+            )
             return assume()
         # The caller's `depends_on` is satisfied once this component is registered.
         wait(self.urn.future())
@@ -142,7 +153,11 @@ class ControlPlane(pulumi.ComponentResource):
                     return look_up()
                 except SettingsError as error:
                     if from_program and pulumi.runtime.is_dry_run():
-                        pulumi.warn(f"The update will fail unless it also fixes the network:\n{error}", self)
+                        pulumi.warn(
+                            "kube-ha cannot use the existing network. `pulumi up` will fail unless the same"
+                            f" update fixes these problems:\n{error}",
+                            self,
+                        )
                         return assume()
                     if not (from_program and isinstance(error, IncompleteNetworkError)) or time.monotonic() > deadline:
                         raise

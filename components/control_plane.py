@@ -37,7 +37,9 @@ class Component(pulumi.ComponentResource):
     backups: pulumi.Output[str]
     """Location of the etcd snapshots, or of the cloud's backups."""
     issuer: pulumi.Output[dict[str, str]]
-    """Issuer of service account tokens: its `url`, and cloud-specific values for pod identity. May be empty."""
+    """Details of the OIDC issuer of service account tokens: its `url`, and the values needed to give pods a cloud
+    identity. Empty if the cluster publishes no issuer.
+    """
     application: pulumi.Output[str]
     """DNS name of the Application Load Balancer on AWS; empty if there is none."""
 
@@ -95,13 +97,16 @@ class ControlPlane(Component):
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         settings = args.get("settings", {})
         if isinstance(settings, pulumi.Output):
-            raise pulumi.RunError(f"{name}: settings: pass a plain dict, with Outputs as its values")
+            raise pulumi.RunError(
+                f"component {name}: the `settings` argument cannot be a Pulumi Output. Pass a plain dict. The"
+                " values in the dict may be Outputs."
+            )
         self._create(TYPE, name, {**settings, **{key: value for key, value in args.items() if key != "settings"}}, opts)
         self.register_outputs({output: getattr(self, output) for output in OUTPUTS})
 
 
 def with_region(settings: Mapping[str, Any], opts: pulumi.ResourceOptions) -> Mapping[str, Any]:
-    """Return the settings, with the provider's region if no region is set."""
+    """Return the settings, with the region of the Pulumi cloud provider added if they specify no region."""
     cloud = CLOUDS.get(settings["cloud"]) if isinstance(settings.get("cloud"), str) else None
     if cloud is None or settings.get("region") is not None:
         return settings

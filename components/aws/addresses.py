@@ -24,14 +24,18 @@ class Subnets:
     private: IPv4Network
     public: IPv4Network
     reserved: IPv4Network
-    """Part of the private subnet that is reserved for etcd members. AWS assigns its addresses only on request."""
+    """Address range in the private subnet that is reserved for etcd members. AWS assigns an address from this range
+    only when that address is requested explicitly.
+    """
 
 
 @dataclass(frozen=True)
 class Addresses:
     zones: Mapping[str, Subnets]
     members: Mapping[str, str]
-    """Maps each etcd member's name to its reserved IP address. With stacked etcd, the node has the same address."""
+    """Maps each etcd member's name to its reserved IP address. With stacked etcd, this is also the address of the
+    control plane node that runs the member.
+    """
 
 
 def plan(cidr: IPv4Network, topology: Topology) -> Addresses:
@@ -51,7 +55,10 @@ def reserved(private: IPv4Network) -> IPv4Network:
         ValueError: The subnet is smaller than a /27.
     """
     if private.prefixlen >= RESERVED_PREFIX:
-        raise ValueError(f"{private} is too small for etcd members; use a /{RESERVED_PREFIX - 1} or larger")
+        raise ValueError(
+            f"the subnet range {private} is too small to reserve addresses for etcd members. Use a"
+            f" /{RESERVED_PREFIX - 1} subnet or larger"
+        )
     return IPv4Network((private.network_address + 2 ** (32 - RESERVED_PREFIX), RESERVED_PREFIX))
 
 

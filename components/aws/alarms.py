@@ -47,7 +47,7 @@ class RatioAlarm:
     dimensions: Any
     above: float
     seconds: int
-    """Length of the evaluation window. The maximum is one week."""
+    """Length in seconds of the window over which both metrics are summed. The maximum is one week."""
     description: str
 
 

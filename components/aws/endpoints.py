@@ -1,7 +1,7 @@
 """AWS services that get interface VPC endpoints in a control plane's network.
 
-In each zone, an endpoint costs about a fifth as much as the NAT gateway that the zone already has. S3 uses a gateway
-endpoint, which is free.
+An interface endpoint costs about a fifth as much as a NAT gateway, per zone. S3 is not listed here, because it uses a
+free gateway endpoint.
 """
 
 from collections.abc import Mapping, Sequence

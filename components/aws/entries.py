@@ -1,7 +1,8 @@
 """Pulumi names for resources that come from a list setting, such as one firewall rule for each CIDR range.
 
-Each resource is named after its list entry, not after the entry's position. With positions, removing an entry would
-renumber the later entries. Pulumi creates before it deletes, so it would create a duplicate, which AWS rejects.
+Each resource is named after its list entry, not after the entry's position. If names used positions, removing one entry
+would rename the resources of all later entries. Pulumi creates a renamed resource before it deletes the old resource,
+and AWS would reject the new resource as a duplicate.
 """
 
 from collections.abc import Iterable, Iterator

@@ -76,7 +76,8 @@ def vpc_range(
     for name, other in others.items():
         if other.overlaps(vpc):
             raise SettingsError(
-                f"kube-ha:network.{name}: {other} overlaps {vpc} of {existing.vpc}; choose another range."
+                f"kube-ha:network.{name}: {other} overlaps {vpc}, the address range of VPC {existing.vpc}."
+                " Choose a range outside the VPC."
             )
     return vpc
 
@@ -93,8 +94,8 @@ def describe_subnet(
     result = ec2.get_subnet(id=existing.private_subnets[zone], opts=opts)
     if (result.vpc_id, result.availability_zone) != (existing.vpc, zone):
         raise SettingsError(
-            f"{setting}: {result.id} is in {result.availability_zone} of {result.vpc_id}; choose a subnet in"
-            f" {zone} of {existing.vpc}."
+            f"{setting}: subnet {result.id} is in zone {result.availability_zone} and VPC {result.vpc_id}."
+            f" Choose a subnet in zone {zone} and VPC {existing.vpc}."
         )
     return setting, result
 
@@ -110,7 +111,8 @@ def look_up_subnet(zone: str, existing: ExistingNetworkSettings, opts: pulumi.In
         table = ec2.get_route_table(subnet_id=result.id, opts=opts)
     except Exception as error:  # The SDK raises no more specific exception.
         raise IncompleteNetworkError(
-            f"{setting}: no route table found for {result.id}; associate one with it ({' '.join(str(error).split())})."
+            f"{setting}: no route table found for {result.id}. Associate a route table with this subnet. AWS"
+            f" returned: {' '.join(str(error).split())}"
         ) from None
     subnet = Subnet(result.id, IPv4Network(result.cidr_block), table.route_table_id, table.arn)
     try:
@@ -121,9 +123,10 @@ def look_up_subnet(zone: str, existing: ExistingNetworkSettings, opts: pulumi.In
 
 
 class ExistingNetwork(pulumi.ComponentResource):
-    """Component that prepares a user's existing VPC for the cluster, and has the same outputs as `Network`.
+    """Component that prepares a user's existing VPC for the cluster.
 
-    It only reserves IP addresses for etcd members and tags the route tables.
+    The component only reserves IP addresses for etcd members and tags the route tables. It has the same outputs as
+    `Network`, the component that creates a new VPC.
     """
 
     vpc_id: pulumi.Output[str]

@@ -28,7 +28,8 @@ class ControlPlaneOnAws(ControlPlane):
         provider_region = region
         if provider is None:
             self.provider_arguments = provider_settings.configured_arguments("aws", aws.ProviderArgs, MANAGED_ARGUMENTS)
-            """Arguments of the AWS provider except the region and default tags, such as `profile` and `assume_roles`.
+            """Arguments of the AWS provider, such as `profile` and `assume_roles`. The region and the default tags are
+            not included.
             """
             default_tags = aws.ProviderDefaultTagsArgs(tags=tags)
             provider = aws.Provider(
@@ -51,12 +52,15 @@ class ControlPlaneOnAws(ControlPlane):
         provider_region = provider_region or self.region_of_profile()
         if provider_region != region:
             raise pulumi.RunError(
-                f"stack {name}:\nkube-ha:region: got {region}, but the provider in the component's options is for"
-                f" {provider_region}. Pass a provider for {region}."
+                f"stack {name}:\nkube-ha:region is {region}, but the AWS provider in the component's resource"
+                f" options uses the region {provider_region}. Pass a provider for {region}."
             )
 
     def region_of_profile(self) -> str:
-        """Ask the AWS provider for its region. Use this if the region comes from the AWS configuration files."""
+        """Return the region that the AWS provider reports.
+
+        This lookup is needed when the provider has no region argument and reads its region from an AWS profile.
+        """
         return str(pulumi.runtime.invoke("aws:index/getRegion:getRegion", {}, self.invoke_options).value["region"])
 
     def create_key(self) -> Key:

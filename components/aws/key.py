@@ -11,7 +11,7 @@ from kube_ha.components.aws import policies
 DELETION_DAYS: Final = 30
 """Number of days during which the deletion of the KMS key can be cancelled.
 
-This is the maximum that AWS allows, because the encrypted data is unreadable without the key.
+kube-ha uses the longest period that AWS allows, because the encrypted data is unreadable without the key.
 """
 
 
@@ -21,7 +21,8 @@ class KeyArgs:
     region: str
     account: str
     outlives_the_stack: bool
-    """Whether to keep the key when the stack is destroyed. It must outlive the snapshots that it encrypts."""
+    """Whether to keep the KMS key when the stack is destroyed. Snapshots that are kept cannot be read without the key.
+    """
 
 
 class Key(pulumi.ComponentResource):

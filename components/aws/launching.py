@@ -19,13 +19,18 @@ class LaunchArgs:
     subnets: Sequence[pulumi.Input[str]]
     image: pulumi.Input[str]
     image_is_chosen: bool
-    """Whether the user's settings name a machine image. If not, the Auto Scaling group keeps its original image."""
+    """Whether the user's settings specify a machine image. If false, the Auto Scaling group keeps the image that it was
+    created with, even when a newer default image exists.
+    """
     user_data: pulumi.Output[str]
     instance_profile_arn: pulumi.Input[str]
     security_group: pulumi.Input[str]
     key_arn: pulumi.Input[str]
     tags: Mapping[str, str]
-    """The user's tags. They are passed here because provider default tags do not reach Auto Scaling instances."""
+    """Tags from the user's settings, to set on the instances.
+
+    The AWS provider does not apply its default tags to instances that an Auto Scaling group launches.
+    """
     depends_on: Sequence[pulumi.Resource]
     """Resources that must exist before the first machine starts.
 

@@ -26,7 +26,7 @@ SETTING: Final = {Role.MASTER: "masterType", Role.MEMBER: "memberType"}
 ATTRIBUTE: Final = {Role.MASTER: "master_type", Role.MEMBER: "member_type"}
 
 ARCHITECTURES: Final = {"x86_64": "amd64", "arm64": "arm64"}
-"""Map from AWS architecture names to Debian's names. The first entry is the default."""
+"""Maps each AWS name of a CPU architecture to Debian's name for it. The first entry is the default architecture."""
 
 IMAGE: Final = "/aws/service/debian/release/12/latest/{architecture}"
 """Name template of the public SSM parameter that holds the ID of the newest Debian 12 AMI."""
@@ -46,7 +46,9 @@ def types_for_roles(
     zones: Sequence[str],
     opts: pulumi.InvokeOptions,
 ) -> Mapping[Role, MachineType]:
-    """Return each role's instance type: the configured type, or else the best default that all zones offer.
+    """Return the EC2 instance type for each machine role (control plane node or etcd member).
+
+    Use the type from the settings. If none is set, use the first default type that all zones offer.
 
     Raises:
         SettingsError: A type is not offered, does not suit its role, or differs in architecture from the others.
@@ -70,8 +72,9 @@ def types_for_roles(
     if others := [role for role, item in chosen.items() if item.architecture != architecture]:
         mismatched = chosen[others[0]]
         raise SettingsError(
-            f"kube-ha:machines.{SETTING[others[0]]}: {mismatched.name} is {mismatched.architecture},"
-            f" but the stack's other machines are {architecture}; all must have the same architecture."
+            f"kube-ha:machines.{SETTING[others[0]]}: instance type {mismatched.name} is"
+            f" {mismatched.architecture}, but the stack's other machines are {architecture}. All machines"
+            f" must have the same architecture. Choose an {architecture} type."
         )
     return chosen
 
@@ -82,9 +85,8 @@ def best_type_in_all_zones(
     name = first_available(names, zones, offers)
     if name is None:
         raise SettingsError(
-            f"{setting}: {unavailable_message(names, zones, offers)}; set a type that all of the stack's zones"
-            " offer, or"
-            " change kube-ha:zones."
+            f"{setting}: {unavailable_message(names, zones, offers)}. Set an instance type that all of the"
+            " stack's zones offer, or change kube-ha:zones."
         )
     return name
 
@@ -99,19 +101,20 @@ def look_up_type(name: str, role: Role, opts: pulumi.InvokeOptions, *, has_volum
     if info.memory_size < MIN_MEMORY_MIB[role]:
         machine = "a control plane node" if role is Role.MASTER else "an etcd member"
         raise SettingsError(
-            f"kube-ha:machines.{SETTING[role]}: {name} has {info.memory_size} MiB of memory; {machine} needs "
-            f"{MIN_MEMORY_MIB[role]} MiB or more."
+            f"kube-ha:machines.{SETTING[role]}: {name} has {info.memory_size} MiB of memory, but {machine}"
+            f" needs {MIN_MEMORY_MIB[role]} MiB or more. Choose a larger instance type."
         )
     if has_volume and info.ebs_nvme_support == "unsupported":
         raise SettingsError(
-            f"kube-ha:machines.{SETTING[role]}: {name} does not attach volumes by NVMe, which is needed to"
-            " find the etcd volume; set a Nitro type, such as t3, m5 or newer."
+            f"kube-ha:machines.{SETTING[role]}: {name} does not attach EBS volumes as NVMe devices, so the"
+            " machine could not find its etcd volume. Choose a Nitro instance type, such as t3, m5 or newer."
         )
     aws_architecture = next((item for item in ARCHITECTURES if item in info.supported_architectures), None)
     if aws_architecture is None:
         raise SettingsError(
-            f"kube-ha:machines.{SETTING[role]}: {name} has unsupported architecture"
-            f" {', '.join(info.supported_architectures)}; accepted: {', '.join(ARCHITECTURES)}."
+            f"kube-ha:machines.{SETTING[role]}: {name} has the unsupported CPU architecture"
+            f" {', '.join(info.supported_architectures)}. Choose an instance type with one of these"
+            f" architectures: {', '.join(ARCHITECTURES)}."
         )
     return MachineType(name, ARCHITECTURES[aws_architecture])
 
@@ -140,7 +143,9 @@ def newest_image(machine_type: MachineType, opts: pulumi.InvokeOptions) -> pulum
 def type_for_eks_nodes(
     names: Sequence[str], zones: Sequence[str], opts: pulumi.InvokeOptions, setting: str = "nodes.type"
 ) -> MachineType:
-    """Return the first instance type in `names` that all zones offer, for EKS nodes. It may be amd64 or arm64.
+    """Return the instance type for EKS nodes: the first type in `names` that all zones offer.
+
+    Both amd64 and arm64 types are accepted.
 
     Raises:
         SettingsError: No type is offered in all zones, or the type has too little memory for a node.
@@ -149,8 +154,8 @@ def type_for_eks_nodes(
     info = ec2.get_instance_type(instance_type=name, opts=opts)
     if info.memory_size < MIN_NODE_MEMORY_MIB:
         raise SettingsError(
-            f"kube-ha:{setting}: {name} has {info.memory_size} MiB of memory; a node needs {MIN_NODE_MEMORY_MIB} MiB "
-            "or more."
+            f"kube-ha:{setting}: {name} has {info.memory_size} MiB of memory, but a node needs"
+            f" {MIN_NODE_MEMORY_MIB} MiB or more. Choose a larger instance type."
         )
     return MachineType(name, "arm64" if "arm64" in info.supported_architectures else "amd64")
 
@@ -170,7 +175,8 @@ def types_for_node_pool(pool: NodePool, default: Sequence[str], opts: pulumi.Inv
     if mismatched := [item for item in types if item.architecture != types[0].architecture]:
         raise SettingsError(
             f"kube-ha:{setting}: {mismatched[0].name} is {mismatched[0].architecture}, but {types[0].name} is"
-            f" {types[0].architecture}; a group uses one image. Create a group for each architecture."
+            f" {types[0].architecture}. All instance types in a worker group must have the same architecture."
+            " Create a group for each architecture."
         )
     return types
 
@@ -178,17 +184,18 @@ def types_for_node_pool(pool: NodePool, default: Sequence[str], opts: pulumi.Inv
 def types_for_workers(
     setting: str, names: Sequence[str], architecture: str, zones: Sequence[str], opts: pulumi.InvokeOptions
 ) -> Sequence[str]:
-    """Return those instance types of a worker group that at least one of its zones offers.
+    """Validate a worker group's instance types, and return the types that at least one of the group's zones offers.
+
+    Workers run the same binaries as the control plane nodes, so they need the same CPU architecture.
 
     Raises:
-        SettingsError: A zone offers none of the types, or a type has too little memory or differs in architecture from
-            the control plane nodes, whose binaries the workers run.
+        SettingsError: A zone offers none of the types, or a type has too little memory or the wrong architecture.
     """
     offers = zone_offerings(names, zones, opts)
     if uncovered := zones_without_types(names, zones, offers):
         raise SettingsError(
-            f"{setting}: {', '.join(uncovered)} does not offer {' or '.join(names)}; add a type that is offered"
-            " there, or choose other zones."
+            f"{setting}: {', '.join(uncovered)} does not offer {' or '.join(names)}. Add an instance type"
+            " that is offered there, or choose other zones for this worker group."
         )
     # Looking up a type that the region does not offer would raise an error.
     available = [name for name in names if offers[name]]
@@ -196,12 +203,13 @@ def types_for_workers(
         info = ec2.get_instance_type(instance_type=name, opts=opts)
         if info.memory_size < MIN_WORKER_MEMORY_MIB:
             raise SettingsError(
-                f"{setting}: {name} has {info.memory_size} MiB of memory; a worker needs {MIN_WORKER_MEMORY_MIB} MiB or"
-                " more."
+                f"{setting}: {name} has {info.memory_size} MiB of memory, but a worker needs"
+                f" {MIN_WORKER_MEMORY_MIB} MiB or more. Choose a larger instance type."
             )
         if architecture not in {ARCHITECTURES.get(item) for item in info.supported_architectures}:
             raise SettingsError(
-                f"{setting}: {name} is {', '.join(info.supported_architectures)}, but the control plane"
-                f" is {architecture}; all machines must have the same architecture."
+                f"{setting}: {name} is {', '.join(info.supported_architectures)}, but the control plane is"
+                f" {architecture}. All machines must have the same architecture. Choose an {architecture}"
+                " instance type."
             )
     return available

@@ -42,7 +42,10 @@ class Requirements:
     """Number of interface VPC endpoints: the number of AWS services times the number of zones."""
     balancers: int
     public_zones: int
-    """Number of zones in which a public load balancer has an IP address. These addresses count against no AWS quota."""
+    """Number of zones in which a public load balancer has an IP address.
+
+    These addresses are billed, but they do not count toward any AWS quota.
+    """
     disk_gib: int
     secrets: int
     managed: str | None
@@ -50,9 +53,9 @@ class Requirements:
 
 
 def candidate_types(settings: Settings) -> Mapping[str, Sequence[str]]:
-    """Return a map from setting name, such as `nodes.type`, to its candidate instance types in order of preference.
+    """Return the candidate EC2 instance types for each instance type setting, such as `nodes.type`.
 
-    The stack uses the first candidate that all of its zones offer.
+    The candidates are in order of preference. The stack uses the first candidate that all of its zones offer.
     """
     if settings.control_plane is Management.MANAGED:
         return {
@@ -81,9 +84,10 @@ def pool_types(settings: Settings) -> Iterator[tuple[str, Sequence[str], Sequenc
 
 
 def worker_types(settings: Settings) -> Mapping[str, tuple[Sequence[str], Sequence[str]]]:
-    """Return a map from each self-managed worker group's `types` setting to (candidate instance types, zones).
+    """Return the candidate instance types and the zones of each worker group in a self-managed cluster.
 
-    The preferred type is first. Each zone must offer at least one of the types.
+    Each key is a setting name, such as `workers[0].types`. The types are in order of preference. Each zone must offer
+    at least one of the types.
     """
     if settings.control_plane is Management.MANAGED:
         return {}
@@ -145,7 +149,10 @@ def requirements(
 
 
 def preferred_types(settings: Settings) -> dict[str, str]:
-    """Return a map from setting name to its preferred instance type, without checking what the region offers."""
+    """Return the first-choice EC2 instance type for each instance type setting, such as `nodes.type`.
+
+    The result does not consider which types the region offers.
+    """
     pools = {setting: names[0] for setting, names, _ in reversed([*pool_types(settings)])}
     workers = {setting: names[0] for setting, (names, _) in worker_types(settings).items()}
     return {setting: names[0] for setting, names in candidate_types(settings).items()} | pools | workers

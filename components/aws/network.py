@@ -34,10 +34,10 @@ class NetworkArgs:
 
 
 class Network(pulumi.ComponentResource):
-    """VPC in which machines have no public address.
+    """VPC with a public and a private subnet in each zone. The cluster's machines get no public IP address.
 
-    The routes are direct children of this component, so that a resource that depends on the component waits for them.
-    Pulumi's `depends_on` does not cover a component's grandchildren.
+    The routes are direct children of this component, because Pulumi's `depends_on` waits only for a component's direct
+    children. A resource that depends on this component therefore also waits for the routes.
     """
 
     vpc_id: pulumi.Output[str]
@@ -49,10 +49,10 @@ class Network(pulumi.ComponentResource):
     route_tables: Sequence[pulumi.Output[str]]
     """ARNs of the private subnets' route tables, to which machines add pod routes."""
     groundwork: Sequence[pulumi.Resource]
-    """Resources that must exist before AWS assigns any IP address in the subnets.
+    """Resources that must exist before a load balancer or a VPC endpoint is created in the subnets.
 
-    These are the CIDR reservations for etcd members, which cannot take back an address that is already in use, and the
-    internet gateway, which a public load balancer requires.
+    The list has the internet gateway, which a public load balancer requires. It also has the CIDR reservations for etcd
+    members. Without the reservations, AWS could give an etcd member's IP address to another resource.
     """
 
     def __init__(self, name: str, args: NetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:

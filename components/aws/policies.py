@@ -82,7 +82,8 @@ UID_TAG: Final = "kube-ha:uid"
 WORKER: Final = "worker"
 """Value of the `kube-ha:role` tag on the workers' Auto Scaling groups.
 
-The worker instances do not get this tag, because kube-ha uses it to find the control plane's instances.
+The worker instances themselves have no `kube-ha:role` tag, because kube-ha finds the control plane's instances by
+searching for that tag.
 """
 
 
@@ -106,7 +107,8 @@ class MachineAccess:
     creates_load_balancers: bool
     scales_workers: bool
     route_table_arns: Sequence[Text]
-    """Route tables to which the machine adds pod routes. Empty if it adds none."""
+    """ARNs of the VPC route tables to which the machine adds routes to pod address ranges. Empty if it adds no routes.
+    """
     worker_token_arn: Text | None
     """ARN of the secret to which the machine writes the workers' join token, or None."""
 
@@ -126,7 +128,10 @@ class UnknownArn:
 
 
 def to_preview_json(policy: Mapping[str, Any]) -> str:
-    """Return a policy as JSON with placeholders for unknown values, for the policy pack to check in a preview."""
+    """Return an IAM policy as JSON, with a placeholder for each value that is not known yet.
+
+    This JSON lets kube-ha's Pulumi policy pack check the IAM policy during a preview.
+    """
     return json.dumps(policy, default=lambda _: "not known yet")
 
 
@@ -142,9 +147,9 @@ def trust_policy(service: str, *actions: str) -> str:
 
 
 def flow_log_policy(group_arn: Text) -> dict[str, Any]:
-    """Return the policy of a flow log's role, from the VPC User Guide.
+    """Return the IAM policy that lets VPC Flow Logs write to a CloudWatch log group.
 
-    `logs:CreateLogGroup` is omitted because the stack creates the log group.
+    The actions come from the VPC User Guide. `logs:CreateLogGroup` is omitted because the stack creates the log group.
     """
     actions = ["logs:CreateLogStream", "logs:DescribeLogStreams", "logs:PutLogEvents"]
     return document(allow(actions, [group_arn, group_arn.apply(lambda arn: f"{arn}:*")]), allow(LOG_GROUPS, "*"))
@@ -194,10 +199,11 @@ def secret_statements(access: MachineAccess) -> list[Statement]:
 
 
 def key_statements(access: MachineAccess) -> list[Statement]:
-    """Return IAM statements that allow encryption with the KMS key, but decryption only via S3 and Secrets Manager.
+    """Return IAM statements for a machine's use of the stack's KMS key.
 
-    A machine therefore cannot decrypt the backup of the cluster's keys (the recovery keys). That backup is encrypted a
-    second time, for the owner of the AWS account.
+    The machine may encrypt data, but may decrypt only through S3 and Secrets Manager. This prevents a machine from
+    reading the backup of the cluster's private keys. That backup has an extra layer of encryption, which needs a direct
+    KMS call to decrypt.
     """
     return [
         allow(["kms:GenerateDataKey"], access.key_arn),
@@ -215,9 +221,9 @@ def allow_decrypt_via(service: str, region: str, key_arn: Text, context: Mapping
 def worker_policy(
     region: str, token_arn: Text, bucket_arn: Text, key_arn: Text, *extra_statements: Statement
 ) -> dict[str, Any]:
-    """Return a worker's policy, which allows reading the join token and binaries.
+    """Return the IAM policy of a worker node. It allows reading the cluster's join token and downloading binaries.
 
-    Keep this policy small: any workload on the worker may be able to use the role.
+    Keep this policy small, because any workload on the worker may be able to use the worker's IAM role.
     """
     return document(
         allow(["secretsmanager:GetSecretValue"], token_arn),
@@ -235,7 +241,7 @@ def allow_worker_lifecycle_hook(partition: str, region: str, account: str, clust
 
 
 def allow_on_worker_groups(action: str, groups: str, cluster: str) -> Statement:
-    """Allow an action on this cluster's worker groups, but not on its control plane or etcd groups."""
+    """Return an IAM statement that allows `action` only on the Auto Scaling groups of this cluster's workers."""
     tags = {CLUSTER_TAG: cluster, ROLE_TAG: WORKER}
     condition = {"StringEquals": {f"autoscaling:ResourceTag/{key}": value for key, value in tags.items()}}
     return allow([action], groups, condition)
@@ -280,9 +286,10 @@ def own_volume(access: MachineAccess) -> list[Statement]:
 
 
 def persistent_volume_statements(access: MachineAccess) -> list[Statement]:
-    """Allow creating persistent volumes that are tagged with the cluster's name, and changing only those volumes.
+    """Return the IAM statements that the EBS CSI driver needs to manage persistent volumes.
 
-    etcd data volumes do not have the tag. The KMS key policy lets EBS encrypt the volumes.
+    The driver may create and change only volumes whose `ebs.csi.aws.com/cluster-name` tag names this cluster. etcd data
+    volumes do not have that tag. No KMS statement is needed, because the key's own policy lets EBS use the key.
     """
     instances, volumes = access.arn("ec2", "instance/*"), access.arn("ec2", "volume/*")
     has_request_tag = {"StringEquals": {f"aws:RequestTag/{VOLUME_TAG}": access.cluster}}
@@ -363,7 +370,10 @@ def load_balancer_statements(access: MachineAccess) -> list[Statement]:
 
 
 def pod_route_statements(access: MachineAccess) -> list[Statement]:
-    """Allow managing pod routes, and changing a node's network interface to accept pod traffic."""
+    """Return IAM statements that let a machine manage the VPC routes to pod address ranges.
+
+    The statements also allow changing a node's network interface, so that the interface accepts traffic for pods.
+    """
     # IAM may also evaluate a change of an interface against its instance and its security groups.
     interfaces = [access.arn("ec2", f"{kind}/*") for kind in ("network-interface", "instance", "security-group")]
     return [

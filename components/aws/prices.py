@@ -12,9 +12,10 @@ HOURS: Final = 730
 """Hours per month, as AWS counts them."""
 
 AS_OF: Final = "October 2026"
-"""Date of the price lists: AmazonEC2 (23 October 2026), AWSELB (11 September 2026) and AmazonVPC.
+"""Month of the AWS prices in this module, as shown in cost estimates.
 
-Instance prices in us-east-1 are from 20 July 2026.
+The sources are the price lists AmazonEC2 (23 October 2026), AWSELB (11 September 2026) and AmazonVPC. Instance prices
+in us-east-1 are from 20 July 2026.
 """
 
 KEY_MONTH: Final = 1.0
@@ -118,13 +119,16 @@ PRICES: Final[Mapping[str, Prices]] = {
 }
 
 NEAREST: Final = {"us": "us-east-1", "ca": "us-east-1"}
-"""Maps a region prefix, such as `us`, to the region whose prices serve as an estimate for unlisted regions.
+"""Maps a region prefix, such as `us`, to a nearby region for which this module has prices.
 
-All other prefixes use the prices of eu-west-1.
+A region without its own prices uses the prices of that nearby region, or of eu-west-1 if its prefix is not in this map.
 """
 
 
 def for_region(region: str) -> tuple[str, Prices]:
-    """Return the region that the prices are from, and the prices. An unlisted region uses the nearest listed one."""
+    """Return the AWS prices for a region, as (region that the prices come from, prices).
+
+    If this module has no prices for `region`, return the prices of the nearest region that has them.
+    """
     price_region = region if region in PRICES else NEAREST.get(region.split("-", maxsplit=1)[0], "eu-west-1")
     return price_region, PRICES[price_region]

@@ -1,12 +1,13 @@
-"""AWS regions and their availability zones. Does not import the AWS SDK.
+"""AWS regions that kube-ha supports, and their availability zones. Does not import the AWS SDK.
 
-The table lists each region of the standard partition for which AWS publishes schemas of all resources that a stack
-creates (checked by tests/integration/aws/published). Bahrain (me-south-1) has no schemas. China, GovCloud, the European
-Sovereign Cloud and the secret regions are separate partitions with different service names.
+A region is listed if it is in the standard `aws` partition, and AWS publishes schemas there for all resource types that
+kube-ha creates. tests/integration/aws/published checks this. Bahrain (me-south-1) is omitted because it has no schemas.
+China, GovCloud, the European Sovereign Cloud and the secret regions are omitted because they are separate partitions
+with different service names.
 
 An account must enable a region that was introduced in 2019 or later before using it. In the oldest regions (us-east-1,
-us-west-1, ap-northeast-1), zone letters differ between accounts, and AWS rejects a subnet in a zone that the account
-does not have.
+us-west-1, ap-northeast-1), zone letters differ between accounts. AWS rejects a subnet in a zone that the account does
+not have.
 """
 
 from collections.abc import Mapping

@@ -20,9 +20,10 @@ DEFAULT_TYPES: Final[Mapping[str, Mapping[tuple[Scenario, Role], tuple[str, ...]
         (Scenario.CRITICAL, Role.MEMBER): ("m7g.medium", "m6g.medium"),
     },
 }
-"""Candidate instance types, best first. The stack uses the first type that all of its zones offer.
+"""Default EC2 instance types for control plane and etcd machines, for each CPU architecture, scenario and role.
 
-Only development uses burstable types, because etcd loses its leader when CPU credits run out.
+The stack uses the first listed type that all of its zones offer. Only the development scenario uses burstable types,
+because etcd loses its leader when CPU credits run out.
 """
 
 DEFAULT_WORKER_TYPES: Final[Mapping[str, Mapping[Scenario, tuple[str, ...]]]] = {
@@ -47,7 +48,7 @@ MIN_MEMORY_MIB: Final = {Role.MASTER: 4096, Role.MEMBER: 2048}
 """Minimum memory of a control plane node and of a dedicated etcd machine.
 
 An idle control plane node with stacked etcd uses 0.9 GiB (docs/measurements.md), and needs more to serve watches. etcd
-memory-maps its database of up to 8 GiB, and keeps the used part in the page cache.
+also needs memory to cache the active part of its database, which can grow to 8 GiB.
 """
 
 MIN_NODE_MEMORY_MIB: Final = 4096
@@ -58,17 +59,18 @@ MIN_WORKER_MEMORY_MIB: Final = 2048
 
 ROOT_DEVICE: Final = "/dev/xvda"
 ROOT_GIB: Final = {Role.MASTER: 30, Role.MEMBER: 20}
-"""Root volume size for each role. The Debian image itself takes 8 GiB.
+"""Root volume size of a control plane node and of a dedicated etcd machine.
 
-A control plane node also stores container images (compressed and unpacked), pod logs and up to 1.1 GB of audit logs
-(kube_ha/node/kubernetes/audit.py). An etcd member also stores one or two snapshots in transit.
+The Debian image takes 8 GiB. A control plane node also stores container images (compressed and unpacked), pod logs and
+up to 1.1 GB of audit logs (kube_ha/node/kubernetes/audit.py). An etcd machine also stores one or two snapshots while it
+transfers them.
 """
 WORKER_GIB: Final = 50
 """Root volume size of a worker: enough for the images of a few dozen pods, as on an EKS node."""
 VOLUME_GIB: Final = 20
 """Size of an etcd data volume: etcd's 8 GiB database quota, plus space for defragmentation and restores."""
 VOLUME_IOPS: Final = 3000
-"""IOPS of an etcd data volume, which gp3 includes at no extra cost.
+"""Provisioned IOPS of an etcd data volume. gp3 volumes include 3,000 IOPS at no extra cost.
 
 etcd recommends 500 sequential IOPS for a busy cluster.
 """

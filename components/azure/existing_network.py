@@ -65,5 +65,8 @@ def get_resource(kind: str, resource_id: str, opts: pulumi.InvokeOptions) -> dic
     try:
         resource: dict[str, Any] = pulumi.runtime.invoke(f"azure-native:network:get{kind}", arguments, opts).value
     except Exception as error:  # The SDK raises no more specific type.
-        raise SettingsError(f"{KEY}.vpc: cannot read {resource_id}: {' '.join(str(error).split())}") from None
+        raise SettingsError(
+            f"{KEY}.vpc: cannot read {resource_id}. Check that it exists and that your credentials may read it."
+            f" Azure returned: {' '.join(str(error).split())}"
+        ) from None
     return resource

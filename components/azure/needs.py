@@ -18,10 +18,10 @@ CLUSTER_TAG: Final = "kube-ha:cluster"
 """Tag on all resources of a stack, including the scale sets that AKS creates."""
 
 DISKLESS_CORES: Final = 2
-"""vCPU count of the VM sizes whose local storage is too small (under 128 GiB) to hold the OS disk.
+"""Number of vCPUs of the VM sizes that need a managed OS disk, which adds to the cost.
 
-AKS gives these VMs a managed OS disk, which adds to the cost (Microsoft Learn, "Storage options for applications in
-AKS").
+These sizes have less than 128 GiB of local storage, which is too little for the OS disk (Microsoft Learn, "Storage
+options for applications in AKS").
 """
 
 

@@ -11,9 +11,9 @@ from kube_ha.components.azure.placement import Placement
 from kube_ha.components.azure.virtual_network import AKS_DELEGATION, API_SERVER_PREFIX, STORAGE, Outbound
 
 NODES_PREFIX: Final = 18
-"""Prefix length of the node subnet: about 16,000 addresses.
+"""Prefix length of the node subnet. A /18 has about 16,000 addresses.
 
-Pods use a separate range, so only nodes and surge nodes need an address.
+Only nodes use these addresses, including the extra nodes that exist during an upgrade. Pods use a separate range.
 """
 
 
@@ -25,10 +25,10 @@ class NetworkArgs:
 
 
 class Network(pulumi.ComponentResource):
-    """Virtual network with two subnets. An Azure subnet spans all zones of its region.
+    """Azure virtual network with one subnet for the AKS nodes and one for the API server. Both span all zones.
 
-    The subnets have no network security group. AKS manages a group on its nodes that blocks inbound traffic, except for
-    Services of type LoadBalancer. A second group on the subnet would silently block those Services.
+    The subnets have no network security group (NSG). AKS manages its own NSG on the nodes, which blocks inbound traffic
+    except to Services of type LoadBalancer. A second NSG on the subnet would silently block those Services.
     """
 
     nodes_subnet: pulumi.Output[str]

@@ -11,7 +11,10 @@ HOURS: Final = 730
 """Hours per month, as Azure counts them."""
 
 AS_OF: Final = "June 2026"
-"""Date of the prices. VM prices are from the list of 18 June 2026 in Microsoft's karpenter-provider-azure."""
+"""Month of the Azure prices in this module, as shown in cost estimates.
+
+VM prices are from the list of 18 June 2026 in Microsoft's karpenter-provider-azure project.
+"""
 
 TIER_HOUR: Final[Mapping[str, float]] = {"Free": 0, "Standard": 0.10}
 """Hourly price of a cluster in each AKS tier."""

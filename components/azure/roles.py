@@ -11,9 +11,9 @@ from pulumi_azure_native import authorization
 from kube_ha.control_plane.managed_delays import wait_for_propagation
 
 PROPAGATION_SECONDS: Final = 120
-"""Time to wait for a role assignment to propagate.
+"""Time to wait for a new Azure role assignment to take effect.
 
-Azure documents up to ten minutes ("Troubleshoot Azure RBAC"), but usually takes one or two.
+This usually takes one or two minutes, although Azure documents up to ten ("Troubleshoot Azure RBAC").
 """
 
 
@@ -78,8 +78,8 @@ def after_propagation(value: pulumi.Input[str], grants: Sequence[authorization.R
 def principal_of(resource: pulumi.CustomResource, identity: pulumi.Output[Any]) -> pulumi.Output[str]:
     """Return the principal ID of a resource's system-assigned identity.
 
-    In a preview, a new identity has no principal ID yet. The result therefore also depends on the resource's ID, so
-    that Pulumi treats it as unknown.
+    In a preview, a new resource has no principal ID yet. The returned output also depends on the resource's ID, so that
+    Pulumi treats the principal ID as unknown instead of as None.
     """
     principal = identity.apply(lambda resolved: resolved.principal_id if resolved else None)
     return pulumi.Output.all(resource.id, principal).apply(lambda values: str(values[1]))

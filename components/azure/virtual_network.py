@@ -123,7 +123,10 @@ def find_problems(
         key = f"{KEY}.privateSubnets.{use}"
         if (resource := find_subnet(network, subnet_name)) is None:
             available = ", ".join(item["name"] for item in network.get("subnets", [])) or "none"
-            yield f"{key}: {name} has no subnet {subnet_name}. Available subnets: {available}"
+            yield (
+                f"{key}: virtual network {name} has no subnet named {subnet_name}. Use one of its subnets, or"
+                f" create the subnet. Available subnets: {available}"
+            )
         else:
             yield from (f"{key}: {subnet_name} {problem}" for problem in check(settings, resource))
     if next_hop(routes) == "None":
@@ -148,7 +151,10 @@ def overlaps(settings: Settings, network: Properties) -> Iterator[str]:
         for block in ranges(space):
             for key, cidr in cluster_ranges.items():
                 if cidr.overlaps(block):
-                    yield f"{NAMESPACE}:network.{key}: {cidr} overlaps {block} of {owner}. Choose another range"
+                    yield (
+                        f"{NAMESPACE}:network.{key}: {cidr} overlaps {block}, an address range of {owner}. Choose"
+                        " another range"
+                    )
     for block in ranges(network["addressSpace"]):
         for reserved in RESERVED_RANGES[Cloud.AZURE]:
             if block.overlaps(reserved):
@@ -169,8 +175,8 @@ def node_subnet_problems(settings: Settings, resource: Properties) -> Iterator[s
     capacity = sum(block.num_addresses - RESERVED_ADDRESSES for block in ranges(resource))
     if capacity < required:
         yield (
-            f"has {capacity} addresses, but the stack needs up to {required} for its nodes and the extra nodes of an"
-            " upgrade. Use a larger subnet"
+            f"has {capacity} addresses, but the stack needs up to {required} for its nodes, including the"
+            " temporary nodes that an upgrade adds. Use a larger subnet"
         )
     services = {item["service"] for item in resource.get("serviceEndpoints") or []}
     if AVAILABILITY_SETTINGS[settings.scenario].backup and not services & {STORAGE, f"{STORAGE}.Global"}:
@@ -181,12 +187,15 @@ def node_subnet_problems(settings: Settings, resource: Properties) -> Iterator[s
 
 
 def api_server_subnet_problems(settings: Settings, resource: Properties) -> Iterator[str]:
-    """Yield an error message if the API server's subnet is not delegated to AKS, and if it is too small.
+    """Yield an error message for each requirement that the AKS API server's subnet does not meet.
 
-    The requirements are from "API Server VNet Integration" on Microsoft Learn.
+    The subnet must be delegated to AKS, and must be a /28 or larger ("API Server VNet Integration" on Microsoft Learn).
     """
     services = [item["serviceName"] for item in resource.get("delegations") or []]
     if AKS_DELEGATION.lower() not in map(str.lower, services):
         yield f"is delegated to {', '.join(services) or 'no service'}. Delegate it to {AKS_DELEGATION}"
     if not any(block.prefixlen <= API_SERVER_PREFIX for block in ranges(resource)):
-        yield f"has the range {', '.join(map(str, ranges(resource)))}, but AKS needs a /{API_SERVER_PREFIX} or larger"
+        yield (
+            f"has the range {', '.join(map(str, ranges(resource)))}, but AKS needs a /{API_SERVER_PREFIX} or"
+            " larger for its API server. Use a larger subnet"
+        )

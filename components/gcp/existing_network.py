@@ -41,7 +41,7 @@ def look_up(
 
 
 def placeholder(settings: Settings, network_settings: ExistingNetworkSettings) -> ExistingNetwork:
-    """Return the network as the settings describe it, for a preview that cannot look up the real network."""
+    """Return a placeholder network built from the settings, for a preview that cannot look up the real network."""
     names = subnetworks(settings, network_settings)
     return ExistingNetwork(
         network=network_settings.vpc,
@@ -69,5 +69,8 @@ def get_subnetwork(use: str, name: str, opts: pulumi.InvokeOptions) -> dict[str,
         ).value
     except Exception as error:  # The SDK raises no more specific type.
         reason = " ".join(str(error).split())
-        raise SettingsError(f"{KEY}.privateSubnets.{use}: cannot read {name}: {reason}") from None
+        raise SettingsError(
+            f"{KEY}.privateSubnets.{use}: cannot read the subnetwork {name}. Check that it exists and that your"
+            f" credentials may read it. Google Cloud returned: {reason}"
+        ) from None
     return description

@@ -17,7 +17,11 @@ NODE_ROLES: Final = {
 """Roles that let a node register, write logs and metrics, and pull images."""
 
 ADMINISTRATOR: Final = "roles/container.admin"
-"""Role that grants cluster-admin in every cluster of the project. IAM has no such role for a single cluster."""
+"""IAM role that kube-ha grants to the cluster's administrators.
+
+The role gives cluster-admin access to every GKE cluster in the project, because IAM has no such role for a single
+cluster.
+"""
 
 
 MEMBER: Final = re.compile(r"(user|group|serviceAccount|principal|principalSet):\S+")
@@ -37,7 +41,7 @@ class Identity(pulumi.ComponentResource):
     """
 
     email: pulumi.Output[str]
-    """Email address of the service account. It resolves after the account has its roles."""
+    """Email address of the nodes' service account. The output resolves only after the account has its IAM roles."""
 
     def __init__(self, name: str, args: IdentityArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Identity", name, None, opts)

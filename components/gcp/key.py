@@ -20,13 +20,19 @@ DAY: Final = 86_400
 class KeyArgs:
     region: str
     users: Mapping[str, pulumi.Input[str]]
-    """IAM members that may encrypt and decrypt with the key. Each map key is a label for the Pulumi resource name."""
+    """IAM members that may encrypt and decrypt with the KMS key, as a map from a short label to the member.
+
+    The label becomes part of the Pulumi resource name of that member's IAM binding.
+    """
     outlives_the_stack: bool
     """Whether to keep the key when the stack is destroyed, because retained backups need it."""
 
 
 class Key(pulumi.ComponentResource):
-    """Key ring with one automatically rotated key. A key ring cannot be deleted, and its name cannot be reused."""
+    """Cloud KMS key ring with one automatically rotated key.
+
+    Google Cloud does not allow deleting a key ring or reusing its name.
+    """
 
     id: pulumi.Output[str]
     """ID of the KMS key. The output resolves only after the IAM members that use the key have been granted access."""

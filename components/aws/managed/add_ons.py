@@ -40,7 +40,9 @@ ADD_ON_IDENTITIES: Final[Mapping[str, AddOnIdentity]] = {
 class AddOnsArgs:
     cluster_name: pulumi.Input[str]
     version: str | None
-    """Kubernetes version. None leaves the add-on versions unchanged."""
+    """Kubernetes version of the cluster, which determines the add-on versions. None leaves the add-on versions
+    unchanged.
+    """
     invoke_options: pulumi.InvokeOptions
     partition: str
     zones: int
@@ -85,7 +87,10 @@ class AddOns(pulumi.ComponentResource):
         )
 
     def default_version(self, add_on: str) -> pulumi.Output[str] | None:
-        """Return the add-on's default version for this Kubernetes version. EKS does not update add-ons itself."""
+        """Return the add-on's default version for the cluster's Kubernetes version, or None if no version is set.
+
+        kube-ha sets the version explicitly, because EKS does not update add-ons when it upgrades a cluster.
+        """
         if self.args.version is None:
             return None
         result = eks.get_addon_version_output(
@@ -113,7 +118,7 @@ class AddOns(pulumi.ComponentResource):
 
 
 def coredns_config(zones: int) -> dict[str, Any]:
-    """Return a CoreDNS configuration with one replica per zone, and at least two. All workloads depend on DNS."""
+    """Return a CoreDNS configuration with one replica per zone, and at least two replicas in total."""
     return {
         "replicaCount": max(zones, 2),
         "affinity": spreading.anti_affinity(COREDNS_LABELS),

@@ -1,6 +1,6 @@
-"""EKS availability settings and their values in each scenario.
+"""EKS options that affect availability, and their values in each scenario (development, production or critical).
 
-The control plane tier is defined in `kube_ha.control_plane.managed`.
+The EKS control plane scaling tier of each scenario is defined in `kube_ha.control_plane.managed`.
 """
 
 from collections.abc import Mapping
@@ -28,7 +28,7 @@ class AvailabilitySettings:
     """
     deletion_protection: bool
     private_endpoints: bool
-    """Whether each zone has its own NAT gateway and interface endpoints for the services that nodes call."""
+    """Whether each zone has its own NAT gateway, and VPC interface endpoints for the AWS services that nodes call."""
     container_insights: bool
     log_days: int
     backups: tuple[Tier, ...]

@@ -16,7 +16,10 @@ SCHEDULES: Final = {timedelta(hours=1): "cron(0 * ? * * *)", timedelta(days=1): 
 """Map from backup interval to cron expression in UTC."""
 
 START_MINUTES: Final = 60
-"""Minutes within which a scheduled backup job must start, or AWS Backup cancels it. This is the minimum allowed."""
+"""Number of minutes within which a scheduled backup job must start. AWS Backup cancels a job that starts later.
+
+This is the shortest start window that AWS allows.
+"""
 COMPLETION_MINUTES: Final = 24 * 60
 
 POLICIES: Final = ("service-role/AWSBackupServiceRolePolicyForBackup",)

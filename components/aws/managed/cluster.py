@@ -53,9 +53,9 @@ class Cluster(pulumi.ComponentResource):
     ca_certificate: pulumi.Output[str]
     """Base64-encoded CA certificate."""
     issuer: pulumi.Output[dict[str, str]]
-    """Values for giving pods IAM roles: the OIDC issuer's `url` and the `clusterName`.
+    """Values that are needed to give IAM roles to pods: `url` (the cluster's OIDC issuer) and `clusterName`.
 
-    EKS Pod Identity needs only the cluster name. It needs no IAM OIDC provider.
+    EKS Pod Identity needs only the cluster name, and works without an IAM OIDC provider.
     """
 
     def __init__(self, name: str, args: ClusterArgs, opts: pulumi.ResourceOptions | None = None) -> None:

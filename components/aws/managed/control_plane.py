@@ -25,9 +25,10 @@ from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.node_pools import node_pools
 
 PRACTICE_OUTCOME_ALARM: Final = "unschedulable"
-"""Name suffix of the CloudWatch alarm that stops a practice run of an AWS zonal shift.
+"""Name suffix of the CloudWatch alarm that stops a running zonal shift practice run.
 
-AWS's CloudFormation schema allows only one such alarm.
+In a practice run, AWS moves traffic away from one zone as a test. AWS's CloudFormation schema allows only one alarm for
+stopping the run.
 """
 PRACTICE_BLOCKING_ALARM: Final = "nodes"
 """Name suffix of the CloudWatch alarm that prevents a practice run of an AWS zonal shift from starting."""
@@ -75,7 +76,10 @@ class ControlPlane(ControlPlaneOnAws):
     def validate_and_select_types(
         self,
     ) -> tuple[machine_types.MachineType, Sequence[Sequence[machine_types.MachineType]]]:
-        """Validate the settings against AWS. Return (default node group's instance type, each worker group's types)."""
+        """Validate the settings against AWS, and select the EC2 instance types.
+
+        Return the instance type of the default node group, and a list of instance types for each worker group.
+        """
         self.pools = tuple(node_pools(self.settings))
         network_settings = self.settings.network.existing
         self.existing = network_settings and self.look_up_network(
@@ -238,7 +242,9 @@ class ControlPlane(ControlPlaneOnAws):
             )
 
     def enable_zonal_autoshift(self, monitoring: ClusterMonitoring) -> None:
-        """Let AWS shift traffic away from an impaired zone, with a weekly practice run."""
+        """Enable zonal autoshift, with which AWS moves traffic away from an impaired zone. AWS tests the shift once a
+        week.
+        """
         alarms = monitoring.alarm_arns
         arczonalshift.ZonalAutoshiftConfiguration(
             self.name,
@@ -263,8 +269,8 @@ def aws_cli_kubeconfig(
 ) -> str:
     """Return a kubeconfig that authenticates as the cluster's creator through the AWS CLI.
 
-    The kubeconfig uses the profile and the last assumed role of the provider configuration. Without them, the AWS CLI
-    uses its default credentials.
+    The kubeconfig uses the AWS profile in `provider_config`, and the last role in its `assume_roles` list. If neither
+    is set, the AWS CLI uses its default credentials.
     """
     roles = [role["roleArn"] for role in provider_config.get("assume_roles", ())][-1:]
     token = {

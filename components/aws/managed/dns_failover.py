@@ -26,7 +26,8 @@ ALARM_MINUTES: Final = 1
 def failover_seconds(settings: FailoverSettings) -> int:
     """Return the longest time for which clients keep using a failed target: the detection time plus the DNS TTL.
 
-    With an alarm-based check, add the delay of CloudWatch metrics, which is usually under a minute.
+    If the health check follows a CloudWatch alarm, the real time is longer by the delay of CloudWatch metrics. That
+    delay is usually under a minute.
     """
     detection_seconds = ALARM_MINUTES * MINUTE if settings.watched else INTERVAL_SECONDS * THRESHOLD
     return detection_seconds + TTL_SECONDS

@@ -12,10 +12,10 @@ from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import Settings, SettingsError
 
 FREE_ADDRESSES: Final = 16
-"""Minimum number of free addresses per subnet.
+"""Minimum number of free IP addresses in each subnet.
 
-AWS recommends this number for the cluster's own interfaces ("Amazon EKS networking requirements"). Nodes and pods need
-more.
+AWS recommends this number for the network interfaces of the EKS control plane ("Amazon EKS networking requirements").
+Nodes and pods need additional addresses.
 """
 
 
@@ -44,8 +44,8 @@ def look_up(
         if subnet.available_ip_address_count < FREE_ADDRESSES:
             free = f"{subnet.id} has {subnet.available_ip_address_count} free addresses"
             raise SettingsError(
-                f"{setting}: {free}. EKS needs {FREE_ADDRESSES}, plus one for each node and each pod. Use a"
-                " subnet with more free addresses."
+                f"{setting}: {free}. EKS needs {FREE_ADDRESSES} free addresses, plus one for each node and"
+                " each pod. Use a subnet with more free addresses."
             )
         subnets[zone] = pulumi.Output.from_input(subnet.id)
     return ClusterNetwork(vpc_id=network_settings.vpc, cidr=str(vpc), subnets=subnets)

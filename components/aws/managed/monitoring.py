@@ -26,17 +26,17 @@ EKS: Final = "AWS/EKS"
 INSIGHTS: Final = "ContainerInsights"
 
 STORAGE_BYTES: Final = 6 * 1024**3
-"""Alarm threshold for the size of etcd.
+"""Size of the etcd database at which the storage alarm fires.
 
-The EKS best practices guide gives a limit of 8 GB, above which the cluster rejects writes. Provisioned tiers allow
-more.
+An EKS cluster rejects writes when etcd exceeds 8 GB (EKS best practices guide). Provisioned control plane tiers have a
+higher limit.
 """
 
 MAX_ALARM_PERIOD_SECONDS: Final = 24 * 3600
-"""Longest time window that the alarm for missing backups may evaluate.
+"""Longest time window that the CloudWatch alarm for missing backups may use.
 
-If the backup schedule needs a longer window, the alarm is not created, because a new cluster has no backups in that
-window.
+The window is two backup intervals long. If that exceeds this limit, kube-ha does not create the alarm. Such an alarm
+would fire on a new cluster that is still waiting for its first backup.
 """
 
 
@@ -106,8 +106,8 @@ class ClusterMonitoring(pulumi.ComponentResource):
 def no_requests_alarm(cluster: dict[str, Any]) -> Alarm:
     """Return an alarm that fires when the Kubernetes API receives no requests.
 
-    Kubelets send requests constantly. No requests therefore means that the API is unreachable, or that EKS publishes no
-    metrics.
+    Kubelets send requests constantly. If the request count is zero, either the API is unreachable or EKS has stopped
+    publishing metrics.
     """
     return Alarm(
         namespace=EKS,
@@ -122,9 +122,9 @@ def no_requests_alarm(cluster: dict[str, Any]) -> Alarm:
 
 
 def burn_rate_alarms(cluster: dict[str, Any], objective: float) -> Iterator[tuple[str, RatioAlarm]]:
-    """Yield (name suffix, alarm) pairs that fire when API errors use up the SLO's error budget too quickly.
+    """Yield alarms that fire when API errors use up the SLO's error budget too quickly, each with its name suffix.
 
-    The EKS metrics count failed requests, including watches, but not slow requests.
+    The alarms count failed requests, including failed watches. They do not count slow requests.
     """
     for burn in objectives.BURNS:
         yield (
@@ -153,7 +153,10 @@ def etcd_size_alarm(cluster: dict[str, Any]) -> Alarm:
 
 
 def unschedulable_pods_alarm(cluster: dict[str, Any]) -> Alarm:
-    """Return an alarm for unschedulable pods: too few nodes, or a zone outage without spare capacity."""
+    """Return an alarm that fires when pods have been unschedulable for ten minutes.
+
+    Typical causes are too few nodes, or a zone outage while the other zones have no spare capacity.
+    """
     return NonZeroAlarm(
         namespace=EKS,
         metric="scheduler_pending_pods_UNSCHEDULABLE",

@@ -29,7 +29,7 @@ class NodeGroupArgs:
     """Value of the `kube-ha:cluster` tag."""
     cluster_name: pulumi.Input[str]
     version: str | None
-    """Kubernetes version. None leaves the version unchanged."""
+    """Kubernetes version of the nodes. None leaves their version unchanged."""
     partition: str
     subnets: Mapping[str, pulumi.Input[str]]
     """Map from zone to subnet ID."""

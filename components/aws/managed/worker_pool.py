@@ -29,7 +29,7 @@ class WorkerPoolArgs:
     """Value of the `kube-ha:cluster` tag."""
     cluster_name: pulumi.Input[str]
     version: str | None
-    """Kubernetes version. None leaves the version unchanged."""
+    """Kubernetes version of the nodes. None leaves their version unchanged."""
     pool: NodePool
     types: Sequence[MachineType]
     deployed: Sequence[DeployedGroup]
@@ -38,7 +38,10 @@ class WorkerPoolArgs:
     role_arn: pulumi.Input[str]
     key_arn: pulumi.Input[str]
     tags: Mapping[str, str]
-    """The user's tags. They are passed here because provider default tags do not reach instances that EKS launches."""
+    """Tags from the user's settings, to set on the instances.
+
+    The AWS provider does not apply its default tags to instances that EKS launches.
+    """
     depends_on: Sequence[pulumi.Resource]
 
 
@@ -100,8 +103,9 @@ def desired_size(pool: NodePool, deployed: Sequence[DeployedGroup]) -> int:
 def autoscaler_owns_size(pool: NodePool, deployed: Sequence[DeployedGroup]) -> bool:
     """Return whether this Pulumi update should leave the node group's size to the cluster autoscaler.
 
-    This is true for a deployed, autoscaled group whose minimum and maximum are unchanged. If either limit changes, the
-    AWS provider also sends the desired size, so kube-ha must set that size.
+    Return true if the group already exists, uses autoscaling, and keeps its minimum and maximum size. When the minimum
+    or maximum changes, the AWS provider also sends a desired size to EKS. In that case, kube-ha must choose the desired
+    size.
     """
     unchanged = (
         (group.name, group.min_size, group.max_size) == (pool.name, pool.min_size, pool.max_size) for group in deployed

@@ -35,15 +35,18 @@ class BackupsArgs:
     key_arn: pulumi.Input[str]
     snapshots: SnapshotPlan
     changes_prefix: pulumi.Input[str]
-    """S3 key prefix of the change log, which holds etcd's writes between snapshots.
+    """S3 key prefix of the change log, which records the writes to etcd between two snapshots.
 
-    The prefix has its own lifecycle rule, because thousands of its objects are deleted each day.
+    This prefix gets its own S3 lifecycle rule, because thousands of change log objects are deleted each day.
     """
     outlives_the_stack: bool
 
 
 class Backups(pulumi.ComponentResource):
-    """Protected S3 bucket that is versioned, encrypted, private and accessible only over TLS."""
+    """S3 bucket for etcd snapshots and for the files that machines download.
+
+    The bucket is versioned, encrypted, private and accessible only over TLS. Pulumi protects it from deletion.
+    """
 
     bucket: pulumi.Output[str]
     arn: pulumi.Output[str]
@@ -137,10 +140,10 @@ class Backups(pulumi.ComponentResource):
         )
 
     def configure_lifecycle(self, versioning: s3.BucketVersioning) -> None:
-        """Add S3 lifecycle rules that purge old object versions and incomplete uploads.
+        """Add S3 lifecycle rules that delete old object versions and incomplete uploads.
 
-        Old versions are kept for the longest snapshot retention period, but only two days for the log of etcd's writes.
-        Incomplete uploads are kept for one day.
+        Old versions are kept as long as the longest snapshot retention period. Old versions in the etcd change log (the
+        writes between snapshots) are kept for only two days. Incomplete uploads are kept for one day.
         """
         longest = max((tier.keep for tier in self.args.snapshots.tiers), default=timedelta(days=7))
         s3.BucketLifecycleConfiguration(

@@ -217,7 +217,10 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         )
         public = self.balancers.public
         self.client_address = pulumi.Output.concat(public.dns_name, f":{API_PORT}") if public else self.host
-        """`host:port` at which external clients reach the API. Machines and pods use the private address, `self.host`.
+        """`host:port` at which clients outside the cluster reach the Kubernetes API.
+
+        This is the public load balancer if there is one. The cluster's machines and pods always use the private
+        address.
         """
 
     def create_vpc(self) -> Network:
@@ -402,9 +405,10 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
 
 def snapshot_only_prefix(uid: str) -> str:
-    """Return an S3 key prefix that matches the cluster's etcd snapshots but not the lock objects stored beside them.
+    """Return an S3 key prefix that matches the cluster's etcd snapshots, but not the lock objects in the same folder.
 
-    Snapshot names start with the year, so the prefix ends in `2`. The alarm for missing snapshots must not count lock
-    objects, because even a failed snapshot attempt writes one.
+    The prefix ends in `2` because snapshot names start with the year, such as 2026. The alarm for missing snapshots
+    counts uploads under this prefix. Lock objects must not count, because even a failed snapshot attempt writes a lock
+    object.
     """
     return f"{SnapshotKeys(uid).prefix}2"

@@ -24,7 +24,9 @@ class DnsArgs:
     domain: str
     vpc_id: pulumi.Input[str]
     api: Alias | str
-    """Target of the `api` DNS record: kube-ha's load balancer, the user's own, or the only control plane node."""
+    """Target of the `api` DNS record: kube-ha's load balancer, the user's own load balancer, or the control plane node
+    of a single-node cluster.
+    """
     members: Mapping[str, str]
     """Map from etcd member name to IP address."""
 

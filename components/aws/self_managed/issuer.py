@@ -20,7 +20,10 @@ class IssuerArgs:
     uid: pulumi.Output[str]
     region: str
     keys: pulumi.Output[str]
-    """PEM-encoded public keys that verify service account tokens. A key rotation includes both old and new keys."""
+    """PEM-encoded public keys that verify service account tokens.
+
+    During a key rotation, the value contains both the old and the new key.
+    """
 
 
 class Issuer(pulumi.ComponentResource):

@@ -20,9 +20,10 @@ class LoadBalancerArgs:
     """Subnet IDs, one per zone."""
     security_group: pulumi.Input[str]
     public: bool
-    """Whether the load balancer has public addresses. The security group decides who can reach them.
+    """Whether the load balancer has public IP addresses. Its security group still limits which clients can connect.
 
-    Machines and pods never use a public load balancer: its name resolves to public addresses even in the VPC.
+    The cluster's machines and pods never use a public load balancer, because its DNS name resolves to public addresses
+    even inside the VPC.
     """
     probes_agents: bool = False
     """Whether the load balancer checks the kube-ha agent on each node instead of the API server.

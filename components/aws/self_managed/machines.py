@@ -15,10 +15,10 @@ from kube_ha.node.boot.machine import Role
 from kube_ha.node.health import grace_period_seconds
 
 HOOK_SECONDS: Final = grace_period_seconds("aws") + 45
-"""Timeout of the Auto Scaling lifecycle hook that lets a terminating machine shut down.
+"""Timeout of the Auto Scaling lifecycle hook that gives a terminating machine time to shut down.
 
-It covers the API server's grace period and the handover of the machine's etcd member. Keep it short, because the etcd
-volume of a failed machine also stays attached for this long.
+In this time, the API server finishes its requests and the machine's etcd member stops. Keep the timeout short. A failed
+machine keeps its etcd volume until the timeout ends, so its replacement must wait.
 """
 
 METADATA_TAG_KEY: Final = re.compile(r"[0-9a-zA-Z\-_+=,.@:]{1,255}")
@@ -45,7 +45,9 @@ class MachineGroupArgs(launching.LaunchArgs):
     count: int
     machine_type: str
     machine_type_is_chosen: bool
-    """Whether the user's settings name an instance type. If not, the Auto Scaling group keeps its original type."""
+    """Whether the user's settings specify an instance type. If false, the Auto Scaling group keeps the type that it was
+    created with, even when kube-ha's default type changes.
+    """
     target_groups: Sequence[pulumi.Input[str]] = ()
     durable: Durable | None = None
 
@@ -150,7 +152,8 @@ class MachineGroup(pulumi.ComponentResource):
     def launched_tags(self, kind: str) -> Mapping[str, pulumi.Input[str]]:
         """Return the tags that the launch template sets on a resource of type `kind`, such as `instance` or `volume`.
 
-        The `kube-ha:machine` tag is omitted, because a search for that tag must find only the etcd data volume.
+        The `kube-ha:machine` tag is omitted. A machine finds its etcd data volume by that tag, so its root volume must
+        not have the same tag.
         """
         tags = {**self.args.tags, **self.tags}
         return {

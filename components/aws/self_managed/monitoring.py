@@ -15,17 +15,17 @@ from kube_ha.components.aws.self_managed.worker_group import JOIN_SECONDS, Worke
 from kube_ha.control_plane.topology import Topology
 
 CERTIFICATE_DAYS: Final = 30
-"""Days of remaining certificate validity below which the expiry alarm fires.
+"""Alarm threshold for certificate expiry: the alarm fires when a certificate expires in fewer than this many days.
 
-Leaf certificates last one year and are renewed four months before they expire. With 30 days left, renewal has therefore
-been failing for three months.
+Leaf certificates last one year and are renewed four months before they expire. If only 30 days remain, renewal has been
+failing for three months.
 """
 
 WARNING_MINUTES: Final = 30
-"""Minutes for which a kube-ha agent must report a warning before the CloudWatch alarm fires.
+"""Number of minutes for which a kube-ha agent must report a warning before the CloudWatch alarm fires.
 
-The agent retries failed tasks every minute, so brief failures raise no alarm. The warning for a failed test restore of
-a snapshot lasts an hour, until the next test.
+The agent retries failed tasks every minute, so brief failures raise no alarm. A failed test restore of a snapshot does
+raise the alarm, because its warning stays until the next test, an hour later.
 """
 
 
@@ -234,9 +234,10 @@ def agent_warning_alarm(cluster: str) -> Alarm:
 
 
 def outage_alarm(cluster: str) -> Alarm:
-    """Return an alarm that fires when the controllers have no leader, or cluster DNS or Services do not work.
+    """Return an alarm that fires when cluster DNS or Services do not work, or the Kubernetes controllers have no
+    leader.
 
-    A user's changes inside the cluster can cause these outages.
+    These outages can be caused by changes that a user makes inside the cluster.
     """
     description = "controllers, cluster DNS or Services are not working: run kube-ha status"
     return agent_metric_alarm(cluster, "Outages", 2, description)

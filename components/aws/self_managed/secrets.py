@@ -23,10 +23,15 @@ class SecretsArgs:
 
 
 class Secrets(pulumi.ComponentResource):
-    """One Secrets Manager secret for each CA or key of the cluster. A machine's IAM role limits which it can read."""
+    """Secrets Manager secrets for the cluster's CAs and keys, one secret for each.
+
+    A machine's IAM role determines which secrets the machine can read.
+    """
 
     readable: Mapping[Role, Sequence[pulumi.Output[str]]]
-    """Map from role to the ARNs of the secrets that its machines may read."""
+    """Maps each machine role (control plane node or etcd member) to the ARNs of the secrets that such machines may
+    read.
+    """
 
     def __init__(self, name: str, args: SecretsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:Secrets", name, None, opts)

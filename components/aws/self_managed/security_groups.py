@@ -43,7 +43,8 @@ from kube_ha.node.health import AGENT_PORT, API_PORT
 from kube_ha.settings.load_balancer import is_ip_address
 
 Ports = tuple[int, int] | None
-"""First and last port, or ICMP type and code, or None for all traffic."""
+"""Traffic that a security group rule matches: (first port, last port), (ICMP type, ICMP code), or None for all traffic.
+"""
 Rule = vpc.SecurityGroupIngressRule | vpc.SecurityGroupEgressRule
 
 KUBELET: Final = (10250, 10250)
@@ -58,7 +59,11 @@ NODE_PORTS: Final = (30000, 32767)
 EVERY_PORT: Final = (0, 65535)
 BELOW_ETCD: Final = (53, CLIENT_PORT - 1)
 ABOVE_ETCD: Final = (METRICS_PORT, 65535)
-"""Port range (first, last) of all ports above etcd's client and peer ports, which workers must not reach."""
+"""Port range (first, last) from etcd's metrics port to the highest port.
+
+Workers may reach this range on control plane nodes. The range starts above etcd's client and peer ports, because
+workers must not reach those two ports.
+"""
 ANYWHERE: Final = "0.0.0.0/0"
 
 

@@ -20,16 +20,22 @@ LIBRARIES: Final = "agent-libraries-aws"
 A machine downloads this archive at boot. The running agent then downloads the other files.
 """
 AUTOSCALER: Final = "image-cluster-autoscaler"
-"""Name of the cluster-autoscaler image archive, which is uploaded to S3 only if the autoscaler is enabled.
+"""Name of the archive with the cluster-autoscaler container image.
 
-In contrast, the EBS CSI driver's images are always uploaded, because a disabled driver keeps running while volumes
-exist.
+The archive is uploaded to S3 only if the autoscaler is enabled. The EBS CSI driver's images are always uploaded,
+because that driver keeps running after it is disabled, as long as persistent volumes exist.
 """
 
 CHECKSUMS: Final = "checksums"
-"""Key under which a Pulumi update saves the checksums of the machines' files, for use by later previews."""
+"""Key in the stack's saved state that holds the checksums of the files that machines download.
+
+A Pulumi update saves the checksums, so that later previews do not need to download the files.
+"""
 Checksums = Mapping[str, Mapping[str, str]]
-"""Maps a hash of all pinned software versions to the checksums of those versions' files (file name → SHA-256)."""
+"""Checksums of the files that machines download, for each set of software versions.
+
+The outer key is a hash of all pinned software versions. The inner map gives each file name's SHA-256.
+"""
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,8 @@
-"""Worker group on AWS: one Auto Scaling group that replaces and updates its machines across its zones.
+"""Worker group on AWS: an Auto Scaling group that spans the group's zones, and replaces and updates the workers.
 
-Unlike control plane machines, workers are replaced without coordination by the kube-ha agent, because their pods can
-run elsewhere. Each worker is drained before it terminates (`kube_ha/node/kubernetes/worker_drain.py`).
+The kube-ha agent coordinates the replacement of control plane machines. Workers need no such coordination, because
+their pods can run on other workers. Each worker is drained before it terminates
+(`kube_ha/node/kubernetes/worker_drain.py`).
 """
 
 from collections.abc import Mapping, Sequence
@@ -25,20 +26,21 @@ MIN_HEALTHY_PERCENT: Final = 100
 MAX_HEALTHY_PERCENT: Final = 110
 """Largest size of the Auto Scaling group while it replaces machines, as a percentage of its desired size.
 
-AWS launches new machines before it terminates old machines. It adds 10% of the group, and at least one machine.
+AWS launches new machines before it terminates old machines. With 110, the group temporarily grows by 10%, or by at
+least one machine.
 """
 
 JOIN_SECONDS: Final = 600
-"""Time that a new worker instance has to become a Ready Node before Auto Scaling terminates it.
+"""Time that a new worker instance has to become a Ready Node. After this time, Auto Scaling terminates the instance.
 
-Keep it under 15 minutes. A rollback cancels the running instance refresh, which can take this long, and the AWS
-provider waits only 15 minutes for the cancellation.
+Keep the value under 15 minutes. Rolling back a change cancels the running instance refresh, and the cancellation may
+have to wait this long for a new instance. The Pulumi AWS provider waits only 15 minutes for the cancellation.
 """
 
 WARMUP_SECONDS: Final = 180
-"""Delay between a new Node becoming Ready and the termination of the old machine.
+"""Time that an old worker keeps running after its replacement Node becomes Ready.
 
-DaemonSets start and load balancers register the new Node during this time.
+During this time, DaemonSet pods start on the new Node, and load balancers register the new Node.
 """
 
 HOOK_SECONDS: Final = int(NOTICE_SECONDS + LEAVE_SECONDS)

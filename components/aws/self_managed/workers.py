@@ -1,4 +1,7 @@
-"""Worker credentials on AWS: a secret with a bootstrap token, and a role that can read only the token and binaries."""
+"""Credentials of worker nodes on AWS: a Secrets Manager secret with the bootstrap token, and an IAM role.
+
+The role lets a worker read the token and download its binaries.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,6 +1,7 @@
-"""AKS availability settings and their values in each scenario. Does not import the Azure SDK.
+"""AKS options that affect availability, and their values in each scenario (development, production or critical).
 
-The pricing tier and Microsoft's SLA are defined in `kube_ha.control_plane.managed`.
+This module does not import the Azure SDK. The pricing tier and Microsoft's SLA are defined in
+`kube_ha.control_plane.managed`.
 """
 
 from collections.abc import Mapping

@@ -21,7 +21,8 @@ DELETED_BLOBS_DAYS: Final = 14
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
     place: Placement
-    """Resource group, region and tags of the backup resources. This group is kept when the stack is destroyed."""
+    """Resource group, region and tags of the backup resources. The resource group is kept when the stack is destroyed.
+    """
     plan: BackupPlan
     cluster: containerservice.ManagedCluster
     cluster_group: pulumi.Input[str]
@@ -183,9 +184,10 @@ class Backups(pulumi.ComponentResource):
         )
 
     def protect_cluster(self, assignments: list[authorization.RoleAssignment], trusted_access: pulumi.Resource) -> None:
-        """Create the backup policy and the backup instance, which start the cluster's scheduled backups.
+        """Create the Azure Backup policy and backup instance, which start the cluster's scheduled backups.
 
-        Azure checks the roles in `assignments` when it creates the backup instance, so wait until they take effect.
+        First wait until the role assignments in `assignments` take effect, because Azure checks these roles when it
+        creates the backup instance.
         """
         plan = backup.BackupPolicy(
             self.name,

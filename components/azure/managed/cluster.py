@@ -20,10 +20,14 @@ from kube_ha.control_plane.node_pools import NodePool
 from kube_ha.settings.network import NetworkSettings
 
 DNS_ADDRESS_OFFSET: Final = 10
-"""Offset of the cluster DNS address in the Service range. This is the AKS convention."""
+"""Position of the cluster DNS address in the Service CIDR range. AKS conventionally uses the address that ends in .10.
+"""
 
 WINDOWS: Final = {"aksManagedAutoUpgradeSchedule": "Tuesday", "aksManagedNodeOSUpgradeSchedule": "Wednesday"}
-"""Maps each AKS maintenance schedule to its weekday. Each has its own working day, when operators are available."""
+"""Maps each AKS maintenance schedule to the weekday on which it runs.
+
+Kubernetes upgrades and node image updates run on different working days, when operators are available.
+"""
 WINDOW_START: Final = "02:00"
 WINDOW_HOURS: Final = 4
 """Length of an AKS maintenance window in hours. This is the minimum that AKS allows."""
@@ -124,7 +128,10 @@ class Cluster(pulumi.ComponentResource):
         )
 
     def access_profile(self) -> aks.ManagedClusterAPIServerAccessProfileArgs:
-        """Return the API access profile. Nodes always reach the API through the virtual network."""
+        """Return the AKS settings for public or private access to the API server.
+
+        In both cases, nodes reach the API server through the virtual network.
+        """
         public = bool(self.args.public_cidrs)
         return aks.ManagedClusterAPIServerAccessProfileArgs(
             enable_vnet_integration=True,
@@ -138,9 +145,10 @@ class Cluster(pulumi.ComponentResource):
         )
 
     def network_profile(self) -> aks.ContainerServiceNetworkProfileArgs:
-        """Return an overlay network profile, in which pods have their own address range.
+        """Return the AKS network settings: Azure CNI Overlay, in which pods have their own address range.
 
-        Egress uses a zone-redundant load balancer, or the outbound type of an existing network.
+        Outbound traffic uses a zone-redundant load balancer. In a user's existing network, it may use that network's
+        NAT gateway or default route instead.
         """
         ranges = self.args.ranges
         return aks.ContainerServiceNetworkProfileArgs(

@@ -185,10 +185,11 @@ class ControlPlane(control_plane.ControlPlane):
         )
 
     def grant_deployer_access(self) -> None:
-        """Give the AKS cluster admin role to the principal that creates the cluster, as EKS and GKE do.
+        """Give the AKS cluster admin role to the Azure principal that creates the cluster.
 
-        Local accounts are disabled, and AKS assigns no role by default. Other people who later run `pulumi up` have
-        access only through the `administrators` setting.
+        EKS and GKE give the creator this access automatically, but AKS does not, and kube-ha disables AKS local
+        accounts. Other people who later run `pulumi up` do not get the role. They need an entry in the `administrators`
+        setting.
         """
         assign(
             f"{self.name}-deployer",
@@ -251,10 +252,10 @@ class ControlPlane(control_plane.ControlPlane):
 
 
 def azure_cli_kubeconfig(kubeconfig: bytes) -> str:
-    """Return the kubeconfig, changed to authenticate with the Azure CLI's login.
+    """Return the kubeconfig from AKS, changed so that kubelogin uses the Azure CLI's login.
 
-    The kubeconfig from AKS uses device code login, which fails in CI pipelines and which Entra Conditional Access
-    blocks.
+    The original kubeconfig uses device code login. That method fails in CI pipelines, and Entra Conditional Access
+    blocks it.
     """
     document = yaml.safe_load(kubeconfig)
     exec_config = document["users"][0]["user"]["exec"]

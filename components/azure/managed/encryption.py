@@ -10,9 +10,9 @@ from kube_ha.components.azure.placement import Placement
 from kube_ha.components.azure.roles import Role, after_propagation, assign, principal_of
 
 SOFT_DELETE_DAYS: Final = 90
-"""Days during which a deleted key can be recovered.
+"""Number of days during which a deleted Key Vault key can be recovered.
 
-This is the maximum that Azure allows, because the encrypted data is unreadable without the key.
+kube-ha uses the longest period that Azure allows, because the encrypted data is unreadable without the key.
 """
 KEY_SIZE: Final = 4096
 DISK_KEY_LIFETIME: Final = "P1Y"

@@ -20,7 +20,10 @@ class LogsArgs:
 
 
 class Logs(pulumi.ComponentResource):
-    """Log Analytics workspace. It is created before the cluster, which references it."""
+    """Log Analytics workspace for an AKS cluster's logs.
+
+    The workspace is created before the cluster, because the cluster's configuration needs the workspace ID.
+    """
 
     workspace_id: pulumi.Output[str]
 

@@ -65,7 +65,10 @@ class MonitoringArgs:
 
 
 class Monitoring(pulumi.ComponentResource):
-    """Metric alerts and one action group, which emails the subscription's owners. Users can add a pager to it."""
+    """Azure Monitor metric alerts for an AKS cluster, and the action group that receives them.
+
+    The action group emails the subscription's owners. Users can add other receivers, such as a paging service.
+    """
 
     action_group: pulumi.Output[str]
 

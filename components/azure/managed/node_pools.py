@@ -14,7 +14,10 @@ SYSTEM_PODS_ONLY: Final = "CriticalAddonsOnly=true:NoSchedule"
 
 SPOT_KEY: Final = "kubernetes.azure.com/scalesetpriority"
 SPOT_TAINT: Final = Taint(SPOT_KEY, "spot", "NoSchedule")
-"""Taint that AKS adds to Spot nodes. kube-ha sets it too, so that Pulumi does not report it as a change."""
+"""Taint that AKS adds to Spot nodes.
+
+kube-ha also lists this taint in the node pool's inputs, so that Pulumi does not report a difference.
+"""
 
 DRAIN_MINUTES: Final = 30
 """Time that an upgrade waits for pods to be evicted within their disruption budgets. This is the AKS default."""
@@ -27,7 +30,7 @@ class Nodes:
     type: str
     per_zone: int
     version: str | None
-    """Kubernetes version. None leaves the version unchanged."""
+    """Kubernetes version of the nodes. None leaves their version unchanged."""
 
 
 def pool_properties(nodes: Nodes, mode: str, zones: Sequence[str], taints: Sequence[str] = ()) -> dict[str, Any]:

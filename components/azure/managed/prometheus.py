@@ -58,9 +58,10 @@ SEVERITIES: Final = {"critical": 0, "warning": 2}
 
 
 def burn_rate_rules(objective: float) -> Iterator[Rule]:
-    """Yield alert rules that fire when the API uses up the error budget of its SLO (`objective`) too quickly.
+    """Yield alert rules that fire when the Kubernetes API uses up the error budget of its SLO (`objective`) too
+    quickly.
 
-    They match the rules that kube-ha provides for a user's own Prometheus server.
+    kube-ha provides the same rules for users who run their own Prometheus server.
     """
     for burn in objectives.BURNS:
         yield Rule(

@@ -74,9 +74,9 @@ def cluster_alarms(location: str, nodes: int, metrics: Sequence[str], scenario: 
 
 
 def burn_rate_alarms(selector: str, objective: float) -> Iterator[Alarm]:
-    """Yield alerts that fire when the API uses up the error budget of its SLO (`objective`) too quickly.
+    """Yield alerts that fire when the Kubernetes API uses up the error budget of its SLO (`objective`) too quickly.
 
-    They match the rules that kube-ha provides for a user's own Prometheus server.
+    kube-ha provides the same alert rules for users who run their own Prometheus server.
     """
     share = partial(objectives.bad_ratio_query, selector=selector, latency=objectives.GKE_LATENCY)
     for burn in objectives.BURNS:

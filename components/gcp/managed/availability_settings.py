@@ -1,6 +1,7 @@
-"""GKE availability settings and their values in each scenario. Does not import the Google Cloud SDK.
+"""GKE options that affect availability, and their values in each scenario (development, production or critical).
 
-The tier (zonal or regional) and Google's SLA are defined in `kube_ha.control_plane.managed`.
+This module does not import the Google Cloud SDK. The cluster type (zonal or regional) and Google's SLA are defined in
+`kube_ha.control_plane.managed`.
 """
 
 from collections.abc import Mapping
@@ -19,7 +20,8 @@ class BackupTier:
     keep: timedelta
     """Retention period of a backup.
 
-    Google allows at most 360 times the backup interval (gkebackup v1, RetentionPolicy.backupRetainDays).
+    Google limits the retention period to 360 times the backup interval (gkebackup v1,
+    RetentionPolicy.backupRetainDays).
     """
     locked: bool = False
     """Whether backups are protected from deletion until their retention period ends."""

@@ -61,9 +61,18 @@ def test_vpc_range_can_reach_the_load_balancer(found: list[Registration]) -> Non
 @pytest.mark.parametrize(
     ("changed", "says"),
     [
-        ({"availabilityZone": "eu-west-1c"}, r"privateSubnets.eu-west-1a: subnet-a is in eu-west-1c of vpc-1"),
-        ({"vpcId": "vpc-2"}, r"subnet-a is in eu-west-1a of vpc-2; choose a subnet in eu-west-1a of vpc-1"),
-        ({"cidrBlock": "172.20.0.0/28"}, r"172.20.0.0/28 is too small for etcd members; use a /27 or larger"),
+        (
+            {"availabilityZone": "eu-west-1c"},
+            r"privateSubnets.eu-west-1a: subnet subnet-a is in zone eu-west-1c and VPC vpc-1",
+        ),
+        (
+            {"vpcId": "vpc-2"},
+            r"subnet-a is in zone eu-west-1a and VPC vpc-2\. Choose a subnet in zone eu-west-1a and VPC vpc-1",
+        ),
+        (
+            {"cidrBlock": "172.20.0.0/28"},
+            r"172.20.0.0/28 is too small to reserve addresses for etcd members\. Use a /27 subnet or larger",
+        ),
     ],
 )
 def test_unsuitable_subnet_is_refused(changed: dict[str, str], says: str) -> None:
@@ -72,7 +81,9 @@ def test_unsuitable_subnet_is_refused(changed: dict[str, str], says: str) -> Non
 
 
 def test_pod_range_that_overlaps_the_vpc_is_refused() -> None:
-    with pytest.raises(pulumi.RunError, match=r"network.podCidr: 172.20.0.0/16 overlaps 172.20.0.0/20 of vpc-1"):
+    with pytest.raises(
+        pulumi.RunError, match=r"network.podCidr: 172.20.0.0/16 overlaps 172.20.0.0/20, the address range of VPC vpc-1"
+    ):
         register_in_existing_vpc(podCidr="172.20.0.0/16")
 
 

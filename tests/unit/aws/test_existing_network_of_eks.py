@@ -31,7 +31,10 @@ def test_control_plane_and_nodes_use_the_existing_subnets() -> None:
 def test_full_subnets_and_overlapping_ranges_are_refused() -> None:
     with pytest.raises(pulumi.RunError, match=r"eu-west-1a: subnet-a has 15 free addresses\. EKS needs 16"):
         register_in_existing_vpc(free=15)
-    with pytest.raises(pulumi.RunError, match=r"network.serviceCidr: 172.20.0.0/16 overlaps 172.20.0.0/20 of vpc-1"):
+    with pytest.raises(
+        pulumi.RunError,
+        match=r"network.serviceCidr: 172.20.0.0/16 overlaps 172.20.0.0/20, the address range of VPC vpc-1",
+    ):
         register_in_existing_vpc(serviceCidr="172.20.0.0/16")
 
 

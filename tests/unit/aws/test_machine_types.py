@@ -46,7 +46,8 @@ def test_first_preferred_type_offered_in_all_zones_is_chosen() -> None:
 
 def test_type_missing_in_a_zone_is_refused_and_the_zone_is_named() -> None:
     message = (
-        r"kube-ha:machines.masterType: eu-west-1b does not offer x9.large; set a type that all of the stack's zones"
+        r"kube-ha:machines.masterType: eu-west-1b does not offer x9.large\. Set an instance type that all of the"
+        " stack's zones"
     )
     with pytest.raises(pulumi.RunError, match=message):
         register(
@@ -56,14 +57,16 @@ def test_type_missing_in_a_zone_is_refused_and_the_zone_is_named() -> None:
 
 def test_type_with_too_little_memory_is_refused() -> None:
     message = (
-        r"kube-ha:machines.masterType: t3.micro has 1024 MiB of memory; a control plane node needs 4096 MiB or more"
+        r"kube-ha:machines.masterType: t3.micro has 1024 MiB of memory, but a control plane node needs 4096 MiB or more"
     )
     with pytest.raises(pulumi.RunError, match=message):
         register("small-aws", with_types("small-aws", masterType="t3.micro"), aws=Aws(memory_mib=1024))
 
 
 def test_unsupported_architecture_is_refused() -> None:
-    with pytest.raises(pulumi.RunError, match=r"x9.large has unsupported architecture mips; accepted: x86_64, arm64"):
+    with pytest.raises(
+        pulumi.RunError, match=r"x9.large has the unsupported CPU architecture mips\. Choose .*: x86_64, arm64"
+    ):
         register("small-aws", with_types("small-aws", masterType="x9.large"), aws=Aws(architecture="mips"))
 
 
@@ -74,7 +77,7 @@ def test_other_roles_use_the_architecture_of_the_configured_type() -> None:
 
 @pytest.mark.parametrize(("stack", "setting"), [("dev-aws", "masterType"), ("prod-aws", "memberType")])
 def test_type_without_nvme_is_refused_for_a_machine_with_an_etcd_volume(stack: str, setting: str) -> None:
-    message = rf"kube-ha:machines.{setting}: t2.medium does not attach volumes by NVMe, .* set a Nitro type"
+    message = rf"kube-ha:machines.{setting}: t2.medium does not attach EBS volumes as NVMe devices, .* Choose a Nitro"
     with pytest.raises(pulumi.RunError, match=message):
         register(stack, with_types(stack, **{setting: "t2.medium"}), aws=Aws(nvme="unsupported"))
 

@@ -128,7 +128,9 @@ def test_unoffered_type_is_skipped_and_a_zone_without_types_is_refused() -> None
     overrides = group(registered(BATCH, aws=without), "batch").inputs["mixedInstancesPolicy"]["launchTemplate"]
     assert overrides["overrides"] == [{"instanceType": "m7a.2xlarge"}]
     without = aws_without(*((kind, "eu-west-1b") for kind in BATCH["types"]))
-    message = r"kube-ha:workers\[1\]\.types: eu-west-1b does not offer m7i\.2xlarge or m7a\.2xlarge; add a type that is"
+    message = (
+        r"kube-ha:workers\[1\]\.types: eu-west-1b does not offer m7i\.2xlarge or m7a\.2xlarge\. Add an instance type"
+    )
     with pytest.raises(pulumi.RunError, match=message):
         registered(GENERAL, BATCH, aws=without)
 

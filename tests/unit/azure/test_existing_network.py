@@ -111,13 +111,16 @@ def test_outbound_type_follows_the_subnet_configuration(nodes: dict[str, Any], h
         (network(encryption={"enabled": True}), r"existing.vpc: hub uses virtual network encryption"),
         (
             network(addressSpace={"addressPrefixes": ["10.0.0.0/8"]}),
-            r"network.podCidr: 10.244.0.0/16 overlaps 10.0.0.0/8 of hub\. Choose another range",
+            r"network.podCidr: 10.244.0.0/16 overlaps 10.0.0.0/8, an address range of hub\. Choose another range",
         ),
         (
             network(addressSpace={"addressPrefixes": ["172.16.0.0/12"]}),
             r"the range 172.16.0.0/12 of hub overlaps 172\S+, which AKS reserves",
         ),
-        (network(subnets=[]), r"privateSubnets.nodes: hub has no subnet aks\. Available subnets: none"),
+        (
+            network(subnets=[]),
+            r"privateSubnets.nodes: virtual network hub has no subnet named aks\. .* Available subnets: none",
+        ),
         (
             network({"addressPrefix": "172.20.0.0/29"}),
             r"nodes: aks has 3 addresses, but the stack needs up to 10",

@@ -132,7 +132,7 @@ def test_provider_for_a_different_account_than_the_cluster_is_rejected(cloud, ty
         (lambda: {"vpc_id": pulumi.Output.secret("vpc-1")}, "vpc_id: got a secret"),
         (lambda: {"vpc_id": "vpc-1"}, "private_subnet_ids: missing"),
         (lambda: {"network": {"pod_cidr": "10.0.0.0/30"}}, "network.pod_cidr: got '10.0.0.0/30'"),
-        (lambda: {"region": "us-east-1"}, "region: got us-east-1, but the provider .* is for eu-west-1"),
+        (lambda: {"region": "us-east-1"}, "region is us-east-1, but the AWS provider .* uses the region eu-west-1"),
     ],
 )
 def test_validation_error_names_the_argument_on_aws(args, message):

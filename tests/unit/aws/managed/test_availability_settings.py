@@ -59,7 +59,7 @@ def test_node_type_and_count_follow_the_settings() -> None:
 
 
 def test_node_type_with_too_little_memory_is_refused() -> None:
-    with pytest.raises(pulumi.RunError, match=r"kube-ha:nodes.type: \S+ has 1024 MiB of memory; a node needs 4096"):
+    with pytest.raises(pulumi.RunError, match=r"kube-ha:nodes.type: \S+ has 1024 MiB of memory, but a node needs 4096"):
         register("small-eks", settings_of("small-eks"), aws=Aws(memory_mib=1024))
 
 
@@ -67,7 +67,9 @@ def test_default_node_type_is_the_first_offered_in_all_zones_and_is_kept() -> No
     aws = aws_without(("m7a.large", "eu-west-1c"))
     nodes = only(register("small-eks", settings_of("small-eks"), aws=aws), "NodeGroup")
     assert (nodes.inputs["instanceTypes"], nodes.ignore_changes) == (["m7i.large"], ("instanceTypes",))
-    with pytest.raises(pulumi.RunError, match=r"kube-ha:nodes.type: eu-west-1c does not offer m7a.large; set a type"):
+    with pytest.raises(
+        pulumi.RunError, match=r"kube-ha:nodes.type: eu-west-1c does not offer m7a.large\. Set an instance type"
+    ):
         register("small-eks", settings_of("small-eks", nodes={"type": "m7a.large"}), aws=aws)
 
 

@@ -111,6 +111,6 @@ def test_group_with_mixed_architectures_is_refused() -> None:
     aws.answers["aws:ec2/getInstanceType:getInstanceType"] = described
     mixed = workers("eu-west-1b", "m7i.large", "m7g.large")
     with pytest.raises(
-        pulumi.RunError, match=r"kube-ha:workers\[1\].types: m7g.large is arm64, but m7i.large is amd64; a"
+        pulumi.RunError, match=r"kube-ha:workers\[1\].types: m7g.large is arm64, but m7i.large is amd64\. All"
     ):
         register("small-eks", settings(**mixed), aws=aws)
