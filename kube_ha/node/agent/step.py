@@ -118,9 +118,10 @@ class Step:
         raise NotImplementedError
 
     def tick(self, context: Context) -> str | None:
-        """Return an error message if what this step manages is unhealthy, or None.
+        """Check the health of the component that this agent step manages. Return an error message, or None if it is
+        healthy.
 
-        The agent calls this method every two seconds, so it must be cheap.
+        The agent calls this method every two seconds, so the check must be cheap.
         """
         return None
 

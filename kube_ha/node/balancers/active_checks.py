@@ -12,8 +12,8 @@ from kube_ha.node.balancers.dead_sessions import (
 from kube_ha.node.health import FRONT
 
 LATE_CONNECTION_SECONDS: Final = 1.0
-"""Time for which new connections to an unhealthy backend are closed too, after its existing connections were closed.
-This catches connections that were still being established.
+"""Time for which the agent keeps closing connections to an unhealthy backend after it first closed them. This catches
+connections that were still being established at that moment.
 """
 
 
@@ -42,7 +42,9 @@ class BackendHealth:
 
     @property
     def pause_seconds(self) -> float:
-        """Delay before the node's next health check. It is shorter while a change of state is being confirmed."""
+        """Delay before the control plane node's next health check. The delay is shorter after a result that contradicts
+        the node's current state, so that the change is confirmed quickly.
+        """
         if self._contrary_results:
             return FRONT.fastinter / 1000
         return (FRONT.inter if self._ready else FRONT.downinter) / 1000

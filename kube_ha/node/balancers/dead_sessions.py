@@ -27,9 +27,8 @@ uses 0.4% of a core if all servers are up.
 """
 
 RETURN_MILLISECONDS: Final = 2 * FRONT.downinter
-"""Delay before closing any connections when all servers were down and the first one recovers.
-
-The other servers may only have been busy, and get this time to pass a health check too.
+"""Time for which HAProxy closes no connections after an outage of all backend servers, counted from the first server's
+recovery. The other servers may only have been busy, and get this time to pass a health check too.
 """
 
 FINISH_MILLISECONDS: Final = 1000
@@ -40,9 +39,8 @@ keeps its watches.
 """
 
 BACKOFF_SECONDS: Final = 10
-"""Minimum time before the same server's connections are closed again. It doubles each time.
-
-The delay gives a busy server time to recover. It does not matter for a dead server, which has no connections left.
+"""Initial back-off before HAProxy closes the connections to the same unhealthy server again. The back-off doubles each
+time, which lets an overloaded server recover. It does not affect a dead server, which has no connections left.
 """
 
 MAX_BACKOFF_SECONDS: Final = 640

@@ -28,7 +28,9 @@ CONNECTIONS: Final = 30_000
 65536 file descriptors that the systemd unit allows.
 """
 BUFFER_BYTES: Final = 64 * 1024
-"""Buffer per connection. With the default of 1 MiB, a few hundred slow clients would exhaust the machine's memory."""
+"""Size limit of Envoy's buffer for each connection. With Envoy's default of 1 MiB, a few hundred slow clients would
+exhaust the machine's memory.
+"""
 
 
 def render(machine: Machine, root: Path) -> str:

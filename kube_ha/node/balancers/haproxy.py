@@ -57,7 +57,10 @@ def servers(peers: Sequence[Peer], port: int) -> str:
 
 def render(machine: Machine) -> str:
     if machine.balancing is None:
-        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` has no control plane nodes to balance")
+        raise ValueError(
+            f"cannot configure HAProxy on {machine.role} {machine.name}: the machine configuration has no"
+            " `balancing` section"
+        )
     return f"""\
 global
   stats socket {SOCKET} mode 600 level admin

@@ -24,9 +24,9 @@ NO_BACKEND_FILE: Final = f"/run/{RUNTIME_FOLDER}/reaches-no-master"
 """File in which the agent writes 1 if this load balancer reaches no control plane node, and 0 otherwise."""
 
 IN_FLIGHT_SECONDS: Final = 0.05
-"""Time that HAProxy keeps serving after the virtual IP has moved, so that most requests in flight can finish.
-
-It must be shorter than a client's retry delay, because the other load balancer resets existing connections.
+"""Time that HAProxy keeps serving after the virtual IP has moved to the other load balancer, so that most requests in
+flight can finish. The time must be shorter than a client's retry delay. A retry would reach the other load balancer,
+which does not know the connection and resets it.
 """
 
 STOP_TIMEOUT_SECONDS: Final = 5
@@ -38,17 +38,18 @@ below every load balancer that can reach one.
 """
 
 TAKEOVER_SECONDS: Final = 4 * VRRP_ADVERTISEMENT_SECONDS
-"""Time that a newly started Keepalived needs before it can take over the virtual IP.
+"""Time that a newly started Keepalived needs before it can take over the virtual IP: three VRRP advertisement intervals
+plus the skew time.
 
-It covers three VRRP advertisement intervals plus the skew time. If the other load balancer stops earlier, the new
-Keepalived misses its shutdown advertisement, and the virtual IP is unassigned for 0.7 s (measured).
+The other load balancer must not stop during this time. If it does, the new Keepalived misses the VRRP shutdown
+advertisement, and no machine holds the virtual IP for 0.7 s (measured).
 """
 
 STANDS_BY: Final = "balancer_stands_by"
 """Name of the agent metric, without its prefix, that is 1 once this load balancer can take over the virtual IP."""
 
 RAW_SOCKETS: Final = "proc/net/raw"
-"""The kernel's list of raw sockets. See proc(5)."""
+"""Path of the kernel's list of raw sockets, which shows whether Keepalived listens for VRRP. See proc(5)."""
 
 PROTOCOL: Final = 112
 """IP protocol number of VRRP (RFC 9568)."""
@@ -57,7 +58,10 @@ PROTOCOL: Final = 112
 def render(machine: Machine) -> str:
     balancing = machine.balancing
     if balancing is None:
-        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` has no virtual address to share")
+        raise ValueError(
+            f"cannot configure Keepalived on {machine.role} {machine.name}: the machine configuration has no"
+            " `balancing` section"
+        )
     return f"""\
 global_defs {{
   router_id {machine.name}
@@ -112,7 +116,9 @@ vrrp_instance api {{
 def _priority(machine: Machine, balancing: Balancing) -> int:
     names = [balancer.name for balancer in balancing.balancers]
     if machine.name not in names:
-        raise ValueError(f"{machine.name}: not one of the balancers {', '.join(names)}")
+        raise ValueError(
+            f"cannot configure Keepalived: machine {machine.name} is not one of the balancers {', '.join(names)}"
+        )
     # High priorities shorten a takeover, because the skew is (256 - priority) / 256 of an advertisement interval.
     return 250 - names.index(machine.name)
 
@@ -192,7 +198,10 @@ def service(machine: Machine) -> str:
         ValueError: `machine.balancing` is not set.
     """
     if machine.balancing is None:
-        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` has no virtual address to release")
+        raise ValueError(
+            f"cannot configure Keepalived on {machine.role} {machine.name}: the machine configuration has no"
+            " `balancing` section"
+        )
     address = ip_interface(machine.balancing.virtual_address).ip
     return f"""\
 [Unit]

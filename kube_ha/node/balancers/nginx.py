@@ -61,7 +61,10 @@ def render(machine: Machine, up: Collection[str]) -> str:
         ValueError: `machine.balancing` is not set.
     """
     if machine.balancing is None:
-        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` has no control plane nodes to balance")
+        raise ValueError(
+            f"cannot configure Nginx on {machine.role} {machine.name}: the machine configuration has no"
+            " `balancing` section"
+        )
     masters = machine.balancing.masters
     status = f"""
   server {{

@@ -26,7 +26,7 @@ CLOSING: Final = (")", "]", "}")
 
 
 class Token(NamedTuple):
-    """A token of the source. `word` is true for a name, a number or a string."""
+    """A token of Python source code. `word` is True if the token is a name, a number or a string."""
 
     text: str
     word: bool
@@ -104,7 +104,7 @@ def _joined(line: Sequence[Token]) -> str:
 
 
 def _is_value(token: Token) -> bool:
-    """Return whether a bracket after this token is a call or a subscript."""
+    """Return whether the token ends a value, so that a following bracket starts a function call or a subscript."""
     return token.text in CLOSING or (token.word and not keyword.iskeyword(token.text))
 
 
@@ -119,7 +119,10 @@ def main(file: str, line: str) -> None:
         if stripped_line > int(line):
             print(f"{file}:{row}: {text.strip()}")
             return
-    sys.exit(f"{file}: line {line} does not exist in the version that machines run")
+    sys.exit(
+        f"{file} has no line {line} after comments and docstrings are removed. Check that this checkout matches"
+        " the version on the machine"
+    )
 
 
 if __name__ == "__main__":

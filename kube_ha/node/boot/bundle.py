@@ -45,14 +45,16 @@ class Bundle:
 
     @property
     def key(self) -> str:
-        """Key in the stack's bucket, unique per version because machines may still boot from older bundles."""
+        """Object key of the agent's source archive in the stack's bucket. Each version has its own key, because
+        machines may still boot from an older version.
+        """
         return f"agent/{self.sha256}.tar"
 
 
 def build(folder: Path, package: Path = _PACKAGE, project: Path = _PROJECT) -> Bundle:
-    """Build the bundle in `folder`. The same code always produces the same bytes.
+    """Build the tar archive of the agent's source in `folder`. The same source always produces the same bytes.
 
-    Building takes about a second, so an existing bundle is reused if its hash is correct.
+    Building takes about a second, so an existing archive is reused if its hash is correct.
     """
     source = hashlib.sha256()
     for path in sorted(package.rglob("*.py")):  # Includes the build tools, which affect the output.

@@ -19,7 +19,9 @@ AGENT_UNIT: Final = "kube-ha-agent.service"
 BOOTSTRAP: Final = "/usr/local/sbin/kube-ha-bootstrap"
 AGENT: Final = "/opt/kube-ha/agent"
 FETCH: Final[Mapping[str, str]] = {cloud: platform.fetch for cloud, platform in platforms.PLATFORMS.items()}
-"""Shell command for each cloud that downloads object `$KEY` from `$BUCKET` to `$FILE` on a stock image."""
+"""Maps each cloud to a shell command that downloads object `$KEY` from `$BUCKET` to `$FILE`. The command works on the
+cloud's unmodified machine image.
+"""
 LIBRARIES: Final = "/opt/kube-ha/libraries"
 
 
@@ -49,8 +51,8 @@ def render(machine: Machine, agent: AgentSource) -> str:
     text = "#cloud-config\n" + json.dumps(config, separators=(",", ":")) + "\n"
     if len(text) > LIMIT_BYTES:
         raise UserDataTooLargeError(
-            f"user data of {machine.role} {machine.name} is {len(text)} bytes, but the limit is {LIMIT_BYTES}"
-            f" (it lists {len(machine.artifacts)} artifacts)"
+            f"the user data of {machine.role} {machine.name} is {len(text)} bytes, but the limit is"
+            f" {LIMIT_BYTES} bytes. The user data lists {len(machine.artifacts)} files to download"
         )
     return text
 
@@ -63,7 +65,8 @@ def bootstrap(machine: Machine, agent: AgentSource) -> str:
     """Render the script that downloads and unpacks the agent and its libraries, unless they are already present."""
     if machine.cloud not in FETCH:
         raise ValueError(
-            f"cloud: {machine.cloud!r} has no command to download the agent; expected one of {', '.join(FETCH)}"
+            f"cloud {machine.cloud!r} is not supported, because kube-ha has no command to download the agent"
+            f" there. Use one of: {', '.join(FETCH)}"
         )
     return f"""\
 #!/bin/sh
@@ -93,7 +96,8 @@ ln -sfnT /opt/kube-ha/agents/{agent.bundle_sha256} {AGENT}
 def service(agent: AgentSource) -> str:
     """Render the agent's systemd unit.
 
-    PYTHONPATH is set only for the agent's process, because the newer libraries break system Python tools such as `aws`.
+    The unit sets PYTHONPATH only for the agent's own process. The agent's libraries are newer than the system's, and
+    would break Python tools such as `aws` that the unit also runs.
     """
     libraries = f"{LIBRARIES}/{agent.libraries_sha256}"
     return f"""\

@@ -102,9 +102,10 @@ class Oidc(Document):
 
 
 class Authorities(Document):
-    """The versions of the CAs or keys that this machine signs with and trusts. The first version is 1.
+    """Version numbers of the CAs or keys that this machine uses: one version to sign with, and the versions to trust.
 
-    A rotation changes these numbers, which replaces the machines one at a time. Running machines keep their CAs.
+    The first version is 1. A rotation changes these numbers, which replaces the machines one at a time. A running
+    machine keeps its CAs until it is replaced.
     """
 
     signing: int = 1
@@ -181,7 +182,7 @@ class Machine(Document):
     @model_validator(mode="after")
     def require_balancing(self) -> Self:
         if self.role is Role.BALANCER and self.balancing is None:
-            raise ValueError("a balancer needs `balancing`")
+            raise ValueError("the machine configuration of a load balancer must have a `balancing` section")
         return self
 
 

@@ -49,7 +49,9 @@ HALF_JOINED: Final = tuple(
 fail as if the node were already in another cluster.
 """
 MANIFESTS: Final = "/etc/kubernetes/manifests"
-"""Static pod directory. The kubelet logs an error every second while it is missing."""
+"""Path of the static pod directory. Workers create it, because the kubelet logs an error every second while it is
+missing.
+"""
 MACHINE_API: Final = local.MACHINE_API
 SECRET_STORES: Final[Mapping[str, str]] = {
     cloud: platform.worker_boot for cloud, platform in platforms.PLATFORMS.items() if platform.worker_boot
@@ -66,7 +68,9 @@ class Worker:
     endpoint: str
     """API endpoint as host:port."""
     token: str = field(default="", repr=False)
-    """Bootstrap token. If empty, the machine reads the token from `secret`."""
+    """Bootstrap token with which the worker joins the cluster. If empty, the worker reads the token from the cloud
+    secret that the `secret` field names.
+    """
     cloud: str = "local"
     secret: str = ""
     """Full name of the cloud secret that holds the bootstrap token."""
@@ -145,7 +149,8 @@ def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
 def drains(worker: Worker) -> bool:
     """Return whether the worker gets the program that drains its Node before shutdown.
 
-    The bucket of a stack that an older kube-ha version deployed does not contain that program.
+    The program comes from the user data or from the stack's bucket. It can be missing if an older kube-ha version
+    deployed the stack, because that bucket does not contain the program.
     """
     return bool(worker.drain_program) or fetches(worker, draining.PROGRAM)
 
@@ -166,13 +171,13 @@ def group_units(worker: Worker) -> dict[str, str]:
 
 
 def packed(path: str, source: str, *, compressed: bool = False) -> dict[str, str]:
-    """Return a cloud-init `write_files` entry for a Python program, with its comments removed.
+    """Return a cloud-init `write_files` entry for a Python program.
 
-    Without comments in the user data, editing a comment does not replace workers.
+    The program's comments are removed, so that editing a comment does not change the user data and replace the workers.
 
-    Never use `compressed` in a Pulumi resource, because the bytes depend on the workstation's Python and zlib. It is
-    only for `kube-ha worker` on an older cloud stack. That stack's bucket lacks the program, so the program must fit in
-    the user data.
+    `compressed` is only for `kube-ha worker` on an older cloud stack whose bucket lacks the program, so that the
+    program fits in the user data. Never use `compressed` in a Pulumi resource, because the compressed bytes depend on
+    the workstation's Python and zlib.
     """
     entry = {"path": path, "permissions": "0755", "content": bare(source)}
     if not compressed:
@@ -232,7 +237,7 @@ def identity(cloud: str) -> dict[str, str]:
     """Return the kubelet flags that set the machine's provider ID.
 
     `--cloud-provider=external` is added only if the cloud has a cloud controller manager. That flag taints the Node,
-    and nothing else would remove the taint.
+    and only a cloud controller manager removes the taint.
     """
     has_controller = platforms.get_platform(cloud).has_cloud_controller
     return kubelet.cloud_flags("$PROVIDER_ID") if has_controller else {"provider-id": "$PROVIDER_ID"}

@@ -23,8 +23,8 @@ registry may be unreachable.
 def call(file: Artifact, *, own_plugin: bool) -> str:
     """Return the shell command that downloads a file to a worker.
 
-    `own_plugin` means that the user installs the network plugin. An existing CNI file is then kept, because that plugin
-    may have replaced it with its own version.
+    `own_plugin` means that the user installs the network plugin. The command then does not overwrite an existing CNI
+    binary, because the user's plugin may have installed its own version.
     """
     path = shlex.quote(file.path)
     obtain = f"obtain {shlex.quote(file.key)} {path}"

@@ -83,7 +83,7 @@ class Change:
     value: bytes = b""
     lease: int = 0
     version: int = 0
-    """Number of writes since the key was created, or 0 for a deletion."""
+    """Number of writes to the etcd key since the key was created, or 0 if this change deletes the key."""
     deleted: bool = False
     time: float = 0
     """Unix time at which the agent that backs up etcd's writes received this change."""
@@ -156,10 +156,10 @@ def last_reachable_revision(segments: Iterable[Segment], revision: int) -> int:
 
 
 def retention_seconds(plan: Snapshots) -> float:
-    """Return how long change log files are kept: as long as the first snapshot retention rule, plus one snapshot
-    interval.
+    """Return how long to keep the change log files, which back up etcd's writes between snapshots.
 
-    The extra interval keeps the changes since the preceding snapshot, which a restore needs.
+    The result is the duration of the first snapshot retention rule plus one snapshot interval. The extra interval is
+    needed because a restore starts from the preceding snapshot and applies all changes since then.
     """
     return float(plan.interval_seconds + (plan.keep[0].for_seconds if plan.keep else 0))
 

@@ -28,7 +28,8 @@ class Task(Enum):
     ENABLE = auto()
     CANCEL = auto()
     WAIT = auto()
-    """Wait until etcd's leader has updated the data format. The leader checks the members' versions every few seconds.
+    """Wait until etcd has converted its data to the format of the desired version. etcd's leader starts the conversion,
+    and checks every few seconds whether one is needed.
     """
 
 

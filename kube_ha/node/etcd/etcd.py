@@ -19,18 +19,20 @@ USER: Final = "etcd"
 """User that runs etcd, and group that can read its keys. `agent/machine/host.py` creates both."""
 
 COMPACTION_RETENTION: Final = "30m"
-"""Length of history that etcd's own periodic compaction keeps. This compaction is only a fallback, because API servers
-compact every 5 minutes. They keep the newer revisions so that watches can resume.
+"""Length of history that etcd's own periodic compaction keeps. This compaction is only a fallback, because the API
+servers compact etcd every 5 minutes. Recent history must be kept so that watches can resume.
 """
 
 SNAPSHOT_COUNT: Final = 10_000
 """Number of entries between Raft snapshots. This is etcd's default since 3.6."""
 
 TCP_RETRIES: Final = 4
-"""Value of net.ipv4.tcp_retries2, which closes an unacknowledged connection after about 6 s instead of 15 minutes.
+"""Value of net.ipv4.tcp_retries2 on etcd machines. With it, the kernel closes an unacknowledged connection after about
+6 s instead of 15 minutes.
 
-After a partition, peer connections stay in TCP back-off, which delays the next election. Measured with a 28 s partition
-and a second partition 5 s later: writes resume after 21 s with the default, and after 0.7 s (at most 0.85 s) with 4.
+With the default, peer connections stay in TCP back-off after a network partition, which delays the next election. A
+test used a 28 s partition and a second partition 5 s later. Writes resumed after 21 s with the default, and after 0.7 s
+(at most 0.85 s) with this value.
 """
 
 
@@ -63,19 +65,20 @@ class Start:
     token: str
     existing: bool
     compares: bool = True
-    """Whether the member runs etcd's initial corruption check, which compares its data with the other members' data.
+    """Whether the etcd member runs the initial corruption check, which compares its data with the other members' data.
 
-    If members start at the same time, the check waits for each peer in turn, 6 s each with an election timeout of 400
-    ms. After a power loss, five members had no leader for 21 s (measured). The agent therefore starts members one after
-    another.
+    The check is slow if all members start at the same time, because it waits 6 s for each peer in turn (with an
+    election timeout of 400 ms). After a power loss, this left five members without a leader for 21 s (measured). The
+    agent therefore starts members one after another.
     """
 
     @classmethod
     def with_log(cls, data: Path, *, compares: bool = True) -> Self:
         """Return startup settings with which etcd starts only if its write-ahead log exists.
 
-        The initial cluster settings are deliberately invalid. With valid settings, a member whose data directory was
-        emptied just before its start would rejoin under its old ID, without the writes that it had acknowledged.
+        etcd reads the initial cluster settings only if the log is missing, so these settings are deliberately invalid.
+        With valid settings, a member whose data directory was emptied just before its start would rejoin under its old
+        ID, without the writes that it had acknowledged.
         """
         return cls(data, "nobody=https://nobody:2380", token="nobody", existing=True, compares=compares)  # noqa: S106
 
@@ -127,10 +130,10 @@ def configuration(member: machine.Peer, etcd: machine.Etcd, files: Files, start:
 
 
 def unit(etcd: Path, files: Files, volume: Path, data: Path, hand_over: str) -> str:
-    """Render the systemd unit. `hand_over` is the command that transfers leadership before etcd stops.
+    """Render etcd's systemd unit. `hand_over` is the command that transfers leadership before etcd stops.
 
-    ExecCondition prevents etcd from starting on a wiped disk, where it would vote again under its old ID. etcd starts
-    on an empty directory only if the agent has prepared it, which `<data>.nonce` indicates.
+    The unit's ExecCondition prevents etcd from starting on a wiped disk, where it would vote again under its old ID.
+    etcd may start on an empty data directory only if the agent has created the marker file `<data>.nonce`.
     """
     return f"""[Unit]
 Description=etcd

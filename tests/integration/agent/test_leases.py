@@ -14,7 +14,7 @@ from tests.support.api_server import ApiServer
 
 @pytest.mark.parametrize("name", UNRELEASED_LEASES.values())
 @pytest.mark.parametrize(
-    ("holder", "words"), [(f"{socket.gethostname()}_1", "released"), ("another-machine_1", "held by another machine")]
+    ("holder", "words"), [(f"{socket.gethostname()}_1", "released"), ("another-machine_1", "not released, because this machine does not hold it")]
 )
 def test_only_a_lease_held_by_this_machine_is_released(
     api: ApiServer, monkeypatch: pytest.MonkeyPatch, name: str, holder: str, words: str
@@ -27,13 +27,13 @@ def test_only_a_lease_held_by_this_machine_is_released(
     api.kubectl.apply([lease, *cloud_controller.permissions()])
     administrator = {"client-certificate": str(api.folder / "admin.crt"), "client-key": str(api.folder / "admin.key")}
     controller = api.kubeconfig({**administrator, "as": "system:kube-controller-manager"})
-    assert release_lease(name, cache.binary("kubectl"), controller) == f"lease of {name}: {words}"
+    assert release_lease(name, cache.binary("kubectl"), controller) == f"Lease {name} was {words}"
     found = api.kubectl.get("lease", name, "--namespace=kube-system")
     assert found is not None
     assert found["spec"].get("holderIdentity", "") == ("" if words == "released" else holder)
 
 
 def test_lease_release_does_not_fail_without_an_api_server(tmp_path: Any) -> None:
-    assert "could not be released and will expire" in release_lease(
+    assert "could not be released, so another node" in release_lease(
         CONTROLLER_MANAGER, tmp_path / "kubectl", tmp_path / "none"
     )

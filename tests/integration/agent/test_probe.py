@@ -61,7 +61,7 @@ def test_script_result_is_reported(script: Script, text: str, why: str | None) -
 
 def test_hanging_script_is_killed_with_its_children(script: Script) -> None:
     file = script("#!/bin/sh\nsleep 987 &\nwait\n")
-    assert run_script(file, 0.3) == "timed out after 0.3 s"
+    assert run_script(file, 0.3) == "the script timed out after 0.3 s"
     running = [path.read_bytes() for path in Path("/proc").glob("[0-9]*/cmdline") if path.exists()]
     assert b"sleep\x00987\x00" not in running
 
@@ -84,7 +84,7 @@ def test_state_changes_only_after_consecutive_results(script: Script, context: C
     file.write_text(no)
     for _ in range(PROBE.threshold):
         background.once()
-    assert "stack's probe failed: exit status 1: the uplink is down" in context.warnings[Probe.name]
+    assert "(loadBalancer.probe) failed: exit status 1: the uplink is down" in context.warnings[Probe.name]
 
 
 def test_readyz_endpoint_reflects_the_probe(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:

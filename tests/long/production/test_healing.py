@@ -13,6 +13,7 @@ pytestmark = pytest.mark.timeout(900)
 REPORT_SECONDS = 120
 """The agent checks every 30 s, and reports when an API server is reachable."""
 REPAIR_SECONDS = GRACE_SECONDS[Part.KUBELET] + 2 * REPORT_SECONDS
+KUBELET_HANGS = "kubelet failed its health check (the component is not responding"
 
 
 def problem(stack: Stack, node: str) -> Any:
@@ -40,10 +41,10 @@ def test_hung_kubelet_is_restarted_and_reported_on_the_node(stack: Stack) -> Non
     eventually(lambda: has_condition("False", ""), current_condition, REPAIR_SECONDS)
     before = restarts(stack, "master-2")
     stack.injector.run("master-2", "pkill", "--signal=STOP", "--exact", "kubelet")
-    eventually(lambda: has_condition("True", "kubelet: not responding"), current_condition, REPORT_SECONDS)
+    eventually(lambda: has_condition("True", KUBELET_HANGS), current_condition, REPORT_SECONDS)
     eventually(lambda: has_condition("False", ""), current_condition, REPAIR_SECONDS)
 
     def has_event() -> bool:
-        return any("kubelet: not responding" in event for event in restarts(stack, "master-2") - before)
+        return any(KUBELET_HANGS in event for event in restarts(stack, "master-2") - before)
 
     eventually(has_event, lambda: restarts(stack, "master-2"), REPORT_SECONDS)

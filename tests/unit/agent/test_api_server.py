@@ -16,8 +16,8 @@ livez check failed
 @pytest.mark.parametrize(
     ("status", "body", "message"),
     [
-        (500, LISTED, "failed health checks: poststarthook/rbac/bootstrap-roles, etcd"),
-        (403, '{"kind":"Status","reason":"Forbidden"}', "its RBAC roles do not exist yet"),
+        (500, LISTED, "these health checks failed: poststarthook/rbac/bootstrap-roles, etcd"),
+        (403, '{"kind":"Status","reason":"Forbidden"}', "the health check was denied, because the default RBAC roles do not exist yet"),
         (503, "<html>", "HTTP 503"),
     ],
 )

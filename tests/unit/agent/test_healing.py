@@ -101,7 +101,7 @@ def test_hanging_component_is_restarted_and_reported_until_it_recovers(machine: 
     machine.live(GRACE_SECONDS[Part.SCHEDULER])
     assert machine.restarted == [Part.SCHEDULER]
     assert [item["reason"] for item in machine.api.events] == ["Restarted"]
-    assert "kube-scheduler: /healthz: timed out" in machine.api.events[0]["message"]
+    assert "kube-scheduler, which failed its health check (/healthz: timed out)" in machine.api.events[0]["message"]
     machine.found[Part.SCHEDULER] = None
     machine.live(30)
     assert machine.api.problems() == set()

@@ -77,9 +77,9 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> World:
     ("full", "leader", "message", "done"),
     [
         ([ME], OTHER, "has free space again", ["compacted to 70", "defragmented", "alarm cleared"]),
-        ([ME, OTHER], ME, "waiting for the followers to free space first", []),
+        ([ME, OTHER], ME, "waits for the other members to free space first", []),
         ([ME], ME, "has free space again", ["compacted to 70", "handed over", "defragmented", "alarm cleared"]),
-        ([ME, OTHER], OTHER, "waiting for other members to free space", ["compacted to 70", "defragmented"]),
+        ([ME, OTHER], OTHER, "waits for the other members to free space too", ["compacted to 70", "defragmented"]),
         ([], OTHER, "has free space again", ["alarm cleared"]),
     ],
     ids=[

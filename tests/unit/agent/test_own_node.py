@@ -63,9 +63,9 @@ def test_node_is_kept_if_the_provider_id_matches_or_is_unset(context: Context) -
 
 
 def test_unready_node_is_only_a_warning_with_a_custom_network_plugin(context: Context) -> None:
-    assert check_node_ready(context, NOT_READY) == "Node: cni plugin not initialized"
+    assert check_node_ready(context, NOT_READY) == "this machine's Node is not Ready: cni plugin not initialized"
     context.machine = with_kubernetes(context.machine, pod_network=False)
     assert check_node_ready(context, NOT_READY) is None
-    assert context.warnings == {"node": "Node: cni plugin not initialized"}
+    assert context.warnings == {"node": "this machine's Node is not Ready: cni plugin not initialized"}
     assert check_node_ready(context, node("master-1", providerID=MINE)) is None
     assert context.warnings == {}

@@ -31,7 +31,7 @@ def test_missing_kernel_support_is_logged_once(
     monkeypatch.setattr(sock_diag, "established", Mock(side_effect=OSError(number, "no")))
     close_stalled(context)
     close_stalled(context)
-    assert capsys.readouterr().out.count("cannot close connections") == 1
+    assert capsys.readouterr().out.count("does not let the agent close") == 1
 
 
 def test_other_kernel_errors_are_raised(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -105,7 +105,7 @@ def test_data_is_kept_if_the_other_members_have_no_quorum(
     damaged: Context, done: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(module, "responds_ok", lambda url, timeout: OTHER.address in url)
-    with pytest.raises(NotYetError, match="no quorum without this member"):
+    with pytest.raises(NotYetError, match="until the other members have quorum without it"):
         Repair(joining).rebuild(damaged, cluster(damaged), "crc mismatch")
     assert done == []
     assert not (damaged.paths.etcd_volume / "set-aside").exists()

@@ -128,7 +128,7 @@ def test_unicast_peers_exclude_the_balancer_itself(balancer: Machine) -> None:
 
 
 def test_unknown_balancer_is_rejected(balancer: Machine) -> None:
-    with pytest.raises(ValueError, match="balancer-9: not one of the balancers balancer-1, balancer-2"):
+    with pytest.raises(ValueError, match="balancer-9 is not one of the balancers balancer-1, balancer-2"):
         keepalived.render(balancer.model_copy(update={"name": "balancer-9"}))
 
 

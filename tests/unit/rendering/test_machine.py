@@ -33,7 +33,7 @@ def test_oversized_user_data_is_rejected_with_its_size(master: Machine) -> None:
 
 
 def test_cloud_without_a_download_method_is_rejected(master: Machine) -> None:
-    with pytest.raises(ValueError, match="'mars' has no command to download the agent"):
+    with pytest.raises(ValueError, match="'mars' is not supported, because kube-ha has no command to download the agent"):
         cloud_init.render(master.model_copy(update={"cloud": "mars"}), AGENT)
 
 
@@ -89,7 +89,7 @@ def test_image_names_are_read_from_an_oci_archive_only(tmp_path: Path) -> None:
     file.write_bytes(archive("index.json", index, "w"))
     assert images.names(file) == {"registry.k8s.io/pause:3"}
     file.write_text("no archive")
-    with pytest.raises(StepError, match=r"pause\.tar: not an OCI archive"):
+    with pytest.raises(StepError, match=r"pause\.tar is not an OCI archive"):
         images.names(file)
 
 

@@ -30,14 +30,14 @@ TIMEOUT_SECONDS: Final = 0.25
 ROUND_SECONDS: Final = 0.15
 
 LEADERLESS_SECONDS: Final = 0.75
-"""Time that an etcd member may be without a leader before its node is taken out of the load balancer. Querying
-unresponsive members adds 0.25 s. An election ends 0.4 to 0.8 s after the last heartbeat, so a normal election takes no
-node out.
+"""Time that an etcd member may be without a leader before its node is taken out of the load balancer. The agent first
+queries the other members, which can take another 0.25 s. A normal election takes no node out, because it ends 0.4 to
+0.8 s after the last heartbeat.
 """
 
 STALE_SECONDS: Final = 1.0
-"""Age at which an etcd member's last health check response is ignored. If a member stops responding, the local etcd
-proxy switches to another member, so the node can stay in the load balancer.
+"""Maximum age of an etcd member's "no leader" response. The agent ignores an older response, and the node stays in the
+load balancer. This is safe because the local etcd proxy switches to another member if one stops responding.
 """
 
 
@@ -139,7 +139,9 @@ class Watch:
             message = "this node's etcd member has no leader, so load balancers skip this node"
             self._context.log(
                 LeaderCheck.name,
-                message if leaderless else "load balancers no longer skip this node because of a missing etcd leader",
+                message
+                if leaderless
+                else "load balancers can use this node again: its etcd member no longer reports that it has no leader",
             )
         self._marked_down = leaderless
 

@@ -26,7 +26,7 @@ class LocalEtcdProxy(Step):
             context.services.start(local_proxy.UNIT)
             context.log(
                 self.name,
-                "started the local etcd proxy to"
+                "started the local etcd proxy, which forwards to"
                 f" {', '.join(peer.name for peer in local_proxy.preferred_members(context.machine))}",
             )
         elif unit_changed:
@@ -36,13 +36,18 @@ class LocalEtcdProxy(Step):
 
     def tick(self, context: Context) -> str | None:
         # systemd removes the socket's directory when the unit stops. This check avoids running systemctl on every tick.
-        return None if Path(local_proxy.SOCKET).exists() else "the local etcd proxy is not running"
+        return (
+            None
+            if Path(local_proxy.SOCKET).exists()
+            else "the local etcd proxy is not running, so this node's API server cannot reach etcd"
+        )
 
 
 def set_drained(member: str, *, spared: bool) -> None:
-    """Drain `member` in the proxy and close its connections, or re-enable it if `spared` is False.
+    """Drain an etcd member in the local etcd proxy if `spared` is True, or enable the member again if it is False.
 
-    The proxy uses a drained member only if no other member is available.
+    Draining closes the proxy's connections to the member. The proxy then uses that member only if no other member is
+    available.
 
     Raises:
         OSError: The proxy is not running.

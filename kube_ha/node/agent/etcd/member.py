@@ -79,7 +79,7 @@ class Etcd(Step):
         context.services.stop(UNIT)
 
     def _release_stale_lock(self, context: Context) -> None:
-        """Release the cluster-wide lock if this machine failed to release it, in a crash or during a bucket outage.
+        """Release the cluster-wide lock if this machine still holds it because of a crash or a bucket outage.
 
         Keep the lock if it was taken for the replacement of this machine.
         """
@@ -123,7 +123,7 @@ class Etcd(Step):
             self._joining(context).promote_if_learner()
         if not context.services.active(UNIT):
             self.run(context)
-            return "etcd was not running and has been started"
+            return "etcd was not running, so the agent started it"
         return "etcd is not responding or has no quorum"
 
     def _handle_restore_order(self, context: Context) -> None:
@@ -143,7 +143,7 @@ class Etcd(Step):
         """Raise `NotYetError` while an etcd restore is in progress, including its final cleanup of stale leases."""
         self._handle_restore_order(context)
         if (progress := self._restore.orders.unfinished(context)) is not None:
-            raise NotYetError(f"generation {progress.order.generation}: {progress.stage()}")
+            raise NotYetError(f"waiting for a restore of etcd to finish. Progress: {progress.stage()}")
 
     def _recheck_membership(self, context: Context) -> None:
         """Check whether the local etcd data is still valid. Rejoin or restore if the member was removed from the

@@ -17,8 +17,8 @@ from kube_ha.node.etcd.etcd import CLIENT_PORT, METRICS_PORT
 from kube_ha.node.etcd.round_trips import Link, near_seconds
 
 ROUND_SECONDS: Final = 0.5
-"""Interval between checks of the link to the etcd member. One check of the API server's 70 connections takes 2.2 ms of
-CPU time (measured).
+"""Interval between checks of the network link from this node to its etcd member. Each check inspects the API server's
+70 connections to etcd, which takes 2.2 ms of CPU time (measured).
 """
 
 CAUSE: Final = Cause(
@@ -49,7 +49,10 @@ class Watch:
 
 
 def is_near(other: Peer, seconds: float) -> bool:
-    """Return whether a TCP handshake with the member finishes within `seconds`. CPU load does not affect this."""
+    """Return whether a TCP handshake with the etcd member `other` finishes within `seconds`.
+
+    The kernel answers handshakes, so a member with a busy CPU does not look slow.
+    """
     try:
         socket.create_connection((other.address, METRICS_PORT), timeout=seconds).close()
     except OSError:

@@ -22,9 +22,9 @@ timeout (rafthttp, `DefaultConnReadTimeout`). Peers send three heartbeats in thi
 """
 
 MAX_REQUEST_BYTES: Final = 16 * 1024
-"""Maximum number of bytes that etcd may have sent on a silent peer connection for the agent to close it. On a
-connection that etcd only reads from, it sends just a TLS handshake and one GET (2 KiB). The limit protects snapshot
-transfers, whose receiver may be slow to respond.
+"""Size limit that distinguishes a stalled etcd peer connection from a snapshot transfer. The agent closes a silent
+connection only if etcd has sent at most this many bytes on it. On a connection for receiving messages, etcd sends only
+a TLS handshake and one GET (2 KiB). A snapshot transfer sends more, and its receiver may be slow to respond.
 """
 
 ROUND_SECONDS: Final = 1.0
@@ -54,7 +54,11 @@ def close_stalled(context: Context, port: int = PEER_PORT, seconds: float = SILE
     """Close the stalled peer connections. etcd reopens them automatically."""
     closed = _close(context, lambda: [conn for conn in sock_diag.established(port) if is_stalled(conn, seconds)])
     if closed:
-        context.log("peers", f"closed {closed} peer connections that received no data for {seconds:g} s")
+        context.log(
+            "peers",
+            f"closed {closed} stalled connections to other etcd members, because they received no data for"
+            f" {seconds:g} s",
+        )
 
 
 def drop_unsent(context: Context, address: str, port: int = PEER_PORT) -> None:
@@ -70,8 +74,8 @@ def _close(context: Context, find: Callable[[], Iterable[sock_diag.Connection]])
     if closed is None:
         context.log.changed(
             "peers",
-            "this kernel cannot close connections of other processes, so stalled etcd peer connections stay"
-            " open for 30 s",
+            "this kernel does not let the agent close etcd's connections, so stalled connections between"
+            " etcd members stay open for 30 s",
         )
     return closed or 0
 

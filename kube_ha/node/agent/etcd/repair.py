@@ -26,7 +26,9 @@ to make one membership change.
 """
 
 FULL_SHARE: Final = 0.9
-"""Fraction of the quota above which a database would immediately raise the NOSPACE alarm again."""
+"""Fraction of etcd's storage quota above which the database counts as still full. If the NOSPACE alarm were cleared
+above this size, etcd would immediately raise it again.
+"""
 
 CORRUPTION_PATTERN: Final = re.compile(
     "data inconsistency with peers"  # hashes differ: etcdserver/corrupt.go
@@ -53,12 +55,12 @@ class Repair:
     def __init__(self, create_joining: Callable[[Context], Joining]) -> None:
         self._joining = create_joining
         self._rebuilt = 0.0
-        """Time at which the member's data was last discarded and rebuilt, on the monotonic clock. The systemd journal
-        uses the same clock, so older log lines can be skipped.
+        """Time at which the etcd member's data was last discarded and rebuilt, on the monotonic clock. The search for
+        corruption errors ignores etcd's log lines from before this time. The systemd journal uses the same clock.
         """
 
     def handle_alarms(self, context: Context, etcd: EtcdCluster) -> str:
-        """Handle the active alarms and return a status message.
+        """Handle etcd's active CORRUPT and NOSPACE alarms, and return a status message.
 
         Raises:
             NotYetError, LockedError, LockLostError, EtcdctlError, CloudError: The caller should retry later.
@@ -98,7 +100,11 @@ class Repair:
         with context.lock.hold("repair", REPAIR_SECONDS):
             # Row 7 of the decision table never replaces a member that the quorum needs.
             if decide(joining.observe()).action in {Action.REPLACE, Action.JOIN}:
-                context.log("etcd", "rebuilding: the disk was wiped while etcd was running")
+                context.log(
+                    "etcd",
+                    "rebuilding this etcd member from the other members, because its disk was wiped while etcd"
+                    " was running",
+                )
                 etcd.stop()
                 joining.settle()
 
@@ -115,9 +121,10 @@ class Repair:
                 return
             if situation.quorum is None or not situation.quorum.survives_removal(situation.data.member_id):
                 raise NotYetError(
-                    f"etcd's data is damaged ({reason}), but the other members have no quorum without this member"
+                    f"etcd's data is damaged on this machine ({reason}). The member cannot be rebuilt until"
+                    " the other members have quorum without it"
                 )
-            context.log("etcd", f"rebuilding: {reason}")
+            context.log("etcd", f"rebuilding this etcd member from the other members: {reason}")
             etcd.stop()
             Folders(context.paths.etcd_volume).set_aside(situation.data)
             # Ignore earlier log lines from now on, because they refer to the old data.
@@ -129,10 +136,16 @@ class Repair:
     def _others_corrupt(context: Context, etcd: EtcdCluster, endpoint: str, corrupt: list[Alarm]) -> str:
         members = {member.id: member.name for member in etcd.etcdctl.member_list((endpoint,)).members}
         if any(alarm.member_id == 0 for alarm in corrupt):
-            return "etcd rejects writes because the members' data differs and no majority agrees. Run `kube-ha restore`"
+            return (
+                "etcd rejects writes because its members hold different data, and no majority has the same data."
+                " Run `kube-ha restore` to restore a snapshot"
+            )
         corrupt_members = [members[alarm.member_id] for alarm in corrupt if alarm.member_id in members]
         if corrupt_members:
-            return f"etcd rejects writes until {', '.join(corrupt_members)} is rebuilt: its data is corrupt"
+            return (
+                f"etcd rejects writes because the data on {', '.join(corrupt_members)} is corrupt. Writes resume"
+                " after the automatic rebuild of that data"
+            )
         # The corrupt member has already been removed.
         etcd.etcdctl.disarm((endpoint,))
         return "cleared the CORRUPT alarm of an etcd member that was already removed"
@@ -148,13 +161,17 @@ class Repair:
             ]
             if local_size.file_bytes > limit:
                 if local_size.leader and any(other.file_bytes > limit for other in others):
-                    return "etcd is full: waiting for the followers to free space first"
+                    return (
+                        "etcd is full. This member is the leader, and waits for the other members to free space first"
+                    )
                 etcd.etcdctl.compact(endpoint, etcd.etcdctl.status(endpoint).revision)
                 if local_size.leader:
                     context.log(
                         "etcd", f"transferring leadership before defragmentation: {hand_over(etcd.etcdctl, endpoint)}"
                     )
-                context.log("etcd", "the database is full: compacted it, now defragmenting")
+                context.log(
+                    "etcd", "etcd is full. This member has compacted its history and is now defragmenting its database"
+                )
                 context.lock.confirm()
                 defragment(context, etcd.etcdctl)
                 local_size = database_size(context.machine.address)
@@ -164,7 +181,7 @@ class Repair:
                     " compaction and defragmentation. Delete objects to free space"
                 )
             if any(other.file_bytes > limit for other in others):
-                return "etcd is full: waiting for other members to free space"
+                return "etcd is full. This member has free space, and waits for the other members to free space too"
             etcd.etcdctl.disarm((endpoint,))
             context.log("etcd", "cleared the NOSPACE alarm")
         return "etcd was full and now has free space again"

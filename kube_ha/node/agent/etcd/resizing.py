@@ -17,8 +17,8 @@ from kube_ha.node.etcd.record import Keys, State
 class Resizing:
     def __init__(self) -> None:
         self._settled: Mapping[str, str] | None = None
-        """The desired etcd members (name to peer URL) that were last found to match the actual members. While the
-        desired members stay the same, no check is needed.
+        """The desired etcd members (name to peer URL) at the last check that found no difference from the actual
+        members. The agent skips further checks until the desired members change.
         """
 
     def tick(self, joining: Joining) -> None:

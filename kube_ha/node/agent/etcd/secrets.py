@@ -55,7 +55,10 @@ class Secrets(Step):
                 raise
             return
         if not may_use_issuer(issuer, issuer_file):
-            event = f"{AUTHORITIES[leaf]} has changed. This machine keeps its current CA until it is replaced"
+            event = (
+                f"the CA in secret {AUTHORITIES[leaf]} has changed. This machine keeps using the old CA until the"
+                " machine is replaced"
+            )
             context.log.changed(f"{self.name} {leaf}", event)
             return
         write(issuer_file, issuer.certificate, mode=0o644)
@@ -73,10 +76,11 @@ class Secrets(Step):
 
 
 def may_use_issuer(issuer: KeyPair, trusted: Path) -> bool:
-    """Return whether this machine may sign with the CA `issuer`.
+    """Return whether this machine may sign certificates with the CA `issuer`.
 
-    It may if the CA file `trusted` holds the same certificate or does not exist yet. During a CA rotation, machines
-    that started earlier would not trust certificates from the new CA. A machine gets the new CA when it is replaced.
+    Signing is allowed if the machine's CA file `trusted` holds the same certificate as `issuer`, or does not exist yet.
+    A running machine must not switch to a new CA during a rotation, because machines that started earlier would not
+    trust its certificates. A machine gets the new CA when the machine is replaced.
     """
     return not trusted.is_file() or trusted.read_bytes() == issuer.certificate
 

@@ -25,13 +25,15 @@ from kube_ha.node.etcd.sync_times import FAST_BUCKET, SLOW_BUCKET, MetricsSample
 ROUND_SECONDS: Final = 0.5
 
 GAUGE: Final = "etcd_volume_sync_seconds"
-"""Name of the metric with the duration of the agent's last test sync on the etcd volume. The agent reads etcd's own
-metrics only after a slow test sync, because they are 200 kB and cost etcd 7 ms of CPU time (measured).
+"""Name of the agent metric that holds the duration of the last test sync on the etcd volume. The test sync is a cheap
+first check. The agent reads etcd's own metrics only if that sync was slow, because each read returns 200 kB and costs
+etcd 7 ms of CPU time (measured).
 """
 
 CONFIRM_SECONDS: Final = 1.5
-"""Time for which all etcd members' disks are measured to confirm that one disk is slow. With 0.5 s, one second of load
-from another machine's boot caused a needless leadership transfer (failure test `balancer-and-master-kill`).
+"""Time for which the agent measures all etcd members' disks to confirm that one disk is slow. A shorter time reacts to
+brief load. With 0.5 s, another machine's boot loaded the disk for one second and caused a needless leadership transfer
+(failure test `balancer-and-master-kill`).
 """
 
 TIMEOUT_SECONDS: Final = 0.5
@@ -40,8 +42,8 @@ CAUSE: Final = Cause(
     name="slow-disk",
     warning_subject="disk-speed",
     gauge="etcd_disk_slow",
-    message_suffix=f"'s disk is slow: half of its etcd syncs take over {SLOW_BUCKET} s, compared with under"
-    f" {FAST_BUCKET} s on another member",
+    message_suffix=f"'s disk is slow: half of its etcd syncs take over {SLOW_BUCKET} s, while syncs on another"
+    f" member take under {FAST_BUCKET} s",
     drains_member=True,
 )
 
@@ -96,8 +98,9 @@ class Watch:
     def _compare(self) -> tuple[bool, dict[str, MetricsSample]]:
         """Compare the monitored etcd member's disk with the other members' disks.
 
-        Return whether the member is the leader, and the metrics of the other voting members by name, fast disks first.
-        The mapping is empty unless the monitored disk is slow and another disk is fast.
+        Return a pair. The first value is whether the monitored member is the leader. The second maps the name of each
+        other voting member to its metrics, with the fast disks first. The mapping is empty unless the monitored disk is
+        slow and another disk is fast.
         """
         before, others = self._sample(), fetch_all_metrics(self._others)
         time.sleep(CONFIRM_SECONDS)
@@ -115,9 +118,10 @@ class Watch:
 
 
 def fetch_member_metrics(member: Peer, *, packed: bool = False) -> MetricsSample | None:
-    """Return a member's current metrics, or None if it does not respond.
+    """Return an etcd member's current metrics, or None if the member does not respond.
 
-    `packed` requests gzip: 15 kB instead of 200 kB, which helps on a slow link but costs etcd a third more CPU.
+    If `packed` is True, request gzip compression. The response is then 15 kB instead of 200 kB, which helps on a slow
+    link, but etcd needs a third more CPU time.
     """
     url = metrics_url(member.address, "/metrics")
     request = urllib.request.Request(url, headers={"Accept-Encoding": "gzip"} if packed else {})  # noqa: S310 the URL is built from the document

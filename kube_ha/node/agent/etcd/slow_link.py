@@ -27,18 +27,20 @@ from kube_ha.node.etcd.round_trips import Link, near_seconds
 
 ROUND_SECONDS: Final = 0.25
 FOLLOWER_ROUNDS: Final = 4
-"""Number of polling intervals between link checks on an etcd follower. The leader checks at every interval. A check
-queries only the local kernel and takes 1.2 ms of CPU time (measured).
+"""Factor by which an etcd follower checks its network link less often than the leader does. A check queries only the
+local kernel and takes 1.2 ms of CPU time (measured).
 """
 
 FRESH_SECONDS: Final = 2.0
-"""How long to cache the other members' link status."""
+"""Time for which the agent caches the list of other etcd members that have a fast network link."""
 
 MOVABLE_SHARE: Final = 0.25
-"""Maximum round-trip time at which an etcd leadership transfer is attempted, as a fraction of the election timeout.
-Within that timeout, the new leader must receive and acknowledge the last entries, and then receive the transfer
-message. In a test with five members, 1 Mbit/s and a 0.4 s timeout, round trips took 0.1 to 0.2 s and only one of nine
-transfers succeeded.
+"""Round-trip time above which a slow etcd leader is paused instead of asked to transfer its leadership, as a fraction
+of the election timeout.
+
+A transfer must finish within one election timeout, and needs several messages, so it usually fails on a slower link. In
+a test with five members, 1 Mbit/s and a 0.4 s timeout, round trips took 0.1 to 0.2 s and only one of nine transfers
+succeeded.
 """
 
 CAUSE: Final = replace(

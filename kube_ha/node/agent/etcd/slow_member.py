@@ -14,13 +14,14 @@ from kube_ha.node.etcd.etcd import UNIT, client_url
 from kube_ha.node.etcd.slowness import SlownessTracker
 
 IN_TRANSIT_SECONDS: Final = 0.5
-"""Extra time for which a slow etcd leader is paused, so that its messages in transit can arrive. After the last
-message, a follower starts an election within two election timeouts.
+"""Time allowed for the last messages of a paused etcd leader to reach its followers. The agent pauses a slow leader to
+force an election. The pause lasts this long plus two election timeouts, within which a follower starts the election.
 """
 
 START_SECONDS: Final = 0.3
-"""Time allowed for etcdctl to start. The timeout of a leadership transfer is this time plus the election timeout, after
-which Raft aborts the transfer (`abortLeaderTransfer`).
+"""Time allowed for etcdctl to start when it transfers etcd's leadership. The command's timeout is this time plus the
+election timeout. Waiting longer is useless, because Raft aborts a transfer after one election timeout
+(`abortLeaderTransfer`).
 """
 
 
@@ -34,7 +35,7 @@ class Cause:
     gauge: str
     """Name of the gauge that is 1 while the member is slow."""
     message_suffix: str
-    """Warning text, which is appended to the member's name."""
+    """Text that follows the slow etcd member's name in the warning, such as "'s disk is slow"."""
     drains_member: bool
     """Whether control plane nodes use another member while this member is slow."""
 
@@ -78,10 +79,12 @@ class SlowMember:
         return self._member.name == self._context.machine.name and self._judgement.may_move(now)
 
     def hand_over(self, now: float, others: Mapping[str, int], *, movable: bool = True) -> None:
-        """Move leadership away from this member. `others` maps the available voters to their IDs.
+        """Move etcd's leadership away from this slow member. `others` maps the names of the available voters to their
+        IDs.
 
-        Transfer leadership to the first voter. If that fails or `movable` is False, pause etcd so that the others elect
-        a leader. Always pausing would be faster only when the transfer fails (measured: 0.7 s instead of 0.5 to 1.2 s).
+        Transfer leadership to the first voter. If the transfer fails or `movable` is False, pause etcd so that the
+        other members elect a leader. The transfer is tried first, because an immediate pause is faster only when the
+        transfer would fail (measured: 0.7 s instead of 0.5 to 1.2 s).
 
         Raises:
             ServiceError: etcd could not be paused.
@@ -90,7 +93,7 @@ class SlowMember:
         electable = len(others) > len(etcd.members) // 2
         moved = (movable or not electable) and self._move(*next(iter(others.items())))
         if not moved and electable:
-            self._log("pausing etcd so that the other members elect a new leader")
+            self._log("pausing this slow etcd leader, so that the other members elect a new leader")
             drop_unsent(self._context, self._member.address)
             self._context.services.pause(UNIT, 2 * etcd.election_ms / 1000 + IN_TRANSIT_SECONDS)
             moved = True
@@ -104,7 +107,7 @@ class SlowMember:
         try:
             cluster(context).etcdctl.move_leader(client_url(self._member.address), member_id, seconds)
         except EtcdctlError as error:
-            self._log(f"could not transfer leadership to {name}: {error}")
+            self._log(f"could not transfer etcd leadership to {name}: {error}")
             return False
         self._log(f"{name} is the new leader")
         return True

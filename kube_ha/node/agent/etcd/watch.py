@@ -46,7 +46,8 @@ class Watch:
         request = ALL_KEYS + field(3, revision) + field(8, 1)
         connection.open(WATCH, field(1, request))
         self.within_revision = False
-        """Whether the last response was a fragment, so that more events of the same revision follow."""
+        """Whether etcd's last watch response held only part of a revision, so that more events of that revision follow.
+        """
 
     def events(self, timeout: float) -> list[bytes]:
         """Return the next encoded `mvccpb.Event` messages, or an empty list after `timeout` seconds.

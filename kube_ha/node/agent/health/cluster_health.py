@@ -23,7 +23,9 @@ missing while it is replaced.
 """
 
 HANDSHAKES: Final = 4
-"""Connection attempts before the `kubernetes` Service counts as down. One attempt may reach a dead API server."""
+"""Number of failed connection attempts after which the `kubernetes` Service counts as unreachable. One failure is not
+enough, because the Service may have routed that attempt to a failed API server.
+"""
 
 SYSTEM: Final = "namespaces/kube-system"
 DNS, PROXY, APIS = SUBJECTS = ("dns", "kube-proxy", "aggregated-apis")
@@ -52,8 +54,9 @@ ADD_ONS: Final[Mapping[str, tuple[str, tuple[str, ...]]]] = {
         ),
     ),
 }
-"""Maps the warning key of each add-on to the kubeadm phase that creates the add-on and the API paths of its required
-objects.
+"""The kubeadm add-ons (CoreDNS and kube-proxy) that the agent recreates if they are deleted. Each key is the key of the
+add-on's warning. Each value holds the kubeadm phase that creates the add-on, and the API paths of the objects that must
+exist.
 """
 
 MAX_CAUSE_LENGTH: Final = 200
@@ -75,15 +78,18 @@ LIMITS: Final[Mapping[str, Limit]] = {
     "many-namespaces": Limit("Namespace", "/api/v1/namespaces", 10_000),
     "many-events": Limit("Event", "/api/v1/events", 150_000),
 }
-"""Object counts above which further growth raises a warning, for each warning key. The CRD limit is the scale target of
-KEP 95 (the overload test creates 800 CRDs). The Namespace limit is SIG Scalability's threshold. Events are stored in
-the same etcd as other objects, so they use SIG Scalability's threshold for pods.
+"""Limits on the number of CRDs, Namespaces and Events. The agent warns if a count is above its limit and still growing.
+Each key identifies the warning.
+
+The CRD limit is the scale target of KEP 95 (the overload test creates 800 CRDs). The Namespace limit is SIG
+Scalability's threshold. Events use SIG Scalability's threshold for pods, because they are stored in the same etcd as
+other objects.
 """
 
 GROWTH: Final = 1.1
 COUNTS_KEPT: Final = 300
-"""Number of past object counts to keep for each kind, which covers about one hour. A warning requires 10% growth within
-this window.
+"""Number of past counts to keep for each kind of Kubernetes object, which covers about one hour. The agent warns about
+too many objects only if their count grew by 10% within this time.
 """
 
 COUNT_EVERY: Final = 3
@@ -165,7 +171,10 @@ def is_endpoint_ready(endpoint: Mapping[str, Any]) -> bool:
 
 
 def kube_proxy_problem(context: Context, kubectl: Kubectl) -> str | None:
-    """Return a message if a node cannot reach Services. Return None if all can, or if the user replaced kube-proxy."""
+    """Return an error message if a kube-proxy problem makes Services unreachable from a node.
+
+    Return None if there is no problem, or if the user replaced kube-proxy with another component.
+    """
     daemon_set = kubectl.read(f"/apis/apps/v1/{SYSTEM}/daemonsets/{PROXY}")
     if daemon_set is None:
         return "kube-proxy was deleted, so Services are unreachable" if manages_pod_network(context) else None
@@ -182,13 +191,18 @@ def kube_proxy_problem(context: Context, kubectl: Kubectl) -> str | None:
 
 
 def reaches_services(context: Context) -> bool:
-    """Return whether this node reaches the `kubernetes` Service. kube-proxy stays Ready even if its rules are gone."""
+    """Return whether this node can connect to the `kubernetes` Service.
+
+    This test is needed because the kube-proxy pod stays Ready even if its nftables rules were deleted.
+    """
     service = (failover.address(context.machine.kubernetes.service_cidr), api_failover.PORT)
     return any(api_failover.answering([service]) for _ in range(HANDSHAKES))
 
 
 def manages_pod_network(context: Context) -> bool:
-    """Return whether kube-ha manages the pod network. A user's CNI plugin may not need kube-proxy."""
+    """Return whether kube-ha manages the pod network. Only then is a deleted kube-proxy a problem, because a user's own
+    CNI plugin may not need kube-proxy.
+    """
     return context.machine.kubernetes.pod_network
 
 
@@ -242,7 +256,9 @@ def recreate_deleted(context: Context, kubectl: Kubectl, current_problems: Mappi
             deleted := [path.partition(SYSTEM)[2] for path in objects if kubectl.read(path) is None]
         ):
             kubeadm_init(context, ("addon", phase))
-            context.log(ClusterHealth.name, f"recreated {', '.join(deleted)}, which was deleted")
+            context.log(
+                ClusterHealth.name, f"recreated these deleted objects in namespace kube-system: {', '.join(deleted)}"
+            )
 
 
 def admin_role_binding() -> dict[str, Any]:

@@ -77,7 +77,7 @@ def _check_http(connection: http.client.HTTPConnection, path: str = "/healthz") 
         response = connection.getresponse()
         body = response.read().decode(errors="replace")
     except (OSError, http.client.HTTPException) as error:
-        return f"not responding: {error or type(error).__name__}"
+        return f"the component is not responding: {error or type(error).__name__}"
     finally:
         connection.close()
     return None if response.status == http.client.OK else describe_failed_checks(response.status, body)

@@ -28,7 +28,7 @@ def read(context: Context, component: str) -> str:
         finally:
             connection.close()
     except (OSError, KeyError, ValueError, http.client.HTTPException) as error:
-        raise ReadError(f"{component}: {type(error).__name__}") from None
+        raise ReadError(f"could not read the metrics of {component}: {type(error).__name__}") from None
     if response.status != http.client.OK:
-        raise ReadError(f"{component}: HTTP {response.status}")
+        raise ReadError(f"could not read the metrics of {component}: HTTP {response.status}")
     return text

@@ -28,11 +28,11 @@ from kube_ha.node.remedies import replacement_blocker as may_not_replace
 ROUND_SECONDS: Final = 30.0
 
 UNITS: Final = {Part.KUBELET: kubelet.UNIT, Part.CONTAINERD: containerd.UNIT}
-"""The components that run as systemd units. All other components are static pods."""
+"""Maps the kubelet and containerd to their systemd units. The other control plane components are static pods."""
 
 FREE_SHARE: Final = 0.1
-"""Fraction of free disk space below which to warn. etcd's quota is at most 80% of its volume, so less free space means
-that other files are using it.
+"""Fraction of a disk's size that must stay free. The agent warns if less is free. etcd alone cannot cause this warning,
+because its quota is at most 80% of its volume.
 """
 
 CERTIFICATE_DAYS: Final = 14.0
@@ -84,10 +84,14 @@ class Healing(Step):
             restarted = [now - restarted_at for restarted_at in self._restarted[part]]
             decision = decide(part, now - since, restarted, etcd_serves=etcd_serves)
             if context.booted or decision.remedy is not Remedy.WAIT:
-                context.warnings[part] = f"{part}: {problem}; {decision.reason}"
+                context.warnings[part] = f"{part} failed its health check ({problem}): {decision.reason}"
             if decision.remedy is Remedy.RESTART:
                 self._restarted[part].append(now)
-                self._conditions.queue_event(context, "Restarted", f"{part}: {problem}; {decision.reason}: restarted")
+                self._conditions.queue_event(
+                    context,
+                    "Restarted",
+                    f"restarting {part}, which failed its health check ({problem}): {decision.reason}",
+                )
                 restart(context, part)
             elif decision.remedy is Remedy.REPLACE:
                 self._request_replacement(context, f"{part} is {decision.reason}")
@@ -96,10 +100,12 @@ class Healing(Step):
         if context.replacement_reason is not None:
             return
         if (blocker := replacement_blocker(context)) is not None:
-            context.warnings["replacement"] = f"{reason}; not replaced: {blocker}"
+            context.warnings["replacement"] = f"{reason}. This machine is not being replaced: {blocker}"
             return
         context.cloud.put(Keys(context.machine.uid).healed(context.machine.name), replacement_record(reason))
-        self._conditions.queue_event(context, "Replaced", f"{reason}: requesting a replacement machine")
+        self._conditions.queue_event(
+            context, "Replaced", f"requesting a replacement for this machine, because {reason}"
+        )
         context.replacement_reason = reason
 
     @staticmethod
@@ -135,8 +141,9 @@ def replacement_record(reason: str) -> bytes:
 def replacement_blocker(context: Context) -> str | None:
     """Return the reason why this unhealthy machine must not be replaced now, or None. Raises `CloudError`.
 
-    A recent replacement or an API that rejects writes can block it. The time since earlier replacements is measured
-    with the bucket's clock, because a wrong local clock could cause endless replacements or none.
+    A machine is not replaced soon after an earlier replacement, or while the Kubernetes API rejects writes. The time
+    since earlier replacements is measured with the bucket's clock, because a wrong local clock could cause endless
+    replacements or none.
     """
     now, prefix = store_time(context), Keys(context.machine.uid).healed("").removesuffix(".json")
     ages = {
@@ -158,7 +165,10 @@ def check_disks(context: Context) -> None:
             usage = shutil.disk_usage(path)
             context.metrics.set("disk_free_bytes", usage.free, {"path": str(path)})
             if usage.free < FREE_SHARE * usage.total:
-                full.append(f"{path} has {usage.free / 1024**3:.1f} of {usage.total / 1024**3:.1f} GiB free")
+                full.append(
+                    f"the disk at {path} is almost full: it has {usage.free / 1024**3:.1f} of"
+                    f" {usage.total / 1024**3:.1f} GiB free"
+                )
     if full:
         context.warnings["disk"] = ", ".join(full)
     else:
@@ -168,6 +178,9 @@ def check_disks(context: Context) -> None:
 def check_certificates(context: Context) -> None:
     days = days_left(context.paths.root, context.metrics)
     if days is not None and days < CERTIFICATE_DAYS:
-        context.warnings["certificates"] = f"a certificate expires in {days:.0f} days and has not been renewed"
+        context.warnings["certificates"] = (
+            f"a certificate expires in {days:.0f} days and has not been renewed. Look for the renewal error with"
+            " `kube-ha logs`"
+        )
     else:
         context.warnings.pop("certificates", None)

@@ -55,7 +55,10 @@ class Probe(PeriodicStep):
         if self._opposite_results >= PROBE.threshold or (failure and context.probe_failure):
             context.probe_failure, self._opposite_results = failure, 0
         if context.probe_failure:
-            raise StepError(f"load balancers skip this node because the stack's probe failed: {context.probe_failure}")
+            raise StepError(
+                "load balancers skip this node because the health check script (loadBalancer.probe) failed:"
+                f" {context.probe_failure}"
+            )
 
 
 def run_script(script: Path, seconds: float) -> str | None:
@@ -74,7 +77,7 @@ def run_script(script: Path, seconds: float) -> str | None:
         try:
             status = process.wait(seconds)
         except subprocess.TimeoutExpired:
-            return f"timed out after {seconds:g} s"
+            return f"the script timed out after {seconds:g} s"
         finally:
             with suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)

@@ -38,17 +38,21 @@ any cloud.
 CHECK_SECONDS: Final = 10.0
 
 BOOT_SECONDS: Final = 60.0
-"""Time that a machine gets to start. After this time, a machine that has never served counts as broken."""
+"""Time that a new machine gets to start. A machine that is still not serving after this time counts as broken. If its
+instance template is outdated, it may then be replaced without waiting for the other machines to be healthy.
+"""
 
 REGISTRATION_SECONDS: Final = 600.0
 """Interval for writing this machine's name and address to the bucket again, in case the entry was deleted."""
 
 TERMINATION_TIMEOUT_SECONDS: Final = 300.0
-"""Time that the agent waits for the cloud to terminate this machine after requesting it. The agent then restarts."""
+"""Time that the agent waits for this machine's termination after asking the cloud for it. If the machine still runs
+after this time, the agent restarts.
+"""
 
 REQUEST_RETRY_SECONDS: Final = 30.0
-"""Time for which a machine that has stopped serving retries a failed request for its own termination. The machine then
-starts serving again.
+"""Time for which the agent retries a failed request to terminate this machine. The machine has already stopped serving
+by then. If all attempts fail, the agent restarts and the machine serves again.
 """
 
 REQUEST_PAUSE_SECONDS: Final = 2.0
@@ -87,12 +91,13 @@ class Rolling:
             if (reason := self._reason()) is not None:
                 self._replace(reason)
         except LockedError as error:
-            context.log.changed("rolling", f"{self._reason()}; waiting: {error}")
+            context.log.changed("rolling", f"this machine's replacement ({self._reason()}) must wait: {error}")
         except (CloudError, NotYetError) as error:
             if self._left:
                 # Stop ticking. The volume is unmounted, and the etcd step would treat that as a wiped disk.
                 raise SystemExit(
-                    f"restarting the agent: the machine left the cluster, but the cloud API failed: {error}"
+                    "the agent is restarting, because a cloud API request failed after this machine had"
+                    f" stopped serving for its termination: {error}"
                 ) from None
             context.log.changed("rolling", str(error))
 
@@ -124,18 +129,28 @@ class Rolling:
         if current is not None and current.holder == self._context.machine.name and current.purpose == PURPOSE:
             lock.acquire(PURPOSE, LOCK_SECONDS)
             lock.release()
-            self._context.log("rolling", "this replacement machine is ready; released the cluster lock")
+            self._context.log(
+                "rolling",
+                "this machine is ready after its replacement, so it released the lock that blocked other replacements",
+            )
         self._released = True
 
     def _handle_termination(self) -> None:
-        """Leave the cluster because the cloud is terminating this machine. The cloud waits only briefly."""
+        """Stop this machine's components because the cloud is terminating the machine.
+
+        If the stack no longer includes this machine's etcd member, first wait until the other members have removed it.
+        The cloud delays the termination only briefly.
+        """
         context = self._context
         if self._is_removed() and ((members := self._members()) is None or context.machine.name in members):
-            context.log.changed("rolling", "the cloud is terminating this machine; waiting for its removal from etcd")
+            context.log.changed(
+                "rolling",
+                "the cloud is terminating this machine. Waiting for the other etcd members to remove this member first",
+            )
             if members is not None:
                 context.cloud.stay()
             return
-        context.log("rolling", "the cloud is terminating this machine; leaving the cluster")
+        context.log("rolling", "the cloud is terminating this machine, so the agent is stopping its components")
         self._leave_and_terminate(context.cloud.let_go)
 
     def _replace(self, reason: str) -> None:
@@ -147,14 +162,17 @@ class Rolling:
             if self._must_wait_for_others():
                 return
             downgrade.prepare(context)
-            context.log("rolling", f"{reason}, and all other machines are healthy: requesting a replacement")
+            context.log(
+                "rolling",
+                f"requesting a replacement for this machine, because {reason}. All other machines are healthy",
+            )
             self._leave_and_terminate(lambda: self._request_replacement(reason))
 
     def _request_replacement(self, reason: str) -> None:
         """Ask the cloud to replace this machine.
 
-        An earlier request may have succeeded although its response was lost. In that case, let the termination
-        continue.
+        If the cloud is already terminating the machine, let the termination continue instead. This happens if an
+        earlier request succeeded but its response was lost.
         """
         cloud = self._context.cloud
         if cloud.ending():
@@ -164,7 +182,10 @@ class Rolling:
             cloud.replace_me(reason)
 
     def _leave_and_terminate(self, ask: Callable[[], None]) -> NoReturn:
-        """Leave the cluster and call `ask` to request termination. If the machine survives, restart the agent."""
+        """Stop this machine's components, then call `ask` to request the machine's termination from the cloud.
+
+        If the cloud does not terminate the machine, exit so that systemd restarts the agent.
+        """
         self._left = True
         self._leave()
         deadline = time.monotonic() + REQUEST_RETRY_SECONDS
@@ -175,7 +196,9 @@ class Rolling:
             except CloudError as error:
                 if time.monotonic() > deadline:
                     raise
-                self._context.log.changed("rolling", f"left the cluster; retrying the termination request: {error}")
+                self._context.log.changed(
+                    "rolling", f"the request to terminate this machine failed and will be retried: {error}"
+                )
                 time.sleep(REQUEST_PAUSE_SECONDS)
         time.sleep(TERMINATION_TIMEOUT_SECONDS)
         raise SystemExit(
@@ -183,10 +206,10 @@ class Rolling:
         )
 
     def _never_served(self) -> bool:
-        """Return whether this machine never started serving and has a newer template, so that replacing it now is safe.
+        """Return whether this machine failed to start and was created from an outdated instance template.
 
-        Such a machine does not wait for the other machines to be healthy. Otherwise, two machines that booted from the
-        same broken template would wait for each other forever.
+        Such a machine serves no requests, so it is replaced without waiting for the other machines to be healthy.
+        Otherwise, two machines that booted from the same broken template would wait for each other forever.
         """
         context, machine = self._context, self._context.machine
         if context.booted or self._reason() != TEMPLATE_CHANGED or time.monotonic() - self._started_at < BOOT_SECONDS:
@@ -202,15 +225,17 @@ class Rolling:
             return False
         if others := self._unhealthy_machines() or self._without_network():
             self._context.log.changed(
-                "rolling", f"{self._reason()}; waiting until all other machines are healthy: {others}"
+                "rolling",
+                f"this machine's replacement ({self._reason()}) is waiting until all other machines are"
+                f" healthy: {others}",
             )
         return bool(others)
 
     def _without_network(self) -> str:
-        """Return a message that names the control plane nodes on which the user's CNI plugin is missing, or "".
+        """Return a message that names the other control plane nodes that still lack the user's CNI plugin, or "".
 
-        The message postpones this node's replacement, because the new machine might lack the plugin too. It is empty if
-        this node also lacks the plugin.
+        This node is not replaced while there are such nodes, because its replacement might lack the plugin too. Return
+        "" if this node itself lacks the plugin.
         """
         machine = self._context.machine
         if machine.role is not Role.MASTER or machine.kubernetes.pod_network or self._context.replacement_reason:
@@ -241,7 +266,10 @@ class Rolling:
                 del ready[name]
         problems = [f"{name} is not ready" for name, is_ready in ready.items() if not is_ready]
         if len(masters) < desired_count:
-            problems.append(f"only {len(masters)} of {desired_count} control plane nodes are registered")
+            problems.append(
+                f"only {len(masters)} of {desired_count} control plane nodes have registered their address in the"
+                " bucket"
+            )
         for member in machine.etcd.members:
             stays = member.name != machine.name and not (stack and stack.is_removed(member.name))
             if stays and not is_healthy_voter(member.address):
@@ -249,9 +277,9 @@ class Rolling:
         return ", ".join(problems)
 
     def _registrations(self, stack: size.Size | None) -> list[dict[str, Any]]:
-        """Return the entries (name, role, address) that the machines wrote to the bucket.
+        """Return each machine's registration (name, role and address), which its agent wrote to the bucket.
 
-        First delete the entries of etcd members that the stack no longer includes.
+        First delete the registrations of etcd members that the stack no longer includes.
         """
         prefix = Keys(self._context.machine.uid).presence("").removesuffix(".json")
         registrations = [
@@ -275,14 +303,18 @@ class Rolling:
         return stack is not None and machine.carries_member and stack.is_removed(machine.name)
 
     def _delete_records(self, name: str) -> None:
-        """Delete a removed machine's address entry and replacement record from the bucket.
+        """Delete a removed machine's registered address and the record of its last replacement from the bucket.
 
-        If the machine still exists, it writes its address entry again.
+        If the machine is in fact still running, its agent registers the address again.
         """
         keys = Keys(self._context.machine.uid)
         for key in (keys.presence(name), keys.healed(name)):
             self._context.cloud.delete(key)
-        self._context.log("rolling", f"deleted the bucket entries of machine {name}, which is no longer in the stack")
+        self._context.log(
+            "rolling",
+            f"machine {name} is no longer in the stack, so the agent deleted its address and replacement history"
+            " from the bucket",
+        )
 
 
 def is_healthy_voter(address: str) -> bool:

@@ -35,7 +35,9 @@ from kube_ha.node.kubernetes import (
 CHECK_SECONDS: Final = 60.0
 UNHEALTHY_CHECK_SECONDS: Final = 5.0
 NODE_SECONDS: Final = 5.0
-"""Time that each attempt waits for this machine's Node to register or become Ready, before raising `NotYetError`."""
+"""Time that the agent waits for this machine's Node to register or become Ready. After this time, the agent raises
+`NotYetError` and tries again later.
+"""
 ABSENT_ROUNDS: Final = 4
 """Number of consecutive failed waits for this machine's Node after which the kubelet is restarted. A kubelet normally
 registers its Node within seconds.
@@ -165,7 +167,8 @@ class Addons(Step):
 def addons_lock(context: Context) -> ClusterLock:
     """Return the lock that lets only one node install add-ons at a time.
 
-    The cluster-wide lock cannot be used, because an operation that waits for this node may hold it.
+    This lock is separate from the cluster-wide lock. A machine replacement, for example, holds the cluster-wide lock
+    until this node is ready, so waiting for that lock here would deadlock.
     """
     return ClusterLock(context.cloud, f"clusters/{context.machine.uid}/addons-lock.json", context.machine.name)
 
@@ -249,7 +252,7 @@ def proxy_replaced(kubectl: Kubectl, machine: Machine) -> bool:
 def apply_objects(kubectl: Kubectl, machine: Machine) -> None:
     """Apply the manifests of kube-ha's own add-ons, and delete the add-ons that are disabled.
 
-    The objects are sent in batches, because kubectl is slow during boot.
+    All objects are applied in one kubectl call and deleted in another, because each call is slow during boot.
     """
     optional = [add_on.changes(kubectl, machine) for add_on in (metrics, storage, aws_addons)]
     unwanted = [] if network_policies.enforced(machine) else network_policies.objects()
@@ -275,14 +278,17 @@ def wait_for_node(kubectl: Kubectl, name: str) -> nodes.Node:
 def register(context: Context) -> str:
     """Restart the kubelet, which registers its Node only at startup. Return a log message."""
     context.services.restart(kubelet.UNIT, wait=False)
-    return "this machine's Node was missing; restarted the kubelet"
+    return "this machine's Node was missing, so the agent restarted the kubelet to register it again"
 
 
 def reregister(context: Context, kubectl: Kubectl) -> str:
     """Delete the previous machine's Node and make the kubelet register again. Return a log message."""
     kubectl("delete", "node", context.machine.name, "--wait=false")
     context.services.restart(kubelet.UNIT, wait=False)
-    return "this machine's Node belonged to the previous machine; deleted the Node and restarted the kubelet"
+    return (
+        "the Node with this machine's name belonged to the previous machine. The agent deleted that Node and"
+        " restarted the kubelet to register a new one"
+    )
 
 
 def wait_until_ready(kubectl: Kubectl, name: str) -> None:
@@ -292,7 +298,9 @@ def wait_until_ready(kubectl: Kubectl, name: str) -> None:
         if node is not None and nodes.ready(node):
             return
         if time.monotonic() > deadline:
-            raise NotYetError(f"Node: {nodes.why_not_ready(node) if node else 'not found'}")
+            raise NotYetError(
+                f"this machine's Node is not Ready: {nodes.why_not_ready(node) if node else 'the Node does not exist'}"
+            )
         time.sleep(0.5)
 
 
@@ -305,7 +313,7 @@ def check_node_ready(context: Context, node: nodes.Node) -> str | None:
     context.warnings.pop(SUBJECT, None)
     if nodes.ready(node):
         return None
-    reason = f"Node: {nodes.why_not_ready(node)}"
+    reason = f"this machine's Node is not Ready: {nodes.why_not_ready(node)}"
     if context.machine.kubernetes.pod_network:
         return reason
     context.warnings[SUBJECT] = reason
@@ -318,9 +326,9 @@ def join_pod_network(context: Context, node: nodes.Node) -> None:
 
 
 def mark_control_plane(context: Context, node: nodes.Node) -> None:
-    """Add the control plane labels and taint, which a kubelet may not set itself.
+    """Add the control plane labels and taint to this machine's Node, because a kubelet may not set them itself.
 
-    This happens only once, so that a user can remove the taint to schedule pods on the node.
+    Skip a Node that already has the control plane label, so that a user can remove the taint to schedule pods there.
     """
     if not nodes.has_agent(node):
         kubeadm_init(context, ("mark-control-plane",))

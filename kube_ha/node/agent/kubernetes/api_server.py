@@ -10,7 +10,7 @@ from kube_ha.node.health import API_PORT
 def not_ready(address: str, authority: Path) -> str | None:
     """Return the reason why the API server is not ready, or None. `authority` is the Kubernetes CA certificate."""
     if not authority.is_file():
-        return "the CA certificate does not exist yet"
+        return "this node does not have the Kubernetes CA certificate yet"
     connection = http.client.HTTPSConnection(
         address, API_PORT, timeout=3, context=ssl.create_default_context(cafile=str(authority))
     )
@@ -31,5 +31,5 @@ def describe_failed_checks(status: int, body: str) -> str:
     """Return a short message that names the failed checks in a Kubernetes component's health response."""
     failed = [line.split()[0].removeprefix("[-]") for line in body.splitlines() if line.startswith("[-]")]
     if status == http.client.FORBIDDEN:
-        return "its RBAC roles do not exist yet"
-    return f"failed health checks: {', '.join(failed)}" if failed else f"HTTP {status}"
+        return "the health check was denied, because the default RBAC roles do not exist yet"
+    return f"these health checks failed: {', '.join(failed)}" if failed else f"HTTP {status}"

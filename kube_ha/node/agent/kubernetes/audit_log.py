@@ -27,8 +27,8 @@ in memory.
 
 
 class AuditLog(Step):
-    """Agent step that uploads the audit log to the bucket. It starts before the API server and therefore stops after
-    it, so the last lines are uploaded too.
+    """Agent step that uploads the API server's audit log to the bucket. The agent stops this step after the API server,
+    so the last lines of the log are uploaded too.
     """
 
     name = "audit-log"

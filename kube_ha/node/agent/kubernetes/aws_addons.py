@@ -8,9 +8,9 @@ from kube_ha.node.kubernetes.workloads import Document
 
 
 def offered(machine: Machine) -> list[tuple[bool, list[Document]]]:
-    """Return whether each optional AWS add-on is enabled, together with its Kubernetes objects.
+    """Return a pair for each optional AWS add-on: whether the add-on is enabled, and its Kubernetes objects.
 
-    An add-on counts as installed if the first of its objects exists in the cluster.
+    The order of the objects matters: the agent looks for the first object to find out whether the add-on is installed.
     """
     if machine.cloud != "aws":
         return []

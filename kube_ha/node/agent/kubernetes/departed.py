@@ -17,7 +17,10 @@ from kube_ha.node.kubernetes.kubelet import LOCAL_PROVIDER
 
 
 def orphaned_nodes(all_nodes: Iterable[nodes.Node], instances: Collection[str]) -> list[str]:
-    """Return the names of the Nodes of kube-ha's local provider whose machine is no longer in `instances`."""
+    """Return the names of the Nodes whose machine no longer exists. `instances` holds the IDs of the existing machines.
+
+    Only Nodes of kube-ha's local provider are considered.
+    """
     return [
         nodes.name(node)
         for node in all_nodes
@@ -48,5 +51,9 @@ class Departed(PeriodicStep):
         kubectl = local_kubectl(context)
         if gone := orphaned_nodes(kubectl.items("nodes"), instances):
             release_workloads(kubectl, gone, gone, ())
-            context.log(self.name, f"{', '.join(gone)}: the machine no longer exists; its pods will be rescheduled")
+            context.log(
+                self.name,
+                "deleted the Nodes of machines that no longer exist, so that their pods are rescheduled:"
+                f" {', '.join(gone)}",
+            )
         self._seen = instances

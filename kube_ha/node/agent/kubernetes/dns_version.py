@@ -30,7 +30,10 @@ def prepare_downgrade(context: Context, kubectl: Kubectl, configuration: Path) -
 
 
 def is_older(kubeadm_image: str, deployment: dict[str, Any]) -> bool:
-    """Return whether the image is older than the Deployment's. Return False if a tag is not a version."""
+    """Return whether kubeadm's CoreDNS image is older than the image of the CoreDNS Deployment.
+
+    Return False if either image tag is not a version number.
+    """
     running = deployment["spec"]["template"]["spec"]["containers"][0]["image"]
     try:
         return parse_version(tag(kubeadm_image)) < parse_version(tag(running))

@@ -57,16 +57,17 @@ class EndedWorkers(PeriodicStep):
             release_workloads(kubectl, gone_nodes, gone_nodes | deleted, stale_attachments)
             context.log(
                 self.name,
-                f"{', '.join(sorted(gone_nodes | deleted))} terminated: moving pods and volumes to other nodes",
+                "moving pods and volumes away from these terminated workers:"
+                f" {', '.join(sorted(gone_nodes | deleted))}",
             )
 
 
 def release_workloads(
     kubectl: Kubectl, gone_nodes: Iterable[str], pod_nodes: Iterable[str], stale_attachments: Iterable[Attachment]
 ) -> None:
-    """Delete the Nodes, pods and volume attachments that prevent pods from starting on other machines.
+    """Delete the Nodes, pods and volume attachments of terminated machines, so that the pods can start elsewhere.
 
-    The order matters: while a Node exists, pods can be scheduled to it and volumes attached to it again.
+    The Nodes are deleted first. While a Node exists, Kubernetes can schedule pods and attach volumes to it again.
     """
     for name in gone_nodes:
         kubectl("delete", "node", name, "--ignore-not-found", "--wait=false")

@@ -17,7 +17,9 @@ from kube_ha.node.kubernetes import serving_requests
 
 LOOK_SECONDS: Final = 3.0
 VERIFY_SECONDS: Final = 60.0
-"""Interval between checks that all kubelets have a certificate. The checks stop after the first success."""
+"""Interval between checks that every kubelet has a serving certificate from the cluster CA. The checks stop once all
+kubelets have one.
+"""
 REQUESTS: Final = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
 
 
@@ -75,7 +77,11 @@ def approve(context: Context) -> None:
 
 
 def reserved_addresses(machine: Machine) -> dict[str, str]:
-    """Return the addresses of the API endpoint and of the etcd members, each mapped to a name for error messages."""
+    """Return the addresses that a kubelet's certificate must not contain: those of the API endpoint and the etcd
+    members.
+
+    Each address is mapped to the name of its owner, for use in error messages.
+    """
     endpoint = machine.kubernetes.endpoint.rpartition(":")[0]
     members = {member.address: member.name for member in machine.etcd.members}
     return {endpoint: "the API", **members}

@@ -38,13 +38,15 @@ Lease, which is half of the renew deadline (see client-go's `NewFromKubeconfig`)
 """
 
 TRY_AFTER: Final = 1
-"""Number of consecutive checks in which a Lease was not renewed before the agent tests whether the API accepts writes.
-A healthy leader renews its Lease every 2 s.
+"""Number of consecutive checks that must find a leader election Lease unchanged before the agent tests whether the API
+accepts writes. One check is enough, because a healthy leader renews its Lease every 2 s.
 """
 
 IDLE_AFTER: Final = 15
-"""Number of consecutive checks in which a Lease was not renewed before the agent warns, if the API accepts writes. The
-number is high because electing a new leader takes up to 24 s. A container that crashed repeatedly, as during an API
+"""Number of consecutive checks that must find a leader election Lease unchanged before the agent warns that the
+component is not running. This limit applies only while the API accepts writes.
+
+The number is high because electing a new leader takes up to 24 s. A container that crashed repeatedly, as during an API
 outage, must also wait for its restart back-off.
 """
 
@@ -71,9 +73,15 @@ class Leaders(PeriodicStep):
         names = ", ".join(late)
         context.write_rejection = try_lease_write(kubectl, late[0])
         if context.write_rejection is not None:
-            raise StepError(f"the lease of {names} is not being renewed because writes fail: {context.write_rejection}")
+            raise StepError(
+                f"the leader election Lease of {names} is not being renewed because writes to the Kubernetes API"
+                f" fail: {context.write_rejection}"
+            )
         if idle := [name for name in late if self._unchanged[name][1] >= IDLE_AFTER]:
-            raise StepError(f"the lease of {', '.join(idle)} is not being renewed, although writes work")
+            raise StepError(
+                f"the leader election Lease of {', '.join(idle)} is not being renewed, although the Kubernetes"
+                " API accepts writes. Check the component's pods in namespace kube-system"
+            )
 
 
 def count_unchanged(
@@ -91,7 +99,11 @@ def count_unchanged(
 
 
 def read_leases(context: Context) -> tuple[Kubectl | None, Mapping[str, str]]:
-    """Return a client for a reachable API server and the resource version of each existing lease, or `(None, {})`."""
+    """Read the leader election Leases of the controller managers and the scheduler.
+
+    Return the kubectl client that reached an API server, and a map from each Lease's name to its resource version.
+    Return `(None, {})` if no API server is reachable.
+    """
     if (context.paths.root / KUBECONFIG).is_file():
         for connect in (local_kubectl, endpoint_kubectl):
             kubectl = connect(context, REQUEST_TIMEOUT_SECONDS)
@@ -122,7 +134,7 @@ def try_lease_write(kubectl: Kubectl, lease: str) -> str | None:
     with suppress(KubectlError):
         configurations = kubectl.items("validatingwebhookconfigurations,mutatingwebhookconfigurations")
         if names := lease_webhooks(configurations):
-            reason += f"; webhooks that match leases: {', '.join(names)}"
+            reason += f". These admission webhooks apply to Leases and may be the cause: {', '.join(names)}"
     return reason
 
 

@@ -16,7 +16,7 @@ UNRELEASED_LEASES: Final = {
     CONTROLLER_MANAGER: CONTROLLER_MANAGER,
     "aws-cloud-controller-manager": "cloud-controller-manager",
 }
-"""Lease name for each program that does not release its lease on exit."""
+"""Maps each program that does not release its leader election Lease on exit to the name of that Lease."""
 LEASES: Final = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
 KUBECONFIG: Final = Path("/etc/kubernetes/controller-manager.conf")
 """Path of the controller manager's kubeconfig, which has permission to write leader election Leases."""
@@ -25,19 +25,22 @@ TIMEOUT_SECONDS: Final = 3
 
 
 def release_lease(lease: str, kubectl: Path = KUBECTL, kubeconfig: Path = KUBECONFIG) -> str:
-    """Release the lease if an exited process on this machine holds it. Return a log message."""
+    """Release a leader election Lease if its holder is on this machine, and return a log message.
+
+    The process that held the Lease must already have exited.
+    """
     command = (str(kubectl), f"--kubeconfig={kubeconfig}", f"--request-timeout={TIMEOUT_SECONDS}s")
     path = f"--raw={LEASES}/{lease}"
     try:
         lease_object = json.loads(_run(*command, "get", path))
         if not lease_object["spec"].get("holderIdentity", "").startswith(f"{socket.gethostname()}_"):
-            return f"lease of {lease}: held by another machine"
+            return f"Lease {lease} was not released, because this machine does not hold it"
         lease_object["spec"] |= {"holderIdentity": "", "leaseDurationSeconds": 1}
         # The update includes the resourceVersion, so it fails if another process has acquired the lease meanwhile.
         _run(*command, "replace", path, "--filename=-", stdin=json.dumps(lease_object))
     except (OSError, subprocess.SubprocessError, ValueError, KeyError) as error:
-        return f"lease of {lease}: could not be released and will expire: {error}"
-    return f"lease of {lease}: released"
+        return f"Lease {lease} could not be released, so another node can take over only after it expires: {error}"
+    return f"Lease {lease} was released"
 
 
 def _run(*command: str, stdin: str = "") -> str:

@@ -25,8 +25,8 @@ from kube_ha.node.kubernetes import cni, containerd, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
 
 READY_SECONDS: Final = 5.0
-"""Time that each attempt waits for the API server to become ready, before raising `NotYetError`. The agent then tries
-again.
+"""Time that the agent waits for the local API server to become ready. After this time, the agent raises `NotYetError`
+and tries again later.
 """
 
 REQUEST_TIMEOUT_SECONDS: Final = 5
@@ -79,7 +79,10 @@ class Kubernetes(Step):
         images.import_missing(context)
         context.services.install(kubelet.UNIT, kubelet.service())
         if phases.run_local(context, host_info):
-            context.log(self.name, f"kubeadm set up control plane {context.machine.kubernetes.version}")
+            context.log(
+                self.name,
+                f"kubeadm set up this control plane node with Kubernetes {context.machine.kubernetes.version}",
+            )
             restart_running(context)
         context.services.start(kubelet.UNIT, wait=False)
         shutdown_command = command("kubernetes.shutdown", shutdown.seconds(context.machine))
@@ -92,7 +95,7 @@ class Kubernetes(Step):
         self._renewal.tick(context)
         self._blackhole.ensure(context)
         reason = not_ready(context.machine.address, context.paths.authority)
-        return None if reason is None else f"API server: {reason}"
+        return None if reason is None else f"this node's API server is not ready: {reason}"
 
     def leave(self, context: Context) -> None:
         # If the machine keeps running, the next run starts the kubelet again, and the kubelet starts the pods.
@@ -105,7 +108,7 @@ class Kubernetes(Step):
         deadline = time.monotonic() + READY_SECONDS
         while (reason := not_ready(context.machine.address, context.paths.authority)) is not None:
             if time.monotonic() > deadline:
-                raise NotYetError(f"API server of this node: {reason}")
+                raise NotYetError(f"this node's API server is not ready: {reason}")
             time.sleep(0.1)
 
 

@@ -27,7 +27,7 @@ ETCD_CLIENT: Final = Request(common_name="kube-apiserver-etcd-client", client=Tr
 
 
 LEAVES: Final = ("apiserver", "apiserver-kubelet-client", "front-proxy-client")
-"""Leaf certificates that kubeadm issues together."""
+"""Names of the control plane certificates that kubeadm issues and renews together."""
 
 
 class SecretError(ValueError):
@@ -45,7 +45,8 @@ def secret(context: Context, name: str, *fields: str) -> dict[str, str]:
         return {**document, **{field: str(document[field]) for field in fields}}
     except (ValueError, KeyError, TypeError) as error:
         raise SecretError(
-            f"secret {name}: expected a JSON object with {', '.join(fields)} ({type(error).__name__})"
+            f"secret {name} is invalid ({type(error).__name__}). It must be a JSON object with these fields:"
+            f" {', '.join(fields)}"
         ) from None
 
 
@@ -71,15 +72,15 @@ def write_cas(context: Context) -> None:
 def encryption_configuration(context: Context, *, every: bool = False) -> dict[str, Any]:
     """Return the API server's EncryptionConfiguration, with the write key first and then the read-only keys.
 
-    Old keys from before a rotation are included if `every` is set. They are also included if etcd may still hold data
-    that they encrypted, as after the restore of an old snapshot.
+    If `every` is True, also include the old keys from before a key rotation. The old keys are always included if etcd
+    may still hold data that they encrypted, as after the restore of an old snapshot.
     """
     known = encryption.keys_by_name(secret(context, "encryption-at-rest", "key"))
     keys = context.machine.keys
     key_names = [encryption.name(number) for number in sorted(keys.trusted, key=lambda number: number != keys.signing)]
     if missing := ", ".join(name for name in key_names if name not in known):
         raise SecretError(
-            f"secret encryption-at-rest does not contain {missing}, which this machine is configured to use"
+            f"this machine needs the encryption key {missing}, but the secret `encryption-at-rest` does not contain it"
         )
     retired = [name for name in known if name not in key_names]
     if retired and (every or _encrypted_with(context) not in key_names):

@@ -30,7 +30,10 @@ def changes(kubectl: Kubectl, machine: Machine) -> Changes:
 
 
 def reconcile(machine: Machine, kubectl: Kubectl) -> str | None:
-    """Recreate a deleted metrics-server, and register its APIService when available. Return a log message or None."""
+    """Recreate metrics-server if it was deleted, and register its APIService once a metrics-server pod is available.
+
+    Return a log message, or None if nothing changed.
+    """
     if not machine.kubernetes.metrics_server:
         return None
     api_service = kubectl.read(API_SERVICE)
@@ -39,7 +42,7 @@ def reconcile(machine: Machine, kubectl: Kubectl) -> str | None:
     deployment = kubectl.read(DEPLOYMENT)
     if deployment is None:
         kubectl.apply(metrics_server.objects(machine))
-        return f"{metrics_server.NAME} was missing; created it"
+        return f"{metrics_server.NAME} was missing, so the agent created it"
     if api_service is None and deployment.get("status", {}).get("availableReplicas"):
         kubectl.apply([metrics_server.api_service()])
         return f"{metrics_server.API} is now served by {metrics_server.NAME}"

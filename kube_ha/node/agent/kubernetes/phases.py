@@ -51,7 +51,10 @@ def files(context: Context, host: Host) -> Mapping[str, str]:
 
 
 def fingerprint(context: Context, contents: Mapping[str, str]) -> str:
-    """Return a hash of the configuration and the CAs. Omit the encryption keys, which only the API server reads."""
+    """Return a hash of kubeadm's configuration files and the CAs. kubeadm's phases run again when this hash changes.
+
+    The encryption keys are omitted, because only the API server reads them.
+    """
     contents = {path: content for path, content in contents.items() if path != kubeadm.ENCRYPTION_FILE}
     pki = context.paths.root / PKI
     cas = {name: (pki / name).read_text() for name in ("ca.crt", "front-proxy-ca.crt", "etcd/ca.crt", "sa.pub")}
@@ -66,8 +69,8 @@ def fingerprint_file(context: Context) -> Path:
 def run_local(context: Context, host: Host) -> bool:
     """Write kubeadm's configuration files, and run the phases that set up this node if their inputs changed.
 
-    Return whether the phases ran. They also run if a certificate is due for renewal. Otherwise, the API server could
-    not start on a machine that was off until its certificates expired.
+    Return whether the phases ran. They also run if a certificate is due for renewal, so that the API server can start
+    on a machine whose certificates expired while it was off.
 
     Raises:
         KubeadmError: A phase failed.
@@ -119,7 +122,7 @@ def _run(context: Context, name: str, *arguments: str) -> str:
     try:
         result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS)
     except subprocess.TimeoutExpired:
-        raise KubeadmError(f"{name} {' '.join(arguments)}: timed out after {TIMEOUT_SECONDS} s") from None
+        raise KubeadmError(f"`{name} {' '.join(arguments)}` timed out after {TIMEOUT_SECONDS} s") from None
     if result.returncode != 0:
         raise KubeadmError(f"{name} {' '.join(arguments)}: {result.stderr.strip()}")
     return result.stdout

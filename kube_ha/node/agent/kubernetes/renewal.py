@@ -12,12 +12,14 @@ from kube_ha.node.kubernetes import kubelet
 
 CHECK_SECONDS: Final = 3600.0
 RESTART_SECONDS: Final = 60.0
-"""Delay between restarting the scheduler and the controller manager after a certificate renewal. It is long enough for
-the first component to regain its lease.
+"""Delay between the scheduler's restart and the controller manager's restart after a certificate renewal. It gives the
+scheduler time to regain its leader election Lease.
 """
 
 EXIT_TIMEOUT_SECONDS: Final = 2.0
-"""Time to wait for a component to exit before its lease can be released."""
+"""Time to wait for a stopped controller manager to exit. The agent releases its leader election Lease only if it exits
+within this time.
+"""
 
 
 class Renewal:
@@ -27,7 +29,9 @@ class Renewal:
         self._pending: list[str] = []
 
     def tick(self, context: Context) -> None:
-        """Renew certificates that are due, and restart components one at a time."""
+        """Renew the certificates that are due. Afterwards, restart the scheduler and the controller manager one at a
+        time, so that they load the new certificates.
+        """
         now = time.monotonic()
         if self._pending and now - self._restarted > RESTART_SECONDS:
             restart(context, self._pending.pop(0))

@@ -54,7 +54,10 @@ def changes(routes: Mapping[str, str], all_nodes: Iterable[nodes.Node], pod_cidr
             refused.append(f"{nodes.name(claimants[0])}: {error}")
             continue
         if len(claimants) > 1:
-            refused.append(f"{cidr} is claimed by several Nodes: {', '.join(map(nodes.name, claimants))}")
+            refused.append(
+                f"the route for pod CIDR {cidr} was not updated, because that CIDR is claimed by several Nodes:"
+                f" {', '.join(map(nodes.name, claimants))}"
+            )
             continue
         address = nodes.address(claimants[0])
         if not nodes.has_agent(claimants[0]) and address is not None and routes.get(cidr) != address:
@@ -108,7 +111,7 @@ def reconcile(context: Context, list_nodes: Callable[[], list[nodes.Node]]) -> N
             context.cloud.route(cidr, via)
             context.log(Routes.name, f"created route {cidr} via {via}")
         except CloudError as error:
-            failed.append(f"{cidr} via {via}: {error}")
+            failed.append(f"could not create route {cidr} via {via}: {error}")
     for cidr, via in plan.to_delete.items():
         context.cloud.unroute(cidr, via)
         context.log(Routes.name, f"deleted route {cidr} via {via}: no Node has this pod CIDR")

@@ -28,7 +28,10 @@ RESERVED_PORTS: Final = frozenset({("TCP", port) for port in (22, 10249, 10250, 
 def outdated_services(
     services: Iterable[Service], all_nodes: Iterable[nodes.Node]
 ) -> Iterator[tuple[Service, list[str]]]:
-    """Yield each Service whose status has the wrong addresses, together with the correct addresses."""
+    """Yield each LoadBalancer Service whose status lists the wrong IP addresses, together with the correct addresses.
+
+    The correct addresses are those of the Ready workers, or none if the Service's port is already in use.
+    """
     workers = (node for node in all_nodes if nodes.ready(node) and not nodes.has_agent(node))
     worker_addresses = sorted(address for node in workers if (address := nodes.address(node)))
     taken = set(RESERVED_PORTS)
@@ -74,5 +77,5 @@ class ServiceAddresses(PeriodicStep):
                 )
                 options = (f"--namespace={namespace}", "--subresource=status", "--type=merge", f"--patch={patch}")
                 kubectl("patch", "service", name, *options)
-                summary = ", ".join(addresses) or "no address: another Service uses its port, or no worker is Ready"
-                context.log(self.name, f"{namespace}/{name}: {summary}")
+                summary = ", ".join(addresses) or "no address, because its port is already in use or no worker is Ready"
+                context.log(self.name, f"Service {namespace}/{name} now has {summary}")

@@ -35,7 +35,7 @@ def main(seconds: str) -> None:
     if going_down():
         print(leave(float(seconds)))
     else:
-        print("the system is not shutting down: nothing to do")
+        print("the machine is not shutting down, so the control plane keeps running")
 
 
 def going_down() -> bool:
@@ -45,10 +45,10 @@ def going_down() -> bool:
 
 
 def leave(seconds: float) -> str:
-    """Stop the control plane gracefully, then stop all other pods. Return a log message.
+    """Stop this node's control plane gracefully, then stop all other pods. Return a log message.
 
-    The API server reports not ready, serves until the load balancers stop sending traffic, and exits. The controllers'
-    leases are released through the API server during that time.
+    The API server first reports that it is not ready. It keeps serving until the load balancers stop sending traffic,
+    and then exits. Meanwhile, this function releases the leader election Leases of the controller managers.
     """
     started = time.monotonic()
     # A running kubelet would restart the stopped components. A hung kubelet restarts nothing, so a timeout is ignored.

@@ -13,8 +13,8 @@ API_SERVER: Final = "kube-apiserver"
 ELECTED: Final = ("kube-scheduler", "kube-controller-manager")
 
 PODS_SECONDS: Final = 4.0
-"""Time that pods get to exit at shutdown, between SIGTERM and SIGKILL. A shell as a container's first process ignores
-SIGTERM, and systemd would wait 90 s for it.
+"""Time that pods get to exit at shutdown, between SIGTERM and SIGKILL. Without this limit, systemd would wait 90 s for
+containers that ignore SIGTERM, such as those whose first process is a shell.
 """
 
 

@@ -12,9 +12,10 @@ Document = dict[str, Any]
 
 
 def changes(kubectl: Kubectl, machine: Machine) -> Changes:
-    """Return the Kubernetes objects of the default StorageClass and its driver to apply, and those to delete.
+    """Return two lists of Kubernetes objects for the default StorageClass and its driver: those to apply and those to
+    delete.
 
-    If storage is disabled, no volume is deleted, and the driver stays while it has a volume.
+    Disabling storage never deletes a volume. The driver stays installed while any volume uses it.
     """
     default_class, *objects = offered(machine)
     if (

@@ -28,10 +28,11 @@ NotReady, it is replaced regardless of this limit.
 
 
 def next_to_replace(all_nodes: Sequence[nodes.Node], now: datetime, *, own_plugin: bool = False) -> nodes.Node | None:
-    """Return the next worker to replace: it belongs to a group, has been NotReady for too long and is not cordoned.
+    """Return the next worker Node to replace, or None.
 
-    `own_plugin` means that the user installs the network plugin. A Node that waits for the plugin is then kept, because
-    a new machine would wait too.
+    A worker qualifies if it belongs to a worker group, has been NotReady for too long and is not cordoned. `own_plugin`
+    means that the user installs the network plugin. A Node that only waits for that plugin is not replaced, because a
+    new machine would wait too.
     """
     workers = [node for node in all_nodes if GROUP_LABEL in node["metadata"].get("labels", {})]
     unready = [node for node in workers if not nodes.ready(node)]

@@ -45,9 +45,10 @@ class WorkerToken(Step):
 
 
 def renew(secret_store: SecretWriter, kubectl: Kubectl, now: datetime) -> bool:
-    """Store a new token unless the current token is valid for long enough. Return whether a token was stored.
+    """Create and store a new bootstrap token for workers, unless the current token is valid for long enough.
 
-    Validity is checked against the API server, because a restore can remove a token that has not expired.
+    Return whether a token was stored. The current token is looked up in the cluster, because an etcd restore can remove
+    a token that has not expired.
     """
     current = stored_token(secret_store)
     if current is not None and bootstrap_token.is_fresh(current, token_secret(kubectl, current), now):

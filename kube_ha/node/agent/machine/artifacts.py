@@ -67,7 +67,8 @@ def fetch(cloud: Cloud, artifact: Artifact, path: Path) -> None:
         cloud.download(artifact.key, str(temporary))
         if (digest := sha256_of(temporary)) != artifact.sha256:
             raise StepError(
-                f"{artifact.key}: sha256 is {digest}, but the machine configuration expects {artifact.sha256}"
+                f"the downloaded file {artifact.key} was rejected: its sha256 is {digest}, but the machine"
+                f" configuration expects {artifact.sha256}"
             )
         temporary.chmod(0o755 if artifact.executable else 0o644)
         temporary.replace(path)

@@ -13,7 +13,9 @@ from kube_ha.node.balancers import dead_sessions, haproxy, keepalived
 from kube_ha.node.boot.machine import Machine, Proxy, Role
 
 LISTENING_SECONDS: Final = 2.0
-"""Time that each attempt waits until a newly started Keepalived can take over the virtual IP."""
+"""Maximum time that the agent waits for a newly started Keepalived to be able to take over the virtual IP. After this
+time, the agent tries again later.
+"""
 
 POLL_SECONDS: Final = 0.05
 
@@ -88,7 +90,7 @@ class Balancer(Step):
         try:
             up = self._get_proxy(context).up()
         except OSError as error:
-            return f"load balancer does not respond: {error}"
+            return f"the proxy on this load balancer machine does not respond: {error}"
         context.metrics.set("balancer_masters_up", len(up))
         write(context.paths.root / keepalived.NO_BACKEND_FILE.lstrip("/"), b"0\n" if up else b"1\n", mode=0o644)
         if not up:
@@ -107,7 +109,11 @@ class Balancer(Step):
         return self._front
 
     def _is_standing_by(self, context: Context) -> bool:
-        """Return whether Keepalived has listened long enough to hear the other load balancer or take the virtual IP."""
+        """Return whether Keepalived has run long enough to take over the virtual IP.
+
+        By then, it has either received a VRRP advertisement from the other load balancer or taken the virtual IP
+        itself.
+        """
         now, sockets = (
             time.monotonic(),
             keepalived.vrrp_sockets((context.paths.root / keepalived.RAW_SOCKETS).read_text()),

@@ -27,9 +27,9 @@ would route clients to every control plane node, including unhealthy nodes.
 LEADER_PAUSE_SECONDS: Final = LEADER_CHECK_MILLISECONDS / 1000
 
 HANDSHAKE_SECONDS: Final = 0.25
-"""TLS handshake timeout of the API server health check. It detects a hung server, which accepts connections but never
-responds. It is longer than the 0.1 s that HAProxy allows for connection and handshake together, because the agent can
-be slower.
+"""TLS handshake timeout of the agent's API server health check. The timeout detects a hung server, which accepts
+connections but never responds. HAProxy's own check allows only 0.1 s to connect and shake hands, but the agent can be
+slower than HAProxy.
 """
 
 READINESS_REQUEST: Final = b"GET /readyz?exclude=etcd HTTP/1.0\r\n\r\n"
@@ -118,7 +118,9 @@ class AgentCheckedProxy(ABC):
             self._leads_to = None
             raise
         self._leads_to = up
-        self._context.log.changed(SUBJECT, f"{self.name} routes to {', '.join(up) or 'all nodes: none is ready'}")
+        self._context.log.changed(
+            SUBJECT, f"{self.name} routes to {', '.join(up) or 'all control plane nodes, because none is ready'}"
+        )
 
     def _close_connections(self, addresses: Collection[str]) -> None:
         if (
@@ -128,8 +130,8 @@ class AgentCheckedProxy(ABC):
             is None
         ):
             message = (
-                "this kernel cannot close connections of other processes, so connections to an unreachable"
-                " node stay open until clients time out"
+                "this kernel does not let the agent close the proxy's connections, so connections to an"
+                " unreachable node stay open until clients time out"
             )
             self._context.log.changed("balancer-endings", message)
 

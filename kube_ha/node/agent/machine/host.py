@@ -49,7 +49,7 @@ def prepare(host: Host, log: Log) -> None:
     for name, value in SYSCTLS.items():
         file = Path("/proc/sys") / name.replace(".", "/")
         if not file.exists():
-            log("host", f"the kernel does not support {name}")
+            log("host", f"skipped sysctl {name}, because this kernel does not support it")
             continue
         lines.append(f"{name} = {value}\n")
         if file.read_text().strip() != value:

@@ -56,7 +56,11 @@ class Identity(Step):
 
     def run(self, context: Context) -> None:
         machine = context.machine
-        context.log(self.name, f"{machine.role.value} {machine.name} in {machine.zone} at {machine.address}")
+        context.log(
+            self.name,
+            f"this machine is {machine.name} (role {machine.role.value}, zone {machine.zone}, address"
+            f" {machine.address})",
+        )
         if machine.address != context.instance.address:
             networkd.keep_static_addresses(context.paths.root, context.log)
             context.cloud.take_address(machine.address)
@@ -66,7 +70,10 @@ class Identity(Step):
         others = [member.address for member in machine.etcd.members if member.address != machine.address]
         if machine.address != context.instance.address and not is_source(machine.address, OUTSIDE, *others):
             context.cloud.take_address(machine.address)
-            context.log(self.name, f"{machine.address} or its routes were missing from this machine: restored them")
+            context.log(
+                self.name,
+                f"this machine had lost its address {machine.address} or the routes for it, so the agent restored them",
+            )
         return None
 
 

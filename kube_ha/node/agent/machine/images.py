@@ -32,7 +32,7 @@ def names(archive: Path) -> set[str]:
             index = json.load(tar.extractfile("index.json"))  # type: ignore[arg-type]
         return {entry["annotations"][_NAME] for entry in index["manifests"]}
     except (KeyError, TypeError, ValueError, tarfile.TarError) as error:
-        raise StepError(f"{archive}: not an OCI archive with named images ({error})") from None
+        raise StepError(f"{archive} is not an OCI archive with named images ({error})") from None
 
 
 def import_missing(context: Context) -> None:
@@ -57,7 +57,11 @@ def substitute_missing(context: Context, required: Iterable[str]) -> None:
     present = set(_ctr(context, "images", "ls", "--quiet").split()) if missing else set()
     for name, substitute in other_versions(missing, present).items():
         _ctr(context, "images", "tag", substitute, name)
-        context.log("images", f"{name}: using {substitute} instead until all control plane nodes run the same version")
+        context.log(
+            "images",
+            f"image {name} is missing on this machine. Using {substitute} instead until all control plane nodes"
+            " run the same Kubernetes version",
+        )
 
 
 def other_versions(required: Collection[str], present: Collection[str]) -> dict[str, str]:

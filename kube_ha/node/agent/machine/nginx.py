@@ -15,10 +15,11 @@ from kube_ha.node.balancers import nginx
 from kube_ha.node.balancers.haproxy import UNIT
 
 MAX_WORKERS: Final = 16
-"""Maximum number of Nginx worker processes. Above this limit, the oldest is stopped and its connections are closed.
+"""Maximum number of Nginx worker processes. Above this limit, the agent stops the oldest process, which closes its
+connections.
 
-Each reload leaves an old process of 5 to 6 MiB (measured). Overloaded control plane nodes cause many reloads, and the
-load balancer machine has only 256 MiB.
+Each reload leaves an old process running, which uses 5 to 6 MiB (measured). Nginx reloads often while the control plane
+nodes are overloaded, and the load balancer machine has only 256 MiB of memory.
 """
 
 

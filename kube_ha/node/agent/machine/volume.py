@@ -31,12 +31,13 @@ class Volume(Step):
         device = _attach(context)
         device_signatures = signatures(device)
         if not device_signatures:
-            context.log(self.name, f"{device} is blank: formatting as {FILE_SYSTEM}")
+            context.log(self.name, f"{device} is blank, so the agent is formatting it as {FILE_SYSTEM}")
             _run("mkfs.ext4", "-q", "-L", "etcd", str(device))
         elif device_signatures != [FILE_SYSTEM]:
             raise StepError(
-                f"{device} holds {', '.join(device_signatures)}; an etcd volume must be blank or hold {FILE_SYSTEM}."
-                " Nothing was written. Give the member another volume, or erase this one with wipefs"
+                f"{device} holds {', '.join(device_signatures)}, but an etcd volume must be blank or hold"
+                f" {FILE_SYSTEM}. Nothing was written. Give the etcd member another volume, or erase this"
+                " volume with `wipefs`"
             )
         target.mkdir(parents=True, exist_ok=True)
         _run("mount", "-t", FILE_SYSTEM, "-o", "noatime", str(device), str(target))
@@ -57,7 +58,7 @@ def signatures(device: Path) -> list[str]:
         with device.open("rb") as file:
             file.read(PROBED_BYTES)
     except OSError as error:
-        raise StepError(f"{device}: cannot be read: {error.strerror}") from None
+        raise StepError(f"device {device} cannot be read: {error.strerror}") from None
     output = _run("wipefs", "--no-act", "--json", str(device))
     entries = json.loads(output)["signatures"] if output.strip() else []
     return sorted({str(entry["type"]) for entry in entries})
@@ -87,5 +88,5 @@ def _attach(context: Context) -> Path:
 def _run(*command: str) -> str:
     result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
     if result.returncode != 0:
-        raise StepError(f"{' '.join(command)}: {result.stderr.strip() or result.returncode}")
+        raise StepError(f"`{' '.join(command)}` failed: {result.stderr.strip() or result.returncode}")
     return result.stdout

@@ -57,7 +57,7 @@ def test_corrupt_member_is_not_removed_while_quorum_needs_it(three: Machines) ->
         three.die(name, other)
         database(three, name).write_bytes(os.urandom(1024**2))
         three.boot(name)
-        three.await_said(name, "no quorum without this member")
+        three.await_said(name, "cannot be rebuilt until")
         assert not (three.volume(name) / "set-aside").exists() or three.data(name).exists()
         three.boot(other)
         assert_rebuilt(three, name, before)
@@ -71,7 +71,7 @@ def test_member_with_a_corrupt_alarm_keeps_serving_while_quorum_needs_it(three: 
         three.die(other)
         with three.client(name) as client:
             eventually(lambda: client.raise_alarm(before, AlarmKind.CORRUPT), "the other two have quorum")
-        three.await_said(name, "no quorum without this member")
+        three.await_said(name, "cannot be rebuilt until")
         assert three.serving(name)
         assert three.data(name).exists()
         three.boot(other)
