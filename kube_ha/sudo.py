@@ -42,9 +42,10 @@ def copy_clients(installed: Path, project: Path) -> None:
 
 
 def hand_over(paths: Iterable[Path], owner: tuple[int, int], since: float = 0) -> None:
-    """Change the owner of root's files at and below `paths`, if they changed at or after the Unix time `since`.
+    """Give root's files at and below `paths` to `owner`, a UID and GID.
 
-    Symbolic links are not followed. Files with several hard links are skipped, because another link may belong to root.
+    Only files that were modified at or after the Unix time `since` are changed. Symbolic links are not followed. Files
+    with several hard links are skipped, because another link may be in a directory of root.
     """
     for top in paths:
         for path in (top, *(() if top.is_symlink() else descendants(top))):
@@ -59,9 +60,10 @@ def descendants(top: Path) -> Iterable[Path]:
 
 
 def run_to_end(command: Sequence[str], env: Mapping[str, str]) -> int:
-    """Run a command and return its exit status.
+    """Run a command, wait until it exits, and return its exit status.
 
-    SIGINT, SIGTERM and SIGHUP do not end this process, so the caller can still change the owner of the command's files.
+    This process survives SIGINT, SIGTERM and SIGHUP, which stop only the command. The caller can therefore always give
+    the files that the command wrote as root to the user who ran sudo.
     """
     with subprocess.Popen(command, env=env) as child:
         # A terminal sends Ctrl-C to the child too.

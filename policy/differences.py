@@ -18,7 +18,9 @@ def steps(events: Iterable[Mapping[str, Any]]) -> list[Step]:
 
 @dataclass(frozen=True)
 class Difference:
-    """A property that was changed outside Pulumi. An empty path means that the resource was deleted."""
+    """A change to a resource that was made outside Pulumi. `path` names the changed property, and is empty if the whole
+    resource was deleted.
+    """
 
     urn: str
     path: str

@@ -26,10 +26,10 @@ FIREWALLS: Final = (
 EVERY_PORT: Final = (0, 65535)
 ANY_SOURCE: Final = ("*", "any", "internet")
 SHORTEST_PREFIX: Final = {4: 8, 6: 16}
-"""Maps each IP version to the shortest CIDR prefix length that does not count as open to the internet.
+"""Maps each IP version to the CIDR prefix length below which a range counts as open to the internet.
 
-No single organization owns a larger network. Rejecting only /0 is not enough, because two /1 ranges cover the same
-addresses.
+No single organization owns a network larger than a /8 (IPv4) or a /16 (IPv6). Rejecting only /0 would not be enough,
+because two /1 ranges also cover every address.
 """
 
 
@@ -37,7 +37,8 @@ addresses.
 class Opening:
     """A firewall ingress rule: a port range and the source addresses that may connect.
 
-    `sources` is a function, so that addresses that are unknown in a preview are read only if a policy needs them.
+    `sources` is a function, so that the addresses are read only when a policy needs them. They may be unknown during a
+    preview, and reading them then raises an error.
     """
 
     ports: tuple[int, int]

@@ -11,9 +11,9 @@ from kube_ha.policy.resources import Resource
 def document(resource: Resource) -> Any:
     """Return the IAM policy document in a resource's `policy` property.
 
-    In a preview, a document is unknown if it contains the ARN of a resource that does not exist yet. The `policy` input
-    of the enclosing kube-ha component is then returned, because it already lists the allowed actions. The real document
-    is checked when the resource is created.
+    During a preview, the document is unknown if it contains the ARN of a resource that does not exist yet. In that
+    case, return the `policy` input of the kube-ha component that contains the resource. This input lists the same
+    actions. The real document is checked when the resource is created.
     """
     try:
         return resource.properties.any("policy")

@@ -30,6 +30,6 @@ def judge(rule: Rule, findings: Iterator[str], scenario: Scenario, *, strict: bo
         for finding in findings:
             reported.append(finding)
     except UndecidedError as unknown:
-        undecided = f"cannot be checked yet: the value of {unknown} is unknown."
+        undecided = f"this rule cannot be checked yet, because the value of {unknown} is unknown."
         (reported if strict else judgement.advice).append(undecided)
     return judgement

@@ -30,7 +30,8 @@ from kube_ha.policy.rule import ResourceRule, Rule, StackRule
 ADVICE: Final = "advice"
 STACK_ADVICE: Final = "stack-advice"
 ADVICE_TEXT: Final = (
-    "Non-blocking findings: rules that are advisory in this scenario, and values that are not known yet."
+    "Reports warnings that do not stop the update. They come from rules that are advisory for this stack,"
+    " and from rules that need a value that is not known yet."
 )
 
 
@@ -38,13 +39,15 @@ class Pack:
     """The policies for one Pulumi run, and the state that they share between resources."""
 
     def __init__(self, rules: Sequence[Rule], *, strict: bool) -> None:
-        """If `strict` is true, a mandatory rule fails when it needs a value that is not known yet."""
+        """Store the rules of the policy pack. If `strict` is true, a mandatory rule fails when it needs a value that is
+        not known yet.
+        """
         self.rules = rules
         self.strict = strict
         self.ancestry = Ancestry()
         self.advice: defaultdict[str, list[str]] = defaultdict(list)
-        """Maps each resource's URN to its warnings that are not reported yet. Two advisory policies report them after
-        all other policies have run.
+        """Maps each resource's URN to the warnings that rules have produced for it. The policies `advice` and
+        `stack-advice` run last, and report and remove these warnings.
         """
 
     @property

@@ -93,9 +93,10 @@ class Stack:
                 yield resource
 
     def sources(self, resource: Resource, path: str, *patterns: str) -> Iterator[Resource]:
-        """Return the resources that the property `path` of `resource` depends on, if their type matches `patterns`.
+        """Return the resources that a property of `resource` depends on. `path` names the property.
 
-        This works even if the property's value is not known yet.
+        Only resources whose type matches one of `patterns` are returned. This works even if the property's value is not
+        known yet.
         """
         urns = {
             urn

@@ -35,13 +35,13 @@ class Level(StrEnum):
 Levels = Mapping[Scenario, Level]
 
 ALWAYS: Final[Levels] = dict.fromkeys(Scenario, Level.MANDATORY)
-"""Enforcement levels of a rule that is mandatory in every scenario, even development. Use them for rules that protect
-privacy or data.
+"""Enforcement levels that make a rule mandatory in every scenario (development, production and critical). This is for
+rules that protect privacy or data.
 """
 
 NOT_IN_DEVELOPMENT: Final[Levels] = {**ALWAYS, Scenario.DEVELOPMENT: Level.ADVISORY}
-"""Enforcement levels of a rule that is advisory in development and mandatory elsewhere. Use them for availability rules
-that cost money.
+"""Enforcement levels that make a rule advisory for development stacks, and mandatory for production and critical
+stacks. This is for rules that require paying for higher availability.
 """
 
 CRITICAL_ONLY: Final[Levels] = {**dict.fromkeys(Scenario, Level.ADVISORY), Scenario.CRITICAL: Level.MANDATORY}
@@ -79,7 +79,7 @@ class Rule:
     """Short instruction for complying with the rule."""
     levels: Levels = field(default_factory=lambda: NOT_IN_DEVELOPMENT)
     schema: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
-    """JSON schema of each setting, including its default."""
+    """Maps the name of each of the rule's settings to its JSON schema, which includes the default value."""
     identifiers: Sequence[Identifier] = ()
 
     @property
@@ -95,7 +95,10 @@ class Rule:
         unknown = sorted(set(overrides) - set(self.schema))
         if unknown:
             accepted = ", ".join(sorted(self.schema)) or "none"
-            raise ValueError(f"policy {self.name} has no setting {', '.join(unknown)}; accepted: {accepted}")
+            raise ValueError(
+                f"policy {self.name} has no setting {', '.join(unknown)}. Remove it from the policy pack's"
+                f" configuration. Valid settings: {accepted}"
+            )
         return {**self.defaults, **overrides}
 
 

@@ -11,12 +11,17 @@ from kube_ha.components.registry import Cloud
 from kube_ha.settings.stack import SettingsError
 
 MAX_LENGTH: Final = 24
-"""Maximum length of a stack name: the lowest limit of all clouds.
+"""Maximum number of characters in a stack name. Resource names start with the stack name, and clouds limit their
+length.
 
-- AWS load balancers and target groups: 32 characters, of which Pulumi's suffix uses 8.
-- AWS IAM roles: 64, of which Pulumi's suffix uses 8 and the longest EKS add-on name 32.
-- Google Cloud service accounts: 30, of which `-nodes` uses 6.
-- Azure Monitor workspaces leave 36 of 44, AKS DNS prefixes 54, and the local cloud 29 of 40.
+Each of these limits leaves 24 characters for the stack name:
+
+- An AWS load balancer or target group name has up to 32 characters. Pulumi's suffix uses 8.
+- An AWS IAM role name has up to 64 characters. Pulumi's suffix uses 8, and the longest EKS add-on name uses 32.
+- A Google Cloud service account ID has up to 30 characters. The suffix `-nodes` uses 6.
+
+Other names leave more room: 29 characters on the local cloud, 36 for an Azure Monitor workspace, and 54 for an AKS DNS
+prefix.
 """
 
 NAME: Final = re.compile(r"[a-z](-?[a-z0-9])*")
@@ -32,16 +37,16 @@ def check(stack: str, cloud: Cloud) -> None:
     """Raise SettingsError if the stack name would produce a resource name that the cloud rejects."""
     if len(stack) > MAX_LENGTH:
         raise SettingsError(
-            f"stack name: got {stack!r}, {len(stack)} characters; use up to {MAX_LENGTH}, because it is the"
-            " prefix of resource names."
+            f"stack name: {stack!r} has {len(stack)} characters, but the maximum is {MAX_LENGTH}, because"
+            " resource names start with it. Choose a shorter name."
         )
     if not NAME.fullmatch(stack):
         raise SettingsError(
-            f"stack name: got {stack!r}; use lower-case letters, digits and single hyphens between them,"
-            " starting with a letter, such as prod-aws."
+            f"stack name: {stack!r} is not valid. Use only lower-case letters, digits and single hyphens"
+            " between them. Start with a letter, as in prod-aws."
         )
     if cloud is Cloud.AWS and stack.startswith(RESERVED_PREFIX):
         raise SettingsError(
-            f"stack name: got {stack!r}; AWS load balancer names cannot start with {RESERVED_PREFIX}, so choose"
-            " another name."
+            f"stack name: {stack!r} is not valid on AWS, because load balancer names cannot start with"
+            f" {RESERVED_PREFIX!r}. Choose another name."
         )

@@ -68,7 +68,10 @@ def read(file: Path) -> dict[str, Any]:
 
 
 def passphrase(environ: Mapping[str, str]) -> str | None:
-    """Return the passphrase that Pulumi would use, or None if Pulumi would prompt or report an unreadable file."""
+    """Return the Pulumi passphrase from PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE.
+
+    Return None if neither variable is set, or if the file cannot be read.
+    """
     if "PULUMI_CONFIG_PASSPHRASE" in environ:
         return environ["PULUMI_CONFIG_PASSPHRASE"]
     try:

@@ -32,7 +32,7 @@ class Loader(yaml.SafeLoader):
             if not isinstance(key, yaml.ScalarNode) or key.tag == MERGE:
                 continue
             if first := lines.get((key.tag, key.value)):
-                problem = f"duplicate key {key.value}, already set in line {first}: remove one"
+                problem = f"duplicate key {key.value}, already set in line {first}. Remove one of the two entries"
                 raise yaml.MarkedYAMLError(problem=problem, problem_mark=key.start_mark)
             lines[key.tag, key.value] = key.start_mark.line + 1
         return node
@@ -66,7 +66,10 @@ def read_yaml(path: Path) -> Any:
         if node is None:
             return None
         if count_values(node, {}) > MAX_VALUES:
-            raise yaml.YAMLError(f"aliases expand to more than {MAX_VALUES} values: remove the aliases")
+            raise yaml.YAMLError(
+                f"the file's YAML aliases expand to more than {MAX_VALUES} values, which is too many. Remove the"
+                " aliases"
+            )
         return loader.construct_document(node)
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark

@@ -13,11 +13,13 @@ from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.settings.group import Group
 
 NAME: Final = r"^[a-z][a-z0-9]{0,11}$"
-"""Pattern of a group name that all clouds accept. AKS has the strictest rule."""
+"""Pattern of a worker group name that all clouds accept. It follows the rule for AKS node pools, which is the
+strictest.
+"""
 MAX_GROUP_SIZE: Final = 1000
-"""Maximum size of a group: the node pool limit of AKS and GKE."""
+"""Maximum number of machines in a worker group. This is the limit for a node pool on AKS and GKE."""
 LOCAL_WORKERS: Final = 100
-"""Maximum number of workers in a local stack, limited by the addresses in a zone."""
+"""Maximum number of workers in a local stack. The limit comes from the number of IP addresses in a zone's subnet."""
 
 SEGMENT: Final = r"[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?"
 PART: Final = r"[a-z0-9](?:[-a-z0-9]*[a-z0-9])?"
@@ -73,10 +75,15 @@ class WorkerGroup(Group):
             if match is None:
                 raise ValueError(f"{key!r} is not a valid label key; expected a key such as team or example.com/team")
             if key == GROUP_LABEL:
-                raise ValueError(f"{key!r} is set automatically to the group's name; remove it")
+                raise ValueError(
+                    f"label {key!r} is set automatically to the worker group's name. Remove it from the labels"
+                )
             domain = match["domain"] or ""
             if _within(domain, RESERVED) and not _within(domain, ALLOWED):
-                raise ValueError(f"{key!r}: Kubernetes reserves the domain {domain}; accepted: {', '.join(ALLOWED)}")
+                raise ValueError(
+                    f"label {key!r} is not allowed, because Kubernetes reserves the domain {domain}. Use your own"
+                    f" domain, or one of: {', '.join(ALLOWED)}"
+                )
             if not VALUE.fullmatch(value):
                 raise ValueError(
                     f"{key}: {value!r} is not a valid label value; use up to 63 letters, digits, '-', '_' and '.'"
@@ -92,7 +99,9 @@ class WorkerGroup(Group):
             if not match or not LABEL.fullmatch(match["key"]) or not VALUE.fullmatch(match["value"] or ""):
                 raise ValueError(f"{taint!r} is not a valid taint; expected a taint such as dedicated=batch:NoSchedule")
             if match["effect"] not in EFFECTS:
-                raise ValueError(f"{taint!r}: unknown effect {match['effect']!r}; accepted: {', '.join(EFFECTS)}")
+                raise ValueError(
+                    f"taint {taint!r} has the unknown effect {match['effect']!r}. Use one of: {', '.join(EFFECTS)}"
+                )
         # The API server rejects a Node that has two taints with the same key and effect.
         _reject_duplicates([re.sub(r"=[^:]*", "", taint) for taint in taints])
         return taints
@@ -100,12 +109,17 @@ class WorkerGroup(Group):
     @model_validator(mode="after")
     def validate_size(self) -> Self:
         if (self.min is None) is not (self.max is None):
-            raise ValueError("min and max: set both, or set count instead")
+            raise ValueError(
+                "only one of `min` and `max` is set. Set both for autoscaling, or set only `count` for a fixed size"
+            )
         if self.min is not None and self.max is not None:
             if self.count is not None:
-                raise ValueError("count: cannot be combined with min and max; set either count, or min and max")
+                raise ValueError(
+                    "`count` cannot be combined with `min` and `max`. Set `count` for a fixed size, or `min` and"
+                    " `max` for autoscaling"
+                )
             if self.min > self.max:
-                raise ValueError(f"min {self.min} is greater than max {self.max}")
+                raise ValueError(f"`min` ({self.min}) is greater than `max` ({self.max}). Lower `min` or raise `max`")
         return self
 
     def sizes(self, zones: int) -> tuple[int, int]:
@@ -122,7 +136,10 @@ def worker_group_error(
     if group.name in {other.name for other in others}:
         return f"name: {group.name!r} is used more than once; give each group a unique name"
     if unknown := [zone for zone in group.zones if zone not in zones]:
-        return f"zones: the stack does not use {', '.join(unknown)}; accepted: {', '.join(zones)}"
+        return (
+            f"zones: the worker group lists {', '.join(unknown)}, which the stack does not use. Choose from the"
+            f" stack's zones: {', '.join(zones)}"
+        )
     if cloud is Cloud.LOCAL:
         return local_group_error(group, others, zones)
     return machine_types_error(group, cloud)
@@ -130,22 +147,28 @@ def worker_group_error(
 
 def machine_types_error(group: WorkerGroup, cloud: Cloud) -> str | None:
     if cloud not in NODE_TYPES:
-        return f"types: does not apply to cloud {cloud}; remove it" if group.types else None
+        return (
+            f"types: machine types cannot be chosen on the {cloud} cloud. Remove this setting" if group.types else None
+        )
     pattern, example = NODE_TYPES[cloud]
     if invalid := [name for name in group.types if not pattern.fullmatch(name)]:
-        return f"types: got {invalid[0]!r}; expected a machine type of {cloud}, such as {example}"
+        return f"types: {invalid[0]!r} is not a valid machine type on {cloud}. Use a type such as {example}"
     if len(group.types) > 1 and cloud is not Cloud.AWS:
-        return f"types: got {len(group.types)}; a group on {cloud} supports only one machine type"
+        return (
+            f"types: the worker group lists {len(group.types)} machine types, but {cloud} supports only one."
+            " Remove the others"
+        )
     return None
 
 
 def local_group_error(group: WorkerGroup, others: Sequence[WorkerGroup], zones: Sequence[str]) -> str | None:
     unsupported = [name for name in ("types", "min", "max", "spot") if name in group.model_fields_set]
     if unsupported:
-        return f"{unsupported[0]}: does not apply to cloud local; remove it"
+        return f"{unsupported[0]}: the local cloud does not support this setting. Remove it"
     total = sum(member.sizes(len(member.zones or zones))[1] for member in (*others, group))
     return (
-        f"count: {total} workers in total; a local stack supports up to {LOCAL_WORKERS}"
+        f"count: the worker groups have {total} workers in total, but a local stack supports up to"
+        f" {LOCAL_WORKERS}. Use fewer workers"
         if total > LOCAL_WORKERS
         else None
     )

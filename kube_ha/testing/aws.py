@@ -55,7 +55,7 @@ def instance_type(args: Properties, provider: Properties, inventory: Inventory) 
 
 
 def offerings(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
-    """Report every instance type as available in every zone."""
+    """Mock the `getInstanceTypeOfferings` lookup. Every instance type is available in every zone."""
     filters = {entry["name"]: entry["values"] for entry in args["filters"]}
     offers = [(name, zone) for name in filters["instance-type"] for zone in filters["location"]]
     return {"instanceTypes": [name for name, _ in offers], "locations": [zone for _, zone in offers]}

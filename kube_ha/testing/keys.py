@@ -24,7 +24,11 @@ OUTPUTS: Final[dict[str, Properties]] = {
 
 @cache
 def certificate() -> x509.Certificate:
-    """Return a real certificate, because kube-ha puts the hash of the CA's key into the workers' user data."""
+    """Return a self-signed CA certificate for the mocks.
+
+    A placeholder string would not work, because kube-ha parses the certificate to hash its public key for the workers'
+    user data.
+    """
     key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
     name = x509.Name.from_rfc4514_string("CN=mock")
     builder = x509.CertificateBuilder(name, name, key.public_key(), 1, now, now + timedelta(days=1))

@@ -25,10 +25,13 @@ LOOKUPS: Final[Mapping[str, Lookup]] = {
 
 
 class Mocks(pulumi.runtime.Mocks):
-    """Mocks that record resources, generate their IDs and ARNs, and answer lookups from the recorded resources.
+    """Pulumi mocks that record resources and generate their IDs and ARNs.
+
+    Lookups (provider functions such as `getSubnet`) are answered from the recorded resources.
 
     Args:
-        lookups: Results by function token, for the program's own lookups or to override the built-in results.
+        lookups: Maps a provider function's token to the result to return. Use it for your program's own lookups, or to
+            override a built-in result.
     """
 
     def __init__(self, lookups: Mapping[str, Properties] | None = None) -> None:

@@ -33,15 +33,25 @@ def main(arguments: Sequence[str]) -> int:
 def parser() -> argparse.ArgumentParser:
     root_parser = argparse.ArgumentParser(prog="python -m kube_ha.toolchain", description=__doc__)
     commands = root_parser.add_subparsers(dest="command", required=True)
-    tools = commands.add_parser("tools", help="install missing tools, then list the origin of each")
+    tools = commands.add_parser("tools", help="install missing tools, then list where each tool came from")
     tools.add_argument("names", nargs="*", metavar="TOOL", help="tools to install (default: all)")
-    tools.add_argument("--quiet", action="store_true", help="do not print the list if no tool was missing")
+    tools.add_argument(
+        "--quiet", action="store_true", help="do not print the list of tools if all were already installed"
+    )
     stack = commands.add_parser("ready", help="check this host and install the tools that a stack needs")
     stack.add_argument("stack", metavar="STACK")
-    stack.add_argument("--emulated", action="store_true", help="the stack runs on an emulated cloud")
-    commands.add_parser("all", help="install every tool and the machine image, then list the origin of each")
-    exports = commands.add_parser("env", help="print the exports that put the tools on PATH and set Pulumi's backend")
-    exports.add_argument("--rehearsal", action="store_true", help="print the exports for the emulated clouds")
+    stack.add_argument(
+        "--emulated",
+        action="store_true",
+        help="prepare for a test run on an emulated cloud, which may use tools built from source",
+    )
+    commands.add_parser("all", help="install every tool, list where each tool came from, and build the machine image")
+    exports = commands.add_parser(
+        "env", help="print shell `export` commands that put the tools on PATH and set Pulumi's backend"
+    )
+    exports.add_argument(
+        "--rehearsal", action="store_true", help="print the `export` commands for tests on emulated clouds instead"
+    )
     return root_parser
 
 
@@ -51,7 +61,7 @@ def run(options: argparse.Namespace) -> int:
         return 0
     if options.command == "all":
         if os.geteuid() != 0:
-            console.print("installing only the tools: building the machine image needs root")
+            console.print("Building the machine image needs root, so only the tools will be installed.")
         install_tools(workstation.all_tools(), quiet=False, then=[IMAGE])
         return image.main()
     if options.command == "ready":

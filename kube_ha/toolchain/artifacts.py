@@ -14,7 +14,8 @@ from kube_ha.releases import ETCD, NEWEST, RELEASES, release
 from kube_ha.toolchain import cache, versions
 
 FORMAT: Final = 1
-"""Version of the manifest format. Increment it when the format changes, so that other versions do not misread the file.
+"""Version of the format of artifacts.json. Increment it when the format changes, so that other kube-ha versions do not
+misread the file.
 """
 
 AGENT_LIBRARIES: Final = "agent-libraries"
@@ -26,14 +27,15 @@ UNKNOWN_SHA256: Final = "0" * 64
 
 
 class MissingArtifactsError(Exception):
-    """The artifacts were not built, were deleted, or were built by another version of kube-ha."""
+    """The files that machines need were not built, were deleted, or were built by another kube-ha version."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Artifact:
-    """A file that a machine needs.
+    """A file that a machine needs, such as a binary or a container image archive.
 
-    On the local cloud, the file is part of the machine image: at `path`, or in containerd's store for an image archive.
+    On the local cloud, the machine image already contains the file. A container image is in containerd's image store,
+    and any other file is at `path`.
     """
 
     name: str
@@ -79,7 +81,9 @@ class Artifacts:
 
 
 def planned(name: str, path: str, roles: tuple[str, ...], *, executable: bool = False) -> Artifact:
-    """Return a placeholder artifact for a preview, which downloads nothing."""
+    """Return a placeholder `Artifact` without a source file or checksum. Pulumi previews use it, because they download
+    no files.
+    """
     return Artifact(
         name=name,
         version="",
@@ -97,10 +101,10 @@ def manifest_path() -> Path:
 
 
 def load() -> Artifacts:
-    """Read the manifest of the latest build.
+    """Return the local machine image and its list of files, as the latest build recorded them in artifacts.json.
 
     Raises:
-        MissingArtifactsError: The artifacts are missing. The message names the command that builds them.
+        MissingArtifactsError: The manifest or a listed file is missing. The message names the command that builds them.
     """
     try:
         content = json.loads(manifest_path().read_text())
@@ -116,7 +120,8 @@ def load() -> Artifacts:
     )
     if absent := missing_files(loaded):
         raise MissingArtifactsError(
-            f"{', '.join(map(str, absent))}: missing since the last build. Run `kube-ha tools` again"
+            f"these files of the machine image build no longer exist: {', '.join(map(str, absent))}. Run"
+            " `kube-ha tools` again"
         )
     return loaded
 

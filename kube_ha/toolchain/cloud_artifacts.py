@@ -34,8 +34,9 @@ from kube_ha.toolchain.progress import console, print_error, print_info
 from kube_ha.toolchain.substitutes import Substitutes
 
 FORMAT: Final = 2
-"""Version number that is part of the cache key of the machines' files. Increment it when a code change makes the same
-tool versions produce different files.
+"""Version number in the cache key of the files that cloud machines download.
+
+Increment it when a code change alters these files although no tool version changed. The files are then prepared again.
 """
 
 ARCHITECTURES: Final = ("amd64", "arm64")
@@ -44,8 +45,11 @@ ARCHITECTURES: Final = ("amd64", "arm64")
 def provide(cloud: str, architecture: str, *, substitutes: bool = False, download: bool = True) -> tuple[Artifact, ...]:
     """Return the files that a cloud's machines need at boot, and download the files that are not cached.
 
-    Official files are the same on every workstation. With `substitutes`, a file is built locally if its download host
-    is unreachable. With `download=False`, the result is a list of placeholders unless all files are cached.
+    Official downloads are the same on every workstation.
+
+    Args:
+        substitutes: Whether to build a file locally if its download host is unreachable.
+        download: If false, download nothing, and return placeholders if any file is not cached.
 
     Raises:
         InstallMethodError: A download failed, or its host is unreachable and `substitutes` is false.
@@ -65,7 +69,8 @@ def provide(cloud: str, architecture: str, *, substitutes: bool = False, downloa
 def planned(cloud: str) -> tuple[Artifact, ...]:
     """Return a placeholder for each file that a cloud's machines need, for a Pulumi preview.
 
-    Placeholders have no source path or checksum. Their order must match the result of `fetch_all`.
+    Placeholders have no source path or checksum. They must be in the same order as the real files that `fetch_all`
+    returns.
     """
     pulled = [
         image_ref
@@ -117,8 +122,10 @@ def fetch_all(cloud: str, architecture: str, installer: Installer) -> tuple[Arti
 
 
 def read_manifest(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...] | None:
-    """Return the artifacts from an earlier run's manifest, or None if they cannot be reused. This avoids hashing a
-    gigabyte of files again.
+    """Return the files for a cloud's machines as an earlier run listed them, or None if that list is missing or
+    outdated.
+
+    Reusing the list avoids computing the checksums of a gigabyte of files again.
     """
     try:
         content = json.loads(manifest_path(cloud, architecture).read_text())
@@ -140,7 +147,7 @@ def read_manifest(cloud: str, architecture: str, installer: Installer) -> tuple[
 def write_manifest(cloud: str, architecture: str, files: Sequence[Artifact], unreachable: Iterable[str] = ()) -> None:
     """Save the list of the files that a cloud's machines need, so that a later run can reuse the files.
 
-    `unreachable` lists the download hosts that did not respond, so that their files were built locally or left out.
+    `unreachable` lists the download hosts that did not respond. Files from these hosts were built locally or left out.
     """
     artifacts.write(
         manifest_path(cloud, architecture),
@@ -195,7 +202,10 @@ def main(arguments: Sequence[str]) -> int:
         print_error(error)
         return 1
     size = sum(artifact.source.stat().st_size for artifact in files) >> 20
-    print(f"{options.cloud}, {options.architecture}: {len(files)} files, {size} MiB, in {cache.root()}")
+    print(
+        f"{len(files)} files ({size} MiB) for {options.architecture} machines on {options.cloud} are ready in"
+        f" {cache.root()}"
+    )
     return 0
 
 

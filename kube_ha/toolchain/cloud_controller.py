@@ -44,7 +44,9 @@ def build(cloud: str, architecture: str = "", installer: Installer | None = None
 
 
 def image(cloud: str, binary: Path, certificates: Path, architecture: str) -> oci.Image:
-    """Return an image with the controller binary and the CA bundle for calls to the cloud API."""
+    """Return a container image with the cloud controller manager's binary and the CA bundle that it needs to call the
+    cloud API.
+    """
     path = f"usr/local/bin/{TOOLS[cloud]}"
     return oci.Image(
         reference=f"{REPOSITORIES[cloud]}:v{controller_tool(cloud).version}",

@@ -122,7 +122,7 @@ def pull_official(reference: str, architecture: str, fetcher: Fetcher) -> Path:
 
 
 def artifact(reference: str, archive: Path, name: str = "") -> Artifact:
-    """Describe a container image archive as a file for control plane nodes.
+    """Return an `Artifact`, the description of a file that control plane nodes download, for a container image archive.
 
     `name` defaults to the last part of the image's repository name, such as `kube-proxy`.
     """

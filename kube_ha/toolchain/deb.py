@@ -31,11 +31,13 @@ def open_member(package: Path, name: str) -> Iterator[tarfile.TarFile]:
                     with tarfile.open(fileobj=io.BytesIO(opened.read(size))) as tar:
                         yield tar
                 except (tarfile.ReadError, EOFError, lzma.LZMAError) as error:
-                    raise InstallMethodError(f"{package.name}: this Python cannot read its {name}: {error}") from error
+                    raise InstallMethodError(
+                        f"{package.name} has a {name} archive that this Python installation cannot unpack: {error}"
+                    ) from error
                 return
             # Members start at even offsets.
             opened.seek(size + size % 2, io.SEEK_CUR)
-    raise InstallMethodError(f"{package.name} is not a Debian package: it has no {name}")
+    raise InstallMethodError(f"{package.name} is not a Debian package: it has no {name} archive")
 
 
 def control_fields(package: Path) -> str:

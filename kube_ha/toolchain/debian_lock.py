@@ -30,11 +30,13 @@ PURPOSES: Final[Mapping[str, tuple[str, ...]]] = {
     "images": ("ca-certificates", "catatonit", "conntrack", "iptables", "nftables"),
     "nginx": ("nginx", "libnginx-mod-stream"),  # for local load balancers that run Nginx
 }
-"""Maps each use of Debian packages, such as building images, to the packages that it needs, without dependencies."""
+"""Maps each purpose (`machines`, `images` or `nginx`) to the Debian packages that kube-ha needs for that purpose. Their
+dependencies are not listed.
+"""
 
 STANDALONE_PURPOSE: Final = "nginx"
-"""Name of the package group whose dependencies are left out of the lock file. The local machine image already contains
-them.
+"""The purpose `nginx`, whose Debian packages are pinned in the lock file without their dependencies. The local machine
+image already contains these dependencies.
 """
 
 REQUIRED_PRIORITY: Final = "required"
@@ -50,7 +52,9 @@ PURPOSE: Final = "Purpose"
 """Name of an extra field in the lock file. It lists what each package is used for: `machines`, `images` or `nginx`."""
 
 MERGED: Final = "usr-is-merged"
-"""Package that declares /usr as merged. Without it, apt would install the usrmerge converter and all of Perl."""
+"""Name of the Debian package that marks a system as having the merged /usr layout. Without this package, apt would add
+the usrmerge converter and all of Perl as dependencies.
+"""
 
 HEAD: Final = "# As Debian had them at "
 
@@ -161,7 +165,7 @@ def main() -> int:
             entries = resolve_latest(architecture)
             text = "\n".join([f"{HEAD}{now}\n", *map(str, entries)])
             (FOLDER / architecture).write_text(text)
-            print(f"{FOLDER / architecture}: {len(entries)} packages")
+            print(f"Pinned {len(entries)} packages in {FOLDER / architecture}")
     except InstallMethodError as error:
         print(f"error: {error}", file=sys.stderr)
         return 1

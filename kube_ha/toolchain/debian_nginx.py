@@ -1,7 +1,7 @@
-"""Debian's Nginx and its stream module, as artifacts for local load balancers that run Nginx.
+"""Provide Debian's Nginx binary and its stream module as files for local load balancers that run Nginx.
 
-The machine image has all libraries that Nginx needs. It does not include Nginx, because adding packages to the image
-would replace every machine.
+The machine image has all libraries that Nginx needs, but not Nginx itself. Adding Nginx would change the image, and
+every machine is replaced when its image changes.
 """
 
 import hashlib

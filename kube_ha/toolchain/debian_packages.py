@@ -85,7 +85,8 @@ def fetch(
 ) -> list[Path]:
     """Download the Debian packages that the lock file lists for `purpose`, such as `machines` or `nginx`.
 
-    If no reachable mirror has the locked versions, newer versions are downloaded, unless `substitutes` forbids this.
+    If no reachable mirror has the pinned versions, newer versions are downloaded instead. `substitutes` can forbid this
+    fallback.
 
     Raises:
         InstallMethodError: A package could not be downloaded.

@@ -41,7 +41,10 @@ def obtain(way: Download, tool: Tool, into: Path, fetcher: Fetcher) -> str:
 def pinned_sha256(url: str) -> str:
     """Return the pinned SHA-256 of a download. Raise `InstallMethodError` if the URL has no pinned checksum."""
     if url not in checksums.PINNED:
-        raise InstallMethodError(f"kube_ha/toolchain/checksums.py has no sha256 for {url}")
+        raise InstallMethodError(
+            f"cannot verify {url}, because kube_ha/toolchain/checksums.py has no sha256 for it. Add the checksum"
+            " to that file"
+        )
     return checksums.PINNED[url]
 
 
@@ -62,7 +65,10 @@ def expand_url(template: str, tool: Tool) -> str:
     target = tool.target
     x64 = {"amd64": "x64", "arm64": "arm64"}.get(target.architecture)
     if x64 is None:
-        raise InstallMethodError(f"no download for {target.architecture}: only x86_64 and aarch64 are supported")
+        raise InstallMethodError(
+            f"cannot download {tool.name} for the CPU architecture {target.architecture}: only x86_64 and aarch64"
+            " are supported"
+        )
     x86_64 = {"amd64": "x86_64", "arm64": "aarch_64"}[target.architecture]
     return template.format(
         name=tool.name, version=tool.version, os=target.system, arch=target.architecture, x64=x64, x86_64=x86_64
@@ -70,14 +76,20 @@ def expand_url(template: str, tool: Tool) -> str:
 
 
 def unpack(archive: tarfile.TarFile, way: Download, into: Path) -> None:
-    """Extract the files that match the glob patterns in `way.members`, dropping `way.strip` leading directories."""
+    """Extract a tool's files from its downloaded archive into a directory.
+
+    `way` describes the download: which files to extract, and how many leading directories to remove from their paths.
+    """
     for member in archive:
         path = PurePosixPath(member.name)
         if not member.isfile() or not any(fnmatch.fnmatch(str(path), pattern) for pattern in way.members):
             continue
         target = into.joinpath(*path.parts[way.strip :])
         if ".." in path.parts or path.is_absolute():
-            raise InstallMethodError(f"the archive has an unsafe path: {member.name}")
+            raise InstallMethodError(
+                "the downloaded archive was rejected, because it has an unsafe path that could lead outside the"
+                f" target directory: {member.name}"
+            )
         target.parent.mkdir(parents=True, exist_ok=True)
         source = archive.extractfile(member)
         if source is None:

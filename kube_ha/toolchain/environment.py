@@ -82,7 +82,10 @@ def local_networks() -> Iterator[str]:
 
 
 def is_managed_backend(url: str) -> bool:
-    """Return whether kube-ha may override this Pulumi backend URL: it is empty or names a `.state` directory."""
+    """Return whether kube-ha may replace this value of PULUMI_BACKEND_URL with the project's own state directory.
+
+    This is allowed if the URL is empty or points to a `.state` directory, as the URLs that kube-ha sets do.
+    """
     return not url or (url.startswith("file://") and url.rstrip("/").endswith("/.state"))
 
 

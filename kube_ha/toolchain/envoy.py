@@ -25,8 +25,8 @@ def build(fetcher: Fetcher | None = None) -> tuple[Artifact, ...]:
     actual, expected = sha256(source), download.pinned_sha256(download.expand_url(tool.official_url, tool))
     if actual != expected:
         raise InstallMethodError(
-            f"{source} rejected: its sha256 is {actual}, but Envoy's release has {expected}. Delete its directory and"
-            " try again"
+            f"the Envoy binary {source} was rejected: its sha256 is {actual}, but the official release has"
+            f" {expected}. Delete the binary's directory and try again"
         )
     return (
         Artifact(

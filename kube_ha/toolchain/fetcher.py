@@ -23,7 +23,9 @@ from kube_ha.toolchain.install_method import InstallMethodError
 T = TypeVar("T")
 
 OFFLINE: Final = "KUBE_HA_OFFLINE"
-"""Environment variable that declares the official download hosts unreachable, without trying them."""
+"""Name of the environment variable for offline mode. If it is set, kube-ha treats all official download hosts as
+unreachable and does not contact them.
+"""
 
 PROBE_SECONDS: Final = (4.0, 8.0, 16.0)
 """Timeouts, in seconds, of the successive attempts to check whether a download host is reachable."""
@@ -51,8 +53,8 @@ class ChecksumError(InstallMethodError):
 
     def __init__(self, url: str, got: str, pinned: str) -> None:
         super().__init__(
-            f"{url} rejected: its sha256 is {got}, but {pinned} is pinned. Nothing was installed from it."
-            " Check whether a proxy or mirror changes downloads"
+            f"the download {url} was rejected: its sha256 is {got}, but kube-ha expects {pinned}. Nothing was"
+            " installed from it. Check whether a proxy or mirror changes downloads"
         )
 
 
@@ -137,7 +139,8 @@ class Fetcher:
     def is_online(self, url: str) -> bool:
         """Return whether an official download host responds to a single quick request.
 
-        Use this when a locally built copy is already installed, so that offline runs do not wait for retries.
+        Use this to decide whether an official download can now replace a locally built copy. There are no retries, so
+        runs without internet access stay fast.
         """
         origin = origin_of(url)
         if origin not in self._quick_probes:
@@ -172,8 +175,8 @@ class Fetcher:
             reason = getattr(failure, "reason", failure)
             if isinstance(reason, ssl.SSLCertVerificationError):
                 raise InstallMethodError(
-                    f"{url}: {reason.verify_message}. If a proxy inspects TLS, set SSL_CERT_FILE to a bundle that"
-                    " contains its CA"
+                    f"cannot verify the TLS certificate of {url}: {reason.verify_message}. If a proxy"
+                    " inspects TLS, set SSL_CERT_FILE to a bundle that contains the proxy's CA"
                 ) from failure
             pause = next(pauses, None)
             if pause is None:

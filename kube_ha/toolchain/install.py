@@ -47,8 +47,11 @@ class Installer:
     def install(self, tool: Tool, position: str = "") -> Installed:
         """Install a tool unless it is present. `position` is text for the progress line, such as `step 2 of 5`.
 
+        A fallback, such as a source build, is used only if the download host is unreachable, and not if a download
+        fails.
+
         Raises:
-            InstallMethodError: The installation failed. If a reachable host fails a download, no fallback is tried.
+            InstallMethodError: The installation failed.
         """
         if present := self.present(tool):
             return present
@@ -60,7 +63,11 @@ class Installer:
             raise InstallMethodError(f"{tool.name} {tool.version}: {way.label} failed: {error}") from error
 
     def present(self, tool: Tool) -> Installed | None:
-        """Return the tool if PATH or the cache has a copy that this run may use, otherwise None. This needs no lock."""
+        """Return the installed copy of a tool from PATH or the cache, or None if there is no copy that this run may
+        use.
+
+        The caller does not need to hold the cache's lock.
+        """
         if tool.machines is None:
             with suppress(on_path.UnsuitableToolError):
                 return self.from_path(tool)
@@ -145,7 +152,10 @@ class Installer:
             raise InstallMethodError(f"needs Go; {error}") from error
 
     def for_machines(self, architecture: str) -> Callable[[str], Path]:
-        """Return a function that looks up a program for Linux machines, and installs the program on first use."""
+        """Return a function that takes a program's name and returns the path of its Linux binary for `architecture`.
+
+        The function first installs the program into the cache if it is missing.
+        """
         machines = Platform("linux", architecture)
 
         def binary(name: str) -> Path:

@@ -28,12 +28,13 @@ def require(reason: str) -> None:
     origin = json.loads(distribution("kube-ha").read_text("direct_url.json") or "{}")
     command = shlex.join([sys.executable, "-m", "pip", "install", requirement(origin)])
     raise InstallMethodError(
-        f"{reason}. Check your connection and HTTPS_PROXY. To use substitutes instead, install {NAME}: {command}"
+        f"{reason}. Check your connection and HTTPS_PROXY. To use local builds instead of downloads, install"
+        f" {NAME}: {command}"
     )
 
 
 def requirement(origin: Mapping[str, Any]) -> str:
-    """Return the pip requirement for kube-ha-offline from the same source as kube-ha.
+    """Return the pip requirement that installs kube-ha-offline from the same place that kube-ha was installed from.
 
     `origin` is the content of kube-ha's direct_url.json. It is empty if kube-ha came from a package index.
     """

@@ -27,7 +27,10 @@ class UnsuitableToolError(Exception):
 
 
 def search_path() -> str:
-    """Return PATH without the toolchain's own links, plus the system's sbin directories."""
+    """Return the search path for tools that the user has installed.
+
+    This is PATH without the `bin` directory of kube-ha's tool cache, and with the system's sbin directories added.
+    """
     toolchain_bin = cache.bin_dir()
     folders = [
         folder for folder in os.environ.get("PATH", "").split(os.pathsep) if folder and Path(folder) != toolchain_bin
@@ -51,7 +54,7 @@ def find(tool: Tool, get_version: Callable[[list[str]], str | None] = printed_ve
         UnsuitableToolError: The tool is missing, or its version is not suitable.
     """
     if tool.match is Match.NEVER:
-        raise UnsuitableToolError("only the pinned build is used")
+        raise UnsuitableToolError(f"{tool.name} is never taken from PATH, because kube-ha uses only its pinned build")
     first = next(iter(tool.binaries))
     paths = {first: find_executable(first)}
     for name in [*tool.binaries, *tool.required_siblings]:
@@ -76,8 +79,11 @@ def find_executable(name: str) -> Path:
 
 
 def find_sibling(first: Path, name: str) -> Path:
-    """Return the executable `name` from the directory of `first`, or from the directory that `first` links into."""
+    """Return the path of the executable `name` in the same directory as the executable `first`.
+
+    If `first` is a symbolic link, the directory of its target is searched too.
+    """
     for folder in (first.parent, first.resolve().parent):
         if os.access(folder / name, os.X_OK):
             return folder / name
-    raise UnsuitableToolError(f"{name} not found next to {first}")
+    raise UnsuitableToolError(f"{name} not found in the same directory as {first}")

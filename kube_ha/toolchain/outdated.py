@@ -113,7 +113,10 @@ def json_documents(text: str) -> Iterator[dict[str, Any]]:
 
 
 def outdated_libraries() -> Iterator[Upgrade]:
-    """Yield the outdated libraries that pyproject.toml lists. Indirect dependencies are upgraded with them."""
+    """Yield the outdated Python libraries that pyproject.toml lists.
+
+    Indirect dependencies are left out, because upgrading the listed libraries also upgrades them.
+    """
     project = tomllib.loads((REPOSITORY / "pyproject.toml").read_text())
     requirements = [
         *project["project"]["dependencies"],
@@ -127,7 +130,11 @@ def outdated_libraries() -> Iterator[Upgrade]:
 
 
 def outdated_packages() -> Iterator[Upgrade]:
-    """Yield the pinned Debian packages that have a newer version. Every update counts as a patch release."""
+    """Yield the pinned Debian packages that have a newer version.
+
+    Debian's stable updates are fixes, so the newer version is reported as both the newest patch release and the newest
+    release.
+    """
     pinned = {
         package.fields["Package"]: package.fields["Version"]
         for package in debian_lock.parse_index((debian_lock.FOLDER / ARCHITECTURE).read_text())
@@ -139,7 +146,10 @@ def outdated_packages() -> Iterator[Upgrade]:
 
 
 def main() -> int:
-    """Print the outdated dependencies. Return 1 if a registry could not be queried, and 2 outside a clone."""
+    """Print the outdated dependencies and return the exit status.
+
+    The status is 1 if a package registry could not be queried, and 2 if kube-ha does not run from a git clone.
+    """
     if is_installed():
         print_error("`kube-ha outdated` needs kube-ha's source tree. Run it in a git clone of kube-ha")
         return 2

@@ -13,7 +13,9 @@ from kube_ha.toolchain.tool import DebianPackage, PythonPackage, Tool
 
 SYSTEMD_RUNS = Path("/run/systemd/system")
 SOURCE = "Python package"
-"""Start of the text that records where a tool came from, for a tool that was installed from a Python wheel."""
+"""Prefix of a tool's recorded origin if the tool was installed from a Python wheel. The origin is shown in the list of
+installed tools.
+"""
 WAIT_FOR_LOCK = "-oDPkg::Lock::Timeout=600"
 """Option that makes apt-get wait up to 10 minutes for dpkg's lock. On a new machine, unattended-upgrades holds the lock
 for minutes.
@@ -44,7 +46,9 @@ def obtain_python(way: PythonPackage, tool: Tool, into: Path) -> str:
 
 
 def wheel_platform(architecture: str) -> str:
-    """Return uv's platform name for Linux with glibc 2.28 or newer. Debian 12 has glibc 2.36."""
+    """Return the platform name that makes uv choose Linux wheels that need at most glibc 2.28. Such wheels run on the
+    machines, whose Debian 12 has glibc 2.36.
+    """
     return {"amd64": "x86_64", "arm64": "aarch64"}[architecture] + "-manylinux_2_28"
 
 
@@ -72,10 +76,13 @@ class Apt:
             return
         if shutil.which("apt-get") is None:
             raise InstallMethodError(
-                f"this system has no apt-get: install its equivalent of Debian's package {way.package}"
+                f"cannot install the Debian package {way.package}, because this system has no apt-get."
+                " Install the equivalent package with your package manager"
             )
         if os.geteuid() != 0:
-            raise InstallMethodError(f"needs root: sudo apt-get install {way.package}")
+            raise InstallMethodError(
+                f"installing the package {way.package} needs root. Run: sudo apt-get install {way.package}"
+            )
         env = {"DEBIAN_FRONTEND": "noninteractive"}
         if not self.updated:
             # One broken third-party repository makes the update fail. The install command reports packages that are

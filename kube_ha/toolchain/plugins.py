@@ -83,8 +83,14 @@ def should_use_mocks(repository: Path, fetcher: Fetcher, substitutes: Substitute
             return True
         # Switching providers could replace the CAs of a running cluster.
         if running := stacks_with_keys(repository):
-            offline_package.require(f"the keys of {', '.join(running)} were created by mock providers")
-            warn(f"keeping the mock providers that created the keys of {', '.join(running)}, until `kube-ha down`")
+            offline_package.require(
+                f"mock providers created the keys of these stacks, and are still needed: {', '.join(running)}"
+            )
+            warn(
+                "kube-ha keeps using mock providers, because the official plugins could replace the CA keys of"
+                f" these stacks: {', '.join(running)}. It switches after you destroy the stacks with `kube-ha"
+                " down`"
+            )
         return bool(running)
     if official_installed():
         return False
@@ -102,7 +108,9 @@ def official_installed() -> bool:
 
 
 def ensure(repository: Path, *, mocks: bool) -> list[Plugin]:
-    """Install the mock providers, or install the official plugins and remove the mock providers.
+    """Install the tls and random provider plugins for local stacks.
+
+    If `mocks` is true, install mock providers. Otherwise install the official plugins and remove the mock providers.
 
     Raises:
         InstallMethodError: An official plugin could not be installed.
@@ -140,7 +148,10 @@ def folder(pulumi_home: Path, name: str, version: str) -> Path:
 
 
 def install_mock(repository: Path, name: str, version: str) -> None:
-    """Install a mock provider in Pulumi's plugin directory. If it were on PATH, Pulumi would warn in every run."""
+    """Install a mock provider in Pulumi's plugin directory.
+
+    Pulumi could also find the provider on PATH, but would then print a warning in every run.
+    """
     path = launcher(repository, name, version)
     for other in path.parents[1].glob(f"resource-{name}-v*/"):
         if other != path.parent:

@@ -22,11 +22,13 @@ DISPLAY_SECONDS = 3.0
 """Seconds between progress updates when they are redirected to a callback, such as Pulumi's status line."""
 
 NAMED_STEPS = 3
-"""Number of remaining steps that a progress line lists by name."""
+"""Maximum number of upcoming tasks that a progress line names, as in `step 2 of 4; then etcd, runc`."""
 
 
 class MessageConsole(Console):
-    """Console that rewrites the commands suggested in messages, so that they work in this installation of kube-ha."""
+    """Console that adapts the `kube-ha` commands in messages to how kube-ha is installed, so that the user can copy and
+    run them.
+    """
 
     def print(self, *objects: Any, **options: Any) -> None:
         super().print(*(adapt_commands(item) if isinstance(item, str) else item for item in objects), **options)
@@ -63,8 +65,9 @@ def print_info(message: str) -> None:
 
 
 def warn(message: str) -> None:
-    """Print a warning, or pass it to the warning callback if `redirect_to` set one. Progress updates do not overwrite
-    it.
+    """Print a warning on its own line, where progress updates cannot overwrite it.
+
+    If output is redirected with `redirect_to`, the warning goes to the warning callback instead.
     """
     if running.warn:
         running.warn(message)

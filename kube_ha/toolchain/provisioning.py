@@ -1,4 +1,7 @@
-"""Install a list of tools and the Pulumi engine's prerequisites. All steps are planned first, to show progress."""
+"""Install a list of tools and the plugins that Pulumi needs.
+
+The missing tools are determined first, so that progress lines can show how many remain.
+"""
 
 import shutil
 from collections.abc import Sequence
@@ -20,13 +23,13 @@ BUILD_GIB: Final = 14
 
 
 def install_tools(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = True, then: Sequence[str] = ()) -> None:
-    """Install the missing tools. If no tool is missing, do not wait for another installing process.
+    """Install the missing tools. Wait for other installing processes only if there is something to install.
 
     Args:
         tools: The tools to install.
         quiet: Whether to omit the table of tools when nothing was installed.
         substitutes: Whether source builds and mock providers may replace unreachable downloads.
-        then: Names of the caller's later steps, for the progress line.
+        then: Names of the tasks that the caller runs afterwards. The progress line lists them.
 
     Raises:
         InstallMethodError: A tool could not be installed. The next run resumes at that tool.
@@ -59,7 +62,10 @@ def install_tools(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = Tru
     if plan or not quiet:
         print_table(("tool", "version", "from"), dict.fromkeys(rows), LOG_WIDTH)
     if builds:
-        print_info(f"Go's caches only speed up later builds. To free their disk space: rm -rf {cache.go_dir()}")
+        print_info(
+            "The source builds left Go caches, which are needed only to speed up later builds. To free their"
+            f" disk space, run: rm -rf {cache.go_dir()}"
+        )
 
 
 def is_engine_built_from_source(item: Installed) -> bool:
@@ -68,9 +74,10 @@ def is_engine_built_from_source(item: Installed) -> bool:
 
 
 def is_language_host_ready(item: Installed) -> bool:
-    """Return False only if `item` is a Pulumi CLI built from source whose Python language host is missing or outdated.
+    """Return whether an installed tool has the Python language host (`pulumi-language-python`) that it needs.
 
-    For such a build, the package kube-ha-offline provides a replacement for `pulumi-language-python`.
+    The result can be False only for a Pulumi CLI that was built from source. Such a build lacks the language host, so
+    it needs an up-to-date replacement from the package kube-ha-offline.
 
     Raises:
         InstallMethodError: The replacement is needed, but kube-ha-offline is not installed.
@@ -78,8 +85,8 @@ def is_language_host_ready(item: Installed) -> bool:
     if not is_engine_built_from_source(item):
         return True
     offline_package.require(
-        f"cannot download pulumi {item.version}: {host_of(item.tool.official_url)} is unreachable, and the"
-        " cached source build needs a substitute for Pulumi's Python language host"
+        f"cannot download pulumi {item.version}: {host_of(item.tool.official_url)} is unreachable. The cached"
+        " Pulumi CLI was built from source and cannot run Python programs on its own"
     )
     from kube_ha.offline.plugins import python_host  # noqa: PLC0415 - optional package
 

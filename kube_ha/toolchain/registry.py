@@ -41,9 +41,9 @@ class Registry:
         self.fetcher = fetcher
 
     def pull(self, reference: str, digest: str, architecture: str, archive: Path) -> None:
-        """Write the Linux image for `architecture` to `archive`, under the name `reference`.
+        """Pull the Linux image for `architecture` and write it to the file `archive`, under the name `reference`.
 
-        `digest` may be a tag.
+        `digest` selects the image in the registry. It is either a digest (`sha256:…`) or a tag.
 
         Raises:
             InstallMethodError: The image is not found, or its content does not match the digest.

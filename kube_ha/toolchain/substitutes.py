@@ -41,6 +41,7 @@ class Substitutes:
         if self.origins and not self._announced:
             self._announced = True
             warn(
-                f"cannot reach {', '.join(sorted(map(host_of, self.origins)))}: using substitutes (source builds, mock"
-                " providers). The next run with internet access uses the official downloads."
+                f"cannot reach {', '.join(sorted(map(host_of, self.origins)))}, so kube-ha uses tools built"
+                " from source and mock providers instead of official downloads. The next run with internet"
+                " access uses the official downloads."
             )

@@ -18,8 +18,10 @@ class Match(StrEnum):
     AT_LEAST = "the same major version and at least"
     ANY = "any version"
     NEVER = "never"
-    """Never use a copy of the tool from PATH. Machines run only pinned builds, and the host's copy may need a newer C
-    library than machines have.
+    """Never accept a copy of the tool from PATH.
+
+    This is for tools that run on cluster machines. A copy from the workstation may have another version, or need a
+    newer C library than the machines have.
     """
 
 
@@ -79,19 +81,24 @@ class GoModules:
     headers: str = ""
     """Debian package that provides the C headers for cgo."""
     patched: str = ""
-    """Go dependency to patch before the build. The files in the `_patch` directory next to `go.mod` replace its files
-    of the same name.
+    """Go module path of a dependency that is patched before the build.
+
+    Each file in the `_patch` directory next to `go.mod` replaces the dependency's file of the same name.
     """
     unoptimized: tuple[str, ...] = ()
     """Patterns of Go packages to compile without optimization. This shortens the build for code whose speed does not
     matter.
     """
     files: tuple[tuple[str, str], ...] = ()
-    """Module and path of each source file to copy next to the binaries."""
+    """Files to copy from Go modules into the directory of the built binaries. Each entry is a module path and the
+    file's path in that module.
+    """
 
     label = "build from Go modules"
     source = "built from Go modules"
-    """Start of the text that records where a tool came from, for a tool that was built from source."""
+    """Prefix of a tool's recorded origin if the tool was built from source. The origin is shown in the list of
+    installed tools.
+    """
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -117,7 +124,9 @@ class DebianPackage:
 
     package: str
     service: str = ""
-    """systemd unit that the package would start. Only the program is needed, so the unit must not start."""
+    """Name of the systemd service that installing the package would start. kube-ha needs only the package's program, so
+    it keeps this service from starting.
+    """
 
     label = "Debian package"
 
@@ -141,7 +150,9 @@ class Tool:
     required_siblings: tuple[str, ...] = ()
     """Executables that must be in the same directory as the binary found on PATH."""
     install_methods: tuple[InstallMethod, ...] = field(default=())
-    """The preferred installation method, and an optional fallback for when its host is unreachable."""
+    """Ways to install the tool: the preferred method first, then an optional fallback. The fallback is used if the
+    preferred method's download host is unreachable.
+    """
     links: str = "bin"
     """Cache subdirectory that holds the symbolic links to the binaries."""
     on_demand: bool = False
@@ -149,8 +160,10 @@ class Tool:
     command: str = "kube-ha tools"
     """Command that installs the tool, shown in error messages."""
     machines: Platform | None = None
-    """Platform of the cluster machines that this copy of the tool is for. Such a copy always has the pinned version.
-    None if the tool runs on the workstation.
+    """Operating system and architecture of the cluster machines, if the tool is installed for them. None if the tool is
+    installed for the workstation.
+
+    A tool for machines is never taken from PATH, so it always has the pinned version.
     """
 
     @property
@@ -188,7 +201,9 @@ def is_acceptable_version(tool: Tool, version: str | None) -> bool:
 
 
 def top_level_binaries(*binaries: str) -> dict[str, str]:
-    """Map each executable's name to itself, for a tool whose executables are not in a subdirectory."""
+    """Return a value for `Tool.binaries` if the executables are directly in the tool's cache directory. Each
+    executable's path is then equal to its name.
+    """
     return {binary: binary for binary in binaries}
 
 

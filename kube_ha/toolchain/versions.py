@@ -38,7 +38,9 @@ ENVOY: Final = "1.40.2"
 VICTORIA_METRICS: Final = "1.151.0"
 """Pinned version of VictoriaMetrics: the last version that builds with Go 1.26."""
 PULUMI: Final = "3.259.0"
-"""CLI version. It must equal the Python SDK version in requirements.lock, because both use the same protocol."""
+"""Pinned version of the Pulumi CLI. It must equal the version of Pulumi's Python SDK in requirements.lock, so that both
+use the same protocol.
+"""
 
 ENVOY_RELEASE: Final = Download(
     url=GITHUB + "/envoyproxy/envoy/releases/download/v{version}/envoy-{version}-linux-{x86_64}"
@@ -59,7 +61,7 @@ def use_release(kubernetes: str, etcd: str = NEWEST_ETCD) -> Iterator[None]:
 
 
 def system_tool(name: str, *binaries: str, package: str, service: str = "", on_demand: bool = False) -> Tool:
-    """Describe a tool from an operating system package. Any version is accepted."""
+    """Return a `Tool` that is installed from a Debian package. Any version found on PATH is accepted."""
     return Tool(
         name=name,
         version="any",

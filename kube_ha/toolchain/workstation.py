@@ -19,8 +19,9 @@ CLOUD_TOOLS: Final = ("pulumi", "kubectl")
 
 
 def setting(stack: str, name: str) -> Any:
-    """Return a top-level setting of a stack file, or None. Errors in the file are reported later, by the command
-    itself.
+    """Return a top-level setting of a stack file, or None if the setting is missing or the file is invalid.
+
+    An invalid file raises no error here, because the kube-ha command validates the file later.
     """
     try:
         config = yaml.safe_load((STACKS / f"Pulumi.{stack}.yaml").read_bytes())["config"]

@@ -36,13 +36,13 @@ def keeps_snapshots(bucket: Resource) -> bool:
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.CRITICAL,
-    satisfy="Keep the scenario's default snapshot interval.",
+    satisfy="Do not increase the snapshot interval beyond the default of the stack's scenario.",
     schema={
         "seconds": {
             "type": "integer",
             "minimum": 0,
             "default": 0,
-            "description": "Maximum seconds between snapshots. 0 means the scenario's interval.",
+            "description": "Maximum seconds between etcd snapshots. 0 means the default of the stack's scenario.",
         }
     },
 )
@@ -53,28 +53,37 @@ def snapshots_keep_the_pace(control_plane: Resource, config: Config) -> Iterator
     if not declared.self_managed(control_plane):
         return
     if not interval:
-        yield f"declares no snapshots; this scenario requires an etcd snapshot every {required:g} s."
+        yield (
+            f"the control plane takes no etcd snapshots, but its scenario requires one every {required:g} s."
+            " Enable snapshots."
+        )
     elif interval > required:
-        yield f"takes a snapshot every {interval:g} s; this scenario requires one every {required:g} s."
+        yield (
+            f"the control plane takes an etcd snapshot every {interval:g} s, but its scenario requires one every"
+            f" {required:g} s. Shorten the interval."
+        )
 
 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Keep the scenario's default snapshot retention.",
+    satisfy="Keep snapshots for at least the default retention time of the stack's scenario.",
 )
 def snapshots_are_kept(control_plane: Resource, config: Config) -> Iterator[str]:
     """Keep etcd snapshots long enough. If data loss is noticed late, only a snapshot from before the loss helps."""
     required = max(tier.keep.total_seconds() for tier in declared.shape(control_plane).snapshots.tiers)
     kept = control_plane.properties.number("snapshots.keptSeconds")
     if declared.self_managed(control_plane) and kept is not None and kept < required:
-        yield f"snapshots are kept for {kept / 86400:g} days; this scenario requires {required / 86400:g}."
+        yield (
+            f"etcd snapshots are kept for {kept / 86400:g} days, but the stack's scenario requires"
+            f" {required / 86400:g} days. Keep them longer."
+        )
 
 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Keep the scenario's default snapshot settings. The critical scenario locks snapshots.",
+    satisfy="Keep the default snapshot settings. With the scenario `critical`, they lock snapshots against deletion.",
 )
 def snapshots_are_locked(control_plane: Resource, config: Config) -> Iterator[str]:
     """In the critical scenario, lock etcd snapshots so that an attacker in the cluster cannot delete them."""
@@ -97,13 +106,14 @@ def snapshot_buckets_outlive_the_stack(bucket: Resource, config: Config) -> Iter
         yield "the bucket is not protected against deletion; set ResourceOptions(protect=True)."
     # A test stack can declare that its snapshots are deleted with it.
     if bucket.properties.flag("forceDestroy") and bucket.component.flag("outlivesTheStack") is not False:
-        yield "forceDestroy deletes every snapshot with the bucket; remove it."
+        yield "forceDestroy is true, so deleting the bucket would also delete every snapshot; remove forceDestroy."
 
 
 @stack_rule(
     types=(*S3, GCS, AZURE_STORAGE),
     severity=Severity.HIGH,
-    satisfy="AWS: a BucketVersioning that is Enabled. GCP: versioning.enabled. Azure: isVersioningEnabled.",
+    satisfy="On AWS, add a BucketVersioning with the status Enabled. On GCP, set versioning.enabled. On Azure, set"
+    " isVersioningEnabled.",
     identifiers=checkov("CKV_AWS_21", "CKV_GCP_78"),
 )
 def snapshot_buckets_keep_versions(bucket: Resource, stack: Stack, config: Config) -> Iterator[str]:
@@ -122,13 +132,17 @@ def snapshot_buckets_keep_versions(bucket: Resource, stack: Stack, config: Confi
         ),
     ]
     if not inline and not any(separate):
-        yield "versioning is disabled; enable it."
+        yield (
+            "versioning is disabled on the snapshot bucket, so overwritten or deleted snapshots cannot be"
+            " recovered; enable it."
+        )
 
 
 @stack_rule(
     types=(*S3, AZURE_STORAGE),
     severity=Severity.HIGH,
-    satisfy="AWS: a BucketPolicy that denies requests if aws:SecureTransport is false. Azure: enableHttpsTrafficOnly.",
+    satisfy="On AWS, add a BucketPolicy that denies requests if aws:SecureTransport is false. On Azure, set"
+    " enableHttpsTrafficOnly to true.",
     levels=ALWAYS,
     identifiers=checkov("CKV_AWS_379", "CKV_AZURE_3"),
 )
@@ -142,7 +156,10 @@ def snapshot_buckets_refuse_plain_http(bucket: Resource, stack: Stack, config: C
         return
     policies = [document(policy) for policy in stack.referring_to(bucket, "bucket", BUCKET_POLICY)]
     if not any(denies_plain_http(policy) for policy in policies):
-        yield "no bucket policy denies requests where aws:SecureTransport is false; add one."
+        yield (
+            "the snapshot bucket accepts requests without TLS; add a bucket policy that denies requests where"
+            " aws:SecureTransport is false."
+        )
 
 
 def denies_plain_http(policy: object) -> bool:

@@ -18,18 +18,25 @@ INSTANCE: Final = "aws:ec2/instance:Instance"
 
 SYMMETRIC: Final = ("", "SYMMETRIC_DEFAULT")
 ROTATION_DAYS: Final = {
-    "days": {"type": "integer", "minimum": 1, "default": 365, "description": "GCP: maximum rotation period in days."}
+    "days": {
+        "type": "integer",
+        "minimum": 1,
+        "default": 365,
+        "description": "Maximum rotation period of a GCP key, in days.",
+    }
 }
 
 
 @resource_rule(
     types=(EBS, LAUNCH_TEMPLATE, INSTANCE),
     severity=Severity.HIGH,
-    satisfy="Set encrypted on the volume, and on every disk of a launch template or an instance.",
+    satisfy="Set `encrypted` to true on the volume, and on every disk of a launch template or an instance.",
     identifiers=checkov("CKV_AWS_3"),
 )
 def volumes_are_encrypted(resource: Resource, config: Config) -> Iterator[str]:
-    """etcd's disk holds all of the cluster's Secrets, and disks can be snapshotted, copied or discarded."""
+    """Encrypt every disk. etcd's disk holds all of the cluster's Secrets, and an unencrypted disk exposes them when it
+    is snapshotted, copied or discarded.
+    """
     properties = resource.properties
     if resource.is_a(EBS):
         disks = [properties]
@@ -46,8 +53,8 @@ def volumes_are_encrypted(resource: Resource, config: Config) -> Iterator[str]:
     types=MANAGED,
     severity=Severity.HIGH,
     satisfy=(
-        "EKS: encryptionConfig with resources [secrets]. AKS: securityProfile.azureKeyVaultKms. "
-        "GKE: databaseEncryption.state ENCRYPTED."
+        "On EKS, list `secrets` in encryptionConfig.resources. On AKS, enable"
+        " securityProfile.azureKeyVaultKms. On GKE, set databaseEncryption.state to ENCRYPTED."
     ),
     identifiers=(
         *checkov("CKV_AWS_58"),
@@ -61,12 +68,18 @@ def cluster_secrets_have_their_own_key(cluster: Resource, config: Config) -> Ite
     properties = cluster.properties
     if cluster.is_a(EKS):
         if "secrets" not in properties.texts("encryptionConfig.resources"):
-            yield "encryptionConfig does not include secrets; add it with a KMS key."
+            yield (
+                "Secrets are not encrypted with your own key; set encryptionConfig with a KMS key, and list"
+                " `secrets` in its resources."
+            )
     elif cluster.is_a(AKS):
         if properties.flag("securityProfile.azureKeyVaultKms.enabled") is not True:
-            yield "securityProfile.azureKeyVaultKms is not enabled; enable it with a key."
+            yield "securityProfile.azureKeyVaultKms is not enabled; enable it with a Key Vault key to encrypt Secrets."
     elif properties.text("databaseEncryption.state") != "ENCRYPTED":
-        yield "databaseEncryption.state is not ENCRYPTED; set it with a keyName."
+        yield (
+            "databaseEncryption.state is not ENCRYPTED; set it to ENCRYPTED, and set databaseEncryption.keyName"
+            " to a KMS key."
+        )
 
 
 @resource_rule(
@@ -91,7 +104,7 @@ def stored_secrets_have_their_own_key(secret: Resource, config: Config) -> Itera
 @resource_rule(
     types=(AWS_KEY, GCP_KEY),
     severity=Severity.MEDIUM,
-    satisfy="AWS: enableKeyRotation. GCP: rotationPeriod.",
+    satisfy="On AWS, set enableKeyRotation to true. On GCP, set rotationPeriod.",
     schema=ROTATION_DAYS,
     identifiers=checkov("CKV_AWS_7", "CKV_GCP_43"),
 )
@@ -105,7 +118,7 @@ def keys_rotate(key: Resource, config: Config) -> Iterator[str]:
         days = rotation_seconds(key.properties) / 86400
         if not 0 < days <= config["days"]:
             got = f"{days:g} days" if days else "not set"
-            yield f"rotationPeriod is {got}; set {config['days']} days or less."
+            yield f"the key's rotationPeriod is {got}; set it to {config['days']} days or less."
 
 
 def rotation_seconds(key: Properties) -> float:

@@ -37,7 +37,9 @@ def open_ports(firewall: Resource, *ports: int) -> Iterator[str]:
     identifiers=checkov("CKV_AWS_24", "CKV_AZURE_10", "CKV_GCP_2"),
 )
 def nobody_has_ssh_from_everywhere(firewall: Resource, config: Config) -> Iterator[str]:
-    """A shell on a control plane node controls the whole cluster, and public ports are scanned within minutes."""
+    """Do not open SSH to the internet. Attackers scan public ports within minutes, and a shell on a control plane node
+    controls the whole cluster.
+    """
     yield from open_ports(firewall, SSH_PORT)
 
 
@@ -58,8 +60,9 @@ def etcd_is_not_exposed(firewall: Resource, config: Config) -> Iterator[str]:
     types=(CONTROL_PLANE, *FIREWALLS, *MANAGED),
     severity=Severity.CRITICAL,
     satisfy=(
-        "kube-ha: kube-ha:loadBalancer.cidrs. EKS: publicAccessCidrs, or endpointPublicAccess false. AKS:"
-        " authorizedIPRanges, or a private cluster. GKE: masterAuthorizedNetworksConfig."
+        "List the networks of your clients in kube-ha:loadBalancer.cidrs (kube-ha), publicAccessCidrs (EKS),"
+        " authorizedIPRanges (AKS) or masterAuthorizedNetworksConfig (GKE). Alternatively, set"
+        " endpointPublicAccess to false on EKS, or use a private cluster on AKS."
     ),
     levels=ALWAYS,
     identifiers=(
@@ -101,24 +104,31 @@ def gke_clients(cluster: Properties) -> Iterator[str]:
         return
     path = "masterAuthorizedNetworksConfig"
     if cluster.any(path) is None:
-        yield f"{path} is not set, so anyone can connect; set it."
+        yield f"{path} is not set, so anyone can connect to the API server; list the networks of your clients in it."
     for block in cluster.groups(f"{path}.cidrBlocks"):
         if is_world(block.text("cidrBlock")):
-            yield f"{path} allows {block.text('cidrBlock')}; list only the networks of your clients."
+            yield (
+                f"{path} allows {block.text('cidrBlock')}, which opens the API server to the internet; list only"
+                " the networks of your clients."
+            )
 
 
 def clients(path: str, cidrs: object) -> Iterator[str]:
     listed = list(cidrs) if isinstance(cidrs, list | tuple) else []
     if not listed:
-        yield f"{path} is not set, so anyone can connect; list the networks of your clients."
+        yield f"{path} is not set, so anyone can connect to the API server; list the networks of your clients in it."
     for source in filter(is_world, listed):
-        yield f"{path} allows {source}; list only the networks of your clients."
+        yield (
+            f"{path} allows {source}, which opens the API server to the internet; list only the networks of your"
+            " clients."
+        )
 
 
 @resource_rule(
     types=(EKS, GKE),
     severity=Severity.HIGH,
-    satisfy="EKS: vpcConfig.endpointPrivateAccess. GKE: privateClusterConfig.enablePrivateNodes.",
+    satisfy="On EKS, set vpcConfig.endpointPrivateAccess to true. On GKE, set"
+    " privateClusterConfig.enablePrivateNodes to true.",
     identifiers=(
         *checkov("CKV_GCP_25", "CKV_GCP_64"),
         Identifier(Framework.CIS_EKS, "5.4.2"),
@@ -149,7 +159,7 @@ def machines_have_no_public_address(resource: Resource, config: Config) -> Itera
         candidates = [(interface, "associatePublicIpAddress") for interface in properties.groups("networkInterfaces")]
     for group, path in candidates:
         if group.flag(path):
-            yield f"{group.full_path(path)} is true; remove it."
+            yield f"{group.full_path(path)} is true, so machines get a public IP address; remove this property."
         elif resource.is_a(GCP_TEMPLATE) and group.any("accessConfigs"):
             yield f"{group.full_path('accessConfigs')} assigns a public address; remove it."
 
@@ -158,8 +168,8 @@ def machines_have_no_public_address(resource: Resource, config: Config) -> Itera
     types=(*S3, GCS, AZURE_STORAGE),
     severity=Severity.CRITICAL,
     satisfy=(
-        "AWS: a BucketPublicAccessBlock with all four options. GCP: publicAccessPrevention enforced. Azure:"
-        " allowBlobPublicAccess false."
+        "On AWS, add a BucketPublicAccessBlock with all four options set to true. On GCP, set"
+        " publicAccessPrevention to `enforced`. On Azure, set allowBlobPublicAccess to false."
     ),
     levels=ALWAYS,
     identifiers=checkov("CKV2_AWS_6", "CKV_GCP_114", "CKV_AZURE_190"),
@@ -170,15 +180,18 @@ def snapshot_buckets_are_private(bucket: Resource, stack: Stack, config: Config)
         return
     if bucket.is_a(GCS):
         if bucket.properties.text("publicAccessPrevention") != "enforced":
-            yield "publicAccessPrevention is not enforced; set it to enforced."
+            yield (
+                "publicAccessPrevention is not enforced, so the snapshot bucket could become public; set it to"
+                " `enforced`."
+            )
     elif bucket.is_a(AZURE_STORAGE):
         if bucket.properties.flag("allowBlobPublicAccess") is not False:
-            yield "allowBlobPublicAccess is not false; set it to false."
+            yield "allowBlobPublicAccess is not false, so the snapshots could become public; set it to false."
     else:
         blocks = list(stack.referring_to(bucket, "bucket", ACCESS_BLOCK))
         missing = [name for name in BLOCKS if not any(block.properties.flag(name) for block in blocks)]
         if missing:
             yield (
-                f"public access is not blocked by {', '.join(missing)}; add a BucketPublicAccessBlock with all"
-                " four options."
+                "the snapshot bucket could become public, because these options are not set:"
+                f" {', '.join(missing)}. Add a BucketPublicAccessBlock with all four options set to true."
             )

@@ -28,7 +28,7 @@ PEER_CA: Final = "etcd-peer-ca"
 @resource_rule(
     types=(*IAM_POLICIES, IAM_ROLE, AZURE_ROLE, *GCP_BINDINGS),
     severity=Severity.CRITICAL,
-    satisfy="List only the actions that are needed.",
+    satisfy="In each IAM policy or role, list only the actions that are needed.",
     levels=ALWAYS,
     identifiers=checkov("CKV_AWS_63", "CKV_GCP_117"),
 )
@@ -41,7 +41,7 @@ def no_policy_allows_everything(resource: Resource, config: Config) -> Iterator[
     elif resource.is_a(AZURE_ROLE):
         for permission in properties.groups("permissions"):
             if "*" in permission.texts("actions"):
-                yield "actions includes *; list only the actions that are needed."
+                yield "the role definition allows all actions (*); list only the actions that are needed."
     elif resource.is_a(IAM_ROLE):
         for inline in properties.groups("inlinePolicies"):
             yield from wildcard_findings(inline.any("policy"))
@@ -55,10 +55,16 @@ def wildcard_findings(policy: Any) -> Iterator[str]:
         if statement.text("Effect") != "Allow":
             continue
         if statement.has("NotAction"):
-            yield "a statement allows all but some actions (NotAction); list only the actions that are needed."
+            yield (
+                "an IAM policy statement uses NotAction, which allows every action that it does not list; use"
+                " Action, and list only the actions that are needed."
+            )
         for action in statement.one_or_many("Action"):
             if action == "*" or action.endswith(":*"):
-                yield f"a statement allows {action}; list only the actions that are needed."
+                yield (
+                    f"an IAM policy statement allows the wildcard action {action}; list only the actions that are"
+                    " needed."
+                )
 
 
 @resource_rule(
@@ -78,7 +84,8 @@ def machines_demand_metadata_tokens(machine: Resource, config: Config) -> Iterat
 @resource_rule(
     types=(AKS, GKE),
     severity=Severity.HIGH,
-    satisfy="AKS: disableLocalAccounts. GKE: do not set masterAuth.clientCertificateConfig.issueClientCertificate.",
+    satisfy="On AKS, set disableLocalAccounts to true. On GKE, do not set"
+    " masterAuth.clientCertificateConfig.issueClientCertificate.",
     identifiers=(*checkov("CKV_AZURE_141", "CKV_GCP_13"), Identifier(Framework.CIS_GKE, "5.8.1")),
 )
 def clusters_know_who_connects(cluster: Resource, config: Config) -> Iterator[str]:
@@ -87,24 +94,35 @@ def clusters_know_who_connects(cluster: Resource, config: Config) -> Iterator[st
         if cluster.properties.flag("disableLocalAccounts") is not True:
             yield "disableLocalAccounts is not set; set it to true."
     elif cluster.properties.flag("masterAuth.clientCertificateConfig.issueClientCertificate"):
-        yield "masterAuth issues a client certificate; remove issueClientCertificate."
+        yield (
+            "the GKE cluster issues a shared client certificate; remove"
+            " masterAuth.clientCertificateConfig.issueClientCertificate."
+        )
 
 
 @resource_rule(
     types=(LOCAL_SECRET,),
     severity=Severity.HIGH,
-    satisfy="Take each secret's readers from kube_ha.control_plane.secret_readers.",
+    satisfy="Set each secret's `readers` input to the machine roles that kube_ha.control_plane.secret_readers"
+    " defines for it.",
     levels=ALWAYS,
 )
 def secrets_have_few_readers(secret: Resource, config: Config) -> Iterator[str]:
-    """Load balancer machines face every client, so they must not read secrets. Only etcd machines may read etcd's peer
-    CA, which lets a machine join etcd.
+    """Let only the machines that need a secret read it.
+
+    Load balancer machines are exposed to every client, so they must not read any secret. etcd's peer CA lets a machine
+    join the etcd cluster, so only machines that run etcd may read it.
     """
     readers = secret.properties.texts("readers")
     if "balancer" in readers:
-        yield "load balancers may read this secret; remove them from readers."
+        yield (
+            "load balancer machines can read this secret; remove the role `balancer` from the secret's `readers` input."
+        )
     if has_name(secret.properties, PEER_CA) and len(set(readers)) > 1:
-        yield f"{', '.join(sorted(set(readers)))} may read etcd's peer CA; only machines that run etcd need it."
+        yield (
+            f"several machine roles ({', '.join(sorted(set(readers)))}) can read etcd's peer CA; list only the"
+            " role that runs etcd in the secret's `readers` input."
+        )
 
 
 def has_name(properties: Properties, *accepted: str) -> bool:

@@ -80,7 +80,7 @@ def gcp_checks(properties: Properties) -> Iterator[HealthCheck]:
 @resource_rule(
     types=HEALTH_CHECKED_TYPES,
     severity=Severity.HIGH,
-    satisfy=f"Check HTTPS {READINESS_PATH} on port {API_PORT}.",
+    satisfy=f"Configure the load balancer's health check to request {READINESS_PATH} over HTTPS on port {API_PORT}.",
 )
 def health_checks_ask_for_readiness(resource: Resource, config: Config) -> Iterator[str]:
     """An API server accepts TCP connections while it starts, fails or shuts down. Only /readyz shows readiness."""
@@ -95,13 +95,14 @@ def health_checks_ask_for_readiness(resource: Resource, config: Config) -> Itera
 @resource_rule(
     types=HEALTH_CHECKED_TYPES,
     severity=Severity.HIGH,
-    satisfy="Lower the check's interval or its threshold.",
+    satisfy="Lower the interval or the failure threshold of the load balancer's health check.",
     schema={
         "seconds": {
             "type": "number",
             "exclusiveMinimum": 0,
             "default": 10,
-            "description": "Maximum seconds to detect a failure. The default is the lowest that all clouds allow.",
+            "description": "Maximum seconds to detect a failed API server. The default is the shortest time that every"
+            " cloud supports.",
         }
     },
 )
@@ -113,16 +114,19 @@ def dead_masters_leave_in_time(resource: Resource, config: Config) -> Iterator[s
         seconds = health_check.detection_seconds
         if seconds is not None and seconds > config["seconds"]:
             product = (
-                f"detecting a failure takes {seconds:g} s ({health_check.threshold:g} checks,"
-                f" {health_check.interval:g} s apart)"
+                f"the load balancer takes {seconds:g} s to detect a failed API server"
+                f" ({health_check.threshold:g} checks, {health_check.interval:g} s apart)"
             )
-            yield f"{product}; the maximum is {config['seconds']:g} s."
+            yield (
+                f"{product}, but the maximum is {config['seconds']:g} s. Lower the health check's interval or"
+                " threshold."
+            )
 
 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Take the shutdown delay and the grace period from kube_ha.node.health.",
+    satisfy="Use the values from kube_ha.node.health for the API server's shutdown delay and termination grace period.",
 )
 def shutdowns_outlast_health_checks(control_plane: Resource, config: Config) -> Iterator[str]:
     """A stopping API server must keep serving until load balancers stop sending it new connections."""
@@ -132,31 +136,37 @@ def shutdowns_outlast_health_checks(control_plane: Resource, config: Config) -> 
         seconds = health_check.detection_seconds or 0
         if delay is None or delay <= seconds:
             yield (
-                f"shutdown delay {delay or 0:g} s does not exceed the detection time of {seconds:g} s; increase"
-                " the delay."
+                f"the API server's shutdown delay ({delay or 0:g} s) must be longer than the time that the"
+                f" load balancer takes to detect the shutdown ({seconds:g} s); increase the delay."
             )
     if delay is not None and grace is not None and grace <= delay:
-        yield f"grace period {grace:g} s does not exceed the shutdown delay of {delay:g} s; increase the grace period."
+        yield (
+            f"the API server's termination grace period ({grace:g} s) must be longer than its shutdown delay"
+            f" ({delay:g} s); increase the grace period."
+        )
 
 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.CRITICAL,
-    satisfy="Keep the scenario's default load balancer.",
+    satisfy="Keep the load balancer that kube-ha creates by default.",
 )
 def several_masters_have_a_balancer(control_plane: Resource, config: Config) -> Iterator[str]:
     """Clients use one address. Without a load balancer, only one control plane node receives their requests."""
     count = len(declared.masters(control_plane))
     if declared.self_managed(control_plane) and count > 1 and not control_plane.properties.has("loadBalancer"):
-        yield f"{count} control plane nodes and no load balancer; declare one."
+        yield (
+            f"the cluster has {count} control plane nodes and no load balancer, so clients reach only one node;"
+            " add a load balancer."
+        )
 
 
 @resource_rule(
     types=(AWS_BALANCER, LOCAL_GROUP, AZURE_BALANCER, AZURE_ADDRESS, AKS),
     severity=Severity.HIGH,
     satisfy=(
-        "AWS: enableCrossZoneLoadBalancing. Azure: the Standard SKU, whose addresses span zones. "
-        "Local: load balancers in two zones."
+        "On AWS, set enableCrossZoneLoadBalancing to true. On Azure, use the Standard SKU, whose addresses"
+        " span zones. On the local cloud, run load balancers in two zones."
     ),
     identifiers=checkov("CKV_AWS_152"),
 )
@@ -175,9 +185,9 @@ def balancers_span_zones(balancer: Resource, config: Config) -> Iterator[str]:
             yield f"load balancers are in {len(zones)} zone(s); put them in two zones."
     elif balancer.is_a(AKS):
         if properties.text("networkProfile.loadBalancerSku").lower() == "basic":
-            yield "networkProfile.loadBalancerSku is basic; set standard."
+            yield "networkProfile.loadBalancerSku is basic, which does not span zones; set it to `standard`."
     elif properties.text("sku.name") not in ("Standard", "StandardV2", "Gateway"):
-        yield f"sku.name is {properties.text('sku.name') or 'not set'}; set Standard."
+        yield f"sku.name is {properties.text('sku.name') or 'not set'}; set it to Standard, which can span zones."
 
 
 @resource_rule(

@@ -26,8 +26,8 @@ LOCAL_PLANE: Final = "kube-ha:local:ControlPlane"
     types=MANAGED,
     severity=Severity.HIGH,
     satisfy=(
-        "EKS: all five enabledClusterLogTypes. AKS: a DiagnosticSetting with the category kube-audit. "
-        "GKE: loggingConfig with SYSTEM_COMPONENTS and APISERVER."
+        "On EKS, list all five log types in enabledClusterLogTypes. On AKS, add a DiagnosticSetting with the"
+        " category kube-audit. On GKE, enable SYSTEM_COMPONENTS and APISERVER in loggingConfig."
     ),
     identifiers=(
         *checkov("CKV_AWS_37", "CKV_GCP_1"),
@@ -46,7 +46,10 @@ def clusters_log_the_control_plane(cluster: Resource, stack: Stack, config: Conf
     elif cluster.is_a(AKS):
         settings = stack.referring_to(cluster, "resourceUri", *DIAGNOSTICS)
         if not any(keeps_audit(setting.properties) for setting in settings):
-            yield "no DiagnosticSetting keeps kube-audit or kube-audit-admin; add one."
+            yield (
+                "the AKS cluster's audit log is not stored; add a DiagnosticSetting with the category kube-audit"
+                " or kube-audit-admin."
+            )
     else:
         yield from missing_gke_components(properties, "loggingConfig.enableComponents")
 
@@ -72,7 +75,8 @@ def missing_gke_components(cluster: Properties, path: str) -> Iterator[str]:
 @resource_rule(
     types=(AKS, GKE),
     severity=Severity.MEDIUM,
-    satisfy="AKS: azureMonitorProfile.metrics.enabled. GKE: monitoringConfig with SYSTEM_COMPONENTS and APISERVER.",
+    satisfy="On AKS, set azureMonitorProfile.metrics.enabled to true. On GKE, enable SYSTEM_COMPONENTS and APISERVER"
+    " in monitoringConfig.",
     identifiers=(*checkov("CKV_GCP_8"), Identifier(Framework.CIS_GKE, "5.7.1")),
 )
 def clusters_report_metrics(cluster: Resource, config: Config) -> Iterator[str]:
@@ -87,9 +91,10 @@ def clusters_report_metrics(cluster: Resource, config: Config) -> Iterator[str]:
 @stack_rule(
     types=(CONTROL_PLANE, *MANAGED),
     severity=Severity.HIGH,
-    satisfy="Add a cloud alarm to the program, such as on healthy targets, API errors or etcd's leader.",
+    satisfy="Add a cloud alarm to the Pulumi program. For example, alert on unhealthy load balancer targets, API"
+    " errors or a missing etcd leader.",
 )
 def somebody_is_told(control_plane: Resource, stack: Stack, config: Config) -> Iterator[str]:
     """A control plane needs an alarm. Otherwise redundancy hides the first failure until a second one occurs."""
     if not control_plane.is_a(LOCAL_PLANE) and not any(stack.of_type(*ALARMS)):
-        yield "the program has no alarm; add one."
+        yield "the Pulumi program has no alarm, so nobody is notified of a control plane failure; add a cloud alarm."

@@ -19,7 +19,8 @@ HEARTBEATS_PER_ELECTION: Final = 5
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Create control planes through kube_ha, or pass kube_ha.control_plane.declaration.declaration() as inputs.",
+    satisfy="Use kube-ha's control plane components. If you write your own component, pass the result of"
+    " kube_ha.control_plane.declaration.declaration() as its inputs.",
     levels=ALWAYS,
 )
 def control_planes_declare_themselves(control_plane: Resource, config: Config) -> Iterator[str]:
@@ -28,7 +29,7 @@ def control_planes_declare_themselves(control_plane: Resource, config: Config) -
     """
     if declared.scenario(control_plane) is None:
         got = control_plane.properties.text("scenario") or "none"
-        yield f"declares scenario {got}; expected one of {', '.join(Scenario)}."
+        yield f"the control plane's `scenario` input is {got}; set it to one of: {', '.join(Scenario)}."
 
 
 @resource_rule(
@@ -40,7 +41,7 @@ def control_planes_declare_themselves(control_plane: Resource, config: Config) -
             "type": "integer",
             "minimum": 1,
             "default": MAX_MEMBERS,
-            "description": "Maximum number of members. More members slow down writes.",
+            "description": "Maximum number of etcd members. More members slow down writes.",
         }
     },
 )
@@ -50,15 +51,21 @@ def members_are_odd(control_plane: Resource, config: Config) -> Iterator[str]:
     if not declared.self_managed(control_plane):
         return
     if count % 2 == 0:
-        yield f"{count} etcd members; set {max(count - 1, 1)} or {count + 1}."
+        yield (
+            f"the cluster has {count} etcd members, which is an even number; set kube-ha:etcd.members to"
+            f" {max(count - 1, 1)} or {count + 1}."
+        )
     elif count > maximum:
-        yield f"{count} etcd members; set {maximum} or fewer, because more members slow down writes."
+        yield (
+            f"the cluster has {count} etcd members; set kube-ha:etcd.members to {maximum} or fewer, because more"
+            " members slow down writes."
+        )
 
 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.CRITICAL,
-    satisfy="Add a zone to kube-ha:zones, or set fewer members.",
+    satisfy="Add a zone to kube-ha:zones, or use fewer etcd members.",
 )
 def no_zone_holds_a_majority(control_plane: Resource, config: Config) -> Iterator[str]:
     """If one zone holds a majority of the etcd members, a failure of that zone loses the quorum."""
@@ -68,13 +75,17 @@ def no_zone_holds_a_majority(control_plane: Resource, config: Config) -> Iterato
         return
     for zone, count in sorted(zones.items()):
         if count > len(members) // 2 and declared.self_managed(control_plane):
-            yield f"{zone} holds {count} of {len(members)} etcd members, a majority; move some to other zones."
+            yield (
+                f"zone {zone} holds {count} of {len(members)} etcd members, so etcd would lose its quorum if that"
+                " zone failed; move some members to other zones."
+            )
 
 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Do not set kube-ha:masters or kube-ha:etcd.members. The defaults are 3 nodes and 5 etcd members.",
+    satisfy="Do not set kube-ha:masters or kube-ha:etcd.members. The scenario `critical` then uses 3 control plane"
+    " nodes and 5 etcd members.",
 )
 def critical_has_five_machines(control_plane: Resource, config: Config) -> Iterator[str]:
     """A critical control plane must survive two simultaneous failures, so it needs external etcd and five machines."""
@@ -82,9 +93,15 @@ def critical_has_five_machines(control_plane: Resource, config: Config) -> Itera
         return
     machines = {machine.name for machine in (*declared.masters(control_plane), *declared.members(control_plane))}
     if len(machines) < CRITICAL_MACHINES:
-        yield f"{len(machines)} machines; a critical control plane needs {CRITICAL_MACHINES} or more."
+        yield (
+            f"the control plane has {len(machines)} machines, but the scenario `critical` needs"
+            f" {CRITICAL_MACHINES} or more. Add control plane nodes or etcd machines."
+        )
     if control_plane.properties.flag("externalEtcd") is not True:
-        yield "etcd is stacked on the control plane nodes; a critical control plane needs dedicated etcd machines."
+        yield (
+            "etcd is stacked on the control plane nodes, but the scenario `critical` needs dedicated etcd"
+            " machines. Use external etcd."
+        )
 
 
 @resource_rule(
@@ -97,6 +114,6 @@ def elections_outlast_heartbeats(control_plane: Resource, config: Config) -> Ite
     heartbeat, election = (control_plane.properties.number(f"etcd.{name}") for name in ("heartbeatMs", "electionMs"))
     if heartbeat and election and election < HEARTBEATS_PER_ELECTION * heartbeat:
         yield (
-            f"electionMs {election:g} is less than {HEARTBEATS_PER_ELECTION} heartbeats of {heartbeat:g} ms;"
-            f" set {10 * heartbeat:g}."
+            f"etcd's election timeout ({election:g} ms) is less than {HEARTBEATS_PER_ELECTION} times its"
+            f" heartbeat interval ({heartbeat:g} ms); set kube-ha:etcd.electionMs to {10 * heartbeat:g}."
         )

@@ -20,26 +20,36 @@ PAID_TIERS: Final = ("Standard", "Premium")
 @resource_rule(
     types=(AWS_GROUP, *GCP_GROUPS),
     severity=Severity.CRITICAL,
-    satisfy="AWS: healthCheckType EC2. GCP: no autoHealingPolicies on control plane and etcd nodes.",
+    satisfy="For groups of control plane or etcd machines, set healthCheckType to EC2 on AWS, and do not set"
+    " autoHealingPolicies on GCP.",
 )
 def groups_trust_the_machines_own_check(group: Resource, config: Config) -> Iterator[str]:
-    """Scaling groups must not replace control plane nodes that fail an API health check. A loss of etcd quorum would
-    then replace all nodes and their data.
+    """Scaling groups must not replace control plane nodes that fail an API health check.
+
+    If etcd loses its quorum, all nodes fail that check at once. The scaling groups would then replace every node and
+    delete its data.
     """
     if not group.in_control_plane:
         return
     if group.is_a(AWS_GROUP):
         kind = group.properties.text("healthCheckType") or "EC2"
         if kind != "EC2":
-            yield f"healthCheckType is {kind}; set EC2. Only the load balancer should check readiness."
+            yield (
+                f"healthCheckType is {kind}, so an API outage could make the Auto Scaling group replace all its"
+                " machines; set it to EC2."
+            )
     elif group.properties.has("autoHealingPolicies"):
-        yield "autoHealingPolicies replace machines that fail a health check; remove them."
+        yield (
+            "autoHealingPolicies is set, so an API outage could make the instance group replace all its"
+            " machines; remove this property."
+        )
 
 
 @resource_rule(
     types=(*MANAGED, AWS_KEY, GCP_KEY),
     severity=Severity.HIGH,
-    satisfy="EKS and GKE: deletionProtection. AKS and keys: ResourceOptions(protect=True).",
+    satisfy="On EKS and GKE clusters, set deletionProtection to true. On AKS clusters and KMS keys, set"
+    " ResourceOptions(protect=True).",
 )
 def what_cannot_be_remade_refuses_deletion(resource: Resource, config: Config) -> Iterator[str]:
     """Deleting a managed cluster deletes all its objects. Deleting a key makes all its encrypted data unreadable."""
@@ -47,7 +57,7 @@ def what_cannot_be_remade_refuses_deletion(resource: Resource, config: Config) -
     # GKE enables deletion protection by default (pulumi-gcp, container.Cluster).
     if not resource.protect and flag is not True and not (resource.is_a(GKE) and flag is None):
         option = "deletionProtection" if resource.is_a(EKS, GKE) else "protect"
-        yield f"not protected against deletion; set {option}."
+        yield f"the resource is not protected against deletion; set `{option}` to true."
 
 
 @resource_rule(
@@ -59,7 +69,7 @@ def what_cannot_be_remade_refuses_deletion(resource: Resource, config: Config) -
 def clusters_leave_a_sick_zone(cluster: Resource, config: Config) -> Iterator[str]:
     """Enable EKS zonal shift, which moves traffic away from an impaired zone.
 
-    A partly failed zone does more harm than a fully failed zone.
+    Without it, a partly failed zone can keep receiving requests, which does more harm than a complete zone failure.
     """
     if cluster.properties.flag("zonalShiftConfig.enabled") is not True:
         yield "zonalShiftConfig.enabled is not set; set it to true."
@@ -75,17 +85,19 @@ def clusters_have_an_uptime_agreement(cluster: Resource, config: Config) -> Iter
     """The AKS Free tier is meant for evaluation. It has fewer replicas and no uptime SLA."""
     tier = cluster.properties.text("sku.tier")
     if tier not in PAID_TIERS:
-        yield f"sku.tier is {tier or 'not set'}; set Standard or Premium."
+        yield f"sku.tier is {tier or 'not set'}, so the AKS cluster has no uptime SLA; set it to Standard or Premium."
 
 
 @resource_rule(
     types=(AKS, GKE),
     severity=Severity.MEDIUM,
-    satisfy="AKS: autoUpgradeProfile.upgradeChannel. GKE: releaseChannel.channel.",
+    satisfy="On AKS, set autoUpgradeProfile.upgradeChannel. On GKE, set releaseChannel.channel.",
     identifiers=(*checkov("CKV_AZURE_171", "CKV_GCP_70"), Identifier(Framework.CIS_GKE, "5.5.4")),
 )
 def clusters_follow_a_release_channel(cluster: Resource, config: Config) -> Iterator[str]:
-    """If a cluster is never upgraded, the cloud forces an upgrade at a time of its choice when support ends."""
+    """Enable automatic upgrades through a release channel. Otherwise the cluster's version reaches its end of support,
+    and the cloud forces an upgrade at a time that you cannot choose.
+    """
     path, unset = (
         ("autoUpgradeProfile.upgradeChannel", "none")
         if cluster.is_a(AKS)
@@ -93,4 +105,7 @@ def clusters_follow_a_release_channel(cluster: Resource, config: Config) -> Iter
     )
     channel = cluster.properties.text(path)
     if channel in ("", unset):
-        yield f"{path} is {channel or 'not set'}; choose a channel."
+        yield (
+            f"{path} is {channel or 'not set'}; choose a release channel, so that the cluster is upgraded"
+            " automatically."
+        )

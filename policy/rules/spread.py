@@ -31,7 +31,7 @@ ZONES_SCHEMA: Final = {
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.CRITICAL,
-    satisfy="List three or more zones in kube-ha:zones, or do not set it.",
+    satisfy="List three or more zones in kube-ha:zones, or omit the setting to use the default zones.",
 )
 def masters_span_zones(control_plane: Resource, config: Config) -> Iterator[str]:
     """The API must survive a zone failure, so control plane nodes must span as many zones as the scenario requires."""
@@ -39,7 +39,10 @@ def masters_span_zones(control_plane: Resource, config: Config) -> Iterator[str]
     zones = {master.zone for master in declared.masters(control_plane)}
     if declared.self_managed(control_plane) and len(zones) < needed:
         names = ", ".join(sorted(zones)) or "none"
-        yield f"control plane nodes are in {len(zones)} zone(s) ({names}); this scenario needs {needed}."
+        yield (
+            f"control plane nodes are in {len(zones)} zone(s) ({names}), but the stack's scenario needs {needed}"
+            " zones. Spread the nodes over more zones."
+        )
 
 
 @resource_rule(
@@ -54,7 +57,10 @@ def every_member_zone_has_a_master(control_plane: Resource, config: Config) -> I
     if len(node_zones) < declared.shape(control_plane).min_zones:
         return  # masters_span_zones reports this case.
     if declared.self_managed(control_plane) and uncovered:
-        yield f"{', '.join(uncovered)}: has an etcd member but no control plane node; add a node to that zone."
+        yield (
+            f"these zones have an etcd member but no control plane node: {', '.join(uncovered)}. Add a control"
+            " plane node to each of them."
+        )
 
 
 @stack_rule(
@@ -72,9 +78,15 @@ def machines_stand_where_declared(control_plane: Resource, stack: Stack, config:
     if not actual:
         return
     if missing := sorted(expected - actual):
-        yield f"no machine group runs in {', '.join(missing)}; the groups are in {', '.join(sorted(actual))}."
+        yield (
+            f"the control plane's `zones` input lists {', '.join(missing)}, but its machines run only in"
+            f" {', '.join(sorted(actual))}. Place machines in every listed zone."
+        )
     if unexpected := sorted(actual - expected):
-        yield f"machine groups run in {', '.join(unexpected)}, which is not among the declared zones."
+        yield (
+            f"machines run in {', '.join(unexpected)}, which the control plane's `zones` input does not list."
+            " Move the machines to the listed zones."
+        )
 
 
 def machine_zones(control_plane: Resource, stack: Stack) -> Iterator[set[str]]:
@@ -94,7 +106,8 @@ def subnet_zones(resource: Resource, path: str, stack: Stack) -> set[str]:
 @stack_rule(
     types=MANAGED,
     severity=Severity.CRITICAL,
-    satisfy="EKS: subnets in three zones. AKS: availabilityZones of every system pool. GKE: a region as location.",
+    satisfy="On EKS, use subnets in three zones. On AKS, list three availabilityZones for every system node pool. On"
+    " GKE, set `location` to a region.",
     schema=ZONES_SCHEMA,
 )
 def clusters_span_zones(cluster: Resource, stack: Stack, config: Config) -> Iterator[str]:
@@ -114,7 +127,10 @@ def eks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
     if not zones:  # The subnets were created outside this program.
         raise UndecidedError("vpcConfig.subnetIds")
     if len(zones) < needed:
-        yield f"subnets in {len(zones)} zone(s) ({', '.join(sorted(zones))}); add subnets until there are {needed}."
+        yield (
+            f"the EKS cluster has subnets in {len(zones)} zone(s) ({', '.join(sorted(zones))}); add subnets until"
+            f" they span {needed} zones."
+        )
 
 
 def declared_zones(cluster: Resource, stack: Stack) -> set[str]:
@@ -135,14 +151,23 @@ def aks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
         zones = set(pool.texts("availabilityZones"))
         if pool.text("mode") == "System" and len(zones) < needed:
             name = pool.text("name") or "(unnamed)"
-            yield f"system pool {name} has {len(zones)} zone(s); list {needed} in availabilityZones."
+            yield (
+                f"the AKS system node pool {name} has {len(zones)} zone(s); list {needed} zones in its"
+                " availabilityZones."
+            )
 
 
 def gke_zones(cluster: Resource, needed: int) -> Iterator[str]:
     location = cluster.properties.text("location")
     if GCP_ZONE.search(location):
-        yield f"location {location} is one zone; set the region {location.rsplit('-', 1)[0]}."
+        yield (
+            f"the GKE cluster's location {location} is a single zone; set the location to the region"
+            f" {location.rsplit('-', 1)[0]}."
+        )
     elif cluster.properties.has("nodeLocations"):
         zones = cluster.properties.texts("nodeLocations")
         if len(set(zones)) < needed:
-            yield f"nodeLocations has {len(set(zones))} zone(s); list {needed}, or remove it."
+            yield (
+                f"nodeLocations has {len(set(zones))} zone(s); list {needed} zones, or remove nodeLocations to"
+                " use the default zones."
+            )

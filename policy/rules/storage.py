@@ -29,7 +29,7 @@ QUOTA_GIB: Final = Etcd.model_fields["quota_bytes"].default / 1024**3
 
 
 def token(volume: Resource) -> str:
-    """Return the entry of `VOLUMES` that matches the volume's Pulumi type, ignoring any Azure API version."""
+    """Return the volume's Pulumi type token without any Azure API version, such as `aws:ebs/volume:Volume`."""
     return next(kind for kind in VOLUMES if volume.is_a(kind))
 
 
@@ -40,7 +40,7 @@ def holds_etcd_data(volume: Resource) -> bool:
 @resource_rule(
     types=(EBS, GCP_DISK, AZURE_DISK),
     severity=Severity.HIGH,
-    satisfy="AWS: gp3 with 3000 IOPS. Azure: PremiumV2_LRS. GCP: hyperdisk-balanced.",
+    satisfy="Use the disk type gp3 with 3000 IOPS on AWS, PremiumV2_LRS on Azure, or hyperdisk-balanced on GCP.",
     schema={
         "iops": {
             "type": "integer",
@@ -58,23 +58,34 @@ def member_volumes_are_fast(volume: Resource, config: Config) -> Iterator[str]:
     disk = volume.properties.text(TYPE_PATH[kind]).rsplit("/", 1)[-1]
     iops = volume.properties.number(IOPS_PATH[kind])
     if disk not in FAST_DISK_TYPES[kind]:
-        yield f"{TYPE_PATH[kind]} is {disk or 'not set'}; set one of {', '.join(FAST_DISK_TYPES[kind])}."
+        yield (
+            f"the etcd disk's {TYPE_PATH[kind]} is {disk or 'not set'}; set it to one of these fast disk types:"
+            f" {', '.join(FAST_DISK_TYPES[kind])}."
+        )
     elif iops is not None and iops < config["iops"]:
-        yield f"{IOPS_PATH[kind]} is {iops:g}; set {config['iops']} or more."
+        yield f"the etcd disk's {IOPS_PATH[kind]} is {iops:g}, which is too slow; set it to {config['iops']} or more."
 
 
 @resource_rule(
     types=VOLUMES,
     severity=Severity.HIGH,
-    satisfy="Leave room for etcd's quota and for defragmentation: 10 GiB for a quota of 8 GiB.",
+    satisfy="Make the volume larger than etcd's storage quota, to leave room for defragmentation. For example, use"
+    " 10 GiB for a quota of 8 GiB.",
 )
 def member_volumes_hold_the_quota(volume: Resource, config: Config) -> Iterator[str]:
-    """etcd rejects writes when its disk is full, and all members fill their disks at about the same time."""
+    """Make each etcd volume larger than etcd's storage quota.
+
+    etcd rejects writes when its disk is full. All members store the same data, so their disks fill up at about the same
+    time.
+    """
     kind = token(volume)
     size = volume.properties.number(SIZE_PATH[kind]) if holds_etcd_data(volume) else None
     gib = size / 1024 if size is not None and kind == LOCAL_VOLUME else size
     if gib is not None and gib <= QUOTA_GIB:
-        yield f"the volume has {gib:g} GiB for a quota of {QUOTA_GIB:g} GiB; make it larger than the quota."
+        yield (
+            f"the volume has {gib:g} GiB, but etcd's storage quota is {QUOTA_GIB:g} GiB; make the volume larger"
+            " than the quota."
+        )
 
 
 @resource_rule(

@@ -31,9 +31,12 @@ def kubernetes_gets_security_fixes(control_plane: Resource, config: Config) -> I
     ):
         return
     if (version := properties.text(VERSION)) not in KUBERNETES_VERSIONS:
-        yield f"has Kubernetes {version or '(no version)'}; set one of {', '.join(KUBERNETES_VERSIONS)}."
+        yield (
+            f"the cluster has Kubernetes {version or '(no version)'}, which is not supported; use one of:"
+            f" {', '.join(KUBERNETES_VERSIONS)}."
+        )
     elif message := end_of_life.end_of_life_message(version, end_of_life.today()):
-        yield f"has Kubernetes {message} {end_of_life.OVERRIDE_HINT}"
+        yield f"the cluster has Kubernetes {message} {end_of_life.OVERRIDE_HINT}"
 
 
 @resource_rule(
@@ -47,4 +50,7 @@ def workers_keep_the_version_skew(control_plane: Resource, config: Config) -> It
     servers, workers = versions = [control_plane.properties.text(key) for key in (VERSION, WORKERS)]
     both_known = all(re.fullmatch(r"\d+\.\d+\.\d+", version) for version in versions)
     if both_known and not 0 <= minor(servers)[1] - minor(workers)[1] <= SKEW:
-        yield f"workers run {workers}; use the API servers' version {servers}, or up to {SKEW} minor versions older."
+        yield (
+            f"workers run Kubernetes {workers}, which is not compatible with the API servers' version {servers}."
+            f" Use the same version for workers, or one that is up to {SKEW} minor versions older."
+        )

@@ -28,7 +28,7 @@ def replicas_have_a_disruption_budget(workload: Resource, stack: Stack, config: 
     labels = workload.properties.group("spec.template.metadata.labels").values
     budgets = [budget.properties for budget in stack.of_type(BUDGET) if same_namespace(budget, workload)]
     if replicas(workload) > 1 and not any(selects(budget, labels) for budget in budgets):
-        yield f"{replicas(workload)} replicas and no PodDisruptionBudget that selects them; add one."
+        yield f"the workload has {replicas(workload)} replicas and no PodDisruptionBudget that selects them; add one."
 
 
 def same_namespace(first: Resource, second: Resource) -> bool:
@@ -60,4 +60,7 @@ def replicas_keep_apart(workload: Resource, config: Config) -> Iterator[str]:
         for term in anti_affinity.groups("preferredDuringSchedulingIgnoredDuringExecution")
     ]
     if replicas(workload) > 1 and not {ZONE_LABEL, HOST_LABEL} & set(spread):
-        yield f"{replicas(workload)} replicas may run on one node; spread them over {ZONE_LABEL}."
+        yield (
+            f"all {replicas(workload)} replicas could be scheduled on the same node; spread them over"
+            f" {ZONE_LABEL} with topologySpreadConstraints."
+        )

@@ -18,7 +18,7 @@ def main() -> int:
         console.print(f"machine image: {error}", style="red", soft_wrap=True)
         return 1
     except KeyboardInterrupt:
-        console.print("machine image: interrupted. The next run resumes the build.", style="red")
+        console.print("The machine image build was interrupted. The next run resumes the build.", style="red")
         return 130
     print(f"machine image: {built.image}, {len(built.artifacts)} artifacts")
     return 0

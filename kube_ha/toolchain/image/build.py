@@ -195,7 +195,10 @@ def machine_image(
 
 
 def recipe(*modules: ModuleType) -> list[str]:
-    """Return the modules' source for use in a cache key, without comments and imports."""
+    """Return the source code of the modules that run a build stage, without comments and imports.
+
+    The code is part of the stage's cache key, so a code change makes the stage run again.
+    """
     return [IMPORTS.sub("", bare(Path(str(module.__file__)).read_text())) for module in modules]
 
 

@@ -33,8 +33,10 @@ ROLES: Final = {
 """Maps each tool's name to the machine roles that need the tool."""
 
 PROGRAMS: Final = {"api-failover": failover, "worker-drain": draining}
-"""Maps the name of each kube-ha program for workers to the Python module that defines its source code and install path.
-Workers download these programs, because they are too large for user data.
+"""Maps the name of each helper program that kube-ha runs on workers to the Python module that provides the program.
+
+The module defines the program's source code and its path on a worker. Workers download these programs, because the
+programs are too large for user data.
 """
 WORKER_IMAGES: Final = (
     "pause", "kube-proxy", "kube-network-policies", "coredns", "aws-ebs-csi-driver", "csi-node-driver-registrar",

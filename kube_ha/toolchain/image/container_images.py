@@ -22,7 +22,9 @@ PAUSE: Final = "3.10.2"
 CERTIFICATES: Final = "etc/ssl/certs/ca-certificates.crt"
 
 UNPRIVILEGED: Final = "65532:65532"
-"""User and group of the official CoreDNS image."""
+"""Non-root user and group (`uid:gid`) that containers such as CoreDNS run as. The official CoreDNS image uses the same
+IDs.
+"""
 
 ADD_ONS: Final = (
     f"registry.k8s.io/networking/kube-network-policies:v{add_ons.NETWORK_POLICIES}",
@@ -128,10 +130,10 @@ def kubeadm_images() -> list[str]:
 
 
 def aliases(references: Sequence[str]) -> dict[str, str]:
-    """Map the kube-proxy and CoreDNS image names of other Kubernetes releases to the matching images in `references`.
+    """Return extra names for the kube-proxy and CoreDNS images in `references`, as a map from extra name to real name.
 
-    During an upgrade, a worker can be asked to run another release's kube-proxy or CoreDNS. The extra names let these
-    pods start even if no registry is reachable.
+    The extra names carry the tags of the other supported Kubernetes releases. During an upgrade, a worker may get a pod
+    with such a tag. The extra name lets the pod start even if no registry is reachable.
     """
     targets = {}
     for release in RELEASES:

@@ -44,7 +44,9 @@ INHERITED_APT_PREFIXES: Final = ("Acquire::http::", "Acquire::https::", "Acquire
 """Prefixes of the host's apt settings that affect access to mirrors: proxies, certificates and date checks."""
 
 KEYRING: Final = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
-"""File with the signing keys of the Debian archive. On Ubuntu, it must be installed explicitly."""
+"""File with the signing keys of the Debian archive. Ubuntu hosts have it only after the package debian-archive-keyring
+is installed.
+"""
 
 TARGET_FORMAT: Final = "$(CREATED_BY) $(ORIGIN) $(REPO_URI) $(RELEASE) $(COMPONENT)"
 

@@ -82,7 +82,10 @@ def write(requirements: str, archive: Path, wheel_platform: str = PLATFORM) -> N
 
 
 def pack(folder: Path, archive: Path) -> None:
-    """Write a reproducible tar file. It is not compressed, because zlib and zlib-ng produce different bytes."""
+    """Pack the Python libraries in `folder` into a tar file that is identical on every workstation.
+
+    The file is not compressed, because the result would depend on whether the workstation uses zlib or zlib-ng.
+    """
     files = sorted(path for path in folder.rglob("*") if path.is_file() and is_library_file(path.relative_to(folder)))
     with tarfile.open(archive, mode="w", format=tarfile.PAX_FORMAT) as tar:
         for path in files:

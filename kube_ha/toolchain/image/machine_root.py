@@ -55,7 +55,10 @@ def configure_boot(root: Path) -> None:
 
 
 def replace_file(path: Path, content: str, mode: int) -> None:
-    """Write `path` as a new file, because the existing file may be a hard link into the base Debian tree."""
+    """Delete any file at `path`, then write a new file there.
+
+    The old file may be a hard link into the cached Debian installation. Writing to it would change the cached copy too.
+    """
     prepare_path(path)
     path.write_text(content)
     path.chmod(mode)

@@ -12,8 +12,8 @@ from typing import Any, Final
 MANIFEST: Final = "application/vnd.oci.image.manifest.v1+json"
 CONFIG: Final = "application/vnd.oci.image.config.v1+json"
 LAYER: Final = "application/vnd.oci.image.layer.v1.tar"
-"""Media type of an uncompressed image layer. On a booting machine, decompression would take longer than reading the
-larger file.
+"""Media type of an uncompressed image layer. Layers are not compressed, because a booting machine can read a large
+layer faster than it can decompress a small one.
 """
 
 
@@ -88,7 +88,9 @@ def configuration(image: Image, layer_digest: str) -> dict[str, Any]:
 
 
 def index(reference: str, manifest: bytes, media_type: str = MANIFEST) -> dict[str, Any]:
-    """Return an index with one image, annotated with the name that containerd gives the image on import."""
+    """Return the content of an OCI `index.json` that lists one image. containerd imports the image under the name
+    `reference`.
+    """
     return {
         "schemaVersion": 2,
         "manifests": [

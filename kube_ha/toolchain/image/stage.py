@@ -15,7 +15,9 @@ from kube_ha.toolchain import cache
 from kube_ha.toolchain.progress import step
 
 FINGERPRINT_LENGTH: Final = 16
-"""Length of the hash in a directory name, in hex digits. 64 bits are enough for a few directories."""
+"""Number of hex digits of the input hash in a cached build directory's name. 16 digits (64 bits) are enough to avoid
+collisions, because the cache has only a few directories.
+"""
 
 LOCAL_CLOUD: Final = Path(os.environ.get("KUBE_HA_LOCAL_ROOT", "/var/lib/kube-ha/local"))
 """State directory of the local cloud, the service that runs the machines of local stacks on this host."""
@@ -40,9 +42,10 @@ cache lock.
 
 
 def cached(name: str, description: str, inputs: Mapping[str, Any], build: Callable[[Path], None]) -> Path:
-    """Return the result directory for `inputs`. If it is not cached, call `build` to fill it.
+    """Return the directory with the output of a build stage for these inputs. If it is not cached, call `build` to fill
+    it.
 
-    The directory gets its final name only when it is complete, so an interrupted build is never mistaken for a result.
+    The directory gets its final name only when it is complete, so the output of an interrupted build is never reused.
     `description` is shown to the user during the build.
     """
     complete = folder() / f"{name}-{fingerprint(inputs)}"
@@ -80,8 +83,10 @@ def file_identity(path: Path) -> tuple[str, int, int]:
 
 
 def outdated_results(kept: Iterable[Path], references: str) -> list[Path]:
-    """Return the cached build directories that are not in `kept` and whose paths do not appear in the text
-    `references`.
+    """Return the cached build directories that can be deleted.
+
+    A directory is still needed if it is in `kept`, or if its path appears in `references`. `references` is text, such
+    as mount tables, that names the directories in use.
     """
     kept_names = {path.name for path in kept}
     return [

@@ -74,7 +74,9 @@ def test_undecidable_rule_is_reported_and_fails_in_ci(engine: Engine) -> None:
     program = changed(GOOD["aws"](), "RolePolicy/masters", "policy", Ref("Bucket/plane"))
     ordered = {key: program[key] for key in sorted(program, key=lambda key: key == "RolePolicy/masters")}
     outside_ci, in_ci = engine.preview(ordered), engine.preview(ordered, CI="true")
-    assert "no-policy-allows-everything: cannot be checked yet: the value of policy" in outside_ci.output
+    assert (
+        "no-policy-allows-everything: this rule cannot be checked yet, because the value of policy" in outside_ci.output
+    )
     assert (outside_ci.status, outside_ci.rules()) == (0, set()), outside_ci.output
     assert in_ci.rules() == {"no-policy-allows-everything"}, in_ci.output
     assert in_ci.status != 0
@@ -87,7 +89,11 @@ def test_undecidable_rule_is_reported_and_fails_in_ci(engine: Engine) -> None:
             {"members-are-odd": {"most": "many"}},
             "members-are-odd: most: Invalid type. Expected: integer, given: string",
         ),
-        ({"members-are-odd": {"maximum": 9}}, "policy members-are-odd has no setting maximum; accepted: most"),
+        (
+            {"members-are-odd": {"maximum": 9}},
+            "policy members-are-odd has no setting maximum. Remove it from the policy pack's configuration."
+            " Valid settings: most",
+        ),
     ],
 )
 def test_invalid_policy_configuration_is_rejected_with_accepted_values(

@@ -167,8 +167,8 @@ def test_source_build_without_the_offline_package_names_the_host_and_the_pip_com
 ) -> None:
     assert run_offline(project, tmp_path, "-m", "kube_ha.toolchain", "tools", "runc") == (
         f"error: cannot download runc {versions.tool('runc').version}: github.com is unreachable: KUBE_HA_OFFLINE is"
-        " set. Check your connection and HTTPS_PROXY. To use substitutes instead, install kube-ha-offline:"
-        f" {project}/{PYTHON} -m pip install 'kube-ha-offline @ {(dist / OFFLINE_WHEEL).as_uri()}'\n"
+        " set. Check your connection and HTTPS_PROXY. To use local builds instead of downloads, install"
+        f" kube-ha-offline: {project}/{PYTHON} -m pip install 'kube-ha-offline @ {(dist / OFFLINE_WHEEL).as_uri()}'\n"
     )
     assert not (tmp_path / "kube-ha/tools").exists()
 
@@ -177,7 +177,7 @@ def test_source_build_without_the_offline_package_names_the_host_and_the_pip_com
     ("receipt", "reason"),
     [
         ("official download", "the provider plugins: get.pulumi.com is unreachable"),
-        ("built from Go modules", "get.pulumi.com is unreachable, and the cached source build needs a substitute"),
+        ("built from Go modules", "get.pulumi.com is unreachable. The cached Pulumi CLI was built from source"),
     ],
     ids=["mock providers", "language host"],
 )

@@ -14,7 +14,7 @@ def test_cached_substitutes_are_used_only_while_allowed_and_needed(got, site, ca
     cache_substitutes()
     cloud_artifacts.provide("aws", "amd64", substitutes=True)
     assert got() == 1
-    assert "using substitutes" in capsys.readouterr().err
+    assert "uses tools built from source" in capsys.readouterr().err
     cloud_artifacts.provide("aws", "amd64")
     assert got() == 2
     cache_substitutes()

@@ -61,7 +61,10 @@ def test_a_running_stack_keeps_the_provider_that_made_its_keys(provide, site, tm
     state.write_text('{"type": "tls:index/privateKey:PrivateKey"}')
     site.start()
     assert provide() == "mock provider"
-    assert "keys of local, until `kube-ha down`" in capsys.readouterr().err
+    assert (
+        "keys of these stacks: local. It switches after you destroy the stacks with `kube-ha down`"
+        in capsys.readouterr().err
+    )
     state.write_text("{}")
     assert provide() == "official plugin"
 

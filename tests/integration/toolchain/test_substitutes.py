@@ -66,7 +66,7 @@ def test_each_offline_run_warns_once_and_the_next_online_run_downloads(site, too
     for _ in range(2):
         provisioning.install_tools(tools, quiet=True)
         (line,) = warnings(capsys)
-        assert "cannot reach 127.0.0.1: using substitutes" in line
+        assert "cannot reach 127.0.0.1, so kube-ha uses tools built from source" in line
     assert builds == ["first", "second"]
     site.start()
     provisioning.install_tools(tools, quiet=True)

@@ -10,25 +10,35 @@ def workers(**pool: Any) -> dict[str, Any]:
 
 
 WORKERS: list[tuple[dict[str, Any], str]] = [
-    ({"workers": {"name": "a"}}, "kube-ha:workers: expected a list"),
-    (workers(), "kube-ha:workers[0].name: missing; it has no default."),
+    ({"workers": {"name": "a"}}, "kube-ha:workers: this setting must be a list"),
+    (workers(), "kube-ha:workers[0].name: this setting is required. It has no default."),
     (workers(name="Batch jobs"), "kube-ha:workers[0].name: got 'Batch jobs'; string should match pattern"),
     (
         workers(name="a", size=3),
-        "kube-ha:workers[0].size: no such setting; accepted: count, labels, max, min, name",
+        "kube-ha:workers[0].size: no such setting. Use one of: count, labels, max, min, name",
     ),
-    (workers(name="a", zones=["zone-d"]), "workers[0].zones: the stack does not use zone-d; accepted: zone-a, zone-b"),
-    (workers(name="a", spot=True), "workers[0].spot: does not apply to cloud local; remove it."),
-    (workers(name="a", count=101), "workers[0].count: 101 workers in total; a local stack supports up to 100"),
-    (workers(name="a", min=2), "kube-ha:workers[0]: min and max: set both, or set count instead."),
-    (workers(name="a", min=3, max=2), "kube-ha:workers[0]: min 3 is greater than max 2."),
+    (
+        workers(name="a", zones=["zone-d"]),
+        "workers[0].zones: the worker group lists zone-d, which the stack does not use. Choose from the stack's zones:"
+        " zone-a, zone-b",
+    ),
+    (workers(name="a", spot=True), "workers[0].spot: the local cloud does not support this setting. Remove it."),
+    (
+        workers(name="a", count=101),
+        "workers[0].count: the worker groups have 101 workers in total, but a local stack supports up to 100",
+    ),
+    (
+        workers(name="a", min=2),
+        "kube-ha:workers[0]: only one of `min` and `max` is set. Set both for autoscaling, or set only `count`",
+    ),
+    (workers(name="a", min=3, max=2), "kube-ha:workers[0]: `min` (3) is greater than `max` (2)."),
     (
         workers(name="a", min=1, max=2, count=1),
-        "kube-ha:workers[0]: count: cannot be combined with min and max; set either",
+        "kube-ha:workers[0]: `count` cannot be combined with `min` and `max`. Set `count`",
     ),
     (
         workers(name="a", taints=["a=b:NoSchedul"]),
-        "'a=b:NoSchedul': unknown effect 'NoSchedul'; accepted: NoSchedule, P",
+        "'a=b:NoSchedul' has the unknown effect 'NoSchedul'. Use one of: NoSchedule, P",
     ),
     (
         workers(name="a", taints=["a=b"]),
@@ -43,16 +53,16 @@ WORKERS: list[tuple[dict[str, Any], str]] = [
     ({**AWS, **workers(name="a", types=["m7a.large", "m7a.large"])}, "m7a.large is listed more than once"),
     (
         workers(name="a", labels={"kube-ha/worker-group": "b"}),
-        "'kube-ha/worker-group' is set automatically to the group's name",
+        "'kube-ha/worker-group' is set automatically to the worker group's name",
     ),
     (workers(name="a", labels={"example..com/team": "a"}), "'example..com/team' is not a valid label key"),
     (
         {**MANAGED, **workers(name="a", labels={"eks.amazonaws.com/team": "a"})},
-        "'eks.amazonaws.com/team': EKS reserves the prefix eks.amazonaws.com/",
+        "'eks.amazonaws.com/team' starts with eks.amazonaws.com/, which EKS reserves",
     ),
     (
         {**workers(name="a"), "loadBalancer": {"address": "192.0.2.10"}},
-        "address: requires an endpoint that is a DNS name",
+        "`address` is allowed only when `endpoint` is a DNS name",
     ),
     (workers(name="a", labels={"team": "a b"}), "team: 'a b' is not a valid label value"),
     (workers(name="a", labels={"/team": "a"}), "'/team' is not a valid label key"),
@@ -62,36 +72,38 @@ WORKERS: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**MANAGED, **workers(name="a", labels={f"{'x' * 60}.com/a": "b"})},
-        "com/a' has 66 characters; EKS accepts up to 63.",
+        "com/a' has 66 characters, but EKS accepts at most 63.",
     ),
     (
         {**MANAGED, **workers(name="a", taints=[f"{'x' * 60}.com/a=b:NoExecute"])},
-        "kube-ha:workers[0].taints: 'xxx",
+        "kube-ha:workers[0].taints: the key 'xxx",
     ),
     (
         {**AZURE, **workers(name="a", labels={"kubernetes.azure.com/mode": "system"})},
-        "workers[0].labels: 'kubernetes.azure.com/mode': AKS reserves the prefix kubernetes.azure.com/",
+        "workers[0].labels: the key 'kubernetes.azure.com/mode' starts with kubernetes.azure.com/, which AKS reserves",
     ),
     (
         {**GCP, **workers(name="a", count=4)},
-        "kube-ha:workers[0].count: got 4 in 3 zones; GKE requires the same number of nodes in each zone: set 3 or "
-        "6, change the zones, or set min and max.",
+        "kube-ha:workers[0].count: 4 cannot be divided evenly among 3 zones, and GKE requires the same number of"
+        " nodes in each zone. Set `count` to 3 or 6. You can also change the zones, or use `min` and `max` instead.",
     ),
     (
         {**GCP, **workers(name="a", count=1, zones=["europe-west1-b", "europe-west1-c"])},
-        "workers[0].count: got 1 in 2 zones; GKE requires the same number of nodes in each zone: set 2, change",
+        "workers[0].count: 1 cannot be divided evenly among 2 zones, and GKE requires the same number of nodes in"
+        " each zone. Set `count` to 2. You",
     ),
     (
         {**GCP, **workers(name="a", min=0, max=254)},
-        "kube-ha:workers: up to 257 nodes in total, but network.podCidr 10.244.0.0/16 has room for 256; set a larger",
+        "kube-ha:workers: the cluster can grow to 257 nodes, but network.podCidr (10.244.0.0/16) has room for only"
+        " 256. Set a larger",
     ),
     ({"workers": [{"name": "a"}, {"name": "a"}]}, "kube-ha:workers[1].name: 'a' is used more than once"),
     (
         {**AWS, **workers(name="a", types=["Standard_D2"])},
-        "workers[0].types: got 'Standard_D2'; expected a machine type of",
+        "workers[0].types: 'Standard_D2' is not a valid machine type on",
     ),
     (
         {**GCP, **workers(name="a", types=["e2-small", "e2-medium"])},
-        "types: got 2; a group on gcp supports only one machine type",
+        "types: the worker group lists 2 machine types, but gcp supports only one",
     ),
 ]

@@ -50,7 +50,7 @@ def test_a_file_of_another_format_is_not_read(built: Artifacts) -> None:
 def test_error_names_a_missing_file(built: Artifacts) -> None:
     artifacts.save(built)
     built.named("etcd").source.unlink()
-    with pytest.raises(MissingArtifactsError, match="/etcd: missing"):
+    with pytest.raises(MissingArtifactsError, match=r"no longer exist: .*/etcd\."):
         artifacts.load()
 
 

@@ -37,7 +37,7 @@ def test_enforcement_level_depends_on_the_scenario_and_strict_mode(
     scenario: Scenario, strict: bool, violations: list[str], advice: list[str]
 ) -> None:
     judgement = judge(rule(levels=NOT_IN_DEVELOPMENT), findings(), scenario, strict=strict)
-    undecided = "cannot be checked yet: the value of a.b is unknown."
+    undecided = "this rule cannot be checked yet, because the value of a.b is unknown."
     assert judgement.violations == [undecided if line == "undecided" else line for line in violations]
     assert judgement.advice == [undecided if line == "undecided" else line for line in advice]
 
@@ -81,7 +81,10 @@ def test_component_declaration_is_used_when_a_policy_document_is_unknown() -> No
     statement = {"Effect": "Allow", "Action": ["s3:*"], "Resource": "unknown"}
     role = make_resource("role", "aws:iam/rolePolicy:RolePolicy", policy=UNKNOWN)
     declared = replace(role, component=Properties({"policy": {"Statement": [statement]}}))
-    for resource, expected in ((role, "cannot be checked yet"), (declared, "a statement allows s3:*")):
+    for resource, expected in (
+        (role, "this rule cannot be checked yet"),
+        (declared, "an IAM policy statement allows the wildcard action s3:*"),
+    ):
         policy_rule = RULES["no-policy-allows-everything"]
         assert isinstance(policy_rule, ResourceRule)
         (line,) = judge(policy_rule, policy_rule.check(resource, {}), Scenario.PRODUCTION, strict=True).violations
@@ -89,7 +92,7 @@ def test_component_declaration_is_used_when_a_policy_document_is_unknown() -> No
 
 
 def test_unknown_rule_setting_is_rejected_by_name() -> None:
-    with pytest.raises(ValueError, match="policy r has no setting moost; accepted: most"):
+    with pytest.raises(ValueError, match=r"policy r has no setting moost\. .* Valid settings: most"):
         rule(schema={"most": {"default": 7}}).configured({"moost": 9})
 
 

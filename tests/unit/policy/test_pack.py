@@ -65,7 +65,10 @@ def test_unknown_value_is_an_advisory_or_in_strict_mode_a_violation() -> None:
     unknown = request("aws:iam/rolePolicy:RolePolicy", {"policy": UNKNOWN_STRING_VALUE})
     response = servicer().Analyze(unknown, None)
     assert diagnostics(response) == [("advisory", ADVICE)]
-    assert "no-policy-allows-everything: cannot be checked yet: the value of policy" in response.diagnostics[0].message
+    assert (
+        "no-policy-allows-everything: this rule cannot be checked yet, because the value of policy"
+        in response.diagnostics[0].message
+    )
     assert diagnostics(servicer(strict=True).Analyze(unknown, None)) == [("mandatory", "no-policy-allows-everything")]
 
 

@@ -19,14 +19,22 @@ def test_repository_stack_names_are_valid(stack: str) -> None:
 @pytest.mark.parametrize(
     ("name", "cloud", "message"),
     [
-        ("production-of-the-company", Cloud.AWS, "got 'production-of-the-company', 25 characters; use up to 24,"),
-        ("Prod-aks", Cloud.AZURE, "got 'Prod-aks'; use lower-case letters, digits and single hyphens"),
-        ("prod_gke", Cloud.GCP, "got 'prod_gke'; use lower-case"),
-        ("prod--aks", Cloud.AZURE, "got 'prod--aks'; use lower-case"),
-        ("prod-", Cloud.AWS, "got 'prod-'; use lower-case"),
-        ("1st", Cloud.GCP, "got '1st'; use lower-case"),
-        ("prod.aws", Cloud.AWS, "got 'prod.aws'; use lower-case"),
-        ("internal-aws", Cloud.AWS, "got 'internal-aws'; AWS load balancer names cannot start with internal-,"),
+        (
+            "production-of-the-company",
+            Cloud.AWS,
+            "'production-of-the-company' has 25 characters, but the maximum is 24,",
+        ),
+        ("Prod-aks", Cloud.AZURE, "'Prod-aks' is not valid. Use only lower-case letters, digits and single hyphens"),
+        ("prod_gke", Cloud.GCP, "'prod_gke' is not valid. Use only lower-case"),
+        ("prod--aks", Cloud.AZURE, "'prod--aks' is not valid. Use only lower-case"),
+        ("prod-", Cloud.AWS, "'prod-' is not valid. Use only lower-case"),
+        ("1st", Cloud.GCP, "'1st' is not valid. Use only lower-case"),
+        ("prod.aws", Cloud.AWS, "'prod.aws' is not valid. Use only lower-case"),
+        (
+            "internal-aws",
+            Cloud.AWS,
+            "'internal-aws' is not valid on AWS, because load balancer names cannot start with 'internal-'.",
+        ),
     ],
 )
 def test_invalid_name_is_rejected_with_the_accepted_form(name: str, cloud: Any, message: str) -> None:

@@ -37,7 +37,7 @@ def test_aliases_are_rejected_only_above_the_expansion_limit(file: Path) -> None
     file.write_text(bomb(4))
     assert len(read_yaml(file)["a3"]) == 10
     file.write_text(bomb(30))
-    with pytest.raises(UnreadableError, match="aliases expand to more than 100000 values: remove the aliases"):
+    with pytest.raises(UnreadableError, match=r"aliases expand to more than 100000 values, .* Remove the aliases"):
         read_yaml(file)
 
 
@@ -51,7 +51,7 @@ def test_aliases_are_rejected_only_above_the_expansion_limit(file: Path) -> None
         ("a: \0", "special characters are not allowed"),
         (
             "qps: 1\nburst: 2\nqps: 3",
-            "settings.yaml: line 3, column 1: duplicate key qps, already set in line 1: remove one",
+            "settings.yaml: line 3, column 1: duplicate key qps, already set in line 1. Remove one of the two entries",
         ),
         ("a: [{b: 1, 'b': 2}]", "duplicate key b, already set in line 1"),
         ("a: 0x_", "settings.yaml: a value is invalid for its YAML type"),

@@ -64,14 +64,14 @@ def test_download_with_the_pinned_checksum_is_unpacked_and_executable(
 
 
 def test_a_wrong_checksum_is_refused_before_anything_is_unpacked(tmp_path: Path, site: Callable[..., Site]) -> None:
-    with pytest.raises(InstallMethodError, match=r"rejected: its sha256 is [0-9a-f]{64}, but 0{64} is pinned"):
+    with pytest.raises(InstallMethodError, match=r"rejected: its sha256 is [0-9a-f]{64}, but kube-ha expects 0{64}"):
         download.obtain(METHOD, TOOL, tmp_path, site(archive(("t-1.0.0/t", b"evil")), "0" * 64))
     assert not (tmp_path / "t").exists()
 
 
 def test_url_without_a_pinned_checksum_is_not_fetched(tmp_path: Path) -> None:
     with pytest.raises(
-        InstallMethodError, match=r"toolchain/checksums\.py has no sha256 for https://example\.org/1\.0\.0/t"
+        InstallMethodError, match=r"https://example\.org/1\.0\.0/t.*toolchain/checksums\.py has no sha256 for it"
     ):
         download.obtain(METHOD, TOOL, tmp_path, Site({}))
 

@@ -68,7 +68,9 @@ def test_suitable_tool_is_found(path: Path) -> None:
 
 def test_old_tool_error_names_both_versions(path: Path) -> None:
     program(path)
-    with pytest.raises(on_path.UnsuitableToolError, match=r"1\.32\.3, expected the same major version and at least 1\.37\.2"):
+    with pytest.raises(
+        on_path.UnsuitableToolError, match=r"1\.32\.3, expected the same major version and at least 1\.37\.2"
+    ):
         on_path.find(AT_LEAST, get_version=lambda _: "1.32.3")
 
 
@@ -83,7 +85,7 @@ def test_dockers_containerd_of_the_pinned_version_is_not_put_into_machines(path:
     containerd = versions.tool("containerd")
     for name in containerd.binaries:
         program(path, name)
-    with pytest.raises(on_path.UnsuitableToolError, match="only the pinned build"):
+    with pytest.raises(on_path.UnsuitableToolError, match="only its pinned build"):
         on_path.find(containerd, get_version=lambda _: containerd.version)
 
 
@@ -104,7 +106,7 @@ def test_tool_without_its_required_sibling_is_refused(path: Path) -> None:
         name="p", version="3.0.0", binaries={"p": "p"}, match=Match.AT_LEAST, required_siblings=("p-language-python",)
     )
     program(path, "p")
-    with pytest.raises(on_path.UnsuitableToolError, match="p-language-python not found next to"):
+    with pytest.raises(on_path.UnsuitableToolError, match="p-language-python not found in the same directory as"):
         on_path.find(tool, get_version=lambda _: "3.0.1")
     program(path, "p-language-python")
     assert on_path.find(tool, get_version=lambda _: "3.0.1").binaries == {"p": path / "p"}
