@@ -17,7 +17,9 @@ RUNBOOK_PAGE: Final = "docs/on-call.md"
 MONITOR_PORT: Final = 8428
 """Port that `kube-ha monitor` listens on, on the workstation."""
 CRITICAL: Final = "critical"
-"""Severity for problems that affect clients, or where one more failure would cause an outage that needs manual repair.
+"""Alert severity for urgent problems.
+
+Either clients are already affected, or one more failure would cause an outage that needs manual repair.
 """
 WARNING: Final = "warning"
 """Severity for problems that need attention on the same day, during working hours."""
@@ -25,7 +27,10 @@ INFO: Final = "info"
 """Severity for alerts that are useful during an investigation or after a change, but do not page anyone."""
 LEADER_CHANGES: Final = "etcd_server_leader_changes_seen_total"
 DEGRADED_SUBJECTS: Final = ("aggregated-apis", "many-crds", "many-events", "many-namespaces")
-"""Values of the `subject` label for agent warnings about problems that users cause and the agent cannot repair."""
+"""Names of the agent warnings that fire the `ClusterDegraded` alert, as they appear in the `subject` label.
+
+Users cause these problems, such as too many CRDs, and the agent cannot repair them.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -181,7 +186,10 @@ def snapshot_is_old(topology: Topology) -> Alert:
 
 
 def burn_rate_alerts(topology: Topology) -> Sequence[Alert]:
-    """Return the SLO burn rate alerts. They share one name, and only the most severe alert is sent."""
+    """Return the alerts that fire when the API uses up its SLO error budget too fast.
+
+    The alerts have the same name and different time windows. Only the most severe alert is sent.
+    """
     objective = objectives.OBJECTIVES[topology.scenario]
     return [
         Alert(

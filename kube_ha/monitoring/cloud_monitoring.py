@@ -6,13 +6,13 @@ from kube_ha.monitoring.dashboards import Dashboard, Panel
 
 VARIABLE: Final = "cluster"
 SELECTED_CLUSTER: Final = "${cluster}"
-"""Query matcher for the cluster that the viewer selects at the top of the page."""
+"""Dashboard variable that expands to a PromQL label matcher for the cluster that the viewer has selected."""
 UNITS: Final = {"percentunit": "10^2.%", "reqps": "1/s", "s": "s", "short": "1"}
-"""Map from Grafana units to MetricDescriptor units."""
+"""Maps each Grafana unit ID to the same unit in Google Cloud Monitoring (`MetricDescriptor.unit`)."""
 
 
 def dashboard(definition: Dashboard) -> dict[str, Any]:
-    """Return the input for `gcloud monitoring dashboards create`."""
+    """Convert a dashboard definition to the JSON document that `gcloud monitoring dashboards create` accepts."""
     return {
         "displayName": f"kube-ha / {definition.title}",
         "dashboardFilters": [{"filterType": "RESOURCE_LABEL", "labelKey": VARIABLE, "templateVariable": VARIABLE}],

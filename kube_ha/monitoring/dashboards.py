@@ -1,6 +1,7 @@
 """Dashboard definitions, shared by Grafana and `kube-ha monitor`.
 
-Jobs and labels are defined in `scraping`. Job names match the Kubernetes and etcd mixins.
+The queries use the scrape jobs and labels that the `scraping` module defines. The job names are those that the
+Kubernetes and etcd monitoring mixins expect.
 """
 
 from collections.abc import Mapping, Sequence
@@ -19,7 +20,7 @@ OR_ZERO: Final = " or vector(0)"
 class Panel:
     title: str
     unit: str
-    """Grafana unit ID."""
+    """Unit of the panel's values, as a Grafana unit ID such as `bytes` or `reqps`."""
     queries: Mapping[str, str]
     """Maps each legend text to its PromQL query. A legend can include a label's value, as in `{{machine}}`."""
     description: str = ""

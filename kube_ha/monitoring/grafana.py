@@ -10,7 +10,7 @@ SCHEMA: Final = 39
 WIDTH: Final = 24
 HEIGHT: Final = 8
 SOURCE: Final = {"type": "prometheus", "uid": "${source}"}
-"""Data source that the viewer selects at the top of the page."""
+"""Reference to the Prometheus data source that the viewer selects at the top of a Grafana dashboard."""
 
 
 def dashboard(definition: Dashboard) -> dict[str, Any]:
@@ -62,7 +62,7 @@ UNITS: Final = {
     "reqps": "requests/s",
     "wps": "writes/s",
 }
-"""Unit labels for the VictoriaMetrics UI, which prints the unit unchanged after the number."""
+"""Maps each Grafana unit ID to the text that the VictoriaMetrics UI prints after a number."""
 
 
 def vmui(definition: Dashboard) -> dict[str, Any]:

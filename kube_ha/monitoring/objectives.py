@@ -31,9 +31,10 @@ def managed_objective(cloud: Cloud, scenario: Scenario) -> float:
 
 @dataclass(frozen=True)
 class Burn:
-    """A burn rate alert. It fires if the error budget is consumed `factor` times too fast over two time windows.
+    """A burn rate alert. It fires if the error budget is used `factor` times faster than the SLO allows.
 
-    The `long` window ignores short spikes. The `short` window resolves the alert soon after the cause is gone.
+    The rate must be that high in two time windows. The `long` window ignores short spikes. The `short` window resolves
+    the alert soon after the cause is gone.
     """
 
     long: str
@@ -54,7 +55,7 @@ BURNS: Final = (
 )
 WINDOWS: Final = ("5m", "30m", "1h", "2h", "6h", "1d", "3d")
 NOT_LONG_RUNNING: Final = 'verb!~"WATCH|CONNECT"'
-"""Matcher that excludes long-running requests, whose duration the client controls."""
+"""PromQL label matcher that excludes long-running requests, such as watches, whose duration the client controls."""
 LATENCY: Final = "apiserver_request_sli_duration_seconds"
 GKE_LATENCY: Final = "apiserver_request_duration_seconds"
 """Name of the request latency histogram on GKE. It includes time spent in webhooks, because GKE has no histogram that

@@ -31,7 +31,11 @@ def print_machines(stack: str, *, as_json: bool = False) -> int:
         print_json([view.model_dump() for view in views])
     else:
         print_table(COLUMNS, map(table_row, views))
-        print(f"supervisor: socket {client.socket}, log {client.root / 'supervisor.log'}", file=sys.stderr)
+        print(
+            f"The local cloud's supervisor daemon listens on {client.socket} and logs to"
+            f" {client.root / 'supervisor.log'}",
+            file=sys.stderr,
+        )
     return 0
 
 
@@ -43,7 +47,10 @@ def table_row(view: MachineView) -> tuple[str, ...]:
 
 
 def format_readiness(view: MachineView) -> str:
-    """Format the `ready` column. A worker that the user added does not report readiness and shows `-`."""
+    """Return the text for the `ready` column of `kube-ha machines`: `yes`, `no` or `-`.
+
+    A worker that the user added outside the stack shows `-`, because it does not report readiness.
+    """
     if view.role == WORKER and not view.rolling:
         return "-"
     return "yes" if view.ready else "no"
@@ -74,7 +81,9 @@ def print_console(stack: str, machine: str, lines: int) -> int:
             with Path(client.console(view.network, machine, 0)["file"]).open(errors="replace") as text:
                 sys.stdout.writelines(deque(text, lines))
             return 0
-    raise RefusedError(f"stack {stack!r} has no machine {machine!r}")
+    raise RefusedError(
+        f"stack {stack!r} has no machine {machine!r}. To list its machines, run `kube-ha machines --stack {stack}`"
+    )
 
 
 def execute(stack: str, machine: str, arguments: Sequence[str]) -> NoReturn:
@@ -98,7 +107,9 @@ def purge(stack: str) -> int:
 def _client(stack: str) -> Client:
     client = Client()
     if not client.has_state:
-        raise RefusedError(f"stack {stack!r} has no resources on this host: the local cloud is empty")
+        raise RefusedError(
+            f"stack {stack!r} has no resources on this host. To create them, run `kube-ha up --stack {stack}`"
+        )
     return client
 
 

@@ -42,14 +42,15 @@ def check_ownership(root: Path, stack: str, own_backend: str, *, known: bool = T
     if owners:
         owner_names = " and ".join(owners)
         raise OwnershipError(
-            f"stack {stack} on this host belongs to {owner_names} and was not changed. To delete it, run `kube-ha"
-            f" down --stack {stack}` there"
+            f"stack {stack} on this host belongs to {owner_names}, which is another Git clone or Pulumi"
+            f" backend. Nothing was changed. To delete the stack, run `kube-ha down --stack {stack}` from"
+            " that clone or with that backend"
         )
     if not known and not all(resource.backend for resource in resources):
         raise OwnershipError(
-            f"stack {stack} on this host is not in this clone's state, so another clone created it. To delete"
-            f" it, run `kube-ha down --stack {stack}` in that clone. If that clone no longer exists, run"
-            f" `kube-ha purge --stack {stack}`"
+            f"stack {stack} exists on this host but is not in this Git clone's Pulumi state, so another clone"
+            f" created it. To delete the stack, run `kube-ha down --stack {stack}` in that clone. If that"
+            f" clone no longer exists, run `kube-ha purge --stack {stack}`"
         )
 
 

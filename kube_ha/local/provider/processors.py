@@ -20,7 +20,9 @@ def scale_timeout(seconds: float) -> float:
     """Return a timeout multiplied by `KUBE_HA_TIMEOUT_FACTOR`. Raise `ValueError` if the factor is invalid."""
     text = os.environ.get(TIMEOUT_FACTOR, "").strip() or "1"
     if not re.fullmatch(r"[1-9][0-9]{0,2}(\.[0-9]+)?", text):
-        raise ValueError(f"{TIMEOUT_FACTOR}={text}: expected a number from 1 to 999, such as 3")
+        raise ValueError(
+            f"the environment variable {TIMEOUT_FACTOR}={text} is invalid. Set it to a number from 1 to 999, such as 3"
+        )
     return seconds * float(text)
 
 
@@ -41,7 +43,10 @@ class Ticks:
 
     @classmethod
     def read(cls, stat: str) -> Self:
-        """Parse the first line of /proc/stat. Guest time is already included in `user` and `nice`."""
+        """Return the total and idle CPU time from the first line of /proc/stat.
+
+        The guest columns are not added, because the kernel already counts that time in the `user` and `nice` columns.
+        """
         user, nice, system, idle, iowait, irq, softirq, steal = map(int, stat.splitlines()[0].split()[1:9])
         return cls(user + nice + system + idle + iowait + irq + softirq + steal, idle + iowait)
 

@@ -18,7 +18,7 @@ def not_ready_reason(view: MachineView, templates: Mapping[str, str]) -> str | N
     """
     desired_template = templates.get(view.group)
     if desired_template and view.template != desired_template:
-        return f"has an outdated template; {describe_status(view)}"
+        return f"the machine has not booted with its new configuration yet ({describe_status(view)})"
     return None if view.ready else describe_status(view)
 
 

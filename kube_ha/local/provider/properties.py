@@ -6,7 +6,7 @@ from typing import Any, Final
 from google.protobuf import json_format, struct_pb2
 
 UNKNOWN_TEXT: Final = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
-"""The engine's placeholder for a value that is not known yet (sdk/go/common/resource/plugin/rpc.go)."""
+"""String that the Pulumi engine sends for a value that is not known yet (sdk/go/common/resource/plugin/rpc.go)."""
 SIGNATURE: Final = "4dabf18193072939515e22adb298388d"
 """Key with which Pulumi marks a serialized value as a special type, such as a secret (sdk/go/common/resource/sig)."""
 SECRET: Final = "1b47061264138c4ac30d75fd1eb44270"  # noqa: S105 - a signature, not a secret
@@ -14,7 +14,7 @@ OUTPUT: Final = "d0e6a833031e9bbcd3f4e8bde6ca49a4"
 
 
 class Unknown:
-    """A value that is not known yet."""
+    """Placeholder for a resource property whose value Pulumi does not know yet, as in a preview."""
 
 
 UNKNOWN: Final = Unknown()

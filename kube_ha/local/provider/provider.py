@@ -33,7 +33,10 @@ from kube_ha.places import adapt_commands
 
 VERSION = "0.1.0"
 THREADS = 64
-"""Maximum concurrent requests. The engine sends all independent requests at once, and each may wait for machines."""
+"""Maximum number of requests from the Pulumi engine that the provider handles at the same time.
+
+It is high because the engine sends all independent requests at once, and each request may wait for machines to boot.
+"""
 
 Context = grpc.ServicerContext
 

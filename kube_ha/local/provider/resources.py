@@ -101,7 +101,9 @@ class SecretArgs:
     readers: pulumi.Input[Sequence[pulumi.Input[str]]]
     """Machine roles that may read the value."""
     writers: pulumi.Input[Sequence[pulumi.Input[str]]] | None = None
-    """Machine roles that may overwrite the value. An empty value counts as not set."""
+    """Machine roles that may overwrite the secret's value. While the value is empty, a read of the secret fails with
+    404.
+    """
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -164,7 +166,8 @@ class LocalResource(pulumi.CustomResource):
     def translate_input_property(self, prop: str) -> str:
         """Convert a property name to camelCase.
 
-        Keys inside map values do not change, because they are resource or zone names, which contain no underscores.
+        Pulumi also calls this method for the keys of maps. Those keys stay the same, because they are resource or zone
+        names, which contain no underscores.
         """
         return camel(prop)
 
@@ -255,7 +258,7 @@ class BucketObject(LocalResource):
 
 
 class Readiness(LocalResource):
-    """A resource whose creation finishes when its machines are ready. See `ReadinessArgs`."""
+    """A resource whose creation finishes when the listed machines are ready and run their desired configuration."""
 
     network: pulumi.Output[str]
     machines: pulumi.Output[Sequence[str]]

@@ -14,9 +14,15 @@ NAME: Final = re.compile(r"[a-z][a-z0-9-]{0,38}[a-z0-9]|[a-z]")
 MASTER: Final = "master"
 """Role of control plane nodes, which manage the network's pod routes."""
 WORKER: Final = "worker"
-"""Role of workers. Any pod can send requests from a worker's address, so workers have no access to buckets."""
+"""Role name of worker machines.
+
+This role has no access to buckets, because machines are identified by IP address and any pod can send requests from its
+worker's address.
+"""
 BALANCER: Final = "balancer"
-"""Role of load balancer machines. They are exposed to every client, so this role may access only a few bucket objects.
+"""Role name of load balancer machines.
+
+This role may access only a few bucket objects, because every client can reach these machines.
 """
 MAX_ZONES: Final = 200
 """Maximum number of zones in a network.
@@ -29,7 +35,8 @@ host.
 def _validate_name(value: str) -> str:
     if not NAME.fullmatch(value):
         raise ValueError(
-            f"invalid name {value!r}: expected up to 40 characters from a-z, 0-9 and -, starting with a letter"
+            f"the name {value!r} is invalid. Use up to 40 characters from a-z, 0-9 and -. Start with a"
+            " letter, and do not end with a hyphen"
         )
     return value
 
@@ -37,13 +44,13 @@ def _validate_name(value: str) -> str:
 def _validate_cidr(value: str) -> str:
     network = IPv4Network(value)
     if network.prefixlen != 16 or not network.is_private:
-        raise ValueError(f"{value} is not a private /16: expected a range such as 10.77.0.0/16")
+        raise ValueError(f"{value} is not a private /16 range. Use a range such as 10.77.0.0/16")
     return str(network)
 
 
 def _validate_key(value: str) -> str:
     if not value or value.startswith("/") or "\0" in value:
-        raise ValueError(f"invalid key {value!r}: expected non-empty text that does not start with /")
+        raise ValueError(f"the object key {value!r} is invalid. Use a key that is not empty and does not start with /")
     return value
 
 
@@ -80,7 +87,9 @@ class Network(Spec):
     @model_validator(mode="after")
     def _zones_differ(self) -> Self:
         if len(set(self.zones)) != len(self.zones):
-            raise ValueError(f"zones: {', '.join(self.zones)}: zone names must be unique")
+            raise ValueError(
+                f"the list of zones ({', '.join(self.zones)}) contains a name twice. Give each zone a unique name"
+            )
         return self
 
 
@@ -117,7 +126,10 @@ class MachineGroup(Spec):
 
     @property
     def template(self) -> str:
-        """Hash of the user data, the image path (which identifies the image's content) and the memory size."""
+        """Hash of the group's boot configuration: the user data, the image path and the memory size.
+
+        The image path is enough to identify the image's content.
+        """
         return hashlib.sha256(json.dumps([self.user_data, self.image, self.memory_mb]).encode()).hexdigest()
 
 

@@ -52,13 +52,12 @@ class Resource(BaseModel):
     If this process dies before it confirms the creation, the resource is deleted.
     """
     backend: str | None = None
-    """Backend URL of the owning stack. None for resources created by older versions."""
+    """Pulumi backend URL of the stack that owns the resource. None if an older kube-ha version created the resource."""
     unseen_by: str | None = None
-    """Backend URL of the Pulumi run that created the resource, or None once the resource is known to be in Pulumi's
-    state.
+    """Marker for a resource that may be missing from Pulumi's state, because an interrupted run may not have saved it.
 
-    An interrupted run can create a resource without saving it in the state. If the same stack and backend request that
-    resource again, the existing resource is reused.
+    The value is the backend URL of the run that created the resource. It becomes None once the resource is known to be
+    in Pulumi's state. Until then, the resource is reused if the same stack and backend request it again.
     """
 
     @field_validator("spec", mode="plain")
@@ -72,7 +71,7 @@ class Resource(BaseModel):
 
     @property
     def is_orphan(self) -> bool:
-        """Whether the provider died before it confirmed the resource's creation."""
+        """Whether the Pulumi provider process exited before it finished creating the resource."""
         return self.creator is not None and not self.creator.alive()
 
     @property
@@ -111,7 +110,9 @@ class State(BaseModel):
     """Maps `<network>/<secret>` to the secret's current value, for secrets that a machine has overwritten."""
     cuts: list[Cut] = Field(default_factory=list)
     inotify_instances: int | None = None
-    """The host's original inotify limit, which is restored when the supervisor exits."""
+    """The host's original `fs.inotify.max_user_instances`, which the supervisor daemon restores when no resources
+    remain.
+    """
 
     def of_kind(self, kind: Kind) -> list[Resource]:
         return [resource for resource in self.resources.values() if resource.kind is kind]
@@ -119,7 +120,8 @@ class State(BaseModel):
     def removal_order(self) -> list[Resource]:
         """Return all resources in deletion order.
 
-        Control plane machines come before workers, so that the workers shut down without being drained.
+        Control plane machines come before workers. With no API server left, the workers shut down without waiting for a
+        drain.
         """
         return sorted(
             self.resources.values(),

@@ -48,7 +48,7 @@ def main(root: Path) -> None:
     os.umask(0o022)
     interrupts = Interrupts()
     with _exclusive_lock(root):
-        print(f"{time.strftime('%F %T')} supervisor, pid {os.getpid()}", flush=True)
+        print(f"{time.strftime('%F %T')} the supervisor daemon started with PID {os.getpid()}", flush=True)
         cloud = Cloud(root)
         _raise_inotify_limit(cloud)
         cloud.adopt()
@@ -75,7 +75,10 @@ def _serve_until_idle(cloud: Cloud, interrupts: Interrupts) -> None:
         cloud.replace_next_outdated()
         if any(resource.is_orphan for resource in list(cloud.state.resources.values())):
             for urn in cloud.remove_all(lambda resource: resource.is_orphan):
-                print(f"removed {urn}: the provider exited before it finished creating this resource", flush=True)
+                print(
+                    f"removed {urn}, because the Pulumi provider exited before it finished creating this resource",
+                    flush=True,
+                )
 
 
 def _raise_inotify_limit(cloud: Cloud) -> None:

@@ -22,7 +22,7 @@ class MachineView(BaseModel):
     up_since: float | None
     """Boot time as Unix time, or None if the machine is not running."""
     started: bool
-    """Whether cloud-init has started."""
+    """Whether cloud-init has started on the machine's current instance."""
     quick_deaths: int = 0
     """Number of consecutive boots that failed or ended within seconds."""
     ready: bool

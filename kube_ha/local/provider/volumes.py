@@ -60,7 +60,10 @@ def detach(file: Path) -> None:
             # While the device is mounted, losetup only marks it for removal. Repeat until the device is gone.
             run("losetup", "--detach", device)
         if time.monotonic() > deadline:
-            raise VolumeBusyError(f"{file}: {', '.join(attached)} is still in use after {DETACH_TIMEOUT:g} s")
+            raise VolumeBusyError(
+                f"cannot detach the volume {file}, because its loop device {', '.join(attached)} is still in use"
+                f" after {DETACH_TIMEOUT:g} s. Stop the process that uses the device, then try again"
+            )
         time.sleep(0.05)
 
 

@@ -26,7 +26,7 @@ class CancelledError(Exception):
 
 
 class WaitError(Exception):
-    """Machines did not reach the expected state."""
+    """Machines did not boot or become ready in time, or a machine failed to boot several times in a row."""
 
 
 @dataclass(frozen=True)

@@ -67,7 +67,7 @@ class Download:
 
 AnyResponse = Response | Download
 Handler = Callable[..., AnyResponse]
-"""Function that takes the request and the path parameters of its route."""
+"""Type of a function that handles an HTTP route. It takes the request and the values captured from the URL path."""
 
 
 @dataclass(frozen=True)
@@ -143,7 +143,7 @@ class _RequestHandler(BaseHTTPRequestHandler):
         url = urlsplit(self.path)
         if "chunked" in self.headers.get("Transfer-Encoding", ""):
             self.close_connection = True
-            raise HttpError(411, "chunked request bodies are not supported. Send a Content-Length")
+            raise HttpError(411, "chunked request bodies are not supported. Send the body with a Content-Length header")
         request = Request(
             client=self.client_address[0] if self.client_address else "",
             headers={name.lower(): value for name, value in self.headers.items()},
@@ -155,7 +155,7 @@ class _RequestHandler(BaseHTTPRequestHandler):
             captured = route.match(self.command, url.path)
             if captured is not None:
                 return route.handler(request, *captured)
-        raise HttpError(404, f"{self.command} {url.path}: no such route")
+        raise HttpError(404, f"the local cloud's API has no route for {self.command} {url.path}")
 
     def _send(self, response: AnyResponse) -> None:
         if isinstance(response, Download):

@@ -37,7 +37,9 @@ class KeyWrapper:
         try:
             return AESGCM(self._key()).decrypt(wrapped[:NONCE_BYTES], wrapped[NONCE_BYTES:], None)
         except (InvalidTag, ValueError):
-            raise WrappingError(f"cannot decrypt: the data was not wrapped by {self._file}, or is corrupt") from None
+            raise WrappingError(
+                f"cannot decrypt the data. It is corrupt, or it was not encrypted with the key in {self._file}"
+            ) from None
 
     def _key(self) -> bytes:
         with self._lock:

@@ -31,9 +31,9 @@ from kube_ha.node.boot.machine import Machine
 def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(prog="kube-ha-agent", description=__doc__.splitlines()[0] if __doc__ else None)
     commands = parser.add_subparsers(dest="command", required=True)
-    run = commands.add_parser("run", help="run all steps, then monitor them")
+    run = commands.add_parser("run", help="run all steps that set up this machine, then keep checking their health")
     run.add_argument("--step", help="run only this step, once")
-    commands.add_parser("steps", help="list the steps of this machine")
+    commands.add_parser("steps", help="list the steps that set up this machine, in the order in which they run")
     options = parser.parse_args(arguments)
     # PYTHONPATH is only for this process. apt hooks and other system Python programs use their own libraries.
     os.environ.pop("PYTHONPATH", None)
@@ -79,7 +79,7 @@ def find_step(steps: Sequence[Step], name: str) -> Step:
         if step.name == name:
             return step
     raise SystemExit(
-        f"--step: unknown step {name!r}. This machine's steps are: {', '.join(step.name for step in steps)}"
+        f"unknown step {name!r}. Set --step to one of this machine's steps: {', '.join(step.name for step in steps)}"
     )
 
 

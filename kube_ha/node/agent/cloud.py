@@ -20,7 +20,7 @@ class AccessDeniedError(CloudError):
 
 
 class NotFoundError(CloudError):
-    """The requested resource does not exist. This is the only error that proves absence."""
+    """The cloud confirmed that the requested resource does not exist. After any other error, the resource may exist."""
 
 
 class ConflictError(CloudError):
@@ -93,7 +93,10 @@ class Secrets(Protocol):
     def secret(self, name: str) -> bytes: ...
 
     def wrap(self, content: bytes) -> bytes:
-        """Encrypt `content` with the key management service. Machines need no permission to decrypt the result."""
+        """Encrypt `content` with the cloud's key management service (KMS).
+
+        Machines only encrypt, so their role does not need the KMS permission to decrypt.
+        """
 
 
 class Volume(Protocol):
@@ -119,8 +122,9 @@ class Network(Protocol):
         """Delete the route for `cidr` if it still points to the machine that has, or had, the address `via`."""
 
     def blackhole(self, cidr: str) -> None:
-        """Drop traffic to addresses in the pod range `cidr` that no node has a route for, so it cannot leave the
-        network.
+        """Make the network drop traffic to the parts of the pod range `cidr` that are not routed to a node.
+
+        Such traffic could otherwise leave the network.
         """
 
 
@@ -183,7 +187,7 @@ class WorkerGroups(Protocol):
 
 @runtime_checkable
 class TerminationLookup(Protocol):
-    """A cloud that can report terminated instances."""
+    """Optional cloud interface for checking which instances have been terminated."""
 
     def terminated(self, instances: Collection[str]) -> set[str]:
         """Return the subset of `instances` that is known to be permanently terminated."""

@@ -92,5 +92,8 @@ def test_routes_are_created_listed_and_deleted(cloud: Local, monkeypatch: pytest
 
 
 def test_unknown_cloud_error_lists_the_known_clouds() -> None:
-    with pytest.raises(UnknownCloudError, match=r"'moon' is not supported by this agent\. Supported clouds: .*local"):
+    with pytest.raises(
+        UnknownCloudError,
+        match=r"'moon' in the machine configuration is not supported by this agent\. Supported clouds: .*local",
+    ):
         connect("moon", "b")

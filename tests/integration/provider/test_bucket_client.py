@@ -66,5 +66,5 @@ def test_wrapped_data_can_be_unwrapped_only_with_its_key(tmp_path: Path) -> None
     assert KeyWrapper(tmp_path / "key").unwrap(wrapped) == b"secret"
     assert (tmp_path / "key").stat().st_mode & 0o777 == 0o600
     for other, content in ((KeyWrapper(tmp_path / "other"), wrapped), (wrapping, wrapped[:-1]), (wrapping, b"")):
-        with pytest.raises(WrappingError, match="not wrapped by"):
+        with pytest.raises(WrappingError, match="not encrypted with the key in"):
             other.unwrap(content)

@@ -14,4 +14,4 @@ def test_the_check_runs_without_any_library_and_only_for_local_stacks(stack, sta
     env = {"STACK": stack, "KUBE_HA_TIMEOUT_FACTOR": "slow"}
     result = subprocess.run(command, cwd=REPOSITORY, env=env, capture_output=True, text=True, check=False)
     assert result.returncode == status, result.stderr
-    assert ("KUBE_HA_TIMEOUT_FACTOR=slow: expected a number" in result.stderr) == bool(status)
+    assert ("KUBE_HA_TIMEOUT_FACTOR=slow is invalid. Set it to a number" in result.stderr) == bool(status)

@@ -38,7 +38,9 @@ def test_data_loss_matches_the_dry_run(machines: Restorable, capsys: pytest.Capt
     with pytest.raises(CloudError):
         machines.store.get(Keys(UID).restore)
     assert machines.restore(yes=True) == 0
-    lost = re.search(r"discarded (\d+) revisions\. The members keep the old data", words := read_output(capsys))
+    lost = re.search(
+        r"discarded (\d+) revisions\. The etcd members keep a copy of the old data", words := read_output(capsys)
+    )
     assert lost is not None, words
     assert lost[1] == predicted[1] == "5"
     machines.heal()
@@ -94,7 +96,7 @@ def test_invalid_restore_is_refused_before_the_order_is_written(
         with pytest.raises(CloudError):
             machines.store.get(Keys(UID).restore)
 
-    refused("not found. The newest snapshots are", snapshot="20200101T000000Z-1")
+    refused("no snapshot with this name. The newest snapshots are", snapshot="20200101T000000Z-1")
     refused("confirmation requires a terminal.*--yes", yes=False)
     with monkeypatch.context() as patch:
         patch.setattr(time, "time", lambda: snapshot.time - 3600.0)
@@ -116,6 +118,6 @@ def test_invalid_restore_is_refused_before_the_order_is_written(
     rewritten(etcd="3.10.0")
     refused(r"was written by etcd 3\.10\.0")
     rewritten(uid="u2")
-    refused("belongs to cluster u2, expected u1")
+    refused("belongs to cluster u2, not to u1")
     rewritten(bytes=metadata.bytes + 1)
     refused("bytes, but the stored object has")

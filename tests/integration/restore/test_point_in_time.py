@@ -78,7 +78,7 @@ def test_replay_stops_at_a_corrupt_segment_and_refuses_a_missing_revision(
     writing.store.put(KEYS.segment(second), content[:-9])
     assert writing.restore(dry_run=True) == 0
     output = " ".join(capsys.readouterr().err.split())
-    assert f"revision {first.last}; change log segment {second.name} is damaged" in output
+    assert f"revision {first.last}; the etcd change log file {second.name} is damaged" in output
     writing.store.put(KEYS.segment(second), content)
     with pytest.raises(RefusedError, match=f"revision {second.first} is missing"):
         writing.restore(dry_run=True)

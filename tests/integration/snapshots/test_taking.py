@@ -236,5 +236,5 @@ def test_metadata_of_another_cluster_is_refused(world: SnapshotWorld, name: str)
     (taken,) = snapshots(world)
     store = world.store_of("member-1")
     store.put(KEYS.metadata(taken), store.get(KEYS.metadata(taken))[0].replace(b'"u1"', b'"u2"'))
-    with pytest.raises(BrokenSnapshotError, match="belongs to cluster u2, expected u1"):
+    with pytest.raises(BrokenSnapshotError, match="belongs to cluster u2, not to u1"):
         SnapshotStore(store, "u1").metadata(taken)

@@ -58,7 +58,7 @@ def test_start_fails_immediately_if_the_disk_is_wiped(tmp_path, folders, monkeyp
 def test_start_times_out_if_no_wal_appears(tmp_path: Path, folders: Folders, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "WAL_TIMEOUT_SECONDS", 0.1)
     folders.prepare(DATA)
-    with pytest.raises(NotYetError, match="no write-ahead log"):
+    with pytest.raises(NotYetError, match="did not create its write-ahead log"):
         member(tmp_path, lambda: None).start(DATA, STATIC, "", existing=False)
 
 

@@ -31,7 +31,7 @@ def test_stack_of_another_clone_is_refused_with_its_path(tmp_path: Path) -> None
     save_state(tmp_path, volume(first))
     ownership.check_ownership(tmp_path, "local", first)
     ownership.check_ownership(tmp_path, "other", second)
-    with pytest.raises(ownership.OwnershipError, match=f"belongs to {tmp_path}/first clone and was not changed"):
+    with pytest.raises(ownership.OwnershipError, match=f"belongs to {tmp_path}/first clone, .* Nothing was changed"):
         ownership.check_ownership(tmp_path, "local", second)
 
 
@@ -44,7 +44,9 @@ def test_resource_without_a_backend_belongs_to_the_clone_that_tracks_it(tmp_path
     save_state(tmp_path, volume(None))
     mine = clone(tmp_path / "mine")
     ownership.check_ownership(tmp_path, "local", mine, known=True)
-    with pytest.raises(ownership.OwnershipError, match="not in this clone's state, so another clone created it"):
+    with pytest.raises(
+        ownership.OwnershipError, match="not in this Git clone's Pulumi state, so another clone created it"
+    ):
         ownership.check_ownership(tmp_path, "local", mine, known=False)
 
 

@@ -151,7 +151,7 @@ def test_order_finished_by_an_earlier_release_is_closed(master: Context, monkeyp
 def test_master_without_etcd_that_boots_during_a_restore_waits(master: Context) -> None:
     master.machine = document("master-9", MEMBERS, role=Role.MASTER)
     order(master, prepared=2)
-    with pytest.raises(NotYetError, match="generation 2"):
+    with pytest.raises(NotYetError, match="restore with ID 2"):
         Restore().run(master)
 
 

@@ -46,7 +46,9 @@ class ChangeStore:
                     try:
                         changes = [change for change in read_segment(content) if change.revision > after]
                     except (ValueError, zlib.error):
-                        raise BrokenSegmentError(f"change log segment {segment.name} is damaged") from None
+                        raise BrokenSegmentError(
+                            f"the etcd change log file {segment.name} is damaged or missing"
+                        ) from None
                     yield from changes
                     after = max(after, segment.last)
 

@@ -28,9 +28,9 @@ UPLOADED_REVISION_GAUGE: Final = "changes_revision"
 SEGMENT_SECONDS: Final = 4.2
 """Seconds that an etcd member collects writes before it uploads them to the change log.
 
-Each member uses a slightly different delay, and this is the median. Every quorum therefore includes a member that waits
-no longer than this. The value is below `LAG_SECONDS`, the limit on how far the change log may lag behind etcd, to leave
-time for querying the other members and uploading.
+Each member uses a slightly different delay. More than half of the members wait this long or less, so every quorum
+includes such a member. The value is a little below the allowed lag of the change log (`LAG_SECONDS`), which leaves time
+to query the other members and to upload.
 """
 SEGMENT_BYTES: Final = 8 * 1024**2
 """Size of the collected etcd writes at which a member uploads them without waiting any longer.
@@ -54,7 +54,7 @@ class PendingEvent(NamedTuple):
     event: bytes
     revision: int
     at: float
-    """Time of receipt, on the monotonic clock."""
+    """Time at which this etcd member received the event, from `time.monotonic()`."""
 
 
 class Writer:

@@ -29,7 +29,7 @@ ROUND_SECONDS: Final = 10.0
 
 CLEANUP_SECONDS: Final = 3600.0
 ACTIVE_SECONDS: Final = 60.0
-"""Maximum time since a member's last upload for it to count as the active uploader of the etcd change log.
+"""Seconds for which an etcd member counts as the active uploader of the change log after its last upload.
 
 Only an active uploader deletes old change log files.
 """
@@ -92,8 +92,8 @@ class Changes(Step):
 def start_revisions(context: Context) -> list[int]:
     """Return the etcd revisions from which the upload of the change log can resume, best choice first.
 
-    The best choice continues the existing change log. The fallback is the first revision that cannot be restored from
-    the newest snapshot plus the change log. The list is empty if there is no snapshot.
+    The first choice continues the existing change log without a gap. The second choice skips the revisions that the
+    newest snapshot already contains. The list is empty if there is no snapshot.
     """
     # Choose by revision, not by name. A wrong clock can make an old snapshot sort last, causing repeated gaps.
     covered = max((item.revision for item in store(context).catalogue().snapshots), default=None)
@@ -115,15 +115,17 @@ def close_gap(context: Context, begin: int, oldest: int) -> None:
     """
     gap = f"revisions {begin} to {oldest - 1} are missing from the snapshots and the change log"
     if oldest - begin >= REVISIONS // 2:
-        gap = "the cluster was restored and has no snapshot of its new state"
+        gap = "etcd was restored, and no snapshot has been taken since then"
     context.warnings[SUBJECT] = f"{SUBJECT}: {gap}"
     lock, address = snapshot_lock(context), context.machine.address
     try:
         with lock.hold(SNAPSHOT, lock_seconds(address)):
             name = take(context, lock, address, Reason.SCHEDULE).name
     except Exception as error:
-        raise StepError(f"{gap}; could not take a snapshot to close the gap: {error}") from error
-    context.log(SUBJECT, f"{gap}; the change log resumes from snapshot {name}")
+        raise StepError(
+            f"{gap}. The change log needs a new snapshot to resume, but taking one failed: {error}"
+        ) from error
+    context.log(SUBJECT, f"{gap}. The change log now resumes from the new snapshot {name}")
 
 
 def delete_old(context: Context) -> None:

@@ -37,4 +37,8 @@ def verify_change_log(context: Context, name: str) -> str | None:
         return None
     except (ReplayError, ThrowawayError, DamagedError) as error:
         return f"{earlier[-1]} to {name}: {error}"
-    return "" if actual == expected else f"replaying the change log on {earlier[-1]} does not reproduce {name}"
+    return (
+        ""
+        if actual == expected
+        else f"replaying the change log on snapshot {earlier[-1]} does not reproduce the data in snapshot {name}"
+    )

@@ -55,7 +55,10 @@ def store_inventory(context: Context, now: float) -> bool:
 
 
 def gather(kubectl: Kubectl, machine: Machine) -> Mapping[str, Any]:
-    """Return a mapping from each inventory file's name to its content. The files must be written in this order."""
+    """Return a mapping from each inventory file's name to its content.
+
+    The `settings` file comes last and must be written last, because its presence marks the inventory as complete.
+    """
     files = {"customresourcedefinitions": [without_volatile_fields(obj) for obj in all_definitions(kubectl)]}
     files |= {kind: [without_volatile_fields(obj) for obj in kubectl.items(kind)] for kind in KINDS}
     return {**files, "network": network(kubectl, machine), "settings": settings(machine)}

@@ -19,11 +19,11 @@ PATHS: Final = (
 )
 """API paths of the resources that a restore test compares between a snapshot and the live cluster.
 
-They are the most important examples of each format in which the API server stores objects.
+The API server stores objects in several formats. The list has the most important resources of each format.
 """
 
 LIMIT: Final = 500
-"""Maximum number of objects to compare per resource."""
+"""Maximum number of objects of each resource type that a restore test compares with the live cluster."""
 
 IDENTITY_NAMESPACE: Final = "kube-system"
 """The Namespace whose UID is commonly used as the cluster's identity."""
@@ -61,10 +61,13 @@ class Comparison:
         if self.different:
             remaining = len(self.different) - MAX_NAMES_SHOWN
             names = ", ".join(self.different[:MAX_NAMES_SHOWN]) + (f" and {remaining} more" if remaining > 0 else "")
-            return f"{names}: content differs from the live object with the same resourceVersion"
+            return (
+                "the snapshot may be corrupt. These objects have the same resourceVersion as in the live"
+                f" cluster, but different content: {names}"
+            )
         if not self.equal:
-            return "no object in the snapshot matches a live object"
-        return f"{self.equal} objects match the live cluster, {self.later} changed after the snapshot"
+            return "the snapshot cannot be verified, because none of its objects matches an object in the live cluster"
+        return f"{self.equal} objects match the live cluster, and {self.later} other objects changed after the snapshot"
 
 
 def compare(restored: Iterable[Object], live: Iterable[Object], revision: int) -> Comparison:

@@ -16,7 +16,10 @@ from kube_ha.node.kubernetes.object_recovery import DEFINITION, VOLUME, Object, 
 OBJECTS_PER_COMMAND: Final = 100
 KINDS_PER_COMMAND: Final = 20
 DELETION_TIMEOUT_SECONDS: Final = 60.0
-"""Maximum wait for an object's deletion to finish before it is recovered. It is twice a pod's default grace period."""
+"""Maximum time to wait for a running deletion to finish, before the deleted object is recovered from a snapshot.
+
+The value is twice a pod's default grace period.
+"""
 IGNORED_ERRORS: Final = ("(AlreadyExists)", "Warning: ")
 
 

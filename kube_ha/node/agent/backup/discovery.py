@@ -60,7 +60,8 @@ def wait_until_served(kubectl: Kubectl, crds: Iterable[Object]) -> None:
     while missing and (missing := missing - set(resources(kubectl, "--output=name"))):
         if time.monotonic() > deadline:
             raise NotYetError(
-                f"the API server does not serve these CRDs after {SERVED_SECONDS:.0f} s: {', '.join(sorted(missing))}"
+                f"waited {SERVED_SECONDS:.0f} s, but the API server still does not serve these CRDs:"
+                f" {', '.join(sorted(missing))}"
             )
         time.sleep(0.5)
 

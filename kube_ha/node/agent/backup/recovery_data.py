@@ -1,8 +1,10 @@
 """The agent step that stores disaster recovery data next to the etcd snapshots. The step's name is `keepsakes`.
 
 The data is an encrypted copy of the cluster's keys, and an inventory of its resource types and settings. Every control
-plane node checks once an hour that both are stored. The step uses the object store's clock. With a local clock that is
-far ahead, it would delete every inventory and make the key copies undeletable for years.
+plane node checks once an hour that both are stored.
+
+Retention times are computed with the object store's clock, because a machine's clock may be wrong. A clock that is far
+ahead would make the agent delete every inventory, and lock the key copies against deletion for years.
 """
 
 from typing import Final

@@ -88,7 +88,10 @@ def replay(
         with run_etcd(tools, data, Path(work_dir), snapshot.stat().st_size) as connection:
             replayer = Replayer(connection)
             if replayer.revision != max(revision, EMPTY):
-                raise ReplayError(f"{snapshot.name} is at revision {replayer.revision}, expected {revision}")
+                raise ReplayError(
+                    f"cannot replay the change log, because {snapshot.name} is at revision {replayer.revision}"
+                    f" instead of the expected revision {revision}"
+                )
             for number, group in groupby(changes, key=lambda change: change.revision):
                 replayer.write(number, list(group))
             if compact:
@@ -110,7 +113,8 @@ class Replayer:
     def write(self, revision: int, changes: Sequence[Change]) -> None:
         if revision != self.revision + 1:
             raise ReplayError(
-                f"revision {self.revision + 1} is missing: the change log jumps from {self.revision} to {revision}"
+                f"revision {self.revision + 1} is missing from the change log, which jumps from revision"
+                f" {self.revision} to {revision}. Later writes cannot be restored"
             )
         if time.monotonic() - self._renewed >= RENEWAL_SECONDS:
             self._renew()
@@ -130,8 +134,8 @@ class Replayer:
         """Raise `ReplayError` if etcd's revision changed after the last replayed write."""
         if (current := self._state()[0]) != self.revision:
             raise ReplayError(
-                f"replaying the change log failed: etcd moved from revision {self.revision} to {current} without"
-                " a replayed write"
+                "replaying the change log failed, because the temporary etcd changed its data unexpectedly."
+                f" Its revision is {current}, but the last replayed revision is {self.revision}"
             )
 
     def _renew(self) -> None:
@@ -196,7 +200,9 @@ def run_etcd(tools: Tools, data: Path, work_dir: Path, size: int) -> Iterator[Co
     except (GrpcError, ConnectionError) as error:
         raise ThrowawayError(f"etcd: {error}: {log_tail(log)}") from None
     except subprocess.TimeoutExpired:
-        raise ThrowawayError("the temporary etcd did not stop in time") from None
+        raise ThrowawayError(
+            "replaying the change log failed, because the temporary etcd that runs the replay did not stop in time"
+        ) from None
     finally:
         etcd.kill()
         etcd.wait()

@@ -36,9 +36,10 @@ These keys are deleted after a restore, because the leases in a snapshot are sta
 """
 
 QUIET_SECONDS: Final = 1.0
-"""Time for which no API server process may run before the API server counts as stopped.
+"""Seconds for which no API server process must be seen before the API server counts as stopped.
 
-The kubelet may restart the API server before it notices that the static pod manifest is gone.
+The wait is needed because the kubelet may restart the API server before it notices that the static pod manifest is
+gone.
 """
 
 STOP_TIMEOUT_SECONDS: Final = 20.0
@@ -93,7 +94,11 @@ class MemberRestore:
             Preparation(error=reason))  # fmt: skip
         if read_progress(context.cloud, context.machine.uid, order).is_impossible:
             withdraw(context.cloud, context.machine.uid, order, reason)
-            context.log("etcd", f"cancelled the etcd restore (generation {order.generation}): {reason}")
+            context.log(
+                "etcd",
+                f"cancelled the etcd restore with ID {order.generation}, because too few members can restore the"
+                f" snapshot: {reason}",
+            )
 
     def finish(self, context: Context, etcdctl: Etcdctl, generation: int) -> None:
         """Mark the restore as finished once the restored etcd cluster has quorum, so that the API servers start again.
@@ -114,7 +119,9 @@ class MemberRestore:
         mark_finished(context.cloud, context.machine.uid, order, {})
         finished = RestoreKeys(context.machine.uid, generation).finished
         put_if_absent(context.cloud, finished, Finished(member=context.machine.name))
-        context.log("etcd", f"restored etcd from {order.snapshot} (generation {generation}); etcd is serving")
+        context.log(
+            "etcd", f"finished the etcd restore with ID {generation}. etcd now serves the data from {order.snapshot}"
+        )
 
     def _consent(self, context: Context, etcdctl: Etcdctl, order: RestoreOrder) -> None:
         uid, member = context.machine.uid, context.machine.name
@@ -153,7 +160,12 @@ class Restore(Step):
             order = self._orders.current(context)
         except CloudError:
             # The state of the restore is unknown, so a stopped control plane stays stopped.
-            return "the control plane is stopped for a restore" if _manifests_disabled(context) else None
+            return (
+                "the control plane was stopped for a restore of etcd. It stays stopped until the agent can read"
+                " the progress of the restore from the bucket"
+                if _manifests_disabled(context)
+                else None
+            )
         if progress is None:
             self._resume(context, order.generation if order else 0)
             return None
@@ -163,9 +175,9 @@ class Restore(Step):
         generation, machine = progress.order.generation, context.machine
         if not _manifests_disabled(context) or processes(API_SERVER):
             stop(context)
-            context.log(self.name, f"control plane stopped for an etcd restore (generation {generation})")
+            context.log(self.name, f"stopped the control plane on this node for the etcd restore with ID {generation}")
         put_if_absent(context.cloud, RestoreKeys(machine.uid, generation).stopped(machine.name))
-        return f"generation {generation}: {progress.stage()}"
+        return f"the etcd restore with ID {generation} is in progress: {progress.stage()}"
 
     def _resume(self, context: Context, generation: int) -> None:
         """Start the control plane components again after an etcd restore.
@@ -184,14 +196,17 @@ class Restore(Step):
             start(context)
             context.log(
                 self.name,
-                f"control plane started again after the etcd restore ended (generation {generation or 'unchanged'})",
+                "started the control plane on this node again, because the etcd restore"
+                f" {f'with ID {generation} ' if generation else ''}has ended",
             )
         self._served = generation
         write(marker, str(generation).encode())
 
 
 def stop(context: Context) -> None:
-    """Stop the control plane components at once for an etcd restore, which would discard any further writes.
+    """Stop the control plane components for an etcd restore.
+
+    The API server is killed without a graceful shutdown, because the restore would discard any further writes.
 
     Raises:
         NotYetError: The API server is still running.
@@ -208,7 +223,10 @@ def stop(context: Context) -> None:
             last_seen = time.monotonic()
             _kill(process)
         if time.monotonic() - started > STOP_TIMEOUT_SECONDS:
-            raise NotYetError(f"{API_SERVER} keeps restarting although its manifest was removed")
+            raise NotYetError(
+                f"the etcd restore is waiting for {API_SERVER} to stop, but it keeps restarting although its"
+                " static pod manifest was removed. Check the kubelet's log on this node"
+            )
         time.sleep(0.1)
 
 
@@ -245,8 +263,8 @@ def withdraw(cloud: Cloud, uid: str, order: RestoreOrder, reason: str) -> None:
 def mark_finished(cloud: Cloud, uid: str, order: RestoreOrder, restored: dict[str, str]) -> None:
     """Mark a restore request as finished, and record which etcd members restored the snapshot.
 
-    The bucket also has a separate `finished` object, but that object may be deleted. Without the mark in the request
-    itself, a node that boots later would then stop its control plane for the same restore again.
+    The mark is stored in the request itself, because the bucket's other progress objects may be deleted. Without the
+    mark, a node that boots later could stop its control plane for a restore that has already finished.
     """
     _update_order(cloud, uid, order, {"finished": True}, restored)
 

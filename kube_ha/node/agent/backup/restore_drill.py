@@ -118,7 +118,9 @@ def drill(context: Context, name: str | None) -> str:
         comparison = compare_with_live(context, name, metadata)
         proven, message = comparison.passed, comparison.message
     except (TookTooLongError, KubectlTimeoutError) as error:
-        raise NotYetError(f"reading {name} timed out, so the restore test is inconclusive: {error}") from None
+        raise NotYetError(
+            f"the restore test is inconclusive, because reading snapshot {name} timed out: {error}"
+        ) from None
     except BAD_SNAPSHOT_ERRORS as error:
         proven, message = False, " ".join(str(error).split()) or type(error).__name__
     replay_error = verify_change_log(context, name) if proven and context.machine.snapshots.changes else None
@@ -155,7 +157,10 @@ def compare_with_live(context: Context, name: str, metadata: Metadata) -> Compar
         try:
             live = read(local_kubectl(context))
         except KubectlError as error:
-            raise NotYetError(f"cannot read the live objects for comparison: {error}") from None
+            raise NotYetError(
+                "the restore test cannot compare the snapshot with the live cluster, because reading the live"
+                f" objects failed: {error}"
+            ) from None
         return compare(old, live, contents.revision)
 
 
@@ -174,7 +179,10 @@ def control_plane_inputs(context: Context) -> ControlPlaneInputs:
     write(encryption, json.dumps(encryption_configuration(context, every=True)).encode())
     live = static_pods.processes(static_pods.API_SERVER)
     if not live:
-        raise NotYetError("the API server on this node is not running, so the snapshot cannot be opened or compared")
+        raise NotYetError(
+            "this node cannot open the snapshot, because its API server is not running. Try again when `kube-ha"
+            " status` shows that the node is ready"
+        )
     return ControlPlaneInputs(
         etcd=binaries / "etcd",
         etcdutl=binaries / "etcdutl",

@@ -16,9 +16,10 @@ from kube_ha.node.agent.base.files import sha256_of
 CHUNK: Final = 1024 * 1024
 DIGEST_BYTES: Final = 32
 BLOCK_BYTES: Final = 512
-"""Block size of an etcd database file, whose size is always a multiple of this value.
+"""Block size of an etcd database file. The file's size is always a multiple of this value.
 
-A file of another size has a checksum appended. etcdutl uses the same test, in `hasChecksum`.
+A snapshot has a checksum appended, so its size is not a multiple. etcdutl tells the two apart in the same way
+(`hasChecksum`).
 """
 
 BASE_TIMEOUT_SECONDS: Final = 600.0
@@ -66,9 +67,14 @@ def inspect(etcdutl: Path, path: Path, *, bare: bool = False) -> Contents:
             capture_output=True, text=True, check=False, timeout=seconds,
         )  # fmt: skip
     except subprocess.TimeoutExpired:
-        raise TookTooLongError(f"{path.name}: etcdutl snapshot status took longer than {seconds:.0f} s") from None
+        raise TookTooLongError(
+            f"cannot verify {path.name}, because `etcdutl snapshot status` took longer than {seconds:.0f} s. The"
+            " machine may be busy, so try again later"
+        ) from None
     if result.returncode != 0:
-        raise DamagedError(f"{path.name}: etcdutl snapshot status: {result.stderr.strip()[-300:]}")
+        raise DamagedError(
+            f"{path.name} is not a valid snapshot. `etcdutl snapshot status` failed: {result.stderr.strip()[-300:]}"
+        )
     status = json.loads(result.stdout)
     return Contents(sha256, path.stat().st_size, status["revision"], status["totalKey"], status.get("version", ""))
 

@@ -68,7 +68,10 @@ class SnapshotStore:
         except ValidationError as error:
             raise BrokenSnapshotError(f"{key}: {error}") from None
         if metadata.uid != self._uid:
-            raise BrokenSnapshotError(f"{key} belongs to cluster {metadata.uid}, expected {self._uid}")
+            raise BrokenSnapshotError(
+                f"the snapshot metadata {key} belongs to cluster {metadata.uid}, not to {self._uid}. Choose"
+                " another snapshot"
+            )
         return metadata
 
     def proof(self, name: str) -> Proof | None:
@@ -79,14 +82,16 @@ class SnapshotStore:
             return None
 
     def clock(self, written: str) -> float:
-        """Return the object store's current Unix time. `written` is the key of an object that the caller has just
-        written.
+        """Return the object store's current Unix time, taken from the modification time of a new object.
 
-        The time is that object's modification time.
+        `written` is the key of an object that the caller has just written.
         """
         entries = {entry.key: entry for entry in self._objects.list(written)}
         if written not in entries:
-            raise NotFoundError(f"{written} was just written but is missing from the bucket listing")
+            raise NotFoundError(
+                f"cannot read the object store's clock, because the newly written object {written} is missing"
+                " from the bucket listing"
+            )
         return entries[written].modified
 
     def prune(self, plan: Snapshots, now: float) -> list[str]:
@@ -119,7 +124,10 @@ def add(cloud: Uploads, keys: SnapshotKeys, metadata: Metadata, snapshot: Snapsh
     cloud.upload(key, str(path), retain_until=retain_until)
     stored = {entry.key: entry.size for entry in cloud.list(key)}.get(key)
     if stored != metadata.bytes:
-        raise BrokenSnapshotError(f"{key}: uploaded {metadata.bytes} bytes, but the stored size is {stored}")
+        raise BrokenSnapshotError(
+            f"the upload of snapshot {key} failed: the agent uploaded {metadata.bytes} bytes, but the stored size"
+            f" is {stored}"
+        )
     cloud.put(keys.metadata(snapshot.name), metadata.encode(), retain_until=retain_until)
 
 

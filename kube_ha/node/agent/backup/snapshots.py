@@ -32,7 +32,9 @@ ROUND_SECONDS: Final = 10.0
 """Interval between checks for a due or requested snapshot. Each check is one small read."""
 
 FIRST_ROUNDS: Final = 1
-"""Number of periodic checks to skip before a new cluster's first snapshot. etcd is empty until the API server starts.
+"""Number of times that the agent skips its periodic snapshot check before a new cluster's first snapshot.
+
+The delay avoids an empty snapshot, because etcd has no data until the API server starts.
 """
 
 NO_QUORUM_SECONDS: Final = 30.0
@@ -114,7 +116,9 @@ class Snapshots(Step):
             if request is not None:
                 requests.serve(context, RequestKind.SNAPSHOT, request, save)
             else:
-                context.log(self.name, f"etcd has no quorum; this member's data is saved in snapshot {save()}")
+                context.log(
+                    self.name, f"etcd has no quorum, so the agent saved this member's data in snapshot {save()}"
+                )
             self._saved = situation.data
 
     def _serve_request(self, context: Context, lock: ClusterLock) -> None:
@@ -173,7 +177,8 @@ class Snapshots(Step):
         context.metrics.set("clock_offset_seconds", -self._clock_offset)
         if abs(self._clock_offset) > MAX_CLOCK_OFFSET_SECONDS:
             context.warnings["clock"] = (
-                f"this machine's clock differs from the object store's clock by {-self._clock_offset:+.0f} s"
+                f"this machine's clock differs from the object store's clock by {-self._clock_offset:+.0f} s."
+                " Check the machine's time synchronization"
             )
         else:
             context.warnings.pop("clock", None)

@@ -38,7 +38,9 @@ def downloaded_snapshot(context: Context, name: str, metadata: Metadata) -> Iter
         path = folder / "snapshot.db"
         context.cloud.download(store(context).keys.database(name), str(path))
         if (digest := sha256_of(path)) != metadata.sha256:
-            raise DamagedError(f"the snapshot's sha256 is {digest}, expected {metadata.sha256}")
+            raise DamagedError(
+                f"snapshot {name} is damaged: its sha256 is {digest}, but its metadata records {metadata.sha256}"
+            )
         yield path
 
 
@@ -64,6 +66,9 @@ def snapshot_at_revision(context: Context, name: str, revision: int, *, compact:
         selected = takewhile(lambda change: change.revision <= revision, changes)
         reached = replay(tools(context), path, metadata.revision, selected, later, compact=compact)
         if reached != revision:
-            raise ReplayError(f"replaying the change log on {name} reached revision {reached}, expected {revision}")
+            raise ReplayError(
+                f"cannot rebuild etcd's data at revision {revision}, because the change log after snapshot {name}"
+                f" ends at revision {reached}"
+            )
         path.unlink()
         yield later

@@ -30,9 +30,9 @@ from kube_ha.node.etcd.snapshots import retention_seconds as life_seconds
 
 PURPOSE: Final = "snapshot"
 FRESH_SECONDS: Final = 600.0
-"""Age below which the newest snapshot is recent enough, so that none is taken before an etcd membership change.
+"""Maximum age of a snapshot that makes another snapshot before an etcd membership change unnecessary.
 
-This keeps a change that is retried many times from filling the bucket.
+Without this limit, each retry of a membership change would add a snapshot to the bucket.
 """
 
 MAX_BYTES_BEFORE_CHANGE: Final = 1024**3
@@ -112,7 +112,9 @@ def take_from_disk(context: Context, lock: ClusterLock, database: Path) -> Snaps
         path, meta_pages = folder / "snapshot.db", _meta_pages(database)
         shutil.copyfile(database, path)
         if _meta_pages(database) != meta_pages:
-            raise NotYetError("etcd wrote to its database during the copy, so the copy may be inconsistent")
+            raise NotYetError(
+                "no snapshot was stored, because etcd wrote to its database file while the agent was copying the file"
+            )
         append_checksum(path)
         return verify_and_upload(context, lock, path, Reason.SURVIVOR)
 
@@ -150,7 +152,9 @@ def verify_and_upload(context: Context, lock: ClusterLock, path: Path, reason: R
     )
     add(context.cloud, snapshot_store.keys, metadata, snapshot, path)
     context.metrics.count("snapshots_taken_total", {"reason": reason.value})
-    context.log("snapshots", f"{snapshot.name}: {contents.bytes} bytes, verified ({reason.value})")
+    context.log(
+        "snapshots", f"stored and verified snapshot {snapshot.name} ({contents.bytes} bytes, reason: {reason.value})"
+    )
     return snapshot
 
 
@@ -171,8 +175,8 @@ def snapshot_before_change(context: Context, addresses: list[str]) -> None:
         if database_size(address).file_bytes > MAX_BYTES_BEFORE_CHANGE:
             context.log(
                 "snapshots",
-                "skipped the snapshot before an etcd membership change, because the database is too large."
-                f" Newest snapshot: {newest and newest.name}",
+                "skipped the snapshot before an etcd membership change, because a snapshot of this large"
+                f" database would delay the change. The newest snapshot is {newest and newest.name}",
             )
             return
         lock = snapshot_lock(context)
@@ -197,8 +201,9 @@ def scratch_directory(context: Context, size: float) -> Iterator[Path]:
     free = shutil.disk_usage(base).free
     if free < size + RESERVE_BYTES:
         raise StepError(
-            f"not enough disk space in {base}: {free} bytes are free, but a snapshot needs {size:.0f} plus a"
-            f" reserve of {RESERVE_BYTES}"
+            f"not enough disk space in {base}. The snapshot needs {size:.0f} bytes plus a reserve of"
+            f" {RESERVE_BYTES} bytes, but only {free} bytes are free. Delete files on this disk, or use a"
+            " larger disk"
         )
     with tempfile.TemporaryDirectory(dir=base) as folder:
         yield Path(folder)

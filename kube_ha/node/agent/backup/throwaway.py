@@ -82,7 +82,10 @@ def restore(etcdutl: Path, snapshot: Path, data: Path, prefix: Sequence[str] = L
     try:
         result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=seconds)
     except subprocess.TimeoutExpired:
-        raise TookTooLongError(f"etcdutl snapshot restore took longer than {seconds:.0f} s") from None
+        raise TookTooLongError(
+            f"cannot open the snapshot, because `etcdutl snapshot restore` took longer than {seconds:.0f} s. The"
+            " machine may be busy, so try again later"
+        ) from None
     if result.returncode != 0:
         raise ThrowawayError(f"etcdutl snapshot restore: {result.stderr.strip()[-300:]}")
 
@@ -197,9 +200,15 @@ def wait_until_ready(
             reason = str(error)
         for name, child in processes.items():
             if child.poll() is not None:
-                raise ThrowawayError(f"{name} exited with code {child.returncode}: {log_tail(folder / f'{name}.log')}")
+                raise ThrowawayError(
+                    f"cannot open the snapshot, because the temporary {name} exited with code {child.returncode}:"
+                    f" {log_tail(folder / f'{name}.log')}"
+                )
         if time.monotonic() > deadline:
-            raise TookTooLongError(f"the temporary API server did not respond within {seconds:.0f} s: {reason}")
+            raise TookTooLongError(
+                f"cannot open the snapshot, because the temporary API server did not respond within {seconds:.0f}"
+                f" s: {reason}"
+            )
         time.sleep(1)
 
 

@@ -94,7 +94,7 @@ def undelete(context: Context, request: Request) -> Response:
         return Response(id=request.id, snapshot=name, report=tuple(report), revision=request.revision)
     target = " ".join(filter(None, (request.object, f"namespace {request.namespace}" if request.namespace else "")))
     raise NotYetError(
-        f"{target}: not found in {', '.join(tried) or 'any snapshot'}. Use --at with a time before the deletion"
+        f"{target} was not found in {', '.join(tried) or 'any snapshot'}. Use --at with a time before the deletion"
     )
 
 

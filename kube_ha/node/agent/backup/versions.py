@@ -42,7 +42,10 @@ def list_path(kubectl: Kubectl, kind: str, namespace: str) -> str:
         if plural == resource:
             root = "/apis" if "/" in version else "/api"
             return "/".join((root, version, *(("namespaces", namespace) if namespace else ()), resource))
-    raise NotYetError(f"resource type {kind} did not exist in the cluster at that time")
+    raise NotYetError(
+        f"resource type {kind} did not exist in the cluster at the requested time. Check the type's name, or"
+        " choose another time"
+    )
 
 
 def object_at_revision(kubectl: Kubectl, api_path: str, name: str, revision: int) -> dict[str, Any] | None:

@@ -10,7 +10,7 @@ from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Role
 
 RETRY_SECONDS: Final = 60.0
-"""Maximum delay before a retry after a failure."""
+"""Maximum delay before a background task runs again after it has failed."""
 
 
 class Background:

@@ -27,8 +27,8 @@ def read_record(store: Store, uid: str) -> tuple[Record | None, str | None]:
         return None, None
     except ValueError as error:
         raise NotYetError(
-            f"{key} is not a valid etcd membership record. Delete it from the bucket so that the members"
-            f" recreate it ({error})"
+            f"the object {key} in the bucket is not a valid etcd membership record. Delete the object, and"
+            f" the etcd members will recreate it. The validation error was: {error}"
         ) from None
 
 
@@ -56,7 +56,10 @@ def read_encrypted(store: Store, uid: str) -> Encrypted | None:
 
 
 def update_object(store: Store, key: str, model: type[StoredT], update: Callable[[StoredT], StoredT]) -> StoredT:
-    """Update a shared object with compare-and-swap, retrying on conflict. Return the new value."""
+    """Apply `update` to the bucket object at `key`, and return the new value.
+
+    If another machine changes the object in the meantime, read the object again and retry.
+    """
     while True:
         content, etag = store.get(key)
         old = model.model_validate_json(content)

@@ -101,7 +101,9 @@ class Kubectl:
         return list((self.get(*arguments) or {}).get("items") or ())
 
     def paged(self, path: str, limit: int) -> Iterator[dict[str, Any]]:
-        """Yield the items of a large list page by page. The timeout applies to each page."""
+        """Yield the items of the API list at `path`, fetching `limit` items per request. Each request has its own
+        timeout.
+        """
         token = ""
         while True:
             page = json.loads(self("get", f"--raw={path}?limit={limit}&continue={quote(token)}"))
@@ -118,7 +120,7 @@ class Kubectl:
         )  # fmt: skip
 
     def delete(self, objects: Iterable[dict[str, Any]]) -> None:
-        """Delete the objects that exist, without waiting."""
+        """Delete the given Kubernetes objects without waiting for the deletion. Ignore objects that do not exist."""
         self("delete", "--ignore-not-found", "--wait=false", "--filename=-", stdin=as_json_list(objects))
 
     def read(self, path: str, *, accept: str = "application/json", **parameters: str) -> dict[str, Any] | None:
@@ -137,7 +139,10 @@ class Kubectl:
         if response.status == http.client.NOT_FOUND:
             return None
         if response.status != http.client.OK:
-            raise ReadError(f"{path}: HTTP {response.status}: {' '.join(body[:300].decode(errors='replace').split())}")
+            raise ReadError(
+                f"the API server returned HTTP {response.status} for {path}:"
+                f" {' '.join(body[:300].decode(errors='replace').split())}"
+            )
         decoded: dict[str, Any] = json.loads(body)
         return decoded
 

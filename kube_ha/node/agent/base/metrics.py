@@ -12,7 +12,7 @@ class Metrics:
         self._values: dict[tuple[str, tuple[tuple[str, str], ...]], float] = {}
 
     def set(self, name: str, value: float, labels: Mapping[str, str] | None = None) -> None:
-        """Set a gauge. `name` excludes the `kube_ha_` prefix."""
+        """Set the gauge `kube_ha_<name>` to `value`."""
         with self._lock:
             self._values[name, tuple(sorted((labels or {}).items()))] = value
 

@@ -1,6 +1,6 @@
-"""Reads metrics from the agent on another machine.
+"""Reads metrics from the kube-ha agent on another machine.
 
-This is much cheaper than reading etcd's own metrics: the response is a few kB instead of 200 kB.
+The agent's response is only a few kB, so it is much cheaper to read than etcd's metrics, which are 200 kB.
 """
 
 import urllib.request

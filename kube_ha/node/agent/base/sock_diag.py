@@ -22,7 +22,10 @@ This constant and those above it come from the kernel headers linux/netlink.h, s
 """
 
 UNSUPPORTED_ERRORS: Final = (errno.EOPNOTSUPP, errno.ENOENT)
-"""Errors from a kernel built without CONFIG_INET_DIAG_DESTROY or without tcp_diag."""
+"""Error numbers that mean that the kernel cannot list or close sockets through sock_diag.
+
+Such a kernel was built without CONFIG_INET_DIAG_DESTROY or without tcp_diag.
+"""
 
 _HEADER: Final = struct.Struct("=IHHII")
 _REQUEST: Final = struct.Struct("=BBBxI48s")
@@ -94,7 +97,10 @@ def destroy(conn: Connection) -> bool:
 
 
 def destroy_all(find: Callable[[], Iterable[Connection]]) -> int | None:
-    """Close all connections that `find` returns. Return their number, or None if the kernel does not support this."""
+    """Close all connections that `find` returns, and return how many were closed.
+
+    Return None if the kernel cannot close connections through sock_diag.
+    """
     try:
         return sum(destroy(conn) for conn in find())
     except OSError as error:
@@ -118,7 +124,10 @@ def parse_connection(body: bytes) -> Connection:
             return Connection(identity, milliseconds / 1000, acked, segments, microseconds / 1_000_000)
         # Attributes are aligned to four bytes.
         offset += max(length + 3 & ~3, _ATTRIBUTE.size)
-    raise ValueError("the kernel's sock_diag message has no INET_DIAG_INFO attribute")
+    raise ValueError(
+        "cannot read a TCP connection's statistics, because the kernel's sock_diag message has no INET_DIAG_INFO"
+        " attribute"
+    )
 
 
 def _list_connections(local_port: int, remote_port: int) -> list[Connection]:

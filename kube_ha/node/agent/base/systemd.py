@@ -9,16 +9,17 @@ from kube_ha.node.agent.base.files import write
 from kube_ha.node.kubernetes import kubelet
 
 ROOT_ONLY_UNITS: Final = frozenset({kubelet.UNIT})
-"""systemd units whose files only root may read.
+"""Names of the systemd units whose unit files only root may read.
 
-This is for security audits, which check the file mode. It hides nothing, because systemd shows a unit's content to any
-user.
+Security audits require this file mode. The mode does not keep the content secret, because systemd shows a unit's
+content to any user.
 """
 
 OUTPUT_LINES: Final = 60
-"""Number of journal lines to read from the end of a unit's log.
+"""Number of journal lines to read from the end of a systemd unit's log.
 
-It is enough for a Go panic, and small enough to include little output from before the unit's last restart.
+The number is large enough to hold a Go panic. It is kept small to leave out most output from before the unit's last
+restart.
 """
 
 
@@ -125,7 +126,7 @@ def _call(*command: str) -> None:
     except subprocess.TimeoutExpired as error:
         raise ServiceError(f"{' '.join(command)} timed out after {error.timeout:.0f} s") from None
     if result.returncode != 0:
-        raise ServiceError(f"{' '.join(command)}: {result.stderr.strip() or result.returncode}")
+        raise ServiceError(f"`{' '.join(command)}` failed: {result.stderr.strip() or result.returncode}")
 
 
 def written_after(entries: str, since: float) -> str:

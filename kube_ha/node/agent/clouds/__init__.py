@@ -16,6 +16,7 @@ def connect(cloud: str, bucket: str) -> Cloud:
     adapter = platforms.get_platform(cloud).connect
     if adapter is None:
         raise UnknownCloudError(
-            f"cloud: {cloud!r} is not supported by this agent. Supported clouds: {', '.join(CLOUDS)}"
+            f"the cloud {cloud!r} in the machine configuration is not supported by this agent. Supported"
+            f" clouds: {', '.join(CLOUDS)}"
         )
     return adapter(bucket)

@@ -33,7 +33,10 @@ from kube_ha.node.agent.clouds.aws_routes import PodRoutes, filters
 from kube_ha.node.agent.clouds.ec2_metadata import Metadata
 
 CONNECT_SECONDS: Final = 1
-"""Connection timeout for each IP address of a service. S3 resolves to as many as eight addresses."""
+"""Timeout for connecting to one IP address of an AWS service.
+
+It is short because the client tries each address in turn, and S3 has as many as eight addresses.
+"""
 
 READ_TIMEOUT_SECONDS: Final = 3
 
@@ -45,7 +48,7 @@ each etcd health check.
 """
 
 TRANSFER_SECONDS: Final = 60
-"""Idle timeout for file transfers."""
+"""Time without any data after which a file upload to S3 or a download from S3 fails."""
 
 ATTACH_SECONDS: Final = 60
 """Time to wait for an attached EBS volume to appear as a block device.
@@ -61,8 +64,9 @@ instance, which takes two minutes or more regardless of the deregistration delay
 """
 
 NO_HOOK_YET: Final = "No active Lifecycle Action"
-"""Text of the Auto Scaling error for a lifecycle hook that has not started, because the load balancer is still
-draining.
+"""Text of the error that Auto Scaling returns if an instance's lifecycle hook has not started yet.
+
+The hook starts only after the load balancer has drained the instance.
 """
 
 FILTER_VALUES: Final = 200
@@ -203,7 +207,10 @@ class Aws(Objects):
             self._routes.delete_route(cidr, via)
 
     def blackhole(self, cidr: str) -> None:
-        """Do nothing. A VPC cannot create blackhole routes, and traffic to private ranges stops at the NAT gateway."""
+        """Do nothing, because a VPC cannot create blackhole routes.
+
+        No such route is needed: the NAT gateway does not forward traffic for private ranges, such as the pod range.
+        """
 
     def replace_worker(self, instance: str) -> None:
         with translate_errors(instance):
@@ -263,7 +270,10 @@ class Aws(Objects):
                 time.sleep(1)
 
     def _hooks(self) -> list[dict[str, str]]:
-        """Return the API arguments that identify this instance's lifecycle action for each hook of its group."""
+        """Return one set of Auto Scaling API arguments for each lifecycle hook of this instance's Auto Scaling group.
+
+        Each set names the group, the hook and this instance.
+        """
         identity = self._metadata("instance-id")
         group = self._group(identity)["AutoScalingGroupName"]
         with translate_errors(group):
@@ -293,7 +303,7 @@ class Aws(Objects):
                 "AutoScalingInstances"
             ]
             if not instances:
-                raise CloudError(f"{identity} is not in an Auto Scaling group yet")
+                raise CloudError(f"instance {identity} is not in an Auto Scaling group yet")
             name = instances[0]["AutoScalingGroupName"]
             groups = self._autoscaling.describe_auto_scaling_groups(AutoScalingGroupNames=[name])
         return groups["AutoScalingGroups"][0]
@@ -322,8 +332,8 @@ class Aws(Objects):
             name = holder["NetworkInterfaceId"]
             if name != own_interface and {"Key": UID_TAG, "Value": self._uid} not in holder.get("TagSet", ()):
                 raise CloudError(
-                    f"{address} is in use by {name}, which does not belong to this cluster. Release the"
-                    " address, because this machine's etcd member needs it"
+                    f"this machine's etcd member needs the IP address {address}, but it is in use by {name},"
+                    " which does not belong to this cluster. Release the address from that network interface"
                 )
         return bool(holders)
 
@@ -338,7 +348,10 @@ class Aws(Objects):
         # An earlier stack with the same name may have left a retained volume.
         volumes = [volume for volume in response if tag(volume, UID_TAG) in (None, self._uid)]
         if len(volumes) != 1:
-            raise CloudError(f"expected exactly one volume that matches {criteria}, found {len(volumes)}")
+            raise CloudError(
+                f"cannot attach the etcd volume. Exactly one EBS volume must match {criteria}, but the agent"
+                f" found {len(volumes)}. Check the volumes' tags"
+            )
         return volumes[0]
 
     @cached_property

@@ -10,9 +10,9 @@ from typing import Any, Final
 from botocore.exceptions import BotoCoreError, ConnectTimeoutError, EndpointConnectionError, ReadTimeoutError
 
 OPEN_SECONDS: Final = 5.0
-"""Time after a timeout during which further calls to the same AWS service fail immediately.
+"""Time for which calls to an AWS service fail immediately, after one call to that service has timed out.
 
-It covers one pass of the agent's main loop, which reads the bucket several times.
+The time is long enough for one pass of the agent's main loop, which reads the bucket several times.
 """
 
 CONNECTION_ERRORS: Final = (ConnectTimeoutError, EndpointConnectionError, ReadTimeoutError)
@@ -22,7 +22,7 @@ class UnresponsiveServiceError(BotoCoreError):  # type: ignore[misc]
     """The call was skipped because the service recently failed to respond."""
 
     # Omit the elapsed time. The agent logs only changed messages, and this message would change every time.
-    fmt = "{service} is not responding; retrying every {pause:.0f} s"
+    fmt = "{service} is not responding. The agent retries this AWS service every {pause:.0f} s"
 
 
 class CircuitBreaker:

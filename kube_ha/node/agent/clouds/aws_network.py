@@ -41,7 +41,9 @@ def device_of(mac: str, interfaces: Path = Path("/sys/class/net")) -> str:
         address = interface / "address"
         if address.is_file() and address.read_text().strip() == mac:
             return interface.name
-    raise CloudError(f"no network interface has the MAC address {mac}")
+    raise CloudError(
+        f"cannot configure this machine's fixed IP address, because no network interface has the MAC address {mac}"
+    )
 
 
 def run(command: Sequence[str]) -> None:

@@ -51,7 +51,10 @@ class PodRoutes:
             self._interfaces({"vpc-id": networks, "addresses.private-ip-address": [address]}) if networks else []
         )
         if not interfaces:
-            raise CloudError(f"no network interface has the address {address}")
+            raise CloudError(
+                f"cannot create a route to a node's pods, because no network interface has the address {address}"
+                " in the cluster's VPC"
+            )
         return str(interfaces[0]["NetworkInterfaceId"])
 
     def _addresses(self, interfaces: set[str]) -> dict[str, str]:

@@ -42,7 +42,9 @@ def claim(objects: Objects, folder: str, instance: str, living: Collection[str],
             continue
         return name
     raise NoSlotError(
-        f"no machine name is free for this instance: all {count} slots in {folder} are held by active instances"
+        f"no machine name is free for this instance, because active instances hold all {count} names of its"
+        " Auto Scaling group. A name becomes free when one of them terminates. The names are recorded in the"
+        f" bucket under {folder}"
     )
 
 

@@ -9,7 +9,7 @@ from kube_ha.node.agent.cloud import CloudError, NotFoundError
 
 SERVICE: Final = "http://169.254.169.254"
 SERVICE_VARIABLE: Final = "AWS_EC2_METADATA_SERVICE_ENDPOINT"
-"""The AWS SDK's environment variable that overrides the service's address."""
+"""Name of the AWS SDK's environment variable that overrides the address of the EC2 instance metadata service."""
 
 TIMEOUT: Final = 2.0
 TOKEN_SECONDS: Final = 60
@@ -53,6 +53,8 @@ class Metadata:
                 return str(response.read().decode())
         except urllib.error.HTTPError as error:
             error_type = NotFoundError if error.code == 404 else CloudError
-            raise error_type(f"instance metadata {path}: {error.code} {error.reason}") from None
+            raise error_type(
+                f"the EC2 instance metadata service returned HTTP {error.code} {error.reason} for {path}"
+            ) from None
         except OSError as error:
-            raise CloudError(f"instance metadata {path}: {error}") from None
+            raise CloudError(f"cannot read {path} from the EC2 instance metadata service: {error}") from None

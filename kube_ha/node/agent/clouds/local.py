@@ -27,10 +27,10 @@ from kube_ha.node.agent.cloud import (
 HOST: Final = "169.254.169.254"
 
 TIMEOUT: Final = 5.0
-"""Timeout in seconds for small requests."""
+"""Timeout in seconds for requests to the local provider's API, other than file transfers."""
 
 TRANSFER_TIMEOUT: Final = 60.0
-"""Idle timeout in seconds for file transfers."""
+"""Seconds without any data after which a file upload or download fails."""
 
 _ERRORS: Final[Mapping[int, type[CloudError]]] = {
     403: AccessDeniedError,
@@ -58,7 +58,7 @@ class Local:
         try:
             return Instance(**{name: str(response[name]) for name in required})
         except (KeyError, TypeError) as error:
-            raise CloudError(f"GET /v1/instance: the response is missing {error}") from None
+            raise CloudError(f"the local provider's response to GET /v1/instance is missing {error}") from None
 
     def take_address(self, address: str) -> None:
         # The supervisor assigns the address before the machine boots, so only verify it.
@@ -169,7 +169,10 @@ class Local:
     def _request(
         self, method: str, path: str, body: bytes | IO[bytes] | None, headers: Mapping[str, str], timeout: float
     ) -> Iterator[http.client.HTTPResponse]:
-        """Send a request on a new connection. A reused connection would fail once after a network partition."""
+        """Send a request to the local provider's API on a new connection.
+
+        Connections are not reused, because a network partition breaks open connections and the next request would fail.
+        """
         connection = http.client.HTTPConnection(self._host, self._port, timeout=timeout)
         try:
             connection.request(method, path, body, dict(headers))

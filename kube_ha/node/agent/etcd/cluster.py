@@ -30,7 +30,10 @@ WAL_TIMEOUT_SECONDS: Final = 30.0
 """Time to wait for a new etcd member to create its write-ahead log. It includes time to fetch the member list first."""
 
 LIST_SECONDS: Final = 2.0
-"""Timeout for asking one etcd member for the member list. It is short, because a dead member uses all of this time."""
+"""Timeout for asking one etcd member for the member list.
+
+It is short because a request to a member that is down always waits for the whole timeout.
+"""
 
 SERVING_PATH: Final = "/health?exclude=NOSPACE&exclude=CORRUPT"
 """URL path of the etcd health check that passes if the member is part of a quorum.
@@ -42,16 +45,17 @@ LIVENESS_PATH: Final = "/livez"
 """Health path that checks whether a member is running and has passed its corruption check, with or without quorum."""
 
 TURN_SECONDS: Final = 3.0
-"""Time that an etcd member waits for each member that must start before it, when the cluster has no quorum.
+"""Time allowed for one etcd member to start when the members of a cluster without quorum start one after another.
 
-Members then start in the order of their names. One start takes about a second.
+The members start in the order of their names. Each member waits up to this long for every member before it. One start
+takes about a second.
 """
 
 HEALTH_SECONDS: Final = 1.5
 """Timeout of an etcd health check.
 
-It is longer than a leader election with a 100 ms heartbeat and a 1000 ms election timeout, so that an election does not
-fail the check.
+It is longer than a leader election, so that an election does not fail the check. This assumes a 100 ms heartbeat and a
+1000 ms election timeout.
 """
 
 SPARE_BYTES: Final = 256 * 1024**2
@@ -200,11 +204,17 @@ class EtcdCluster:
             self.cloud.download(order.snapshot, str(snapshot))
             if (digest := sha256_of(snapshot)) != order.sha256:
                 raise SnapshotError(
-                    order, f"{order.snapshot}: sha256 is {digest}, but the restore request expects {order.sha256}"
+                    order,
+                    f"snapshot {order.snapshot} is damaged: its sha256 is {digest}, but the restore request"
+                    f" expects {order.sha256}. Restore another snapshot",
                 )
             self._restore_file(order, snapshot, self.folders.restoring(data), member)
         except NotFoundError:
-            raise SnapshotError(order, f"{order.snapshot} is not in the object store") from None
+            raise SnapshotError(
+                order,
+                f"snapshot {order.snapshot} is not in the object store. Run `kube-ha snapshots` and choose"
+                " another snapshot",
+            ) from None
         except OSError as error:
             raise SnapshotError(order, f"cannot download {order.snapshot}: {error}") from None
         finally:
@@ -236,7 +246,9 @@ class EtcdCluster:
         if result.returncode != 0:
             self.folders.discard_restores()
             error_lines = result.stderr.strip().splitlines() or [str(result.returncode)]
-            raise SnapshotError(order, f"etcdutl snapshot restore {order.snapshot}: {error_lines[-1][-300:]}")
+            raise SnapshotError(
+                order, f"`etcdutl snapshot restore` failed for snapshot {order.snapshot}: {error_lines[-1][-300:]}"
+            )
 
     def _first_list(self, endpoints: Sequence[str], cluster_id: int) -> tuple[ListedMember, ...] | None:
         """Query all `endpoints` in parallel, and return the first etcd member list that has the given cluster ID, or
@@ -285,11 +297,14 @@ class EtcdCluster:
         while not self.folders.has_log(data):
             # Without a log, the unit starts only if the data directory is prepared, so waiting would not help.
             if self.folders.nonce(data) is None:
-                raise NotYetError(f"{self.folders.path(data)} was wiped while etcd was starting")
+                raise NotYetError(
+                    f"the data directory {self.folders.path(data)} was wiped while etcd was starting. The agent"
+                    " will try again"
+                )
             if time.monotonic() > deadline:
                 raise NotYetError(
-                    f"etcd has no write-ahead log after {WAL_TIMEOUT_SECONDS:.0f} s. Check its log: journalctl -u"
-                    f" {UNIT}"
+                    f"etcd did not create its write-ahead log within {WAL_TIMEOUT_SECONDS:.0f} s of starting."
+                    f" To see why, run `journalctl -u {UNIT}` on this machine"
                 )
             time.sleep(0.05)
 
@@ -299,7 +314,10 @@ def etcdctl(binaries: Path, files: Files) -> Etcdctl:
 
 
 def initial_cluster(members: MemberList, own_id: int, own_name: str) -> str:
-    """Return `--initial-cluster` for a joining member, whose name is not in the member list yet."""
+    """Return the value of etcd's `--initial-cluster` flag for a member that is joining.
+
+    `own_name` supplies that member's name, because etcd's member list has no name for a member that has never started.
+    """
     names = {member.id: own_name if member.id == own_id else member.name for member in members.members}
     # A member that never started has no name. etcd compares only peer URLs.
     return ",".join(

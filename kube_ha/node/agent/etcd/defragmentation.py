@@ -97,7 +97,7 @@ def defragment(context: Context, etcdctl: Etcdctl) -> None:
 
 
 def is_live(address: str) -> bool:
-    """Return whether the member at `address` can read its data. This fails during defragmentation."""
+    """Return whether the etcd member at `address` can read its data. The result is False during defragmentation."""
     return responds_ok(metrics_url(address, LIVENESS_PATH), timeout=2)
 
 

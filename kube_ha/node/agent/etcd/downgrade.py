@@ -16,18 +16,20 @@ from kube_ha.node.etcd.downgrade import Member, Task, minor, task
 from kube_ha.node.etcd.etcd import Files, client_url
 
 TOO_NEW: Final = re.compile(r"invalid downgrade; server version is lower|version \S+ is not supported")
-"""Pattern of etcd's errors for data that a newer version wrote."""
+"""Regular expression for the errors that etcd logs when its data was written by a newer etcd version."""
 
 
 def prepare(context: Context, *, joins: bool = False) -> None:
-    """Enable or cancel an etcd downgrade as needed. Return normally only if the stack's etcd version can read the data.
+    """Prepare etcd's data for the etcd version that the stack is configured to run.
 
-    The caller must hold the cluster-wide lock. Also, either all other members must be healthy, or this member must be
-    about to join and not be in the member list. Set `joins` in the second case.
+    Enable or cancel an etcd downgrade as needed. The caller must hold the cluster-wide lock.
+
+    Set `joins` if this member is about to join and is not in the member list. Otherwise, all other members must be
+    healthy.
 
     Raises:
-        NotYetError: The stack's etcd version cannot read the data yet.
-        CloudError: The stack's etcd version cannot be read from the object store.
+        NotYetError: The configured etcd version cannot read the data yet.
+        CloudError: The agent could not look up the configured etcd version in the bucket.
     """
     desired = size.read(context.cloud)
     if desired is None or desired.etcd is None or not context.machine.carries_member:
@@ -39,7 +41,11 @@ def prepare(context: Context, *, joins: bool = False) -> None:
                 return
             case Task.ENABLE:
                 etcdctl.enable_downgrade(endpoints, desired.etcd)
-                context.log("etcd", f"enabled the downgrade to {desired.etcd}")
+                context.log(
+                    "etcd",
+                    f"enabled the downgrade to etcd {desired.etcd}. The members now convert their data to that"
+                    " version's format",
+                )
             case Task.CANCEL:
                 etcdctl.cancel_downgrade(endpoints)
                 context.log("etcd", "cancelled the downgrade")
@@ -51,11 +57,12 @@ def prepare(context: Context, *, joins: bool = False) -> None:
 
 
 def was_downgraded_too_early(context: Context, output: str) -> bool:
-    """Return whether this machine was downgraded to an older etcd before the cluster converted its data format.
+    """Return whether this machine got an older etcd version before the cluster converted its data to the older format.
 
-    `output` is etcd's log. This happens if a machine fails and is replaced at the start of a downgrade. The other
-    members do not convert their data while this member is in the member list but down, so this member must leave and
-    join again.
+    That happens if a machine fails and is replaced at the start of a downgrade. This member must then leave the cluster
+    and join again, because the other members do not convert their data while a listed member is down.
+
+    `output` is the end of the local etcd's log.
 
     Raises:
         NotYetError: The data format is too new, and no other member is available.
@@ -65,8 +72,8 @@ def was_downgraded_too_early(context: Context, output: str) -> bool:
     others = list(members(*client(context, own=False)))
     if not others:
         raise NotYetError(
-            "a newer etcd version wrote this data. Set kube-ha:etcd.version to its previous value, then retry"
-            " the downgrade"
+            "etcd cannot start, because a newer etcd version wrote this data. Set kube-ha:etcd.version to"
+            " its previous value and run `kube-ha up`. Then retry the downgrade"
         )
     return any(member.version > minor(desired.etcd) for member in others)
 

@@ -11,8 +11,9 @@ from typing import Any, Final
 MOVE_SECONDS: Final = 1.0
 """Timeout for an etcd leadership transfer.
 
-Raft blocks writes during a transfer and gives up after one election timeout (`abortLeaderTransfer` in etcd's
-`raft.go`). The etcd server does not notice that and keeps waiting, so the client needs its own timeout.
+Raft blocks writes during a transfer, and aborts the transfer after one election timeout (`abortLeaderTransfer` in
+etcd's `raft.go`). The etcd server does not report an aborted transfer and keeps waiting, so the client needs its own
+timeout.
 """
 
 
@@ -62,7 +63,7 @@ class AlarmKind(IntEnum):
 @dataclass(frozen=True)
 class Alarm:
     member_id: int
-    """ID of the affected member, or 0 if the leader cannot identify it."""
+    """ID of the etcd member that the alarm is about, or 0 if the etcd leader cannot tell which member is affected."""
     kind: AlarmKind
 
 
@@ -125,7 +126,9 @@ class Etcdctl:
         self._run((endpoint,), "move-leader", f"{to:x}", timeout=timeout)
 
     def defragment(self, endpoint: str) -> None:
-        """Defragment a member. It serves no requests meanwhile, for about 1 s per 100 MiB."""
+        """Defragment an etcd member. The member serves no requests until this finishes, which takes about 1 s per 100
+        MiB.
+        """
         self._run((endpoint,), "defrag", timeout=120)
 
     def save_snapshot(self, endpoint: str, path: Path, timeout: float) -> None:
@@ -171,7 +174,7 @@ class Etcdctl:
         try:
             result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=timeout + 3)
         except subprocess.TimeoutExpired:
-            raise EtcdctlError(f"{description}: timed out after {timeout + 3:g} s") from None
+            raise EtcdctlError(f"{description} timed out after {timeout + 3:g} s") from None
         except OSError as error:
             raise EtcdctlError(f"{description}: {error.strerror}: {self.binary}") from None
         if result.returncode != 0:

@@ -1,7 +1,7 @@
 """Manages the etcd data directories on a member's volume.
 
-A directory's name says whose data it holds, so no separate file can disagree with it. `<uid>` is the cluster's ID, and
-`<generation>` is a number that grows with each restore.
+A directory's name records which cluster and member the data belongs to. No separate file is needed, which could get out
+of date. `<uid>` is the cluster's ID, and `<generation>` is a number that grows with each restore.
 
 /var/lib/etcd/<uid>-<generation>-<member ID>/        etcd's data directory
 /var/lib/etcd/<uid>-<generation>-<member ID>.nonce   marks the directory as ready for etcd's first start
@@ -32,11 +32,12 @@ class Folders:
         self._volume = volume
 
     def data(self, uid: str) -> Data | None:
-        """Return the identity of the etcd data directory on this volume, or None if there is none.
+        """Return the cluster, restore number and member ID of this volume's etcd data, or None if the volume has no
+        data.
 
-        Prefer a directory of the cluster `uid` to one of another cluster, and newer data to data from before a restore.
-        Directories without a write-ahead log are ignored, because etcd does not vote or acknowledge writes before it
-        has a log.
+        If there are several data directories, prefer those of the cluster `uid`, and among them the most recently
+        restored. Directories without a write-ahead log are ignored, because etcd does not vote or acknowledge writes
+        before it has a log.
         """
         candidates = [data for path in self._volume.iterdir() if (data := _parse(path)) and _has_log(path)]
         return max(candidates, key=lambda data: (data.uid == uid, data.generation), default=None)
@@ -53,11 +54,11 @@ class Folders:
         return self._volume / f"{data.uid}-{data.generation}-{data.member_id:x}"
 
     def restored(self, data: Data) -> Path:
-        """Return the path of a completely restored snapshot that is not in use yet."""
+        """Return the directory that holds a completely restored snapshot until etcd switches to that data."""
         return self._volume / f"{self.path(data).name}{RESTORED}"
 
     def restoring(self, data: Data) -> Path:
-        """Return the path that a snapshot is restored into."""
+        """Return the temporary directory that holds a snapshot's data while the snapshot is being restored."""
         return self._volume / f"{self.path(data).name}{RESTORING}"
 
     def set_aside(self, data: Data) -> Path:
@@ -87,8 +88,8 @@ class Folders:
     def prepare(self, data: Data) -> str:
         """Mark a data directory as ready for etcd's first start, and return the random ID (nonce) in the marker file.
 
-        An existing marker file is reused. Without the marker, etcd may not start on a directory that has no write-ahead
-        log.
+        An existing marker file is reused. etcd's systemd unit starts only if the directory has this marker or a
+        write-ahead log.
         """
         if (nonce := self.nonce(data)) is None:
             nonce = secrets.token_hex(16)

@@ -77,7 +77,7 @@ class Connection:
         # Read to the end of the stream, because the status follows the response.
         responses = list(iter(self.receive, None))
         if not responses:
-            raise RefusedCallError(f"etcd rejected the call to {method}: no response")
+            raise RefusedCallError(f"etcd ended the call to {method} without a response")
         return responses[0]
 
     def open(self, method: str, request: bytes, *, last: bool = False) -> None:
@@ -151,7 +151,7 @@ class Connection:
             case events.StreamReset() if event.stream_id == self._stream and not self._ended:
                 self._ended, self._failure = True, f"the stream was reset with HTTP/2 error {event.error_code}"
             case events.ConnectionTerminated():
-                raise GrpcError("etcd closed the connection with GOAWAY")
+                raise GrpcError("etcd closed the connection with an HTTP/2 GOAWAY frame")
 
     def _flush(self) -> None:
         if data := self._http.data_to_send():
@@ -159,7 +159,9 @@ class Connection:
                 self._socket.sendall(data)
             except TimeoutError:
                 # Part of a frame may be lost, so the caller must not retry as it does after a read timeout.
-                raise GrpcError("etcd stopped reading from the connection") from None
+                raise GrpcError(
+                    "sending a request to etcd timed out, because etcd stopped reading from the connection"
+                ) from None
 
 
 def describe_failure(trailers: Mapping[bytes, bytes]) -> str | None:

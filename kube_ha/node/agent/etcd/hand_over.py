@@ -16,7 +16,10 @@ from kube_ha.node.agent.etcd.etcdctl import Etcdctl, EtcdctlError
 
 
 def hand_over(etcdctl: Etcdctl, endpoint: str) -> str:
-    """Transfer leadership from `endpoint`, if it is the leader, to a healthy voter. Return a message for the log."""
+    """If the etcd member at `endpoint` is the leader, transfer its leadership to a healthy voting member.
+
+    Return a log message that describes the result.
+    """
     status = etcdctl.status(endpoint)
     if status.leader_id != status.member_id:
         return "not the leader"
@@ -31,7 +34,7 @@ def hand_over(etcdctl: Etcdctl, endpoint: str) -> str:
             sys.stderr.write(f"{error}\n")
             continue
         return f"{member.name} is the new leader"
-    return "no other member could take over as leader"
+    return "this etcd member is still the leader, because no other member could take over"
 
 
 def _alive(host: str) -> bool:

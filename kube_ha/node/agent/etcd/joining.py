@@ -36,10 +36,10 @@ The holder must renew the lock within this time, and does so repeatedly while a 
 
 
 MAX_DECISIONS: Final = 8
-"""Maximum number of actions that the agent takes in one attempt to start its etcd member. It prevents an endless loop.
+"""Maximum number of actions that the agent takes in one attempt to start its etcd member.
 
-The longest valid attempt needs fewer. It moves two old data directories away, creates the membership record in the
-bucket, repeats an action after a conflict with another member, and starts etcd.
+The limit prevents an endless loop. A valid attempt needs fewer actions, even if it has to move two old data directories
+away, create the membership record in the bucket, and retry after a conflict with another member.
 """
 
 Change = TypeVar("Change")
@@ -63,8 +63,9 @@ class Cluster(Protocol):
     """
 
     def quorum(self, static: Static) -> Quorum | None:
-        """Ask the other members of the etcd cluster described by `static` for the member list. Return None without
-        quorum.
+        """Ask the other etcd members for the member list and their health. Return None if none of them has quorum.
+
+        `static` holds the cluster's ID and its initial members.
         """
 
     def own_quorum(self, static: Static) -> Quorum | None:
@@ -159,8 +160,9 @@ class Joining:
             if self._act(situation, decision):
                 return decision
         raise NotYetError(
-            f"etcd was not started after {MAX_DECISIONS} actions. The last action was:"
-            f" {decision.action.value} (row {decision.row} of the membership decision table)"
+            f"the agent has not started etcd after {MAX_DECISIONS} preparation actions, and will try again."
+            f" The last action was: {decision.action.value} (rule {decision.row} in"
+            " kube_ha/node/etcd/membership.py)"
         )
 
     def observe(self) -> Situation:
@@ -229,7 +231,7 @@ class Joining:
             self.store.put(Keys(self.uid).record, formed.encode(), if_match=etag)
         except ConflictError:
             return False
-        self.log(f"formed a new etcd cluster (generation {record.generation}) with {', '.join(sorted(record.members))}")
+        self.log(f"formed a new etcd cluster with the members {', '.join(sorted(record.members))}")
         return True
 
     def repair_record(self, *, serves: bool) -> bool:
@@ -239,8 +241,8 @@ class Joining:
         The new record lists both the initial members and the members that the stack now has.
 
         Args:
-            serves: Whether this member is part of a quorum. If so, the record of a cluster that has already started is
-                also overwritten, unless it describes newer data than this member has.
+            serves: Whether this member is part of a quorum. Only such a member may overwrite the record of a cluster
+                that has already started. Even then, a record from a later restore is kept.
 
         Returns:
             Whether the record was written.
@@ -289,7 +291,10 @@ class Joining:
             case Action.REPLACE | Action.JOIN:
                 self._join()
                 return True
-        raise AssertionError(f"decision {decision} is invalid for {situation}")
+        raise AssertionError(
+            f"internal error: the agent cannot carry out the etcd membership decision {decision} in the state"
+            f" {situation}"
+        )
 
     def _create_record(self, order: RestoreOrder | None) -> None:
         # The new cluster must have a later generation than any finished restore order.
@@ -331,7 +336,9 @@ class Joining:
             return False
         if not current.begun:
             waiting_for = f"waiting for {', '.join(current.missing)}"
-            raise NotYetError(f"a new cluster starts when all members have reported an empty disk: {waiting_for}")
+            raise NotYetError(
+                f"a new cluster starts when all members have reported an empty disk. This etcd member is {waiting_for}"
+            )
         self.cluster.start(data, record, record.initial_cluster, existing=False)
         self.disk.spend(data)
         return True
@@ -385,8 +392,8 @@ class Joining:
             record, quorum = situation.record, situation.quorum
             if decision.action not in {Action.REPLACE, Action.JOIN} or not isinstance(record, Record) or not quorum:
                 raise NotYetError(
-                    f"not joining etcd now, because the cluster's state changed: {decision.reason} (row"
-                    f" {decision.row} of the membership decision table)"
+                    "this member will try to join etcd again later, because the cluster's state changed:"
+                    f" {decision.reason} (rule {decision.row} in kube_ha/node/etcd/membership.py)"
                 )
             if old := quorum.at(self.peer_url):
                 self.retry_change(lambda: self.cluster.remove(old.member_id))
@@ -438,10 +445,13 @@ class Joining:
 
 
 def _mark(stored: str | None, prepared: str | None) -> Mark:
-    """Return whether a member's entry in the bucket is absent, belongs to this disk, or is no longer usable.
+    """Compare the random ID that a member registered in the bucket (`stored`) with the ID on its disk (`prepared`).
 
-    `stored` is the random ID that the member wrote to the bucket before etcd's first start. `prepared` is the ID on
-    this disk, which is deleted after that start.
+    A member writes the same ID to both places before etcd's first start, and deletes the ID on disk after that start.
+
+    Returns:
+        `NONE` if the bucket has no ID, and `OURS` if the IDs are equal. Otherwise `SPENT`: etcd has already started
+            once, or the disk was replaced.
     """
     if stored is None:
         return Mark.NONE

@@ -80,7 +80,7 @@ def test_take_address_refuses_an_address_of_another_cluster(
     machine: Machine, world: EmulatedAccount, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     foreign = create_interface_with_address(world, address := "10.77.16.21", "of-another-cluster")
-    with pytest.raises(CloudError, match=f"{address} is in use by {foreign}"):
+    with pytest.raises(CloudError, match=f"{address}, but it is in use by {foreign}"):
         machine.cloud.take_address(address)
     # In a shared subnet EC2 does not list the interfaces of other accounts.
     monkeypatch.setattr(machine.cloud._ec2, "describe_network_interfaces", lambda **_: {"NetworkInterfaces": []})

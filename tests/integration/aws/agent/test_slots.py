@@ -27,7 +27,7 @@ def test_replacement_takes_the_slot_of_the_terminated_machine() -> None:
     for instance in ("i-1", "i-2", "i-3"):
         claim(store, instance, {"i-1", "i-2", "i-3"})
     assert claim(store, "i-4", {"i-1", "i-3", "i-4"}) == "master-2"
-    with pytest.raises(aws_slots.NoSlotError, match="all 3 slots"):
+    with pytest.raises(aws_slots.NoSlotError, match="all 3 names"):
         claim(store, "i-5", {"i-1", "i-3", "i-4", "i-5"})
 
 
