@@ -62,7 +62,7 @@ class AliasLoader:
         self.target = target
 
     def create_module(self, spec: ModuleSpec) -> None:
-        """Return None, so that Python creates a default module. `exec_module` replaces it with the renamed one."""
+        """Return None, so that Python creates a placeholder that `exec_module` replaces with the renamed module."""
 
     def exec_module(self, module: ModuleType) -> None:
         # The import statement returns whatever is in sys.modules afterwards.

@@ -31,8 +31,9 @@ def shipped_path(name: str, package: Path = PACKAGE) -> Path:
 
 
 def adapt_commands(message: str, package: Path = PACKAGE) -> str:
-    """Return the message with `sudo kube-ha` and `$(kube-ha` changed to use `bin/kube-ha`, if run from a git clone.
+    """Return the message with its `kube-ha` commands adapted to a git clone, or unchanged if kube-ha is installed.
 
-    A clone's `kube-ha` is not on PATH under sudo, or before the user has set up the shell's environment.
+    In a clone, `sudo kube-ha` becomes `sudo bin/kube-ha`, and `$(kube-ha` becomes `$(bin/kube-ha`. The clone's command
+    is not on PATH under sudo, or before the user has set up the shell's environment.
     """
     return message if is_installed(package) else NOT_ON_PATH.sub(r"\1bin/kube-ha ", message)

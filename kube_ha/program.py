@@ -96,7 +96,8 @@ def control_plane(
     Args:
         file: The stack file, which specifies how Pulumi encrypts secrets.
         guard: Function that checks a Kubernetes version change. It runs before the control plane is registered.
-        inputs: The arguments of the kube-ha component, if a user's program created one. It is then `opts.parent`.
+        inputs: The arguments of the kube-ha component, if a user's program created one. That component is then the
+            parent in `opts`.
         state: The stack's resources, if they were already read.
 
     Raises:

@@ -23,7 +23,7 @@ class Release:
     coredns: str
     """CoreDNS version that this release's kubeadm installs. kubeadm can migrate the Corefile of this version."""
     aws_cloud_controller_manager: str
-    """Version of the AWS cloud controller manager. Its project requires the same minor version as Kubernetes."""
+    """Version of the AWS cloud controller manager. It must have the same minor version as Kubernetes."""
     modules: str = ""
     """Suffix of the folders under `offline/tools/go` that pin this release's Go modules, such as "-1.36"."""
     etcd: str = NEWEST_ETCD
@@ -66,7 +66,8 @@ def release(kubernetes: str, etcd: str = NEWEST_ETCD) -> Release:
     match = next((candidate for candidate in RELEASES if candidate.kubernetes == kubernetes), None)
     if match is None:
         raise KeyError(
-            f"{kubernetes}: no such version; supported: {', '.join(candidate.kubernetes for candidate in RELEASES)}"
+            f"Kubernetes {kubernetes} is not supported. Use one of:"
+            f" {', '.join(candidate.kubernetes for candidate in RELEASES)}"
         )
     return replace(match, etcd=etcd)
 
@@ -74,7 +75,8 @@ def release(kubernetes: str, etcd: str = NEWEST_ETCD) -> Release:
 def default_version(running: str) -> str:
     """Return the Kubernetes version to use for a running cluster if the stack's settings specify no version.
 
-    This is the newest patch of the running minor version. If that is no longer supported, it is the newest release.
+    The result is the newest patch of the running minor version. If kube-ha no longer supports that minor version, the
+    result is the newest supported release.
     """
     minor = running.rpartition(".")[0]
     return next((candidate.kubernetes for candidate in RELEASES if candidate.minor == minor), NEWEST.kubernetes)

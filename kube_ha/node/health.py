@@ -75,9 +75,10 @@ FRONT: Final = Haproxy(
 ETCD_PROXY: Final = Haproxy(
     inter=300, fastinter=150, downinter=300, rise=3, fall=2, timeout_check=250, timeout_connect=250, retries=3
 )
-"""HAProxy settings for the local etcd proxy's health checks of the etcd members, which use a serializable read.
+"""HAProxy settings for the local etcd proxy's health checks of the etcd members. Each check is a serializable read.
 
-Requests fail for about 1 s after a fault, compared with 10 s when `--etcd-servers` lists all members (measured).
+With these settings, API requests fail for about 1 s after a member fails. Without the proxy, when `--etcd-servers`
+lists all members, they fail for 10 s (measured).
 """
 
 LOAD_BALANCER: Final[Mapping[str, Check]] = {
@@ -98,10 +99,10 @@ PROBE: Final = Check(interval_seconds=5, threshold=2)
 """
 
 VRRP_ADVERTISEMENT_SECONDS: Final = 0.15
-"""VRRP advertisement interval.
+"""Interval between the VRRP advertisements of the load balancer machine that holds the virtual IP address.
 
-Failover takes three intervals plus a skew that is small at high priority: 0.46 s in total. An interval of 1 s would
-take 3 to 4 s.
+A failover takes three intervals plus a short skew time, which is 0.46 s in total. With an interval of 1 s, a failover
+would take 3 to 4 s.
 """
 
 DRAIN_SECONDS: Final = 60
@@ -110,25 +111,25 @@ DRAIN_SECONDS: Final = 60
 STOPPED_API_SERVER_SECONDS: Final = 10
 """Time that a system shutdown waits for the API server to exit after its `--shutdown-delay-duration` has passed.
 
-The API server exits 2 s after its last request (measured). Requests that outlast this wait are lost. Some clouds would
-not wait longer before they power off the machine.
+The API server exits 2 s after its last request (measured). Requests that are still running after this time are lost. A
+longer time would not help, because some clouds power off the machine by then.
 """
 
 ETCD_READY_SECONDS: Final = 1
-"""Time that an API server's `/readyz` waits for etcd. An etcd leader election is shorter than this.
+"""Time that an API server's `/readyz` check waits for etcd. It is longer than an etcd leader election.
 
-With the default of 2 s, plus 2 s for the `etcd` check, a node with a partitioned etcd member stays in service for up to
-10 s (measured).
+By default, `/readyz` waits 2 s in each of its two etcd checks. A node whose etcd member is partitioned then keeps
+receiving traffic for up to 10 s (measured).
 """
 
 START_SECONDS: Final = 240
 """Time that a control plane component may take to start before the kubelet restarts it."""
 
 HTTP2_IDLE_SECONDS: Final = 5
-"""HTTP/2 idle time before a ping, and also the ping timeout, so that a dead peer is detected after 10 s.
+"""Time after which a client pings an idle HTTP/2 connection to an API server, and also the timeout of that ping.
 
-With the defaults of 30 s and 15 s, a kubelet needs 45 s to detect a dead API server, and its Node is marked NotReady
-after 50 s.
+The client thus detects a dead API server after 10 s. With the defaults of 30 s and 15 s, a kubelet needs 45 s, and its
+Node is marked NotReady after 50 s without a heartbeat.
 """
 
 NODE_SILENT_SECONDS: Final = 20
@@ -151,7 +152,10 @@ def shutdown_delay_seconds(cloud: str) -> int:
         ValueError: The cloud has no known load balancer check.
     """
     if cloud not in LOAD_BALANCER:
-        raise ValueError(f"cloud: {cloud!r} has no load balancer check; expected one of {', '.join(LOAD_BALANCER)}")
+        raise ValueError(
+            f"kube-ha has no load balancer health check settings for the cloud {cloud!r}. Use one of:"
+            f" {', '.join(LOAD_BALANCER)}"
+        )
     return round(LOAD_BALANCER[cloud].detection_seconds + 5 + 0.49)
 
 

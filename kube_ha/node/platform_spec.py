@@ -14,9 +14,14 @@ class Platform:
     """
 
     connect: Callable[[str], Cloud] | None = None
-    """Function that takes a bucket name and returns the agent's cloud client. Only this function may import the SDK."""
+    """Function that takes a bucket name and returns the agent's cloud client.
+
+    A platform module may import the cloud's SDK only inside this function.
+    """
     fetch: str = ""
-    """Shell command that downloads object `$KEY` from `$BUCKET` to `$FILE`, using only tools in the stock image."""
+    """Shell command that downloads object `$KEY` from `$BUCKET` to `$FILE`, using only tools that the OS image
+    includes.
+    """
     worker_boot: str = ""
     """Shell commands with which a booting worker sets `$ZONE`, `$PROVIDER_ID` and its bootstrap token `$TOKEN`.
 

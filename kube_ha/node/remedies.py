@@ -53,10 +53,16 @@ MAX_RESTARTS: Final = 3
 """Maximum number of restarts of one component within `WINDOW_SECONDS`. After that, the machine is replaced instead."""
 
 OWN_REPLACEMENT_SECONDS: Final = 6 * 3600.0
-"""Minimum time between two replacements of the same machine. If one replacement did not help, a second would not."""
+"""Minimum time between two replacements of the same unhealthy machine.
+
+If the first replacement did not fix the problem, an immediate second replacement is unlikely to fix it.
+"""
 
 OTHERS_REPLACEMENT_SECONDS: Final = 3600.0
-"""Minimum time between replacements of different machines, so that a shared cause cannot remove every node in turn."""
+"""Minimum time between the replacements of two different unhealthy machines.
+
+It prevents a fault that affects all machines from causing each of them to be replaced in turn.
+"""
 
 
 @dataclass(frozen=True)
@@ -75,23 +81,29 @@ def decide(part: Part, unhealthy_seconds: float, restarts: Sequence[float], *, e
         etcd_serves: Whether etcd has quorum.
     """
     if part.needs_etcd and not etcd_serves:
-        return Decision(Remedy.WAIT, "etcd has no quorum, and restarting this component would not restore it")
+        return Decision(
+            Remedy.WAIT,
+            "the agent does not restart this component, because etcd has no quorum and a restart would not help",
+        )
     grace_seconds = GRACE_SECONDS[part]
     recent = sorted(age for age in restarts if age < WINDOW_SECONDS)
     if unhealthy_seconds < grace_seconds:
         return Decision(
             Remedy.WAIT,
-            f"unhealthy for {unhealthy_seconds:.0f} s; waiting up to {grace_seconds:.0f} s for systemd or the"
-            " kubelet to"
-            " repair it",
+            f"it has been unhealthy for {unhealthy_seconds:.0f} s. The agent gives systemd or the kubelet"
+            f" {grace_seconds:.0f} s to repair it",
         )
     if not recent:
         return Decision(Remedy.RESTART, f"unhealthy for {unhealthy_seconds:.0f} s")
     backoff_seconds = INITIAL_BACKOFF_SECONDS * 2 ** (len(recent) - 1)
     if recent[0] < max(backoff_seconds, grace_seconds):
-        return Decision(Remedy.WAIT, f"restarted {recent[0]:.0f} s ago; backing off for {backoff_seconds:.0f} s")
+        return Decision(
+            Remedy.WAIT,
+            f"the agent restarted it {recent[0]:.0f} s ago, and waits at least {backoff_seconds:.0f} s between"
+            " restarts",
+        )
     if len(recent) < MAX_RESTARTS:
-        return Decision(Remedy.RESTART, f"unhealthy again, {len(recent)} restarts in the last hour")
+        return Decision(Remedy.RESTART, f"it is unhealthy again after {len(recent)} restart(s) in the last hour")
     return Decision(Remedy.REPLACE, f"still unhealthy after {len(recent)} restarts within an hour")
 
 
@@ -103,11 +115,14 @@ def replacement_blocker(own: float | None, others: Mapping[str, float]) -> str |
         others: The same value for each of the cluster's other machines, by name.
     """
     if own is not None and own < OWN_REPLACEMENT_SECONDS:
-        return f"still unhealthy after a replacement {own / 60:.0f} minutes ago. Check its log with `kube-ha logs`"
+        return (
+            f"this machine is still unhealthy after a replacement {own / 60:.0f} minutes ago. Check its log with"
+            " `kube-ha logs`"
+        )
     for name, age in sorted(others.items()):
         if age < OTHERS_REPLACEMENT_SECONDS:
             return (
                 f"{name} was replaced {age / 60:.0f} minutes ago, and two failures within an hour may have a"
-                " common cause"
+                " common cause. Look for a dependency that both machines share"
             )
     return None

@@ -14,7 +14,9 @@ from kube_ha.node.kubernetes import containerd
 UNIT: Final = "kube-ha-leave.service"
 
 MARGIN_SECONDS: Final = 5
-"""Time added to the shutdown unit's stop timeout, for its stop command to start and for the other static pods to stop.
+"""Extra time in the stop timeout of the systemd unit that drains the API server at shutdown.
+
+It lets the unit's stop command start, and lets the other static pods stop.
 """
 
 
@@ -29,11 +31,11 @@ def longest_seconds(cloud: str) -> int:
 
 
 def service(machine: Machine, command: str) -> str:
-    """Render the systemd unit that runs `command` when the unit stops, in order to drain the API server.
+    """Render the systemd unit that drains the API server at shutdown, by running `command` when the unit stops.
 
-    `command` must stop the control plane only if the whole system is shutting down. The unit is not ordered before or
-    after the kubelet. The kubelet therefore stops as the command begins, and cannot restart the components that the
-    command stops.
+    `command` must stop the control plane only if the whole system is shutting down. The unit has no ordering dependency
+    on the kubelet, so systemd stops both at the same time. The kubelet therefore cannot restart the components that
+    `command` stops.
     """
     return f"""\
 [Unit]

@@ -32,11 +32,14 @@ class Argument:
 
 
 Groups = dict[type[Group], list[Argument]]
-"""Maps each nested settings class to its component arguments. A class comes after the classes that it contains."""
+"""Maps each nested settings class to its component arguments. Each class is listed after the classes nested in it."""
 
 
 def platform_arguments(cloud: Cloud, management: Management, groups: Groups) -> list[Argument]:
-    """Return the arguments of a platform's component. Add the nested settings classes that they use to `groups`."""
+    """Return the arguments of the Pulumi component for one cloud and kind of control plane.
+
+    Also add each nested settings class that these arguments use to `groups`.
+    """
     _, excluded = not_applicable(cloud, management)
     if cloud is Cloud.LOCAL:
         excluded = (*excluded, "region", "allow_substitutes")
@@ -64,7 +67,9 @@ def group_arguments(
 
 
 def annotation_of(hint: Any, path: str, groups: Groups) -> str:
-    """Convert `hint`, the type of the setting at `path`, to the source code of its component argument's annotation."""
+    """Return the type annotation of a component argument as source code, given the type `hint` of the setting at
+    `path`.
+    """
     origin, parts = get_origin(hint), get_args(hint)
     if origin in (Annotated, Union, UnionType):
         return annotation_of(next(part for part in parts if part is not NoneType), path, groups)

@@ -10,17 +10,21 @@ FIRST: Final = 1
 
 
 class AuthoritySettings(Group):
-    """Generations of keys that rotate together: the four CAs, or the keys for service accounts and Secrets.
+    """Progress of the rotation of one set of keys: the four CAs, or the keys for service accounts and Secrets.
 
-    A rotation has three steps: trust the new generation, sign with it, and stop trusting the old generation. Each step
-    must reach all machines before the next step starts. Machines at adjacent steps accept each other. If a step is
-    skipped, they reject each other's certificates.
+    Each rotation creates a new, numbered generation of the keys. It has three steps: trust the new generation, sign
+    with it, and stop trusting the old generation. Each step must reach all machines before the next step starts.
+    Machines that are one step apart accept each other's certificates, but machines that are further apart do not.
     """
 
     signing: int = Field(default=FIRST, ge=FIRST)
-    """Number of the key generation that signs and encrypts. Each rotation creates the next generation."""
+    """Number of the generation of keys that machines use to sign and encrypt. Each rotation creates new keys with the
+    next number.
+    """
     trusted: tuple[int, ...] = (FIRST,)
-    """Numbers of the key generations that machines accept: one number, or two consecutive numbers during a rotation."""
+    """Numbers of the generations of keys that machines accept. Each rotation creates new keys with the next number. The
+    list has one number, or two consecutive numbers during a rotation.
+    """
 
     @model_validator(mode="after")
     def validate_rotation_step(self) -> Self:
@@ -28,13 +32,13 @@ class AuthoritySettings(Group):
         first = min(self.trusted, default=0)
         if self.trusted not in ((first,), (first, first + 1)) or first < FIRST:
             raise ValueError(
-                f"trusted is {list(self.trusted)}; expected one generation, such as [1], or two consecutive"
-                " generations, such as [1, 2]"
+                f"`trusted` is {list(self.trusted)}, but it must list one key number, such as [1], or two"
+                " consecutive key numbers, such as [1, 2]"
             )
         if self.signing not in self.trusted:
             raise ValueError(
-                f"signing {self.signing} is not in trusted {list(self.trusted)}, so no machine would trust"
-                " it; set signing to a trusted generation"
+                f"`signing` is {self.signing}, but `trusted` is {list(self.trusted)}, so no machine would"
+                " trust the signing key. Set `signing` to one of the numbers in `trusted`"
             )
         return self
 

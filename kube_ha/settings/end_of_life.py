@@ -17,7 +17,11 @@ def today() -> date:
 
 
 def end_of_life_message(version: str, by: date) -> str | None:
-    """Return a message that says how to upgrade if the version's end of life is before the date `by`, or None."""
+    """Return a message that says how to upgrade, if the Kubernetes version reaches its end of life before the date
+    `by`.
+
+    Otherwise return None.
+    """
     version_release = release(version)
     if by <= version_release.end_of_life:
         return None
@@ -26,7 +30,7 @@ def end_of_life_message(version: str, by: date) -> str | None:
         if version_release.minor == NEWEST.minor
         else "run `kube-ha upgrade`"
     )
-    return f"{version}, which gets no security fixes after {version_release.end_of_life}: {remedy}."
+    return f"{version}, which gets no security fixes after {version_release.end_of_life}. To upgrade, {remedy}."
 
 
 def check(settings: Settings) -> str | None:

@@ -34,17 +34,19 @@ def describe_problem(problem: Any, settings: type[Group]) -> str:
     message = str(problem["msg"]).removeprefix("Value error, ")
     match problem["type"]:
         case "missing":
-            return f"missing; {describe_accepted(path, settings)}"
+            return f"this setting is required. {describe_accepted(path, settings)}"
         case "extra_forbidden":
-            return dotted_key_hint(path, settings) or f"no such setting; accepted: {setting_names(settings, path[:-1])}"
+            return (
+                dotted_key_hint(path, settings) or f"no such setting. Use one of: {setting_names(settings, path[:-1])}"
+            )
         case "string_type" if not isinstance(problem["input"], dict | list):
             return describe_unquoted(problem["input"])
         case "tuple_type" if isinstance(problem["input"], dict):
-            return "expected a list; write a dash before each entry"
+            return "this setting must be a list. In YAML, write a dash before each entry"
         case _ if isinstance(problem["input"], dict | BaseModel):
             return message
         case "model_type":
-            message = f"expected a group of settings: {setting_names(settings, path)}"
+            message = f"expected a map with some of these keys: {setting_names(settings, path)}"
         case "dict_type":
             message = "expected a map of names to values"
         case "tuple_type":
@@ -63,8 +65,8 @@ def describe_unquoted(value: Any) -> str:
     For example, YAML reads 00420 as 272, 1.10 as 1.1 and yes as true.
     """
     if value is None:
-        return 'got no value; write "" for an empty string'
-    return f"without quotes YAML reads it as {json.dumps(value)}; put it in quotes"
+        return 'this setting has no value. For an empty string, write ""'
+    return f"this setting must be a string, but YAML reads the value as {json.dumps(value)}. Put the value in quotes"
 
 
 def dotted_key_hint(path: tuple[int | str, ...], settings: type[Group]) -> str | None:
@@ -72,14 +74,17 @@ def dotted_key_hint(path: tuple[int | str, ...], settings: type[Group]) -> str |
     group, _, key = str(path[-1]).partition(".")
     if not key or group not in fields(group_at(settings, path[:-1])):
         return None
-    return f"write `{group}:` and, indented below it, `{key}:`; or use `pulumi config set --path`"
+    return (
+        f"a key in a stack file cannot contain a dot. Write `{key}:` indented below `{group}:`, or use `pulumi"
+        " config set --path`"
+    )
 
 
 def describe_accepted(path: tuple[int | str, ...], settings: type[Group]) -> str:
     field = fields(group_at(settings, path[:-1])).get(str(path[-1]))
     if field is not None and isinstance(field.annotation, type) and issubclass(field.annotation, StrEnum):
-        return f"accepted: {', '.join(field.annotation)}"
-    return "it has no default"
+        return f"Set it to one of: {', '.join(field.annotation)}"
+    return "It has no default"
 
 
 def setting_names(settings: type[Group], path: tuple[int | str, ...]) -> str:

@@ -9,7 +9,7 @@ from kube_ha.settings.kubernetes_version import minor
 from kube_ha.settings.stack import Settings
 
 VERSION: Final = "etcd.version"
-"""Key of the etcd version in the settings that each update saves in the stack's state."""
+"""Key under which each update saves the etcd version in the stack's state."""
 LEGACY_VERSION: Final = "3.7"
 """etcd version of stacks created by kube-ha releases that did not save the version."""
 
@@ -42,7 +42,7 @@ def version_change_error(target: str, before: SavedSettings) -> str | None:
         return f"{mismatch}. etcd changes by one minor version at a time: deploy {intermediate} first"
     if new < old and VERSION not in before:
         return (
-            f"{mismatch}. Its machines run an older kube-ha that cannot downgrade etcd. Deploy with {running}"
-            f" first, then with {target} after all machines are replaced"
+            f"{mismatch}. The stack's machines run an older kube-ha that cannot downgrade etcd. Deploy with"
+            f" {running} first, then with {target} after all machines are replaced"
         )
     return None

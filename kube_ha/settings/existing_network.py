@@ -47,7 +47,7 @@ def validation_errors(
         return
     if cloud not in VPC:
         *others, last = VPC
-        yield f"existing: only supported on {', '.join(others)} and {last}; remove it"
+        yield f"existing: an existing network is supported only on {', '.join(others)} and {last}. Remove this setting"
         return
     on_eks = (cloud, management) == (Cloud.AWS, Management.MANAGED)
     pattern, example = VPC[cloud]
@@ -55,11 +55,17 @@ def validation_errors(
         yield f"existing.vpc: got {existing.vpc!r}; expected the ID of a network on {cloud}, such as {example}"
     for name in ("public_subnets", *UNSUPPORTED_KEYS[cloud]) if on_eks else UNSUPPORTED_KEYS.get(cloud, ()):
         if name in existing.model_fields_set:
-            yield f"existing.{to_camel(name)}: does not apply to {'EKS' if on_eks else f'cloud {cloud}'}; remove it"
+            yield (
+                f"existing.{to_camel(name)}: this setting does not apply to"
+                f" {'EKS' if on_eks else f'a stack on {cloud}'}. Remove it"
+            )
     fixed_ranges = ("cidr", "pod_cidr", "service_cidr") if cloud is Cloud.GCP else ("cidr",)
     for name in fixed_ranges:
         if name in network.model_fields_set:
-            yield f"{to_camel(name)}: network.existing already has an address range; remove it"
+            yield (
+                f"{to_camel(name)}: this range cannot be set, because it comes from the network in"
+                " network.existing. Remove this setting"
+            )
     if cloud is Cloud.AWS:
         yield from zone_subnet_errors(existing, zones, public=public and not on_eks)
     else:
@@ -73,7 +79,10 @@ def zone_subnet_errors(existing: ExistingNetworkSettings, zones: Sequence[str], 
     }
     for name, subnets in needed.items():
         if missing := [zone for zone in zones if zone not in subnets]:
-            yield f"existing.{name}: no subnet for {', '.join(missing)}; add a subnet for each zone, or set other zones"
+            yield (
+                f"existing.{name}: no subnet is set for {', '.join(missing)}. Add a subnet for each zone, or"
+                " change the `zones` setting"
+            )
 
 
 def purpose_subnet_errors(subnets: Mapping[str, str], cloud: Cloud) -> Iterator[str]:
@@ -84,11 +93,20 @@ def purpose_subnet_errors(subnets: Mapping[str, str], cloud: Cloud) -> Iterator[
     key = "existing.privateSubnets"
     needed = (NODES, CONTROL_PLANE) if cloud is Cloud.AZURE else (NODES,)
     if missing := [purpose for purpose in needed if purpose not in subnets]:
-        yield f"{key}: no subnet for {', '.join(missing)}"
+        yield f"{key}: a required subnet is missing. Add a subnet name under each of these keys: {', '.join(missing)}"
     if unknown := [purpose for purpose in subnets if purpose not in (NODES, CONTROL_PLANE)]:
-        yield f"{key}: got {', '.join(unknown)}; accepted on {cloud}: {NODES}, {CONTROL_PLANE}"
+        yield (
+            f"{key}: the only valid keys on {cloud} are `{NODES}` and `{CONTROL_PLANE}`. Remove these keys:"
+            f" {', '.join(unknown)}"
+        )
     for purpose, name in subnets.items():
         if not SUBNET.fullmatch(name):
-            yield f"{key}.{purpose}: got {name!r}; expected the name of a subnet of existing.vpc"
+            yield (
+                f"{key}.{purpose}: got {name!r}; expected the short name of a subnet in the network that"
+                " network.existing.vpc identifies"
+            )
     if cloud is Cloud.AZURE and subnets.get(NODES) == subnets.get(CONTROL_PLANE) is not None:
-        yield f"{key}: {NODES} and {CONTROL_PLANE} are both {subnets[NODES]}; AKS requires a separate subnet for each"
+        yield (
+            f"{key}: `{NODES}` and `{CONTROL_PLANE}` are both set to the subnet {subnets[NODES]}. AKS requires"
+            " two different subnets"
+        )

@@ -13,9 +13,9 @@ from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 RESTORE_HINT: Final = "create another stack and restore a snapshot of this stack into it (docs/snapshots.md)"
 MOVE_HINT: Final = "create another stack and deploy the workloads there"
 STORED_IN_ETCD: Final = ("network.podCidr", "network.serviceCidr")
-"""Address range settings whose values end up in Node and Service objects.
+"""Names of the address range settings whose values Kubernetes stores in Node and Service objects.
 
-Restoring a snapshot into a new stack therefore cannot change them.
+A snapshot contains those objects, so these ranges cannot be changed by restoring a snapshot into a new stack.
 """
 
 COUNTS: Final = ("masters", "etcd.members")
@@ -36,8 +36,8 @@ If the key is missing, the machines run an older kube-ha that cannot remove memb
 POD_IDENTITY: Final = "addOns.podIdentity"
 """Name of the setting that enables IAM roles for service accounts.
 
-If the last update did not save it, the control plane nodes run an older kube-ha that rejects tokens from the public
-issuer (`node/kubernetes/pod_identity.py`).
+If the settings that the last update saved lack this key, the control plane nodes run an older kube-ha. Those nodes
+would reject the service account tokens that are issued once the setting is enabled (`node/kubernetes/pod_identity.py`).
 """
 
 SavedSettings = Mapping[str, Any]
@@ -86,9 +86,10 @@ def etcd_settings(settings: Settings) -> dict[str, str]:
 
 
 def scenario_layout(settings: Settings, topology: Topology) -> str:
-    """Return a text for the part of the `scenario` setting that cannot change, such as where etcd runs.
+    """Return a description of the part of the scenario that cannot change on a running stack.
 
-    The text is saved in the stack's state and compared at the next update.
+    For a self-managed control plane, it says whether etcd has its own machines. For GKE, it says whether the cluster is
+    zonal or regional. The description is saved in the stack's state and compared at the next update.
     """
     if settings.control_plane is Management.SELF_MANAGED:
         return "etcd on machines of its own" if topology.external_etcd else "etcd on the masters"
@@ -130,9 +131,9 @@ def validate_changes(now: SavedSettings, before: SavedSettings) -> None:
     )
     if before and now[POD_IDENTITY] and POD_IDENTITY not in before:
         lines.append(
-            f"{NAMESPACE}:{POD_IDENTITY}: got true, but the control plane nodes run an older kube-ha that"
-            " rejects tokens from nodes with pod identity. Deploy without this setting first, then enable it"
-            " after all nodes are replaced."
+            f"{NAMESPACE}:{POD_IDENTITY}: cannot be enabled yet, because the control plane nodes run an older"
+            " kube-ha that would reject the new service account tokens. Deploy without this setting first,"
+            " then enable it after all nodes are replaced."
         )
     if lines:
         raise SettingsError("\n".join(lines))

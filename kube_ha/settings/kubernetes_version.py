@@ -11,11 +11,14 @@ from kube_ha.settings.stack import Settings
 VERSION: Final = "kubernetesVersion"
 WORKERS: Final = "workersVersion"
 HIGHEST: Final = "highestVersion"
-"""Key in the saved settings for the highest Kubernetes version that the control plane has run. It limits downgrades."""
+"""Key under which the stack's state saves the highest Kubernetes version that the control plane has ever run.
+
+The control plane can be downgraded to at most one minor version below that version.
+"""
 SKEW: Final = 3
 """Maximum number of minor versions that a kubelet may be older than an API server."""
 CHECKS: Final = "KUBE_HA_UPGRADE_CHECKS"
-SKIP_CHECKS_HINT: Final = f"set the environment variable {CHECKS}=no for `up`"
+SKIP_CHECKS_HINT: Final = f"run `up` with the environment variable {CHECKS}=no"
 
 SavedSettings = Mapping[str, Any]
 
@@ -44,10 +47,9 @@ def configured_version(settings: Settings) -> str:
 
 
 def requested_change(settings: Settings, before: SavedSettings) -> str | None:
-    """Return the Kubernetes version that the stack's settings request, if the control plane or the workers differ from
-    it.
+    """Return the Kubernetes version that the stack's settings request, or None if the whole cluster already runs it.
 
-    Otherwise return None.
+    Also return None for a new stack, and if the settings specify no version.
     """
     if VERSION not in before or "kubernetes_version" not in settings.model_fields_set:
         return None
@@ -108,6 +110,10 @@ def minor(version: str) -> tuple[int, int]:
 
 
 def supported_patch(running: str) -> str | None:
-    """Return the running version if it is still supported, or else the newest patch of its minor version, or None."""
+    """Return the supported patch release to use for the Kubernetes version `running`.
+
+    This is `running` itself if kube-ha still supports it, and otherwise the newest patch of the same minor version.
+    Return None if kube-ha no longer supports that minor version.
+    """
     known = [release.kubernetes for release in releases.RELEASES if minor(release.kubernetes) == minor(running)]
     return running if running in known else next(iter(known), None)

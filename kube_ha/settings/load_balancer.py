@@ -25,7 +25,7 @@ EXTERNAL_KINDS: Final = ("f5", "citrix")
 
 LABEL: Final = r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
 NAME: Final = re.compile(rf"(?=.{{1,253}}$)({LABEL}\.)*{LABEL}")
-"""A host name that Kubernetes accepts (RFC 1123)."""
+"""Pattern of a host name that Kubernetes accepts (RFC 1123)."""
 
 ACM: Final = re.compile(r"arn:aws[a-z-]*:acm:(?P<region>[a-z0-9-]+):[0-9]{12}:certificate/[0-9a-f-]+")
 
@@ -68,11 +68,15 @@ class LoadBalancerSettings(Group):
     except in the development scenario.
     """
     address: IPv4Address | None = None
-    """IPv4 address of the `endpoint` if it is a DNS name. Needed for F5 and NetScaler configurations."""
+    """IPv4 address of your own load balancer, if `endpoint` is a DNS name. Needed to generate F5 and NetScaler
+    configurations.
+    """
     kind: Proxy = Proxy.HAPROXY
-    """Local clusters only: the proxy on the load balancer machines."""
+    """Local clusters only: the proxy software that runs on the load balancer machines."""
     certificate: Annotated[str, AfterValidator(validate_acm_arn)] | None = None
-    """Self-managed AWS only: ARN of an ACM certificate. Adds an Application Load Balancer for clients with tokens."""
+    """Self-managed AWS only: ARN of an ACM certificate. Setting it adds an Application Load Balancer for clients that
+    authenticate with tokens.
+    """
     probe: str | None = None
     """Path of a script that must succeed before a control plane node receives traffic."""
     public: bool = False
@@ -80,9 +84,9 @@ class LoadBalancerSettings(Group):
     second, public load balancer, and is not allowed in the development scenario.
     """
     cidrs: tuple[IPv4Network, ...] = ()
-    """Address ranges that may reach the API, in addition to the cluster's own network. Without `public` they are
-    connected private networks, which AKS does not support. Up to 50 ranges on AWS, but 40 on a public EKS endpoint, 200
-    on AKS and 99 on GKE.
+    """Address ranges that may reach the API, in addition to the cluster's own network. If `public` is false, list
+    private networks that are connected to the cluster's network. AKS supports this setting only if `public` is true.
+    The limit is 200 ranges on AKS, 99 on GKE, 40 on a public EKS endpoint, and otherwise 50 on AWS.
     """
 
     @field_validator("kind", mode="before")
@@ -102,8 +106,8 @@ class LoadBalancerSettings(Group):
         """Require `cidrs` for a public endpoint, so that an omitted setting never opens the API to everyone."""
         if self.public and not self.cidrs:
             raise ValueError(
-                "public requires cidrs; list the ranges that may reach the API, such as your own public"
-                " address with /32"
+                "`cidrs` is required when `public` is true. List the ranges that may reach the API, such as"
+                " your own public address with /32"
             )
         return self
 
@@ -111,7 +115,8 @@ class LoadBalancerSettings(Group):
     def validate_address(self) -> Self:
         if self.address and (self.endpoint is None or is_ip_address(self.endpoint.partition(":")[0])):
             raise ValueError(
-                "address: requires an endpoint that is a DNS name; set such an endpoint, or remove address"
+                "`address` is allowed only when `endpoint` is a DNS name. Set `endpoint` to a DNS name, or"
+                " remove `address`"
             )
         return self
 
@@ -139,17 +144,17 @@ def endpoint_error(
     """
     local = cloud is Cloud.LOCAL
     if local and (unsupported := settings.model_fields_set - {"endpoint", "address", "kind", "probe"}):
-        return f"{min(unsupported)}: does not apply to cloud local; remove it"
+        return f"{min(unsupported)}: this setting does not apply to a local stack. Remove it"
     if settings.endpoint is None:
         return None
     if management is Management.MANAGED:
-        return f"endpoint: {cloud} provides the endpoint of a managed control plane; remove it"
+        return f"endpoint: {cloud} provides the endpoint of a managed control plane. Remove this setting"
     if settings.public:
-        return "public: the stack creates no load balancer when endpoint is set; remove public or endpoint"
+        return "public: the stack creates no load balancer when `endpoint` is set. Remove `public` or `endpoint`"
     if scenario is Scenario.CRITICAL and not local:
         return (
-            "endpoint: not supported in the critical scenario on aws, where control plane nodes have no fixed"
-            " addresses; remove it"
+            "endpoint: you cannot use your own load balancer in the critical scenario on aws, because the"
+            " control plane nodes have no fixed addresses. Remove this setting"
         )
     return endpoint_address_error(settings.endpoint.partition(":")[0], network, local=local)
 
@@ -160,11 +165,14 @@ def options_error(
     """Return an error if `certificate`, `kind` or `probe` does not apply to the stack's load balancer, or None."""
     for name in sorted(settings.model_fields_set & {"certificate", "kind", "probe"}):
         if management is Management.MANAGED or (name == "kind" and cloud is not Cloud.LOCAL):
-            return f"{name}: not supported by the load balancer that {cloud} provides; remove it"
+            return f"{name}: the load balancer that {cloud} provides does not support this setting. Remove it"
         if settings.endpoint is not None:
-            return f"{name}: the stack creates no load balancer when endpoint is set; remove {name} or endpoint"
+            return f"{name}: the stack creates no load balancer when `endpoint` is set. Remove `{name}` or `endpoint`"
         if not SHAPES[scenario].load_balancer:
-            return f"{name}: the {scenario} scenario has no load balancer; set scenario to production, or remove it"
+            return (
+                f"{name}: the {scenario} scenario has no load balancer. Set `scenario` to production, or remove"
+                f" `{name}`"
+            )
     arn = ACM.fullmatch(settings.certificate or "")
     if arn and arn["region"] != region:
         return f"certificate: the certificate is in {arn['region']}; use a certificate in the stack's region, {region}"
@@ -184,5 +192,8 @@ def endpoint_address_error(host: str, network: NetworkSettings, *, local: bool) 
     range_key = next((key for key, block in ranges.items() if IPv4Address(host) in block), None)
     if range_key is None:
         return None
-    hint = f"; the workstation's address in that network is {workstation}" if range_key == "cidr" else ""
-    return f"endpoint: got {host}, which is in network.{range_key}, a range reserved for the stack{hint}"
+    hint = f", or the workstation's address in that range, {workstation}" if range_key == "cidr" else ""
+    return (
+        f"endpoint: got {host}, which is in the stack's own range network.{range_key}. Use an address outside"
+        f" that range{hint}"
+    )

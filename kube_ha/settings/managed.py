@@ -8,7 +8,7 @@ from kube_ha.settings.group import Group
 
 
 class NodeSettings(Group):
-    """A managed cluster's default nodes."""
+    """Machine type and number of the nodes in a managed cluster's default node pool."""
 
     type: str | None = Field(default=None, min_length=1)
     """Machine type. Default: depends on the scenario (docs/levers.md)."""
@@ -17,7 +17,7 @@ class NodeSettings(Group):
 
 
 class WatchedTargets(Group):
-    """The targets of a private load balancer, as CloudWatch dimensions."""
+    """The private load balancer and target group whose health decides a DNS failover, as CloudWatch identifies them."""
 
     load_balancer: str = Field(pattern=r"^net/[\w-]+/[0-9a-f]{16}$")
     """ARN suffix of the load balancer, such as net/shop/0123456789abcdef."""
@@ -37,15 +37,21 @@ class FailoverSettings(Group):
     target: str = Field(pattern=r"^([a-z0-9-]+\.)+[a-z]{2,}$")
     """DNS name of the load balancer in front of this cluster's workloads."""
     health_path: str | None = Field(default=None, pattern=r"^/\S*$")
-    """Path that Route 53 requests from a public target over HTTPS. Set either this or `watched`."""
+    """URL path of the Route 53 HTTPS health check, if `target` is a public load balancer. Set either this or `watched`.
+    """
     watched: WatchedTargets | None = None
-    """Targets of a private load balancer. A CloudWatch alarm monitors them instead of an HTTPS health check."""
+    """Load balancer and target group that a CloudWatch alarm monitors, if `target` is a private load balancer. Set
+    either this or `healthPath`.
+    """
 
     @model_validator(mode="after")
     def require_one_health_check(self) -> Self:
         """Require exactly one kind of health check, because a record without a health check never fails over."""
         if (self.health_path is None) is (self.watched is None):
-            raise ValueError("set either healthPath for a public target or watched for a private target, but not both")
+            raise ValueError(
+                "set exactly one health check: `healthPath` for a public load balancer, or `watched` for a"
+                " private load balancer"
+            )
         return self
 
 

@@ -73,7 +73,7 @@ class NetworkSettings(Group):
     @field_validator("pod_cidr")
     @classmethod
     def validate_pod_cidr_size(cls, value: IPv4Network) -> IPv4Network:
-        """Require a size that the controller manager accepts.
+        """Require a pod range from /8 to /20, so that the controller manager accepts it.
 
         The controller manager gives each Node a /24 (`--node-cidr-mask-size-ipv4`). It does not start if the range is
         too small for that, or if the range holds more than 2^16 such blocks.
@@ -95,11 +95,15 @@ class NetworkSettings(Group):
         """Reject overlapping ranges, which would misroute traffic without any error."""
         for (name, block), (other_name, other) in combinations(self.ranges.items(), 2):
             if block.overlaps(other):
-                raise ValueError(f"{name} {block} overlaps {other_name} {other}; use ranges that do not overlap")
+                raise ValueError(
+                    f"`{name}` ({block}) overlaps `{other_name}` ({other}). Use ranges that do not overlap"
+                )
         return self
 
     @property
     def ranges(self) -> Mapping[str, IPv4Network]:
-        """All address ranges, by their names in a stack file. `cidr` is omitted for an existing network."""
+        """Maps the name of each address range setting to its value. `cidr` is omitted if the stack uses an existing
+        network.
+        """
         machine_range = {} if self.existing else {"cidr": self.cidr}
         return {**machine_range, "podCidr": self.pod_cidr, "serviceCidr": self.service_cidr}

@@ -33,28 +33,28 @@ def pod_range_error(
     if cloud is Cloud.AWS or max_nodes <= capacity:
         return None
     return (
-        f"up to {max_nodes} nodes in total, but network.podCidr {pods} has room for {capacity}; set a larger range or"
-        " fewer nodes"
+        f"the cluster can grow to {max_nodes} nodes, but network.podCidr ({pods}) has room for only"
+        f" {capacity}. Set a larger range, or use fewer nodes"
     )
 
 
 def eks_errors(group: WorkerGroup, zones: int) -> Iterator[str]:
     for key, value in group.labels.items():
         if len(key) > EKS_MAX_KEY_LENGTH:
-            yield f"labels: {key!r} has {len(key)} characters; EKS accepts up to {EKS_MAX_KEY_LENGTH}"
+            yield f"labels: the key {key!r} has {len(key)} characters, but EKS accepts at most {EKS_MAX_KEY_LENGTH}"
         if key.startswith(EKS_DOMAIN):
-            yield f"labels: {key!r}: EKS reserves the prefix {EKS_DOMAIN}; choose another prefix"
+            yield f"labels: the key {key!r} starts with {EKS_DOMAIN}, which EKS reserves. Choose another prefix"
         if not value:
             yield f"labels: {key!r} has no value; EKS requires a value, such as {key}: 'true'"
     for taint in group.taints:
         if len(key := taint.partition(":")[0].partition("=")[0]) > EKS_MAX_KEY_LENGTH:
-            yield f"taints: {key!r} has {len(key)} characters; EKS accepts up to {EKS_MAX_KEY_LENGTH}"
+            yield f"taints: the key {key!r} has {len(key)} characters, but EKS accepts at most {EKS_MAX_KEY_LENGTH}"
 
 
 def aks_errors(group: WorkerGroup, zones: int) -> Iterator[str]:
     for key in group.labels:
         if key.startswith(AKS_DOMAIN):
-            yield f"labels: {key!r}: AKS reserves the prefix {AKS_DOMAIN}; choose another prefix"
+            yield f"labels: the key {key!r} starts with {AKS_DOMAIN}, which AKS reserves. Choose another prefix"
 
 
 def gke_errors(group: WorkerGroup, zones: int) -> Iterator[str]:
@@ -63,6 +63,7 @@ def gke_errors(group: WorkerGroup, zones: int) -> Iterator[str]:
     if count % zones:
         valid_counts = [str(number) for number in (count - count % zones, count - count % zones + zones) if number]
         yield (
-            f"count: got {count} in {zones} zones; GKE requires the same number of nodes in each zone: set"
-            f" {' or '.join(valid_counts)}, change the zones, or set min and max"
+            f"count: {count} cannot be divided evenly among {zones} zones, and GKE requires the same number"
+            f" of nodes in each zone. Set `count` to {' or '.join(valid_counts)}. You can also change the"
+            " zones, or use `min` and `max` instead"
         )

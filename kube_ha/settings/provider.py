@@ -16,7 +16,9 @@ from pulumi.runtime import is_config_secret
 
 @dataclass(frozen=True)
 class ProviderConfig:
-    """A provider's settings, by camelCase name. Pulumi stores values that are not strings as JSON."""
+    """A Pulumi provider's settings, keyed by their camelCase names. A value that is not a string may be encoded as
+    JSON.
+    """
 
     values: Mapping[str, Any]
     secrets: Collection[str] = ()

@@ -37,9 +37,10 @@ RESTRICTED: Final[Mapping[str, tuple[str, ...]]] = {
     "network.existing.publicSubnets": ("aws",),
     "network.podCidr": tuple(name for name in PLATFORM_NAMES if name != "EKS"),
 }
-"""Maps a nested setting to the platforms that support it, if they are fewer than for its parent setting.
+"""Maps a nested setting to the platforms that support it.
 
-A test compares this table with the validators.
+A setting that is not listed is supported on the same platforms as its parent. A test compares this table with the
+validators.
 """
 
 TYPE_NAMES: Final = {

@@ -1,4 +1,8 @@
-"""Save the settings of the last update in the stack's state, where a preview can read them with any backend."""
+"""Save each update's settings in the stack's state, so that the next update or preview can compare its settings with
+them.
+
+The state is used because a preview can read it with any Pulumi backend.
+"""
 
 import time
 from collections.abc import Mapping

@@ -13,8 +13,8 @@ class EtcdSettings(Group):
     """Version, size and timing of etcd."""
 
     version: str = NEWEST_ETCD
-    """Minor version of etcd. A running cluster keeps its version unless this is set. Patch versions come with kube-ha
-    (docs/upgrades.md).
+    """Minor version of etcd. A running cluster keeps its version unless this is set. Each kube-ha release determines
+    the patch version (docs/upgrades.md).
     """
     members: int | None = None
     """Number of etcd members: an odd number up to 7. With stacked etcd it must equal `masters`. Default: depends on the
@@ -44,8 +44,8 @@ class EtcdSettings(Group):
         """Require at least five heartbeats per election timeout, as etcd does. etcd recommends ten."""
         if self.election_ms < 5 * self.heartbeat_ms:
             raise ValueError(
-                f"electionMs {self.election_ms} is less than five heartbeats of {self.heartbeat_ms} ms; set"
-                f" electionMs to {10 * self.heartbeat_ms}"
+                f"`electionMs` is {self.election_ms}, but it must be at least five times `heartbeatMs`, which"
+                f" is {self.heartbeat_ms}. Set `electionMs` to {10 * self.heartbeat_ms}"
             )
         return self
 
@@ -54,9 +54,10 @@ class MachineSettings(Group):
     """Instance types and image of the machines."""
 
     master_type: str | None = Field(default=None, min_length=1)
-    """Instance type of the control plane nodes, with at least 4 GiB of memory. The first type that you set selects
-    amd64 or arm64 for all machines, so set it before the first update. Default: m7a.large, or t3a.medium in the
-    development scenario. If a zone lacks that type, the next best type that all zones offer is used.
+    """Instance type of the control plane nodes, with at least 4 GiB of memory. The first instance type that you set in
+    a stack determines whether all machines use amd64 or arm64, so set it before the first update. Default: m7a.large,
+    or t3a.medium in the development scenario. If a zone lacks the default type, the next best type that all zones offer
+    is used.
     """
     member_type: str | None = Field(default=None, min_length=1)
     """Instance type of the etcd machines in the critical scenario, with at least 2 GiB of memory. Default: m7a.medium,
@@ -74,9 +75,11 @@ class AddOnSettings(Group):
     storage: bool = True
     """Install a default StorageClass and its provisioner, unless the cluster already has one."""
     pod_identity: bool = False
-    """On AWS: IAM roles for service accounts. Needs a publicly readable bucket."""
+    """On AWS: enable IAM roles for service accounts. The OIDC discovery documents need a publicly readable bucket."""
     load_balancers: bool = False
-    """On AWS: load balancers for Services. Gives control plane nodes more permissions."""
+    """On AWS: create load balancers for Services of type LoadBalancer. This gives control plane nodes more IAM
+    permissions.
+    """
     autoscaler: bool = False
     """On AWS: install cluster-autoscaler, for worker groups with `min` and `max`."""
 

@@ -69,14 +69,16 @@ MANAGED_ONLY: Final = ("nodes", "administrators", "dns")
 
 
 def not_applicable(cloud: Cloud, management: Management) -> tuple[str, tuple[str, ...]]:
-    """Return a platform's name for messages, and the top-level settings that do not apply to the platform."""
+    """Return a platform's description for error messages, and the names of the top-level settings that it does not
+    support.
+    """
     if cloud is Cloud.LOCAL:
-        return "cloud local", ("machines", "monitoring", "tags", *MANAGED_ONLY)
+        return "a local stack", ("machines", "monitoring", "tags", *MANAGED_ONLY)
     if management is Management.MANAGED:
         aws_only = () if cloud is Cloud.AWS else ("dns",)
         return f"a managed control plane on {cloud}", (*SELF_MANAGED_ONLY, *aws_only)
     if cloud not in tagging.TAGGING:
-        return f"cloud {cloud}", ("tags", *MANAGED_ONLY)
+        return f"a stack on {cloud}", ("tags", *MANAGED_ONLY)
     return "a self-managed control plane", MANAGED_ONLY
 
 
@@ -90,15 +92,17 @@ class Settings(Group):
     control_plane: Management = Management.SELF_MANAGED
     """Kind of control plane. `managed` selects EKS, AKS or GKE, and is required on Azure and Google Cloud."""
     region: str = "local"
-    """Cloud region, such as eu-west-1. Default: the provider's region for a component. A stack file must set it."""
+    """Cloud region, such as eu-west-1. A stack file must set it. Default: a component uses the region of its Pulumi
+    provider.
+    """
     zones: tuple[str, ...] = Field(default=(), min_length=1)
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets.
     """
     kubernetes_version: str = KUBERNETES_VERSIONS[0]
-    """Kubernetes version, such as 1.37.2, or a minor version in quotes, such as "1.36", for a managed control plane.
-    `kube-ha upgrade` changes it (docs/upgrades.md). Default: a running cluster keeps its minor version. A new cluster
-    gets the newest version, or the cloud's default if it is managed.
+    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
+    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
+    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default.
     """
     allow_end_of_life: bool = False
     """Allow a Kubernetes version that no longer gets security fixes."""
@@ -129,13 +133,15 @@ class Settings(Group):
     authentication: AuthenticationSettings = AuthenticationSettings()
     """User authentication, in addition to the administrator's kubeconfig."""
     authorities: AuthoritySettings = AuthoritySettings()
-    """Generations of the CAs. `kube-ha rotate-cas` writes this setting (docs/security.md)."""
+    """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
+    this setting (docs/security.md).
+    """
     keys: AuthoritySettings = AuthoritySettings()
-    """Generations of the keys that sign service account tokens and encrypt Secrets. `kube-ha rotate-keys` writes this
-    setting (docs/security.md).
+    """Progress of the rotation of the keys that sign service account tokens and encrypt Secrets. `kube-ha rotate-keys`
+    writes this setting (docs/security.md).
     """
     nodes: NodeSettings = NodeSettings()
-    """The managed cluster's default nodes."""
+    """Machine type and number of the nodes in a managed cluster's default node pool."""
     workers: tuple[WorkerGroup, ...] = ()
     """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
     cluster they are node pools.
@@ -155,7 +161,7 @@ class Settings(Group):
     def validate_control_plane(cls, value: Management, info: ValidationInfo) -> Management:
         offered = OFFERS.get(info.data.get("cloud", ""), tuple(Management))
         if value not in offered:
-            raise ValueError(f"accepted on {info.data['cloud']}: {', '.join(offered)}")
+            raise ValueError(f"on {info.data['cloud']}, this setting must be one of: {', '.join(offered)}")
         return value
 
     @field_validator("kubernetes_version")
@@ -165,7 +171,8 @@ class Settings(Group):
         version = value.removeprefix("v")
         if TRUNCATED_VERSION.fullmatch(version):
             raise ValueError(
-                f'put the version in quotes: without quotes YAML reads "{version}0" as the number {version}'
+                f"without quotes, YAML reads {version}0 as the number {version}. Put the version in quotes:"
+                f' "{version}0"'
             )
         if info.data.get("control_plane") is Management.MANAGED:
             return check_minor(version, info.data.get("cloud"))
@@ -177,31 +184,36 @@ class Settings(Group):
     def validate_region_and_zones(self) -> Self:
         regions = REGIONS[self.cloud]
         if self.region not in regions:
-            got = f"got {self.region!r}" if "region" in self.model_fields_set else "missing"
-            raise ValueError(f"region: {got}; accepted on {self.cloud}: {', '.join(regions)}")
+            got = f"got {self.region!r}" if "region" in self.model_fields_set else "this setting is required"
+            raise ValueError(f"region: {got}. On {self.cloud}, set it to one of: {', '.join(regions)}")
         known = regions[self.region]
         unknown = [zone for zone in self.zones if zone not in known]
         if unknown:
-            raise ValueError(f"zones: {', '.join(unknown)} not found in {self.region}; accepted: {', '.join(known)}")
+            raise ValueError(
+                f"zones: region {self.region} has no zone {', '.join(unknown)}. Choose from: {', '.join(known)}"
+            )
         return self
 
     @model_validator(mode="after")
     def reject_inapplicable_settings(self) -> Self:
         if self.control_plane not in OFFERS[self.cloud]:  # This cloud does not support the default value.
-            raise ValueError(f"controlPlane: missing; accepted on {self.cloud}: {', '.join(OFFERS[self.cloud])}")
+            raise ValueError(
+                f"controlPlane: this setting is required. On {self.cloud}, set it to one of:"
+                f" {', '.join(OFFERS[self.cloud])}"
+            )
         platform, inapplicable = self.inapplicable_settings
         for name in inapplicable:
             value = getattr(self, name)
             if name in self.model_fields_set and (value.model_fields_set if isinstance(value, Group) else True):
-                raise ValueError(f"{to_camel(name)}: does not apply to {platform}; remove it")
+                raise ValueError(f"{to_camel(name)}: this setting does not apply to {platform}. Remove it")
         return self
 
     @model_validator(mode="after")
     def validate_network_policies(self) -> Self:
         if self.network_plugin is NetworkPlugin.NONE and "network_policies" in self.model_fields_set:
             raise ValueError(
-                "networkPolicies: does not apply to networkPlugin none, where your own plugin enforces policies;"
-                " remove it"
+                "networkPolicies: this setting does not apply when `networkPlugin` is `none`, because your"
+                " own plugin then enforces policies. Remove the setting"
             )
         return self
 
@@ -209,7 +221,7 @@ class Settings(Group):
     def validate_add_ons(self) -> Self:
         for name in ("pod_identity", "load_balancers", "autoscaler"):
             if getattr(self.add_ons, name) and self.cloud is not Cloud.AWS:
-                raise ValueError(f"addOns.{to_camel(name)}: only supported on aws; remove it")
+                raise ValueError(f"addOns.{to_camel(name)}: this add-on is supported only on aws. Remove the setting")
         return self
 
     @model_validator(mode="after")
@@ -286,7 +298,8 @@ class Settings(Group):
         has_no_load_balancer = not SHAPES[self.scenario].load_balancer and self.control_plane is Management.SELF_MANAGED
         if self.load_balancer.public and has_no_load_balancer:
             raise ValueError(
-                f"loadBalancer.public: the {self.scenario} scenario has no load balancer; set scenario to production"
+                f"loadBalancer.public: a public endpoint needs a load balancer, but the {self.scenario}"
+                " scenario has none. Set `scenario` to production"
             )
         return self
 
@@ -295,7 +308,8 @@ class Settings(Group):
         """Reject `cidrs` for a private AKS endpoint. AKS filters clients only on a public endpoint."""
         if self.cloud is Cloud.AZURE and self.load_balancer.cidrs and not self.load_balancer.public:
             raise ValueError(
-                "loadBalancer.cidrs: not supported for a private AKS endpoint; remove it, or set public to true"
+                "loadBalancer.cidrs: a private AKS endpoint does not support this setting. Remove it, or set"
+                " loadBalancer.public to true"
             )
         return self
 
@@ -310,8 +324,8 @@ class Settings(Group):
         count = len(self.load_balancer.cidrs)
         if count > limit:
             raise ValueError(
-                f"loadBalancer.cidrs: got {count} ranges; an endpoint on {self.cloud} accepts up to {limit};"
-                " merge adjacent ranges"
+                f"loadBalancer.cidrs: got {count} ranges, but this endpoint on {self.cloud} accepts at most"
+                f" {limit}. Merge adjacent ranges"
             )
         return self
 
@@ -324,7 +338,7 @@ class Settings(Group):
         if self.network.existing is None and self.network.cidr in self.load_balancer.cidrs:
             raise ValueError(
                 f"loadBalancer.cidrs: got {self.network.cidr}, the stack's own network, which can always"
-                " reach the API; remove it"
+                " reach the API. Remove that range from the list"
             )
         return self
 
@@ -341,7 +355,7 @@ class Settings(Group):
         if self.load_balancer.public and reserved:
             raise ValueError(
                 f"loadBalancer.cidrs: got {', '.join(reserved)}; a public EKS endpoint accepts only public"
-                " addresses: use the outbound addresses of your clients' network"
+                " addresses. Use the addresses from which your clients connect to the internet"
             )
         return self
 
@@ -353,7 +367,8 @@ class Settings(Group):
     def reject_pod_cidr_on_eks(self) -> Self:
         if self.on_eks and "pod_cidr" in self.network.model_fields_set:
             raise ValueError(
-                "network.podCidr: does not apply to EKS, which gives pods addresses from network.cidr; remove it"
+                "network.podCidr: this setting does not apply to EKS, which gives pods addresses from"
+                " network.cidr. Remove the setting"
             )
         return self
 

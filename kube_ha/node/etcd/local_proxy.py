@@ -45,8 +45,9 @@ def preferred_members(machine: Machine) -> list[Peer]:
 def render(machine: Machine) -> str:
     """Render the HAProxy configuration of the local etcd proxy.
 
-    The health check requests the path `CHECK` on etcd's metrics port. The full /readyz and /health fail on every member
-    during an election, so HAProxy would mark all members down (measured: an outage of 2.5 s instead of 1.4 s).
+    The health check on etcd's metrics port tests only that the member can read its own data and is not a learner. The
+    full /readyz and /health fail on every member during an election, so HAProxy would mark all members down (measured:
+    an outage of 2.5 s instead of 1.4 s).
 
     Each member is also listed as a backup server without a health check, for use while all members are marked down.
     When a member comes up, HAProxy closes the connections to the backup servers, which would otherwise last for hours.

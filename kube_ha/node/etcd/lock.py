@@ -36,7 +36,11 @@ class Store(Protocol):
 
 
 class ClusterLock:
-    """One machine's client for the lock. `holder` is the machine's name, so a replacement machine inherits the lock."""
+    """One machine's client for the cluster-wide lock in the object store.
+
+    `holder` is the machine's name. A replacement machine has the same name, so it holds the lock if the old machine
+    did.
+    """
 
     def __init__(self, store: Store, key: str, holder: str, clock: Callable[[], float] = time.monotonic) -> None:
         self._store = store
@@ -50,7 +54,10 @@ class ClusterLock:
 
     @property
     def left_behind(self) -> bool:
-        """Whether the last release failed because the store was unavailable. `release_stale` retries it."""
+        """Whether the last attempt to release the lock failed because the object store was unavailable.
+
+        `release_stale` tries the release again.
+        """
         return self._left_behind is not None
 
     @contextmanager
@@ -72,9 +79,10 @@ class ClusterLock:
 
     @contextmanager
     def hold_while_alive(self, purpose: str, seconds: float) -> Iterator[None]:
-        """Hold the lock and renew it in the background. Others can take over `seconds` after this process dies.
+        """Hold the lock during the `with` block, and renew it in a background thread.
 
-        Use this only for work that is safe to run twice at the same time.
+        If this process dies, another machine can take over the lock after `seconds`. The block keeps running if the
+        lock is lost, so use this method only for work that two machines can safely do at the same time.
         """
         finished = threading.Event()
 
@@ -113,7 +121,9 @@ class ClusterLock:
         try:
             self._etag = self._put(new_lock, etag)
         except ConflictError:
-            raise LockedError("another machine took the cluster's lock first") from None
+            raise LockedError(
+                "cannot acquire the cluster's lock, because another machine acquired it at the same time"
+            ) from None
         self._held = new_lock
         return earlier_hold
 
@@ -124,13 +134,17 @@ class ClusterLock:
             LockLostError: The lock was taken over or was never held.
         """
         if self._held is None or self._etag is None:
-            raise LockLostError("the cluster's lock is not held")
+            raise LockLostError(
+                "this machine cannot continue the operation, because it does not hold the cluster's lock"
+            )
         renewed = self._held.model_copy(update={"nonce": secrets.token_hex(8)})
         try:
             self._etag = self._put(renewed, self._etag)
         except ConflictError:
             self._held = self._etag = None
-            raise LockLostError("the cluster's lock was taken over") from None
+            raise LockLostError(
+                "this machine cannot continue the operation, because another machine took over the cluster's lock"
+            ) from None
         self._held = renewed
 
     def release(self) -> None:

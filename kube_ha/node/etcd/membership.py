@@ -31,13 +31,18 @@ UNREADABLE: Final = Unreadable.UNREADABLE
 
 
 class Mark(Enum):
-    """What the object store shows about whether this member already had a data directory in an etcd cluster."""
+    """Whether the object store lists an etcd data directory for this member, and whether that directory is still
+    unused.
+    """
 
     NONE = "none"
     OURS = "ours"
-    """The object store lists the data directory that is prepared on this volume, and etcd has never run on it."""
+    """The data directory that the object store lists for this member is on this machine's volume, and is still unused.
+    """
     SPENT = "spent"
-    """The object store lists a data directory that is on a lost disk, or that etcd has already run on."""
+    """The data directory that the object store lists for this member was lost with its disk, or etcd has already used
+    it.
+    """
 
 
 @dataclass(frozen=True)
@@ -100,14 +105,15 @@ class Situation:
     data: Data | None
     record: Record | Unreadable | None
     joined: Mark
-    """Whether this member already had data in the etcd cluster that `record` describes. Ignored if `record` is None."""
+    """Whether this member already had data in the current etcd cluster. It is ignored if there is no membership record.
+    """
     quorum: Quorum | None
-    """Member list of the etcd cluster that `record` describes, or None if no quorum responds or `record` is None."""
+    """Member list of the current etcd cluster, or None if no quorum responds or there is no membership record."""
     order: RestoreOrder | None = None
     restored: Mark = Mark.NONE
-    """Whether this member has already restored the snapshot of the restore request in `order`."""
+    """Whether this member has already restored the snapshot that the current restore request names."""
     ordered_quorum: Quorum | None = None
-    """Member list of the etcd cluster that the restore request in `order` creates, or None if no quorum responds."""
+    """Member list of the new etcd cluster that the current restore request creates, or None if no quorum responds."""
     stack: frozenset[str] | None = None
     """Names of the desired members, as last written by the Pulumi program, or None if unknown."""
 
@@ -117,17 +123,17 @@ class Situation:
 
 
 class Action(Enum):
-    """What a machine does next with its etcd member. After some actions, the machine runs the decision table again."""
+    """What a machine does next with its etcd member. The value describes the action in the agent's log."""
 
-    RESTORE = "restore the requested snapshot, start"
-    SET_ASIDE = "set the data aside, decide again"
-    START = "start with the data"
-    WAIT = "wait, decide again"
-    CREATE_RECORD = "create the membership record of a new cluster, decide again"
-    FORM = "register the empty disk, and start when all members have registered"
-    REPLACE = "remove the previous membership, join as a learner, start, promote"
-    JOIN = "join as a learner, start, promote"
-    REFUSE = "never form a second cluster: wait for a quorum, decide again"
+    RESTORE = "restore the requested snapshot and start etcd"
+    SET_ASIDE = "move the local etcd data aside and check the cluster again"
+    START = "start etcd with the local data"
+    WAIT = "wait before starting etcd"
+    CREATE_RECORD = "create the membership record of a new etcd cluster in the bucket"
+    FORM = "register this machine's empty disk, and start etcd when all members have registered theirs"
+    REPLACE = "remove this machine's old etcd member, and join the cluster again as a new member"
+    JOIN = "join the etcd cluster as a new member"
+    REFUSE = "wait for a quorum, and never form a second cluster"
 
 
 @dataclass(frozen=True)
@@ -145,9 +151,10 @@ def decide(situation: Situation) -> Decision:
 
 
 def supersedes(order: RestoreOrder, record: Record | Unreadable | None, data: Data | None, uid: str) -> bool:
-    """Return whether a restore request still applies to this machine.
+    """Return whether the restore request `order` still applies to this machine.
 
-    The request must be newer than the machine's data of cluster `uid`, and not older than the membership record.
+    Each restore has a higher generation number than the one before. The request applies if its number is higher than
+    that of the machine's etcd data, and not lower than that of the cluster's membership record in the bucket.
     """
     if isinstance(record, Unreadable):
         return False
@@ -163,16 +170,19 @@ def _row_1_restore(situation: Situation) -> Decision | None:
         return Decision(
             1,
             Action.RESTORE,
-            f"a restore from {order.snapshot} was requested, which starts generation {order.generation} of"
-            " the etcd cluster",
+            f"a restore from snapshot {order.snapshot} was requested",
         )
     if situation.data is not None:
         reason = (
-            "its quorum continued without this member"
+            "the restored cluster no longer lists this member"
             if situation.ordered_quorum
-            else "this member already restored it or is not part of it"
+            else "this member has already restored the snapshot once or is not part of the restore"
         )
-        return Decision(1, Action.SET_ASIDE, f"generation {order.generation} supersedes the local data, and {reason}")
+        return Decision(
+            1,
+            Action.SET_ASIDE,
+            f"the local etcd data is older than the restore from snapshot {order.snapshot}, and {reason}",
+        )
     return None
 
 
@@ -190,43 +200,53 @@ def _row_2_unreadable(situation: Situation) -> Decision | None:
         return None
     if situation.data is not None and situation.data.uid == situation.uid:
         return Decision(
-            2, Action.START, "the cluster record cannot be read, but the local data belongs to this cluster"
+            2,
+            Action.START,
+            "the cluster's membership record in the bucket cannot be read, but the local etcd data belongs"
+            " to this cluster",
         )
     return Decision(
         2,
         Action.WAIT,
-        "the cluster record cannot be read and there is no local data of this cluster: no action is safe",
+        "the cluster's membership record in the bucket cannot be read, and this machine has no etcd data of"
+        " this cluster. Check the bucket and its permissions",
     )
 
 
 def _row_3_outdated(situation: Situation) -> Decision | None:
     if situation.data is not None and situation.data.uid != situation.uid:
         return Decision(
-            3, Action.SET_ASIDE, f"the data belongs to cluster {situation.data.uid}, not to {situation.uid}"
+            3,
+            Action.SET_ASIDE,
+            f"the local etcd data belongs to cluster {situation.data.uid}, but this machine is in cluster"
+            f" {situation.uid}",
         )
     if situation.data is None or not isinstance(situation.record, Record):
         return None
     if situation.data.generation < situation.record.generation:
-        reason = (
-            f"the data is from generation {situation.data.generation}, but the cluster is at generation"
-            f" {situation.record.generation}"
-        )
+        reason = "the local etcd data is older than the cluster's last restore"
         if situation.quorum is None:
             return Decision(
                 3,
                 Action.WAIT,
-                f"{reason}, which has no reachable quorum. If the quorum cannot recover, run `kube-ha restore`",
+                f"{reason}, and the restored cluster has no reachable quorum. If the quorum cannot recover,"
+                " run `kube-ha restore`",
             )
         return Decision(3, Action.SET_ASIDE, reason)
     if situation.quorum is not None and not situation.quorum.has(situation.data.member_id):
-        return Decision(3, Action.SET_ASIDE, f"a quorum responds and does not list member {situation.data.member_id:x}")
+        return Decision(
+            3,
+            Action.SET_ASIDE,
+            f"the etcd cluster has a quorum and does not list member {situation.data.member_id:x}, to which the"
+            " local data belongs",
+        )
     return None
 
 
 def _row_4_data(situation: Situation) -> Decision | None:
     if situation.data is None:
         return None
-    return Decision(4, Action.START, f"found data of member {situation.data.member_id:x}")
+    return Decision(4, Action.START, f"this machine's disk has the data of etcd member {situation.data.member_id:x}")
 
 
 def _row_9_removed(situation: Situation) -> Decision | None:
@@ -241,18 +261,25 @@ def _row_9_removed(situation: Situation) -> Decision | None:
     return Decision(
         9,
         Action.WAIT,
-        f"no data, and {situation.member} was removed from the stack: waiting for this machine to be deleted",
+        f"{situation.member} was removed from the stack and has no etcd data, so this machine waits to be deleted",
     )
 
 
 def _row_5_no_record(situation: Situation) -> Decision | None:
     if situation.record is None:
-        return Decision(5, Action.CREATE_RECORD, "no data on this machine and no record in the bucket: a new cluster")
+        return Decision(
+            5,
+            Action.CREATE_RECORD,
+            "this machine has no etcd data and the bucket has no membership record, so the cluster is new",
+        )
     if isinstance(situation.record, Unreadable) or situation.record.begun or situation.stack is None:
         return None
     if not (removed := situation.record.members.keys() - situation.stack):
         return None
-    reason = f"the cluster has not started and waits for {', '.join(sorted(removed))}, which the stack no longer has"
+    reason = (
+        "the new etcd cluster cannot start, because it waits for members that were removed from the stack:"
+        f" {', '.join(sorted(removed))}"
+    )
     return Decision(5, Action.CREATE_RECORD, reason)
 
 
@@ -265,7 +292,7 @@ def _row_6_forming(situation: Situation) -> Decision | None:
     return Decision(
         6,
         Action.FORM,
-        f"the etcd cluster (generation {record.generation}) is forming, and this member has no data from it",
+        "a new etcd cluster is forming, and this machine has no data of that cluster yet",
     )
 
 
@@ -274,16 +301,23 @@ def _row_7_in_the_list(situation: Situation) -> Decision | None:
     if situation.quorum is None or old is None:
         return None
     if not situation.quorum.survives_removal(old.member_id):
-        return Decision(7, Action.WAIT, f"removing {old.member_id:x} would leave the others without quorum")
+        return Decision(
+            7,
+            Action.WAIT,
+            f"this machine lost its etcd data, but removing its old member {old.member_id:x} would leave the"
+            " others without quorum. Bring back the members that are down",
+        )
     return Decision(
-        7, Action.REPLACE, f"a quorum responds and lists this member as {old.member_id:x}, whose disk was lost"
+        7,
+        Action.REPLACE,
+        f"the etcd cluster still lists this machine as member {old.member_id:x}, but the data of that member was lost",
     )
 
 
 def _row_8_not_in_the_list(situation: Situation) -> Decision | None:
     if situation.quorum is None:
         return None
-    return Decision(8, Action.JOIN, "a quorum responds and does not list this member")
+    return Decision(8, Action.JOIN, "the etcd cluster has a quorum, and this machine is not one of its members")
 
 
 def _row_9_refuse(situation: Situation) -> Decision | None:

@@ -23,7 +23,7 @@ def fields(message: bytes) -> Iterator[tuple[int, int | bytes]]:
 
 
 def field(number: int, value: int | bytes) -> bytes:
-    """Encode one field. An integer value must not be negative."""
+    """Encode one protobuf field as bytes. An integer value must not be negative."""
     if isinstance(value, bytes):
         return _encode_varint(number << 3 | BYTES) + _encode_varint(len(value)) + value
     return _encode_varint(number << 3 | VARINT) + _encode_varint(value)

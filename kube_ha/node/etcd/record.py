@@ -1,7 +1,7 @@
 """Objects under `clusters/<uid>/` in the bucket: the etcd membership record, the restore request and the lock.
 
-Deleting any of these objects must never cause a second etcd cluster to form. The membership record and the restore
-request therefore each contain the list of members that have acted on them.
+Deleting one of these objects must never cause a second etcd cluster to form. For that reason, the list of members that
+have used the membership record or the restore request is stored inside that same object, and cannot be lost separately.
 """
 
 import hashlib
@@ -37,12 +37,15 @@ class State(StrEnum):
 
 
 class Static(Stored):
-    """Static bootstrap configuration, from which etcd derives member and cluster IDs."""
+    """etcd's static bootstrap configuration: the initial members and the cluster token.
+
+    etcd derives the member IDs and the cluster ID from these values.
+    """
 
     generation: int = Field(ge=1)
     token: str = Field(min_length=1)
     members: dict[str, str] = Field(min_length=1)
-    """Peer URL of each member, by name."""
+    """Maps the name of each initial etcd member to its peer URL."""
 
     def member_id(self, name: str) -> int:
         """Return an initial member's ID, computed like etcd's `membership.computeMemberID`."""
@@ -75,9 +78,10 @@ class Record(Static):
     with data of another cluster never registers.
     """
     cluster: int = 0
-    """etcd cluster ID if this record was lost and recreated, otherwise 0.
+    """ID of the etcd cluster if this membership record was lost and recreated, otherwise 0.
 
-    A recreated record has a different `token`, so the ID cannot be computed from the token.
+    The ID is normally computed from the record's cluster token. A recreated record has a different token, so it must
+    store the ID.
     """
 
     @property
@@ -86,7 +90,7 @@ class Record(Static):
 
     @property
     def begun(self) -> bool:
-        """Whether any member may already have data of this cluster."""
+        """Whether the etcd cluster may have started, so that a member may already have data of this cluster."""
         return self.state is State.FORMED or self.joined is None or not self.missing
 
     @property
@@ -103,7 +107,7 @@ class RestoreOrder(Static):
     begins_at: int = 0
     """etcd revision of the first write after the restore. It is higher than all revisions before the restore."""
     bump: int = REVISIONS
-    """Amount added to the snapshot's revision to reach `begins_at`."""
+    """Number that the restore adds to the snapshot's etcd revision, so that revisions never go backwards."""
     masters: tuple[str, ...] = ()
     """Names of the control plane nodes whose API servers must stop before etcd switches to the restored data."""
     time: float = 0
@@ -138,7 +142,8 @@ class Encrypted(Stored):
 
     key: str
     generation: int
-    """Number (`RestoreOrder.generation`) of the last restore before this marker was written, or 0 if there was none."""
+    """Sequence number of the cluster's last restore before the Secrets were re-encrypted, or 0 if there was no restore.
+    """
 
 
 class Lock(Stored):
@@ -155,7 +160,7 @@ class Lock(Stored):
     @model_validator(mode="after")
     def free_has_no_purpose(self) -> Self:
         if not self.holder and self.purpose:
-            raise ValueError("a lock without a holder has no purpose")
+            raise ValueError("the stored lock is invalid, because it has a purpose but no holder")
         return self
 
 

@@ -1,20 +1,16 @@
 """Progress of an etcd restore across machines. This module does no I/O.
 
 The names in parentheses are the objects that machines write under `clusters/<uid>/restores/<generation>/` in the
-bucket.
+bucket. `<generation>` is the sequence number of the restore.
 
 1. Each member restores the snapshot next to its data (`prepared/<member>`). A corrupt snapshot thus causes no outage.
-
 2. Once a majority is prepared, control plane nodes stop their API servers and controllers (`stopped/<master>`).
-
 3. Members record their last revision and switch to the restored data (`left/<member>`).
-
 4. Once the restored cluster has quorum, one member cleans up the restored data (`finished`).
-
 5. The control plane nodes start again.
 
-These objects only coordinate the steps and show progress. `RestoreOrder.restored` and the first rule in `membership.py`
-protect the data.
+These objects only coordinate the steps and show progress. The data is safe without them, because the restore request
+itself lists the members that have already restored the snapshot.
 """
 
 from collections.abc import Iterable, Mapping
@@ -107,7 +103,10 @@ class Progress:
 
     @property
     def is_prepared(self) -> bool:
-        """Whether a majority of the members has prepared the snapshot. From then on, the restore always continues."""
+        """Whether a majority of the etcd members has restored the snapshot next to their current data.
+
+        From then on, the restore is never cancelled.
+        """
         return len(self.prepared & self.order.members.keys()) >= self.majority
 
     @property

@@ -16,7 +16,7 @@ Zones of a region are less than 2 ms apart. With 24 busy processes on two CPUs, 
 """
 
 CONFIRM_SECONDS: Final = 1.0
-"""Time for which all round trips must be slow before the link counts as slow."""
+"""Time for which the round trips to all etcd peers must be slow before this machine's network link counts as slow."""
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,10 @@ def trips(before: Mapping[bytes, Stream], after: Mapping[bytes, Stream]) -> dict
 
 
 def near_seconds(heartbeat_seconds: float) -> float:
-    """Return the longest acceptable round trip. etcd's documentation recommends at most one heartbeat interval."""
+    """Return the longest round trip between etcd members, in seconds, that counts as fast.
+
+    This is one heartbeat interval, as etcd's documentation recommends, but at least `NEAR_SECONDS`.
+    """
     return max(heartbeat_seconds, NEAR_SECONDS)
 
 

@@ -32,7 +32,7 @@ YOUNG_SECONDS: Final = 60.0
 """Time between a cluster's first and second snapshot."""
 
 LEFTOVER_SECONDS: Final = 6 * 3600.0
-"""Age at which an upload without metadata is considered abandoned."""
+"""Age at which an incomplete snapshot upload, which has no metadata.json, is considered abandoned."""
 
 
 class Reason(StrEnum):
@@ -77,9 +77,10 @@ class Proof(Stored):
     """Summary of what the verification found in the restored snapshot, or the error if it failed."""
     seconds: float
     changes: str = ""
-    """Error found in the change log, which is the bucket's copy of the etcd writes before this snapshot.
+    """Error that the verification found in the change log, or "" if the log is valid or does not exist.
 
-    Empty if the log is valid or does not exist.
+    The change log is the copy of etcd's writes that the agents keep in the bucket. The verification checks the writes
+    before this snapshot.
     """
 
 
@@ -106,7 +107,10 @@ class Request(Stored):
     overwrite: bool = False
     """Whether to also revert Kubernetes objects that still exist to their state in the snapshot."""
     revision: int = 0
-    """etcd revision up to which logged writes are replayed on top of the snapshot, or 0 to use only the snapshot."""
+    """etcd revision to recover Kubernetes objects from, or 0 to use the snapshot as it is.
+
+    The etcd writes that are logged in the bucket are replayed on top of the snapshot, up to this revision.
+    """
     revisions: tuple[int, ...] = ()
     """etcd revisions at which to read the Kubernetes object, in order to compare its versions."""
 
@@ -121,9 +125,9 @@ class Response(Stored):
     report: tuple[str, ...] = ()
     """Lines that describe the objects that were or would be recovered."""
     revision: int = 0
-    """etcd revision up to which logged writes were replayed, copied from the request.
+    """etcd revision up to which the agent replayed the writes that are logged in the bucket, as the request asked.
 
-    Older agents that cannot replay writes return 0.
+    Older agents cannot replay writes, and return 0.
     """
 
 
@@ -206,11 +210,11 @@ class SnapshotKeys:
         return f"{self.inventories}{day}/{file}.yaml"
 
     def recovery_keys(self, month: str, fingerprint: str) -> str:
-        """Return the object name of the recovery keys, which are needed to read snapshots and are encrypted by the
-        cloud.
+        """Return the bucket key of the recovery keys, which are the keys that are needed to read the cluster's
+        snapshots.
 
-        There is one object per key version and month, such as 2026-11, so that each object can be locked against
-        deletion for as long as that month's snapshots.
+        The cloud encrypts them. There is one object for each version of the keys and each month, such as 2026-11. Each
+        object can thus be locked against deletion for as long as that month's snapshots.
         """
         return f"{self.recovery}{month}/{fingerprint}.wrapped"
 
@@ -280,9 +284,9 @@ def surplus(snapshots: Collection[Snapshot], keep: Sequence[Retention], now: flo
 
 
 def first_of_slots(snapshots: Iterable[Snapshot], tier: Retention) -> set[Snapshot]:
-    """Divide time into periods of `tier.every_seconds`, and return the oldest snapshot of each period.
+    """Return the oldest snapshot of each period, where the retention rule `tier` sets the length of a period.
 
-    Later snapshots never change this choice.
+    A snapshot that is taken later never replaces the chosen snapshot of a period.
     """
     first: dict[int, Snapshot] = {}
     for snapshot in sorted(snapshots, reverse=True):

@@ -9,22 +9,24 @@ from dataclasses import dataclass
 from typing import Final, Self
 
 FAST_BUCKET: Final = "0.016"
-"""Longest fsync that counts as fast, in seconds, as a bucket label of etcd's histogram.
+"""Longest fsync that counts as fast, in seconds.
 
-etcd recommends a 99th percentile below 0.01 s.
+The value is a string, because it must match a bucket label of etcd's fsync histogram. etcd recommends a 99th percentile
+below 0.01 s.
 """
 
 SLOW_BUCKET: Final = "0.064"
-"""Duration above which an fsync counts as slow, in seconds, as a bucket label of etcd's histogram.
+"""Duration above which an fsync counts as slow, in seconds.
 
-Slower fsyncs delay heartbeats (measured: fsyncs of 0.2 s delay every client).
+The value is a string, because it must match a bucket label of etcd's fsync histogram. Slower fsyncs delay heartbeats
+(measured: fsyncs of 0.2 s delay every client).
 """
 
 MIN_SYNCS: Final = 2
-"""Minimum number of fsyncs between two samples that is needed to rate a disk as fast or slow.
+"""Minimum number of fsyncs between two samples of etcd's metrics that is needed to rate a disk as fast or slow.
 
-Samples 0.5 s apart contain two fsyncs of 0.2 s, which is a leader's rate on a disk with 20 IOPS (measured). Followers
-do not sync more often than the leader.
+The number is low, because a slow disk completes few fsyncs. On a disk with 20 IOPS, a leader's fsync takes 0.2 s
+(measured), so only two fit into the 0.5 s between samples. Followers do not sync more often than the leader.
 """
 
 

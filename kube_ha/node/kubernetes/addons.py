@@ -10,10 +10,10 @@ MARKER: Final = "kube-ha-addons"
 """Name of the ConfigMap that records the Kubernetes version and a hash of the settings of the installed add-ons."""
 
 DNS_READINESS_PROBE: Final = {"periodSeconds": 1, "failureThreshold": 30}
-"""CoreDNS readiness probe with a 1 s period.
+"""Settings for the CoreDNS readiness probe, which runs every second.
 
-With kubeadm's 10 s period, a restarted kubelet waits up to 10 s before its first probe. As with kubeadm's probe, a pod
-becomes unready after 30 s of failures.
+With kubeadm's default period of 10 s, a restarted kubelet waits up to 10 s before it probes CoreDNS. The failure
+threshold is chosen so that a pod becomes unready after 30 s of failures, as it does by default.
 """
 
 _DNS_LABELS: Final = {"k8s-app": "kube-dns"}

@@ -30,13 +30,16 @@ from typing import Final
 
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 AUTHORITY: Final = "/etc/kubernetes/pki/ca.crt"
-"""CA certificate. Together with the kubelet's client certificate, it allows reading the API servers' endpoints."""
+"""Path of the cluster's CA certificate, with which this program verifies the API server."""
 PORT: Final = 443
 LIST: Final = "/api/v1/namespaces/default/endpoints/kubernetes"
 LIST_SECONDS: Final = 20.0
 RETRY_SECONDS: Final = 5.0
 REMEMBERED_SECONDS: Final = 60.0
-"""Time for which a delisted server is still probed. It is longer than connected clients take to notice a failure."""
+"""Time for which an API server is still probed after Kubernetes has removed it from the `kubernetes` Endpoints.
+
+It is longer than the clients that are still connected to that server take to notice a failure.
+"""
 
 KNOWN: Final = "where API servers are is known"
 
@@ -45,17 +48,26 @@ HURRY_SECONDS: Final = 0.1
 """Interval between probes after a failed probe. `PAUSE_SECONDS` applies otherwise."""
 HANDSHAKE_SECONDS: Final = 0.25
 FAILURES: Final = 3
-"""Consecutive failed probes before a server counts as down. Load does not delay probes, because the kernel replies."""
+"""Number of consecutive failed TCP probes after which an API server counts as down.
+
+A busy server does not fail probes, because its kernel answers them.
+"""
 RETURN_SECONDS: Final = 10.0
-"""Time for which a recovered server must respond before it is used, because it listens before it is ready."""
+"""Time for which an API server that was down must answer probes before it gets new connections.
+
+The wait is needed because an API server accepts TCP connections before it is ready.
+"""
 
 TABLE: Final = "kube-ha-api-failover"
 HOLDS_SECONDS: Final = 6
 RENEW_SECONDS: Final = 2
-"""Interval at which the rules are renewed. Each renewal takes 25 ms of CPU time."""
+"""Interval at which this program rewrites its nftables rules, so that they do not expire.
+
+Each rewrite takes 25 ms of CPU time.
+"""
 
 Server = tuple[str, int]
-"""Address and port."""
+"""IP address and port of an API server or of a client."""
 
 
 class Servers:
@@ -71,7 +83,7 @@ class Servers:
             self._listed = kept | dict.fromkeys(found, now)
 
     def known(self) -> list[Server]:
-        """Return the servers to probe, including those that were recently delisted."""
+        """Return the API servers to probe, including those that Kubernetes recently removed from its endpoint list."""
         return list(self._listed)
 
     def judge(self, answered: Collection[Server], now: float) -> None:
@@ -91,7 +103,10 @@ class Servers:
         return {server for server, failures in self._failures.items() if failures >= FAILURES}
 
     def serving(self) -> list[Server]:
-        """Return the servers for new connections, or an empty list if kube-proxy's rules need no override."""
+        """Return the healthy API servers that new connections must go to.
+
+        The list is empty while all servers are healthy, because kube-proxy then routes the connections.
+        """
         newest = max(self._listed.values(), default=0.0)
         return [server for server, at in self._listed.items() if at == newest and server not in self._unwell] * bool(
             self._unwell
@@ -168,7 +183,10 @@ class Conntrack:
     NESTED = 0x8000
 
     def forget(self, service: str, gone: Collection[str]) -> list[Server]:
-        """Delete the entries for `service` that lead to a `gone` address, and return the clients that were connected.
+        """Delete the conntrack entries of connections to the Service address `service` that lead to a failed API
+        server.
+
+        `gone` has the addresses of the failed servers. Return the address and port of each client that was connected.
 
         Raises:
             OSError: The kernel rejected the request.
@@ -303,7 +321,10 @@ class Failover:
 
 
 def main(service: str) -> None:
-    """Run forever. `service` is the cluster IP of the `kubernetes` Service."""
+    """Probe the API servers forever, and move this node's clients away from any server that fails.
+
+    `service` is the cluster IP of the `kubernetes` Service.
+    """
     failover = Failover(service)
     threading.Thread(target=failover.read, daemon=True).start()
     while True:

@@ -25,7 +25,8 @@ IMAGE: Final = "registry.k8s.io/autoscaling/cluster-autoscaler:v1.36.1"
 TAG: Final = "k8s.io/cluster-autoscaler"
 """Prefix of the Auto Scaling group tags that cluster-autoscaler reads.
 
-The tags identify the worker groups, and describe the Nodes that a group with no machines would create.
+The tags identify the worker groups. They also describe a group's Nodes, so that the autoscaler can scale up a group
+that has no machines.
 """
 PORT: Final = 8085
 LEASE: Final = "cluster-autoscaler"

@@ -22,7 +22,7 @@ LIFETIME: Final = timedelta(days=365)
 """Certificate lifetime, the same as for kubeadm's leaf certificates."""
 
 BACKDATED: Final = timedelta(minutes=5)
-"""Allowance for clock skew, so that a new certificate is valid on a machine whose clock is behind."""
+"""Time by which a new certificate's validity starts in the past, so that a machine with a slow clock accepts it."""
 
 RENEW_AFTER: Final = 2 / 3
 """Fraction of the lifetime after which a certificate is renewed. This leaves four months to fix a failing renewal."""
@@ -37,7 +37,8 @@ class KeyPair:
     """PEM-encoded certificate and private key."""
 
     certificate: bytes
-    """PEM certificate. For a CA that is being rotated, the signing certificate comes first, then the other trusted one.
+    """PEM certificate. During a CA rotation, a CA has two: first the one that signs, then the other one that is
+    trusted.
     """
     key: bytes
 
@@ -67,7 +68,8 @@ def parse_ca(secret: bytes, name: str) -> KeyPair:
         return KeyPair(certificate=document["certificate"].encode(), key=document["key"].encode())
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise CertificateError(
-            f'secret {name}: expected {{"certificate": PEM, "key": PEM}}, got something else ({type(error).__name__})'
+            f"secret {name} does not contain a valid CA ({type(error).__name__}). It must be JSON of the form"
+            f' {{"certificate": PEM, "key": PEM}}'
         ) from None
 
 
@@ -167,12 +169,14 @@ def _authority_identifier(issuer: x509.Certificate) -> x509.AuthorityKeyIdentifi
 def _certified_key(certificate: x509.Certificate) -> ec.EllipticCurvePublicKey | rsa.RSAPublicKey:
     key = certificate.public_key()
     if not isinstance(key, ec.EllipticCurvePublicKey | rsa.RSAPublicKey):
-        raise CertificateError(f"expected an ECDSA or RSA key for a CA, got {type(key).__name__}")
+        raise CertificateError(f"the CA's public key must be an ECDSA or RSA key, but its type is {type(key).__name__}")
     return key
 
 
 def _private_key(pair: KeyPair) -> ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey:
     key = serialization.load_pem_private_key(pair.key, password=None)
     if not isinstance(key, ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey):
-        raise CertificateError(f"expected an ECDSA or RSA key for a CA, got {type(key).__name__}")
+        raise CertificateError(
+            f"the CA's private key must be an ECDSA or RSA key, but its type is {type(key).__name__}"
+        )
     return key

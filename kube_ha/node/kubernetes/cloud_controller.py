@@ -41,9 +41,9 @@ PORT: Final = 10258
 CONTROLLERS: Final = ("cloud-node-controller", "cloud-node-lifecycle-controller")
 
 MASTERS: Final[Document] = {"apiGroup": GROUP, "kind": "User", "name": "system:kube-controller-manager"}
-"""RBAC subject with which the agent releases the cloud controller manager's leader election Lease.
+"""RBAC subject of the user that the agent on a control plane node acts as when it releases leader election Leases.
 
-See `agent/kubernetes/leases.py`.
+The agent releases the Lease of a stopped cloud controller manager. See `agent/kubernetes/leases.py`.
 """
 
 
@@ -87,7 +87,10 @@ def permissions() -> list[Document]:
 
 
 def load_balancer_permissions() -> list[Document]:
-    """Return the extra RBAC objects for load balancers, needed to update a Service's addresses and finalizer."""
+    """Return the RBAC objects that let the cloud controller manager manage Services of type LoadBalancer.
+
+    It needs them to update a Service's addresses and finalizer.
+    """
     name = f"kube-ha:{NAME}:{service_balancers.CONTROLLER}"
     services = {"apiGroups": [""], "resources": ["services"], "verbs": ["get", "list", "watch"]}
     status = {"apiGroups": [""], "resources": ["services/status"], "verbs": ["patch"]}

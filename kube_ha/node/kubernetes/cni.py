@@ -30,9 +30,9 @@ def render(node_cidr: str, pod_cidr: str) -> dict[str, Any]:
 
 
 def check(node_cidr: str, pod_cidr: str) -> None:
-    """Raise `PodCidrError` unless `node_cidr` is a /24 inside `pod_cidr`.
+    """Raise `PodCidrError` unless a Node's pod range (`node_cidr`) is a /24 inside the cluster's range (`pod_cidr`).
 
-    A Node can register with any pod CIDR, so this check limits the traffic that the network routes to it.
+    A Node can register with any pod range. Without this check, it could have other traffic routed to itself.
     """
     cluster = ipaddress.IPv4Network(pod_cidr)
     try:
@@ -40,7 +40,9 @@ def check(node_cidr: str, pod_cidr: str) -> None:
     except ValueError:
         node = None
     if node is None or not cluster.supernet_of(node) or node.prefixlen != NODE_PREFIX:
-        raise PodCidrError(f"the Node's podCIDR {node_cidr} is not a /{NODE_PREFIX} of the cluster's {pod_cidr}")
+        raise PodCidrError(
+            f"the Node's podCIDR {node_cidr} is not a /{NODE_PREFIX} inside the cluster's pod range {pod_cidr}"
+        )
 
 
 def template() -> dict[str, Any]:

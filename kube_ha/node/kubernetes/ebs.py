@@ -37,10 +37,10 @@ SIDECARS: Final = {
         "csi-node-driver-registrar": "v2.18.0-eksbuild.6",
     }.items()
 }
-"""Image of each CSI sidecar, as named in the EBS driver's Helm chart.
+"""Maps each CSI sidecar to the image that the EBS driver's Helm chart uses for it.
 
-The images are not pinned by digest, because their multi-architecture digests are published only in the registry. Older
-releases have published digests, but their images trust a revoked CA.
+The images are pinned by tag, because their multi-architecture digests are published only in the registry. Older
+releases have published digests, but cannot be used, because their images trust a revoked CA.
 """
 
 CONTROLLER: Final = "kube-ha-ebs-controller"
@@ -61,7 +61,7 @@ def encrypted(key: str) -> Document:
 
 
 def storage_class(machine: Machine) -> Document:
-    """Return the StorageClass that encrypts volumes with the stack's KMS key, named by its fixed alias."""
+    """Return the StorageClass that encrypts volumes with the stack's KMS key. It refers to the key by its alias."""
     return encrypted(f"alias/kube-ha/{machine.cluster}")
 
 

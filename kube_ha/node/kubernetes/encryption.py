@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 KEY_BYTES: Final = 32
-"""Key size of secretbox (XSalsa20 and Poly1305)."""
+"""Size in bytes of a key for the API server's `secretbox` encryption provider (XSalsa20 and Poly1305)."""
 
 NAME: Final = re.compile(r"key([1-9][0-9]*)")
 
@@ -70,6 +70,8 @@ def check(key: str) -> None:
     try:
         length = len(base64.b64decode(key, validate=True))
     except binascii.Error:
-        raise ValueError("encryption-at-rest: the key is not base64; expected 32 random bytes in base64") from None
+        raise ValueError(
+            "a key in the secret encryption-at-rest is not base64. Each key must be 32 random bytes, encoded in base64"
+        ) from None
     if length != KEY_BYTES:
-        raise ValueError(f"encryption-at-rest: the key has {length} bytes; expected {KEY_BYTES}")
+        raise ValueError(f"a key in the secret encryption-at-rest has {length} bytes, but it must have {KEY_BYTES}")

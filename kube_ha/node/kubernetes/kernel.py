@@ -14,5 +14,6 @@ SYSCTLS: Final = {
 MODULES: Final = ("overlay", "br_netfilter", "nf_tables", "nf_conntrack")
 """Kernel modules that pods need.
 
-Loading can fail in a container or if a module is built in. Such failures are ignored, and only `SYSCTLS` is checked.
+A module can fail to load in a container, or if it is built into the kernel. Such failures are ignored. Only a failure
+to apply the sysctl settings is an error.
 """

@@ -27,7 +27,9 @@ ENCRYPTION_FILE: Final = f"{POLICY}/encryption.json"
 AUDIT_FILE: Final = f"{POLICY}/audit.json"
 PKI: Final = "/etc/kubernetes/pki"
 SIGNING_CA: Final = f"{PKI}/signing-ca.crt"
-"""Path of a file with only the CA certificate that signs. During a CA rotation, ca.crt also has a second certificate.
+"""Path of the file that contains only the CA certificate with which the controller manager signs certificates.
+
+ca.crt cannot be used for this, because it contains two certificates during a CA rotation.
 """
 
 LEADER_ELECTION: Final = {
@@ -84,9 +86,9 @@ def init_configuration(machine: Machine, bootstrap_token: str | None) -> Documen
 
 
 def token(secret: str) -> Document:
-    """Return an entry for kubeadm's `bootstrapTokens`.
+    """Return an entry for kubeadm's `bootstrapTokens` with the token `secret`.
 
-    kubeadm needs a token to prepare the cluster for `kubeadm join`, although workers join with other tokens.
+    kubeadm prepares the cluster for `kubeadm join` only if it has a token. Workers do not use this token to join.
     """
     return {
         "token": secret,

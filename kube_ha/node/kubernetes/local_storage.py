@@ -1,7 +1,7 @@
-"""Default StorageClass of a local stack, backed by node directories through local-path-provisioner.
+"""Default StorageClass of a local stack. local-path-provisioner stores each volume in a directory on a node.
 
-The local cloud keeps these directories when it replaces a machine. The new machine has the same name, so volumes still
-find their node.
+The local provider keeps these directories when it replaces a machine. The new machine has the same node name, so the
+volumes stay usable.
 """
 
 import json
@@ -27,7 +27,10 @@ It includes a shell, which is needed to create directories and which the upstrea
 """
 
 NAME: Final = "kube-ha-local-path"
-"""Name of the provisioner's Kubernetes objects. It differs from upstream's, so a user's own installation is kept."""
+"""Name of local-path-provisioner's Kubernetes objects.
+
+It differs from the name in the upstream manifests, so that kube-ha does not overwrite a user's own installation.
+"""
 PROVISIONER: Final = "kube-ha/local-path"
 STORAGE_CLASS: Final = "local-path"
 FOLDER: Final = "/var/lib/volumes"

@@ -23,7 +23,10 @@ VERSION: Final = "0.9.0"
 IMAGE: Final = f"registry.k8s.io/metrics-server/metrics-server:v{VERSION}"
 
 NAME: Final = "kube-ha-metrics-server"
-"""Name of metrics-server's Kubernetes objects. It differs from upstream's, so a user's own installation is kept."""
+"""Name of metrics-server's Kubernetes objects.
+
+It differs from the name in the upstream manifests, so that kube-ha does not overwrite a user's own installation.
+"""
 API: Final = "v1beta1.metrics.k8s.io"
 """Name of the cluster's single metrics APIService, which determines the metrics-server in use."""
 
@@ -75,7 +78,10 @@ def objects(machine: Machine) -> list[Document]:
 
 
 def api_service() -> Document:
-    """Return the APIService. Create it only once metrics-server is up, or it blocks the deletion of namespaces."""
+    """Return the APIService for the metrics API.
+
+    Create it only after metrics-server is running, because an unavailable APIService blocks the deletion of namespaces.
+    """
     return {
         "apiVersion": "apiregistration.k8s.io/v1",
         "kind": "APIService",

@@ -22,12 +22,15 @@ VERSION: Final = "0.8.0"
 IMAGE: Final = f"registry.k8s.io/networking/kube-network-policies:v{VERSION}"
 
 NAME: Final = "kube-ha-network-policies"
-"""Name of the controller's Kubernetes objects. It differs from upstream's, so a user's own installation is kept."""
+"""Name of the Kubernetes objects of kube-network-policies.
+
+It differs from the name in the upstream manifests, so that kube-ha does not overwrite a user's own installation.
+"""
 
 RUNTIME: Final = "/var/run/nri"
 """Directory of containerd's Node Resource Interface (NRI) socket.
 
-The controller learns a new pod's address from this socket sooner than from the Kubernetes API.
+kube-network-policies learns a new pod's address from this socket sooner than from the Kubernetes API.
 """
 
 FLAGS: Final = {

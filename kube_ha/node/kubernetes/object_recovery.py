@@ -47,7 +47,8 @@ BOUND: Final = (
 )  # fmt: skip
 """Annotations that are removed from a recovered PersistentVolumeClaim.
 
-With them, Kubernetes would treat it as a second claim on the same volume and leave it in the phase Lost.
+If the claim kept them, Kubernetes would treat it as a second claim on an already bound volume, and would leave the
+claim in the phase Lost.
 """
 REVISION: Final = "deployment.kubernetes.io/revision"
 
@@ -79,7 +80,7 @@ def selection_error(namespace: str, name: str) -> str:
     The check also rejects values that kubectl would read as options.
     """
     if not (namespace or name):
-        return "nothing is selected. Pass --namespace shop, and optionally --object deployment/web"
+        return "nothing is selected for recovery. Pass --namespace NAME, --object KIND/NAME, or both"
     if namespace and not NAME.fullmatch(namespace):
         return f"--namespace {namespace}: invalid namespace name"
     return f"--object {name}: expected kind/name, such as deployment/web" if name and not OBJECT.fullmatch(name) else ""
@@ -196,11 +197,18 @@ def is_finished(obj: Object) -> bool:
 def describe_loss(obj: Object, volumes: Mapping[str, Object]) -> str:
     """Describe what cannot be recovered of an object, or return "" if it can be recovered completely."""
     if is_finished(obj):
-        return "a new token must be requested" if kind(obj) == "Secret" else "it has finished and is not run again"
+        return (
+            "this service account token is not recovered, because it is no longer valid. Request a new token"
+            if kind(obj) == "Secret"
+            else "it is not recovered, because it had already finished"
+        )
     if is_terminating(obj):
-        return "it was already being deleted at that time. Pass an earlier time with --at to recover it"
+        return (
+            "it is not recovered, because it was already being deleted at the selected time. Pass an earlier"
+            " time with --at"
+        )
     if (name := volume_of(obj)) and name not in volumes:
-        return f"its volume {name} was also deleted, so it gets a new, empty volume"
+        return f"its volume {name} was also deleted, so the recovered claim gets a new, empty volume"
     return ""
 
 

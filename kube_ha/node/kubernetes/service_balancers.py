@@ -19,8 +19,8 @@ CONTROLLER: Final = "service-lb-controller"
 CONFIGURATION: Final = "DisableSecurityGroupIngress = true\nNLBSecurityGroupMode = Managed\n"
 """Lines for the cloud controller manager's configuration that give each load balancer its own security group.
 
-That group enforces `loadBalancerSourceRanges`. The workers' security group always allows the node ports, and the
-controller does not change it.
+The load balancer's security group enforces `loadBalancerSourceRanges`. The cloud controller manager does not change the
+workers' security group, which always allows the node ports.
 """
 
 

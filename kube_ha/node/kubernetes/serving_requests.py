@@ -60,10 +60,11 @@ def rejection_reason(request: Object, nodes: Iterable[Object], reserved: Mapping
         return f"the subject {parsed.subject.rfc4514_string()} does not match the requesting user {user}"
     requested_names = subject_alt_names(parsed)
     if not requested_names:
-        return "the request contains no address"
+        return "the certificate request contains no DNS name or IP address"
     foreign = [alt_name for alt_name in requested_names if alt_name != name and owners[alt_name] != {name}]
     return (
-        f"the request contains names or addresses that do not belong only to {name}: {', '.join(foreign)}"
+        f"the certificate request contains names or addresses that node {name} does not own, or shares with"
+        f" another machine: {', '.join(foreign)}"
         if foreign
         else None
     )

@@ -3,8 +3,8 @@
 A kubelet may cordon its own Node and evict its own pods, so this script uses the kubelet's identity. Evictions respect
 PodDisruptionBudgets until the time runs out. The script runs standalone and uses only the standard library.
 
-An Auto Scaling group has two lifecycle hooks that wait for this script: until the Node is Ready, and until it is
-drained.
+On AWS, this script also completes two lifecycle hooks of the Auto Scaling group: the launch hook when the Node is
+Ready, and the termination hook when the Node is drained.
 """
 
 import http.client
@@ -26,13 +26,19 @@ from typing import Any, Final
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 AUTHORITY: Final = "/etc/kubernetes/pki/ca.crt"
 CORDONED: Final = Path("/var/lib/kubelet/kube-ha-cordoned")
-"""Marker file for a cordon set by this script. An administrator's cordon has no marker and remains after a reboot."""
+"""Path of the file that records that this script cordoned the Node.
+
+After a reboot, the script uncordons the Node only if this file exists. An administrator's cordon therefore remains.
+"""
 
 SHUTDOWN_SECONDS: Final = 90.0
 NOTICE_SECONDS: Final = 600.0
-"""Time limits for a drain: at shutdown, and after the cloud's termination notice."""
+"""Time limit for draining the Node after the cloud has announced that it will terminate the machine."""
 DETACH_SECONDS: Final = 60.0
-"""Time limit for detaching the volumes of evicted pods. Volumes of DaemonSet pods are never detached."""
+"""Maximum time that a drain waits for volumes to detach after all pods are evicted.
+
+The limit is needed because the volumes of DaemonSet pods are never detached.
+"""
 LEAVE_SECONDS: Final = 60.0
 """Time that an Auto Scaling group may need to start a lifecycle hook for a launching or terminating machine."""
 PAUSE_SECONDS: Final = 2.0
@@ -40,7 +46,7 @@ LOOK_SECONDS: Final = 5.0
 TIMEOUT: Final = 10.0
 
 READY_HOOK: Final = "node-ready"
-"""The lifecycle hook that keeps a new machine out of service."""
+"""Name of the Auto Scaling lifecycle hook that keeps a new machine out of service until its Node is Ready."""
 
 METADATA: Final = "http://169.254.169.254/latest"
 TAKEN: Final = (
@@ -199,7 +205,10 @@ def completion(group: str, hook: str) -> list[str]:
 
 
 def enter_service(api: Call, node: str, group: str) -> bool:
-    """Complete the launch hook if the Node is Ready. Return whether the Auto Scaling group responded."""
+    """Complete the Auto Scaling group's launch lifecycle hook if the Node is Ready.
+
+    Return True if the hook was completed, or if the group has no active hook for this machine.
+    """
     with suppress(ApiError, OSError, ValueError, http.client.HTTPException, subprocess.TimeoutExpired):
         conditions = api("GET", f"/api/v1/nodes/{node}", None)["status"].get("conditions", ())
         if any((one["type"], one["status"]) == ("Ready", "True") for one in conditions):
@@ -213,7 +222,10 @@ def enter_service(api: Call, node: str, group: str) -> bool:
 
 
 def let_go(group: str) -> None:
-    """Complete the termination hook. An interrupted spot instance has no active hook."""
+    """Complete the Auto Scaling group's termination lifecycle hook, so that the group can terminate this machine.
+
+    Retry for at most `LEAVE_SECONDS`, because the hook never starts for an interrupted spot instance.
+    """
     complete, until = completion(group, group), time.monotonic() + LEAVE_SECONDS
     while subprocess.run(complete, check=False).returncode and time.monotonic() < until:
         time.sleep(PAUSE_SECONDS)

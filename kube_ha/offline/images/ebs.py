@@ -46,10 +46,10 @@ HELPER_PROGRAMS: Final = (
 
 
 def build(root: Path) -> list[Path]:
-    """Return the archives of the EBS driver's images, and build them if needed.
+    """Return the paths of the image archives of the EBS driver and its sidecars, and build the archives if needed.
 
-    `root` is a directory of unpacked Debian packages with the programs that the driver calls. The result is empty if
-    the official images could be pulled, because machines then download those from the stack's bucket.
+    Return an empty list if the official images could be pulled, because machines then download the official images from
+    the stack's bucket. `root` is a directory of unpacked Debian packages with the programs that the driver calls.
 
     Raises:
         InstallMethodError: An image can be neither pulled nor built.

@@ -72,8 +72,8 @@ class Plugin(provider_pb2_grpc.ResourceProviderServicer):
         return empty_pb2.Empty()
 
     def run_or_abort(self, context: grpc.ServicerContext, action: Callable[[], Any]) -> Any:
-        """Run `action` and return its result. If it raises an exception listed in `refusals`, fail the gRPC call with
-        it.
+        """Run `action` and return its result. If the mock cloud rejects the request, fail the gRPC call with that
+        error.
         """
         try:
             return action()
@@ -110,7 +110,7 @@ def unsupported_properties(inputs: struct_pb2.Struct, accepted: frozenset[str]) 
     return [
         provider_pb2.CheckFailure(
             property=name,
-            reason=f"not supported by the mock provider. Supported properties: {', '.join(sorted(accepted))}",
+            reason=f"the mock provider does not support this property. It supports: {', '.join(sorted(accepted))}",
         )
         for name in inputs.fields
         if name not in accepted and not name.startswith("__")

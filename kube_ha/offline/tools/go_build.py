@@ -25,9 +25,10 @@ COMPILER_MEMORY: Final = {"GOGC": "800", "GOMEMLIMIT": "1536MiB"}
 `GOMEMLIMIT` is a soft memory limit for each compiler process.
 """
 MAX_COMPILERS: Final = 4
-"""Maximum number of parallel Go compiler processes.
+"""Maximum number of Go compiler processes that run in parallel.
 
-At `GOMEMLIMIT` each, they fit on a workstation with enough memory for a local stack in the production scenario.
+Each process may use about 1.5 GiB. A workstation that can run a local stack in the production scenario has enough
+memory for all of them.
 """
 
 
@@ -74,7 +75,10 @@ def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
         InstallMethodError: The build failed. The message ends with the compiler's output.
     """
     if way.cgo and target != host_platform():
-        raise InstallMethodError(f"{way.module} contains C code: build it on {target}, or use its official download")
+        raise InstallMethodError(
+            f"{way.module} contains C code, so it cannot be cross-compiled. Build it on {target}, or use its"
+            " official download"
+        )
     env = {
         **environment(),
         **COMPILER_MEMORY,
@@ -103,8 +107,10 @@ def source_folder(way: GoModules, go: Path, module: str) -> Path:
 
 
 def patched_go_mod(way: GoModules, go: Path, folder: Path) -> Path:
-    """Copy the Go module `way.patched`, add the files from `_patch`, and return the path of a go.mod that uses the
-    copy.
+    """Make a patched copy of one of the tool's Go dependencies in `folder`, and return the path of a go.mod that uses
+    it.
+
+    The patch consists of the files in the tool's `_patch` directory.
     """
     module_folder, copy = MODULES / way.module, folder / "module"
     shutil.copytree(source_folder(way, go, way.patched), copy, copy_function=shutil.copyfile)

@@ -51,7 +51,7 @@ def test_virtualenv_without_python_is_refused(tmp_path: Path) -> None:
 def test_python_on_path_is_used_without_a_virtualenv(tmp_path: Path) -> None:
     (tmp_path / "python3").touch(mode=0o755)
     assert select_interpreter({}, "/", {"PATH": str(tmp_path)}).python == str(tmp_path / "python3")
-    with pytest.raises(InterpreterError, match="no python3 or python on PATH"):
+    with pytest.raises(InterpreterError, match="cannot find python3 or python on PATH"):
         select_interpreter({}, "/", {"PATH": str(tmp_path / "empty")})
 
 

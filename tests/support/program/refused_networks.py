@@ -16,20 +16,25 @@ SHARED = {"vpc": "projects/network-1/global/networks/shared", "privateSubnets": 
 NETWORKS: list[tuple[dict[str, Any], str]] = [
     (
         {**AWS, "network": {"existing": {"vpc": "vpc-1", "privateSubnets": {"eu-west-1a": "subnet-1"}}}},
-        "kube-ha:network.existing.privateSubnets: no subnet for eu-west-1b, eu-west-1c; add a subnet for each zone, or",
+        "kube-ha:network.existing.privateSubnets: no subnet is set for eu-west-1b, eu-west-1c. Add a subnet for each"
+        " zone, or",
     ),
     (
         {**AWS, "loadBalancer": {"public": True, "cidrs": ["203.0.113.0/24"]}, "network": {"existing": EXISTING}},
-        "kube-ha:network.existing.publicSubnets: no subnet for eu-west-1a, eu-west-1b, eu-west-1c",
+        "kube-ha:network.existing.publicSubnets: no subnet is set for eu-west-1a, eu-west-1b, eu-west-1c",
     ),
     (
         {**AWS, "network": {"cidr": "10.1.0.0/16", "existing": EXISTING}},
-        "kube-ha:network.cidr: network.existing already has an address range; remove it",
+        "kube-ha:network.cidr: this range cannot be set, because it comes from the network in network.existing."
+        " Remove this setting",
     ),
-    ({"network": {"existing": EXISTING}}, "kube-ha:network.existing: only supported on aws, azure and gcp; remove it"),
+    (
+        {"network": {"existing": EXISTING}},
+        "kube-ha:network.existing: an existing network is supported only on aws, azure and gcp. Remove this setting",
+    ),
     (
         {**MANAGED, "network": {"existing": {**EXISTING, "publicSubnets": {"eu-west-1a": "subnet-2"}}}},
-        "kube-ha:network.existing.publicSubnets: does not apply to EKS; remove it",
+        "kube-ha:network.existing.publicSubnets: this setting does not apply to EKS. Remove it",
     ),
     *[
         ({**cloud, "network": {"existing": {**existing, **overrides}, **more}}, f"kube-ha:network.{message}")
@@ -41,7 +46,13 @@ NETWORKS: list[tuple[dict[str, Any], str]] = [
                 {},
                 "existing.vpc: got 'main'; expected the ID of a network on aws, such as",
             ),
-            (AWS, EXISTING, {"podRange": "pods"}, {}, "existing.podRange: does not apply to cloud aws; remove it"),
+            (
+                AWS,
+                EXISTING,
+                {"podRange": "pods"},
+                {},
+                "existing.podRange: this setting does not apply to a stack on aws. Remove it",
+            ),
             (
                 AZURE,
                 VNET,
@@ -54,16 +65,24 @@ NETWORKS: list[tuple[dict[str, Any], str]] = [
                 VNET,
                 {"privateSubnets": {"nodes": "a"}},
                 {},
-                "existing.privateSubnets: no subnet for controlPlane",
+                "existing.privateSubnets: a required subnet is missing. Add a subnet name under each of these keys:"
+                " controlPlane",
             ),
             (
                 AZURE,
                 VNET,
                 {"privateSubnets": {"nodes": "a", "controlPlane": "a"}},
                 {},
-                "existing.privateSubnets: nodes and controlPlane are both a; AKS requires a separate subnet for each",
+                "existing.privateSubnets: `nodes` and `controlPlane` are both set to the subnet a. AKS requires two"
+                " different subnets",
             ),
-            (AZURE, VNET, {"publicSubnets": {"1": "a"}}, {}, "existing.publicSubnets: does not apply to cloud azure"),
+            (
+                AZURE,
+                VNET,
+                {"publicSubnets": {"1": "a"}},
+                {},
+                "existing.publicSubnets: this setting does not apply to a stack on azure",
+            ),
             (
                 GCP,
                 SHARED,
@@ -76,21 +95,24 @@ NETWORKS: list[tuple[dict[str, Any], str]] = [
                 SHARED,
                 {"privateSubnets": {"nodes": "a", "zone-b": "b"}},
                 {},
-                "existing.privateSubnets: got zone-b; accepted on gcp: nodes, controlPlane",
+                "existing.privateSubnets: the only valid keys on gcp are `nodes` and `controlPlane`. Remove these"
+                " keys: zone-b",
             ),
             (
                 GCP,
                 SHARED,
                 {"privateSubnets": {"nodes": "regions/a"}},
                 {},
-                "existing.privateSubnets.nodes: got 'regions/a'; expected the name of a subnet of existing.vpc",
+                "existing.privateSubnets.nodes: got 'regions/a'; expected the short name of a subnet in the network"
+                " that network.existing.vpc identifies",
             ),
             (
                 GCP,
                 SHARED,
                 {},
                 {"podCidr": "10.1.0.0/16"},
-                "podCidr: network.existing already has an address range; remove it",
+                "podCidr: this range cannot be set, because it comes from the network in network.existing. Remove"
+                " this setting",
             ),
         )
     ],

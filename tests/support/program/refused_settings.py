@@ -21,7 +21,10 @@ def open_to(count: int) -> dict[str, Any]:
 
 
 REFUSED: list[tuple[dict[str, Any], str]] = [
-    ({"scenario": None}, "kube-ha:scenario: missing; accepted: development, production, critical"),
+    (
+        {"scenario": None},
+        "kube-ha:scenario: this setting is required. Set it to one of: development, production, critical",
+    ),
     (
         {"scenario": "prod"},
         "kube-ha:scenario: got 'prod'; input should be 'development', 'production' or 'critical'.",
@@ -33,20 +36,29 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"etcd": {"member": 3}},
-        "kube-ha:etcd.member: no such setting; accepted: changes, electionMs, heartbeatMs, members, version",
+        "kube-ha:etcd.member: no such setting. Use one of: changes, electionMs, heartbeatMs, members, version",
     ),
-    ({"zones": ["zone-a", "zone-x"]}, "kube-ha:zones: zone-x not found in local; accepted: zone-a, zone-b"),
-    ({"region": "mars"}, "kube-ha:region: got 'mars'; accepted on local: local"),
+    ({"zones": ["zone-a", "zone-x"]}, "kube-ha:zones: region local has no zone zone-x. Choose from: zone-a, zone-b"),
+    ({"region": "mars"}, "kube-ha:region: got 'mars'. On local, set it to one of: local"),
     ({"etcd": {"members": "four"}}, "kube-ha:etcd.members: got 'four'; input should be a valid integer"),
     ({"etcd": {"version": "3.5"}}, "kube-ha:etcd.version: got '3.5'; accepted: 3.7, 3.6"),
-    ({"etcd": {"heartbeatMs": 200}}, "kube-ha:etcd: electionMs 400 is less than five heartbeats of 200 ms"),
-    ({"network": {"cidr": "10.96.0.0/16"}}, "kube-ha:network: cidr 10.96.0.0/16 overlaps serviceCidr 10.96.0.0/16"),
+    (
+        {"etcd": {"heartbeatMs": 200}},
+        "kube-ha:etcd: `electionMs` is 400, but it must be at least five times `heartbeatMs`, which is 200",
+    ),
+    (
+        {"network": {"cidr": "10.96.0.0/16"}},
+        "kube-ha:network: `cidr` (10.96.0.0/16) overlaps `serviceCidr` (10.96.0.0/16)",
+    ),
     *NETWORKS,
     ({"network": {"cidr": "10.1.0.0/20"}}, "kube-ha:network.cidr: got '10.1.0.0/20'; expected a /16"),
-    ({"loadBalancer": {"public": True}}, "kube-ha:loadBalancer: public requires cidrs; list the ranges"),
+    (
+        {"loadBalancer": {"public": True}},
+        "kube-ha:loadBalancer: `cidrs` is required when `public` is true. List the ranges",
+    ),
     (
         {"loadBalancer": {"cidrs": ["203.0.113.0/24"]}},
-        "kube-ha:loadBalancer.cidrs: does not apply to cloud local; remove it.",
+        "kube-ha:loadBalancer.cidrs: this setting does not apply to a local stack. Remove it.",
     ),
     (
         {"loadBalancer": {"kind": "f5"}},
@@ -59,15 +71,16 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**AWS, "loadBalancer": {"kind": "nginx"}},
-        "kube-ha:loadBalancer.kind: not supported by the load balancer that aws provides; remove it.",
+        "kube-ha:loadBalancer.kind: the load balancer that aws provides does not support this setting. Remove it.",
     ),
     (
         {"scenario": "development", "loadBalancer": {"kind": "nginx"}},
-        "kube-ha:loadBalancer.kind: the development scenario has no load balancer; set scenario to production, or",
+        "kube-ha:loadBalancer.kind: the development scenario has no load balancer. Set `scenario` to production, or",
     ),
     (
         {"loadBalancer": {"kind": "nginx", "endpoint": "api.example.com"}},
-        "kube-ha:loadBalancer.kind: the stack creates no load balancer when endpoint is set; remove kind or endpoint.",
+        "kube-ha:loadBalancer.kind: the stack creates no load balancer when `endpoint` is set. Remove `kind` or"
+        " `endpoint`.",
     ),
     (
         {**AWS, "loadBalancer": {"certificate": "api.pem"}},
@@ -80,15 +93,15 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**MANAGED, "loadBalancer": {"probe": "probe.sh"}},
-        "kube-ha:loadBalancer.probe: not supported by the load balancer that aws provides",
+        "kube-ha:loadBalancer.probe: the load balancer that aws provides does not support this setting",
     ),
     (
         {"scenario": "development", "loadBalancer": {"probe": "probe.sh"}},
-        "kube-ha:loadBalancer.probe: the development scenario has no load balancer; set scenario to production, or",
+        "kube-ha:loadBalancer.probe: the development scenario has no load balancer. Set `scenario` to production, or",
     ),
     (
         {**AWS, "loadBalancer": {"probe": "probe.sh", "endpoint": "api.example.com"}},
-        "kube-ha:loadBalancer.probe: the stack creates no load balancer when endpoint is set; remove probe or",
+        "kube-ha:loadBalancer.probe: the stack creates no load balancer when `endpoint` is set. Remove `probe` or",
     ),
     (
         {"loadBalancer": {"endpoint": "https://api.example.com"}},
@@ -100,31 +113,34 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"loadBalancer": {"endpoint": "127.0.0.1"}}, "got '127.0.0.1'; 127.0.0.0/8 is a special-purpose range (loopback)"),
     (
         {"loadBalancer": {"endpoint": "10.77.0.10"}},
-        "kube-ha:loadBalancer.endpoint: got 10.77.0.10, which is in network.cidr, a range reserved for the stack;"
-        " the workstation's address in that network is 10.77.255.2.",
+        "kube-ha:loadBalancer.endpoint: got 10.77.0.10, which is in the stack's own range network.cidr. Use an"
+        " address outside that range, or the workstation's address in that range, 10.77.255.2.",
     ),
     (
         {"loadBalancer": {"endpoint": "10.96.0.1:443"}},
-        "got 10.96.0.1, which is in network.serviceCidr, a range reserved",
+        "got 10.96.0.1, which is in the stack's own range network.serviceCidr. Use an address outside",
     ),
     (
         {**AWS, "scenario": "critical", "loadBalancer": {"endpoint": "api.example.com"}},
-        "kube-ha:loadBalancer.endpoint: not supported in the critical scenario on aws, where control plane nodes"
-        " have no fixed addresses",
+        "kube-ha:loadBalancer.endpoint: you cannot use your own load balancer in the critical scenario on aws,"
+        " because the control plane nodes have no fixed addresses",
     ),
     (
         {**MANAGED, "loadBalancer": {"endpoint": "api.example.com"}},
-        "kube-ha:loadBalancer.endpoint: aws provides the endpoint of a managed control plane; remove it.",
+        "kube-ha:loadBalancer.endpoint: aws provides the endpoint of a managed control plane. Remove this setting.",
     ),
     (
         {**AWS, "loadBalancer": {"endpoint": "10.0.0.1", "public": True, "cidrs": ["203.0.113.0/24"]}},
-        "kube-ha:loadBalancer.public: the stack creates no load balancer when endpoint is set; remove public or",
+        "kube-ha:loadBalancer.public: the stack creates no load balancer when `endpoint` is set. Remove `public` or",
     ),
-    ({"machines": {"masterType": "m7g.large"}}, "kube-ha:machines: does not apply to cloud local; remove it"),
-    ({"cloud": "aws", "region": "eu-west-9"}, "kube-ha:region: got 'eu-west-9'; accepted on aws: af-south-1"),
+    (
+        {"machines": {"masterType": "m7g.large"}},
+        "kube-ha:machines: this setting does not apply to a local stack. Remove it",
+    ),
+    ({"cloud": "aws", "region": "eu-west-9"}, "kube-ha:region: got 'eu-west-9'. On aws, set it to one of: af-south-1"),
     (
         {"cloud": "aws", "region": "eu-west-1", "zones": ["eu-west-1a", "eu-west-1d"]},
-        "kube-ha:zones: eu-west-1d not found in eu-west-1; accepted: eu-west-1a, eu-west-1b, eu-west-1c",
+        "kube-ha:zones: region eu-west-1 has no zone eu-west-1d. Choose from: eu-west-1a, eu-west-1b, eu-west-1c",
     ),
     (
         {
@@ -133,56 +149,67 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
             "scenario": "development",
             "loadBalancer": {"public": True, "cidrs": ["203.0.113.0/24"]},
         },
-        "kube-ha:loadBalancer.public: the development scenario has no load balancer; set scenario to production",
+        "kube-ha:loadBalancer.public: a public endpoint needs a load balancer, but the development scenario has"
+        " none. Set `scenario` to production",
     ),
-    ({"controlPlane": "managed"}, "kube-ha:controlPlane: got 'managed'; accepted on local: self-managed."),
+    (
+        {"controlPlane": "managed"},
+        "kube-ha:controlPlane: got 'managed'; on local, this setting must be one of: self-managed.",
+    ),
     (
         {"cloud": "azure", "region": "westeurope"},
-        "kube-ha:controlPlane: missing; accepted on azure: managed.",
+        "kube-ha:controlPlane: this setting is required. On azure, set it to one of: managed.",
     ),
     (
         {"cloud": "gcp", "region": "europe-west1", "controlPlane": "self-managed"},
-        "kube-ha:controlPlane: got 'self-managed'; accepted on gcp: managed.",
+        "kube-ha:controlPlane: got 'self-managed'; on gcp, this setting must be one of: managed.",
     ),
-    ({"nodes": {"perZone": 2}}, "kube-ha:nodes: does not apply to cloud local; remove it"),
+    ({"nodes": {"perZone": 2}}, "kube-ha:nodes: this setting does not apply to a local stack. Remove it"),
     (
         {"cloud": "aws", "region": "eu-west-1", "administrators": ["arn:aws:iam::123456789012:role/admin"]},
-        "kube-ha:administrators: does not apply to a self-managed control plane; remove it",
+        "kube-ha:administrators: this setting does not apply to a self-managed control plane. Remove it",
     ),
     (
         {**MANAGED, "etcd": {"members": 5}},
-        "kube-ha:etcd: does not apply to a managed control plane on aws; remove it",
+        "kube-ha:etcd: this setting does not apply to a managed control plane on aws. Remove it",
     ),
     (
         {**MANAGED, "networkPlugin": "none"},
-        "kube-ha:networkPlugin: does not apply to a managed control plane",
+        "kube-ha:networkPlugin: this setting does not apply to a managed control plane",
     ),
     ({"networkPlugin": "calico"}, "kube-ha:networkPlugin: got 'calico'; input should be 'reference' or 'none'"),
     (
         {"networkPlugin": "none", "networkPolicies": True},
-        "kube-ha:networkPolicies: does not apply to networkPlugin none, where your own plugin enforces policies;"
-        " remove it",
+        "kube-ha:networkPolicies: this setting does not apply when `networkPlugin` is `none`, because your own"
+        " plugin then enforces policies. Remove the setting",
     ),
     (
         {**MANAGED, "networkPolicies": False},
-        "kube-ha:networkPolicies: does not apply to a managed control plane on aws",
+        "kube-ha:networkPolicies: this setting does not apply to a managed control plane on aws",
     ),
     (
         {**MANAGED, "addOns": {"metricsServer": False}},
-        "kube-ha:addOns: does not apply to a managed control plane on aws",
+        "kube-ha:addOns: this setting does not apply to a managed control plane on aws",
     ),
     (
         {"addOns": {"metrics": True}},
-        "kube-ha:addOns.metrics: no such setting; accepted: autoscaler, loadBalancers, metricsServer, podIdentity,"
+        "kube-ha:addOns.metrics: no such setting. Use one of: autoscaler, loadBalancers, metricsServer, podIdentity,"
         " storage",
     ),
-    ({"addOns": {"podIdentity": True}}, "kube-ha:addOns.podIdentity: only supported on aws; remove it"),
-    ({"addOns": {"loadBalancers": True}}, "kube-ha:addOns.loadBalancers: only supported on aws; remove it"),
+    (
+        {"addOns": {"podIdentity": True}},
+        "kube-ha:addOns.podIdentity: this add-on is supported only on aws. Remove the setting",
+    ),
+    (
+        {"addOns": {"loadBalancers": True}},
+        "kube-ha:addOns.loadBalancers: this add-on is supported only on aws. Remove the setting",
+    ),
     ({"networkPolicies": "maybe"}, "kube-ha:networkPolicies: got 'maybe'; input should be a valid boolean"),
-    ({**MANAGED, "masters": 3}, "kube-ha:masters: does not apply to a managed control plane on aws"),
+    ({**MANAGED, "masters": 3}, "kube-ha:masters: this setting does not apply to a managed control plane on aws"),
     (
         {**MANAGED, "network": {"podCidr": "10.1.0.0/16"}},
-        "kube-ha:network.podCidr: does not apply to EKS, which gives pods addresses from network.cidr; remove it",
+        "kube-ha:network.podCidr: this setting does not apply to EKS, which gives pods addresses from network.cidr."
+        " Remove the setting",
     ),
     (
         {**MANAGED, "kubernetesVersion": "1.37.2"},
@@ -190,12 +217,17 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**MANAGED, "kubernetesVersion": "1.25"},
-        "kube-ha:kubernetesVersion: got '1.25'; aws no longer creates clusters of this version; the oldest is 1.32",
+        "kube-ha:kubernetesVersion: got '1.25'; aws no longer creates clusters of this Kubernetes version."
+        " Use 1.32 or newer",
     ),
-    ({**MANAGED, "loadBalancer": {"public": True}}, "kube-ha:loadBalancer: public requires cidrs; list the ranges"),
+    (
+        {**MANAGED, "loadBalancer": {"public": True}},
+        "kube-ha:loadBalancer: `cidrs` is required when `public` is true. List the ranges",
+    ),
     (
         {**MANAGED, "dns": {"failover": {**FAILOVER, "healthPath": None}}},
-        "kube-ha:dns.failover: set either healthPath for a public target or watched for a private target, but not both",
+        "kube-ha:dns.failover: set exactly one health check: `healthPath` for a public load balancer, or `watched`"
+        " for a private load balancer",
     ),
     (
         {
@@ -204,14 +236,15 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
             "controlPlane": "managed",
             "dns": {"failover": FAILOVER},
         },
-        "kube-ha:dns: does not apply to a managed control plane on gcp; remove it",
+        "kube-ha:dns: this setting does not apply to a managed control plane on gcp. Remove it",
     ),
-    ({"tags": {"team": "platform"}}, "kube-ha:tags: does not apply to cloud local; remove it"),
+    ({"tags": {"team": "platform"}}, "kube-ha:tags: this setting does not apply to a local stack. Remove it"),
     (
         {**MANAGED, "cloud": "azure", "region": "westeurope", "loadBalancer": {"cidrs": ["203.0.113.0/24"]}},
-        "kube-ha:loadBalancer.cidrs: not supported for a private AKS endpoint; remove it, or set public to true.",
+        "kube-ha:loadBalancer.cidrs: a private AKS endpoint does not support this setting. Remove it, or set"
+        " loadBalancer.public to true.",
     ),
-    ({"cloud": "aws"}, "kube-ha:region: missing; accepted on aws: af-south-1"),
+    ({"cloud": "aws"}, "kube-ha:region: this setting is required. On aws, set it to one of: af-south-1"),
     ({"zones": []}, "kube-ha:zones: got []; expected at least one item; remove the setting to use the default."),
     (
         {**MANAGED, "zones": []},
@@ -220,16 +253,17 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"zones": "zone-a"}, "kube-ha:zones: got 'zone-a'; expected a list, such as [zone-a]."),
     (
         {"etcd": 3},
-        "kube-ha:etcd: got 3; expected a group of settings: changes, electionMs, heartbeatMs, members, version.",
+        "kube-ha:etcd: got 3; expected a map with some of these keys: changes, electionMs, heartbeatMs, members,"
+        " version.",
     ),
     ({"tags": "red"}, "kube-ha:tags: got 'red'; expected a map of names to values."),
     (
         {"authentication": {"oidc": 1}},
-        "kube-ha:authentication.oidc: got 1; expected a group of settings: clientId,",
+        "kube-ha:authentication.oidc: got 1; expected a map with some of these keys: clientId,",
     ),
     (
         {"authentication": {"oidc": {"issuerUrl": "https://issuer"}}},
-        "kube-ha:authentication.oidc.clientId: missing; it has no default.",
+        "kube-ha:authentication.oidc.clientId: this setting is required. It has no default.",
     ),
     (
         {"network": {"cidr": "10.77.1.0/16"}},
@@ -255,22 +289,40 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
         {"network": {"serviceCidr": "10.0.0.0/8"}},
         "kube-ha:network.serviceCidr: got '10.0.0.0/8'; expected a range from /12 to /24",
     ),
-    ({"network": {"podCidr": "10.64.0.0/12"}}, "kube-ha:network: cidr 10.77.0.0/16 overlaps podCidr 10.64.0.0/12"),
+    (
+        {"network": {"podCidr": "10.64.0.0/12"}},
+        "kube-ha:network: `cidr` (10.77.0.0/16) overlaps `podCidr` (10.64.0.0/12)",
+    ),
     (
         {**AWS, "tags": {"aws:team": "a"}},
-        "kube-ha:tags: got aws:team: a; an AWS tag may contain letters, digits, spaces",
+        "kube-ha:tags: the tag `aws:team: a` is not valid on aws; an AWS tag may contain letters, digits, spaces",
     ),
-    ({**AWS, "tags": {"team": "a" * 257}}, "a; an AWS tag may contain"),
-    ({**AWS, "tags": {"team": "a,b"}}, "kube-ha:tags: got team: a,b; an AWS tag may contain letters, digits, spaces"),
-    ({**AZURE, "tags": {"a<b": "x"}}, "kube-ha:tags: got a<b: x; an Azure tag key has at most 128 characters"),
+    ({**AWS, "tags": {"team": "a" * 257}}, "a` is not valid on aws; an AWS tag may contain"),
+    (
+        {**AWS, "tags": {"team": "a,b"}},
+        "kube-ha:tags: the tag `team: a,b` is not valid on aws; an AWS tag may contain letters, digits, spaces",
+    ),
+    (
+        {**AZURE, "tags": {"a<b": "x"}},
+        "kube-ha:tags: the tag `a<b: x` is not valid on azure; an Azure tag key has at most 128 characters",
+    ),
     (
         {**AZURE, "tags": {"kube-ha:cluster": "x"}},
-        "kube-ha:tags: got kube-ha:cluster: x; keys that start with kube-ha are reserved",
+        "kube-ha:tags: the tag `kube-ha:cluster: x` is not allowed, because keys that start with kube-ha are reserved",
     ),
-    ({**AZURE, "tags": {f"k{n}": "x" for n in range(41)}}, "kube-ha:tags: got 41; accepted: up to 40."),
-    ({**GCP, "tags": {"Team": "x"}}, "kube-ha:tags: got Team: x; a Google Cloud label may contain lower-case letters"),
-    ({**GCP, "tags": {"1a": "x"}}, "kube-ha:tags: got 1a: x; a Google Cloud label may contain"),
-    ({**GCP, "tags": {"a" * 64: "x"}}, "a: x; a Google Cloud label may contain"),
+    (
+        {**AZURE, "tags": {f"k{n}": "x" for n in range(41)}},
+        "kube-ha:tags: 41 tags are set, but at most 40 are allowed. Remove some tags.",
+    ),
+    (
+        {**GCP, "tags": {"Team": "x"}},
+        "kube-ha:tags: the tag `Team: x` is not valid on gcp; a Google Cloud label may contain lower-case letters",
+    ),
+    (
+        {**GCP, "tags": {"1a": "x"}},
+        "kube-ha:tags: the tag `1a: x` is not valid on gcp; a Google Cloud label may contain",
+    ),
+    ({**GCP, "tags": {"a" * 64: "x"}}, "a: x` is not valid on gcp; a Google Cloud label may contain"),
     (
         {**AZURE, "nodes": {"type": "e2-standard-4"}},
         "kube-ha:nodes.type: got 'e2-standard-4'; expected a machine type of azure",
@@ -298,21 +350,21 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**MANAGED, **open_to(41)},
-        "kube-ha:loadBalancer.cidrs: got 41 ranges; an endpoint on aws accepts up to",
+        "kube-ha:loadBalancer.cidrs: got 41 ranges, but this endpoint on aws accepts at most",
     ),
-    ({**AZURE, **open_to(201)}, "loadBalancer.cidrs: got 201 ranges; an endpoint on azure accepts up to 200"),
+    ({**AZURE, **open_to(201)}, "loadBalancer.cidrs: got 201 ranges, but this endpoint on azure accepts at most 200"),
     (
         {**GCP, **open_to(100)},
-        "loadBalancer.cidrs: got 100 ranges; an endpoint on gcp accepts up to 99; merge",
+        "loadBalancer.cidrs: got 100 ranges, but this endpoint on gcp accepts at most 99. Merge",
     ),
     (
         {**GCP, "kubernetesVersion": "1.38"},
-        "kube-ha:kubernetesVersion: got '1.38'; unknown version; the newest is 1.37.",
+        "kube-ha:kubernetesVersion: got '1.38'; kube-ha does not know this Kubernetes version. Use 1.37 or older.",
     ),
     ({**AZURE, "network": {"podCidr": "172.16.0.0/12"}}, "kube-ha:network.podCidr: got 172.16.0.0/12; azure reserves"),
     (
         {**AWS, **open_to(51)},
-        "kube-ha:loadBalancer.cidrs: got 51 ranges; an endpoint on aws accepts up to 50",
+        "kube-ha:loadBalancer.cidrs: got 51 ranges, but this endpoint on aws accepts at most 50",
     ),
     (
         {**AWS, "loadBalancer": {"cidrs": ["9.9.9.9/32", "9.9.9.9"]}},
@@ -333,20 +385,25 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**AWS, "tags": {"CostCentre": 272}},
-        "kube-ha:tags.CostCentre: without quotes YAML reads it as 272; put it in quotes.",
+        "kube-ha:tags.CostCentre: this setting must be a string, but YAML reads the value as 272. Put the value in"
+        " quotes.",
     ),
-    ({**AWS, "tags": {"live": True}}, "kube-ha:tags.live: without quotes YAML reads it as true; put it in quotes."),
-    ({**AWS, "tags": {"team": None}}, 'kube-ha:tags.team: got no value; write "" for an empty string.'),
+    (
+        {**AWS, "tags": {"live": True}},
+        "kube-ha:tags.live: this setting must be a string, but YAML reads the value as true. Put the value in quotes.",
+    ),
+    ({**AWS, "tags": {"team": None}}, 'kube-ha:tags.team: this setting has no value. For an empty string, write "".'),
     (
         {**MANAGED, "kubernetesVersion": 1.3},
-        """kube-ha:kubernetesVersion: got '1.3'; put the version in quotes: without quotes YAML reads "1.30" as"""
-        " the number",
+        "kube-ha:kubernetesVersion: got '1.3'; without quotes, YAML reads 1.30 as the number 1.3. Put the version in"
+        " quotes",
     ),
     ({"masters": True}, "kube-ha:masters: got 'true'; input should be a valid integer"),
     ({"etcd": {"members": True}}, "kube-ha:etcd.members: got true; expected a number."),
     (
         {"network.cidr": "10.1.0.0/16"},
-        "kube-ha:network.cidr: write `network:` and, indented below it, `cidr:`; or use `pulumi config set",
+        "kube-ha:network.cidr: a key in a stack file cannot contain a dot. Write `cidr:` indented below `network:`,"
+        " or use `pulumi config set",
     ),
     (
         {**AWS, "monitoring": {"emails": ["on-call"]}},
@@ -354,12 +411,12 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"monitoring": {"emails": ["on-call@example.com"]}},
-        "kube-ha:monitoring: does not apply to cloud local; remove it",
+        "kube-ha:monitoring: this setting does not apply to a local stack. Remove it",
     ),
     *WORKERS,
-    ({"colour.red": 1}, "kube-ha:colour.red: no such setting; accepted: addOns, administrators"),
+    ({"colour.red": 1}, "kube-ha:colour.red: no such setting. Use one of: addOns, administrators"),
     (
         {"colour": "red"},
-        "kube-ha:colour: no such setting; accepted: addOns, administrators, allowEndOfLife,",
+        "kube-ha:colour: no such setting. Use one of: addOns, administrators, allowEndOfLife,",
     ),
 ]

@@ -60,5 +60,8 @@ def test_member_certificates_have_the_expected_addresses_and_usages() -> None:
 
 @pytest.mark.parametrize("secret", [b"", b"[]", b"{}", b'{"certificate": 1, "key": 2}', b"\xff"])
 def test_invalid_ca_secret_error_shows_the_expected_format(secret: bytes) -> None:
-    with pytest.raises(CertificateError, match=r'secret etcd-peer-ca: expected \{"certificate": PEM, "key": PEM\}'):
+    with pytest.raises(
+        CertificateError,
+        match=r'secret etcd-peer-ca does not contain a valid CA .* of the form \{"certificate": PEM, "key": PEM\}',
+    ):
         parse_ca(secret, "etcd-peer-ca")

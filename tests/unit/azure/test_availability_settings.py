@@ -75,12 +75,12 @@ def test_administrator_that_is_not_an_object_id_is_refused() -> None:
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        ({"region": "northcentralus"}, r"kube-ha:region: got 'northcentralus'; accepted on azure"),
-        ({"region": "qatarcentral"}, r"kube-ha:region: got 'qatarcentral'; accepted on azure"),
-        ({"loadBalancer": {"public": True}}, r"public requires cidrs"),
-        ({"kubernetesVersion": "1.20"}, r"no longer creates clusters of this version"),
-        ({"controlPlane": "self-managed"}, r"accepted on azure: managed"),
-        ({"masters": 3}, r"masters: does not apply to a managed control plane on azure"),
+        ({"region": "northcentralus"}, r"kube-ha:region: got 'northcentralus'. On azure, set it to one of"),
+        ({"region": "qatarcentral"}, r"kube-ha:region: got 'qatarcentral'. On azure, set it to one of"),
+        ({"loadBalancer": {"public": True}}, r"`cidrs` is required when `public` is true"),
+        ({"kubernetesVersion": "1.20"}, r"no longer creates clusters of this Kubernetes version"),
+        ({"controlPlane": "self-managed"}, r"on azure, this setting must be one of: managed"),
+        ({"masters": 3}, r"masters: this setting does not apply to a managed control plane on azure"),
     ],
 )
 def test_invalid_settings_are_refused(changes: dict[str, Any], message: str) -> None:

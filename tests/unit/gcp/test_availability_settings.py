@@ -187,12 +187,12 @@ def test_public_endpoint_is_verified_with_the_cluster_ca() -> None:
 @pytest.mark.parametrize(
     ("config", "says"),
     [
-        ({"zones": ["europe-west1-b", "europe-west1-c"]}, "kube-ha:zones: got 2 .* needs 3"),
-        ({"zones": ["europe-west1-a"]}, "europe-west1-a not found in europe-west1"),
-        ({"region": "europe-west99"}, "region: got 'europe-west99'; accepted on gcp"),
-        ({"loadBalancer": {"public": True}}, "public requires cidrs"),
-        ({"kubernetesVersion": "1.20"}, "the oldest is"),
-        ({"masters": 3}, "masters: does not apply to a managed control plane on gcp"),
+        ({"zones": ["europe-west1-b", "europe-west1-c"]}, "kube-ha:zones lists 2 .* needs 3"),
+        ({"zones": ["europe-west1-a"]}, "region europe-west1 has no zone europe-west1-a"),
+        ({"region": "europe-west99"}, "region: got 'europe-west99'. On gcp, set it to one of"),
+        ({"loadBalancer": {"public": True}}, "`cidrs` is required when `public` is true"),
+        ({"kubernetesVersion": "1.20"}, r"Use 1\.\d+ or newer"),
+        ({"masters": 3}, "masters: this setting does not apply to a managed control plane on gcp"),
     ],
 )
 def test_invalid_settings_are_refused(config: dict[str, Any], says: str) -> None:
@@ -208,5 +208,7 @@ def test_administrator_that_is_not_an_iam_principal_is_refused() -> None:
 def test_missing_project_error_explains_how_to_set_it(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("GOOGLE_PROJECT", "GOOGLE_CLOUD_PROJECT", "GCLOUD_PROJECT", "CLOUDSDK_CORE_PROJECT"):
         monkeypatch.delenv(name, raising=False)
-    with pytest.raises(pulumi.RunError, match=r"gcp:project: missing\. Run `pulumi config set gcp:project"):
+    with pytest.raises(
+        pulumi.RunError, match=r"no Google Cloud project is selected\. Run `pulumi config set gcp:project"
+    ):
         build(lambda: program("small-gke", settings_of("small-gke")), "small-gke", mocks=Gcp())

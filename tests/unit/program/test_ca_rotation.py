@@ -53,14 +53,14 @@ def test_every_step_is_a_valid_stack_setting(number: int) -> None:
 @pytest.mark.parametrize(
     ("value", "message"),
     [
-        ({"trusted": []}, r"authorities: trusted is \[\]; expected one generation, such as \[1\], or two"),
-        ({"trusted": [1, 3]}, r"trusted is \[1, 3\]; expected"),
-        ({"trusted": [2, 1]}, r"trusted is \[2, 1\]; expected"),
-        ({"trusted": [1, 2, 3]}, r"trusted is \[1, 2, 3\]; expected"),
-        ({"trusted": [0]}, r"trusted is \[0\]; expected"),
-        ({"trusted": [2]}, r"signing 1 is not in trusted \[2\]"),
+        ({"trusted": []}, r"authorities: `trusted` is \[\], but it must list one key number, such as \[1\], or two"),
+        ({"trusted": [1, 3]}, r"`trusted` is \[1, 3\], but it must list"),
+        ({"trusted": [2, 1]}, r"`trusted` is \[2, 1\], but it must list"),
+        ({"trusted": [1, 2, 3]}, r"`trusted` is \[1, 2, 3\], but it must list"),
+        ({"trusted": [0]}, r"`trusted` is \[0\], but it must list"),
+        ({"trusted": [2]}, r"`signing` is 1, but `trusted` is \[2\]"),
         ({"signing": 0}, r"authorities\.signing: got 0"),
-        ({"generation": 2}, r"authorities\.generation: no such setting; accepted: signing, trusted"),
+        ({"generation": 2}, r"authorities\.generation: no such setting. Use one of: signing, trusted"),
     ],
 )
 def test_invalid_generations_are_rejected_with_the_accepted_values(value: Any, message: str) -> None:
@@ -70,7 +70,7 @@ def test_invalid_generations_are_rejected_with_the_accepted_values(value: Any, m
 
 def test_ca_setting_is_rejected_on_a_managed_control_plane() -> None:
     config = {"cloud": "gcp", "controlPlane": "managed", "region": "europe-west1", "scenario": "development"}
-    with pytest.raises(SettingsError, match=r"authorities: does not apply to a managed control plane"):
+    with pytest.raises(SettingsError, match=r"authorities: this setting does not apply to a managed control plane"):
         load({f"kube-ha:{key}": value for key, value in config.items()} | {"kube-ha:authorities": '{"signing": 1}'})
 
 

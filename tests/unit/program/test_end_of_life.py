@@ -35,7 +35,9 @@ def test_version_causes_a_warning_before_end_of_life_and_an_error_after(
     plane = Resource(type="", name="", urn="", properties=Properties(declaration(settings, settings.topology)))
     assert any(kubernetes_gets_security_fixes.check(plane, {})) is (verdict == "refused")
     if verdict == "refused":
-        with pytest.raises(SettingsError, match=rf"after {OLDEST.end_of_life}: run `kube-ha upgrade`.*allowEndOfLife"):
+        with pytest.raises(
+            SettingsError, match=rf"after {OLDEST.end_of_life}\. To upgrade, run `kube-ha upgrade`.*allowEndOfLife"
+        ):
             end_of_life.check(settings)
     else:
         assert bool(end_of_life.check(settings)) is (verdict == "warned")

@@ -160,7 +160,7 @@ def test_etcd_downgrade_is_rejected_on_machines_that_do_not_support_it() -> None
     immutable.validate_changes(now, {})
     older = {key: value for key, value in saved().items() if key != "etcd.version"}
     immutable.validate_changes(saved(), older)
-    with pytest.raises(SettingsError, match=r"^kube-ha:etcd\.version: got 3\.6, but the running stack has 3\.7\. Its"):
+    with pytest.raises(SettingsError, match=r"^kube-ha:etcd\.version: got 3\.6, but the running stack has 3\.7\. The"):
         immutable.validate_changes(now, older)
 
 
@@ -171,5 +171,5 @@ def test_pod_identity_requires_api_servers_that_already_support_it() -> None:
     immutable.validate_changes(saved(**AWS), now)
     older = {key: value for key, value in saved(**AWS).items() if key != immutable.POD_IDENTITY}
     immutable.validate_changes(saved(**AWS), older)
-    with pytest.raises(SettingsError, match=r"kube-ha:addOns\.podIdentity: got true, but the control plane nodes"):
+    with pytest.raises(SettingsError, match=r"kube-ha:addOns\.podIdentity: cannot be enabled yet, because the control"):
         immutable.validate_changes(now, older)

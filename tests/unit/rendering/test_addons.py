@@ -74,5 +74,7 @@ def test_pod_to_pod_traffic_is_not_masqueraded() -> None:
 
 @pytest.mark.parametrize("node_cidr", ["10.245.0.0/24", "fd00::/64", "0.0.0.0/1", "10.244.0.0/16", "10.244.1.1/24", ""])
 def test_invalid_node_pod_cidr_is_rejected(node_cidr: str) -> None:
-    with pytest.raises(cni.PodCidrError, match=f"podCIDR {node_cidr} is not a /24 of the cluster's 10.244.0.0/16"):
+    with pytest.raises(
+        cni.PodCidrError, match=f"podCIDR {node_cidr} is not a /24 inside the cluster's pod range 10.244.0.0/16"
+    ):
         cni.render(node_cidr, "10.244.0.0/16")

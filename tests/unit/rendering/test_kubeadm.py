@@ -46,7 +46,7 @@ def test_shutdown_delay_and_grace_period_let_the_api_server_drain(cloud: str) ->
 
 
 def test_unknown_cloud_is_rejected_with_the_supported_clouds() -> None:
-    with pytest.raises(ValueError, match=r"cloud: 'mars' .* local, aws, azure, gcp"):
+    with pytest.raises(ValueError, match=r"cloud 'mars'\. Use one of: local, aws, azure, gcp"):
         shutdown_delay_seconds("mars")
 
 
@@ -128,7 +128,9 @@ def test_secrets_are_encrypted_at_rest() -> None:
     assert first["secretbox"]["keys"][0]["secret"] == KEY
 
 
-@pytest.mark.parametrize(("key", "complaint"), [("c2hvcnQ=", "5 bytes; expected 32"), ("no base64!", "not base64")])
+@pytest.mark.parametrize(
+    ("key", "complaint"), [("c2hvcnQ=", "5 bytes, but it must have 32"), ("no base64!", "not base64")]
+)
 def test_a_wrong_encryption_key_is_refused_and_not_shown(key: str, complaint: str) -> None:
     with pytest.raises(ValueError, match=complaint) as raised:
         encryption.render({"key1": key})

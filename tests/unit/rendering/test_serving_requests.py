@@ -46,10 +46,19 @@ def request(user: str, *names: str, subject: str = "", groups: tuple[str, ...] =
         (request("system:node:worker-1", "worker-1"), None),
         (request("system:node:master-1", "master-1", "10.77.1.21"), None),
         (request("system:node:greedy", "10.77.1.42"), None),
-        (request("system:node:greedy", "10.77.0.10"), "do not belong only to greedy: 10.77.0.10"),
-        (request("system:node:greedy", "greedy", "master-1"), "do not belong only to greedy: master-1"),
-        (request("system:node:greedy", "greedy", "10.9.9.9"), "do not belong only to greedy: 10.9.9.9"),
-        (request("system:node:greedy"), "no address"),
+        (
+            request("system:node:greedy", "10.77.0.10"),
+            "greedy does not own, or shares with another machine: 10.77.0.10",
+        ),
+        (
+            request("system:node:greedy", "greedy", "master-1"),
+            "greedy does not own, or shares with another machine: master-1",
+        ),
+        (
+            request("system:node:greedy", "greedy", "10.9.9.9"),
+            "greedy does not own, or shares with another machine: 10.9.9.9",
+        ),
+        (request("system:node:greedy"), "no DNS name or IP address"),
         (request("system:node:greedy", "greedy", subject="system:node:master-1"), "does not match the requesting user"),
         (request("somebody", "greedy"), "is not a kubelet"),
         (request("system:node:greedy", "greedy", groups=("system:authenticated",)), "is not a kubelet"),

@@ -32,7 +32,8 @@ def select_interpreter(
     python = folder / "bin" / "python"
     if not python.is_file():
         raise InterpreterError(
-            f"runtime.options.virtualenv is {virtualenv!r}, but {folder} has no bin/python: run `pulumi install`"
+            f"runtime.options.virtualenv is {virtualenv!r}, but {folder} has no bin/python. Run `pulumi"
+            " install` to create the virtual environment"
         )
     env = {name: value for name, value in environ.items() if name not in ("PYTHONHOME", "VIRTUAL_ENV")}
     env["VIRTUAL_ENV"] = str(folder)
@@ -46,4 +47,6 @@ def system_python(environ: Mapping[str, str]) -> str:
     for name in names:
         if executable := shutil.which(name, path=environ.get("PATH")):
             return executable
-    raise InterpreterError(f"no {' or '.join(names)} on PATH, and runtime.options.virtualenv is not set")
+    raise InterpreterError(
+        f"cannot find {' or '.join(names)} on PATH. Install Python, or set runtime.options.virtualenv in Pulumi.yaml"
+    )

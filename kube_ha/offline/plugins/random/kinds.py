@@ -10,11 +10,16 @@ from uuid import UUID
 from kube_ha.offline.plugins.mock_provider import Kind, Properties
 
 LEDGER_VARIABLE = "KUBE_HA_LEDGER"
-"""Environment variable that is set only in runs against an emulated cloud. It names the mock providers' state folder.
+"""Name of the environment variable with the path of the folder in which the mock providers keep their state.
+
+The variable is set only in runs against an emulated cloud.
 """
 
 OLD_TIMESTAMP_MS = 1_577_836_800_000
-"""Timestamp (2020-01-01, in Unix milliseconds) of version 7 UUIDs that are created for an emulated cloud."""
+"""Fixed timestamp (2020-01-01, in Unix milliseconds) for the version 7 UUIDs that are created in an emulated cloud.
+
+The Pulumi program waits for newly enabled cloud APIs only if such a UUID is recent, so an old timestamp skips the wait.
+"""
 
 
 def make_id(inputs: Properties) -> Properties:
@@ -45,7 +50,10 @@ def make_password(inputs: Properties) -> Properties:
     }
     alphabet = "".join(letters for name, letters in classes.items() if inputs.get(name, True))
     if not alphabet:
-        raise ValueError(f"no characters to choose from; set one of {', '.join(classes)} to true")
+        raise ValueError(
+            "cannot generate a password, because all character classes are disabled. Set one of these inputs to"
+            f" true: {', '.join(classes)}"
+        )
     return {"id": "none", "result": "".join(secrets.choice(alphabet) for _ in range(int(inputs["length"])))}
 
 

@@ -48,7 +48,9 @@ def pem(key: Key, form: serialization.PrivateFormat) -> str:
 def load_private_key(text: str) -> Key:
     key = serialization.load_pem_private_key(text.encode(), None)
     if not isinstance(key, Key):
-        raise ValueError(f"{type(key).__name__} is not supported; accepted: ECDSA, RSA")
+        raise ValueError(
+            f"the mock tls provider does not support keys of type {type(key).__name__}. Use an ECDSA or RSA key"
+        )
     return key
 
 
@@ -58,12 +60,17 @@ def make_private_key(inputs: Properties) -> Properties:
         case "ECDSA":
             curve = str(inputs.get("ecdsaCurve", "P224"))
             if curve not in CURVES:
-                raise ValueError(f"ecdsaCurve: got {curve!r}; accepted: {', '.join(CURVES)}")
+                raise ValueError(
+                    f"the mock tls provider does not support the curve {curve!r}. Set ecdsaCurve to one of:"
+                    f" {', '.join(CURVES)}"
+                )
             key = ec.generate_private_key(CURVES[curve])
         case "RSA":
             key = rsa.generate_private_key(65537, int(inputs.get("rsaBits", 2048)))
         case other:
-            raise ValueError(f"algorithm: got {other!r}; accepted: ECDSA, RSA")
+            raise ValueError(
+                f"the mock tls provider does not support the algorithm {other!r}. Set algorithm to ECDSA or RSA"
+            )
     public = key.public_key()
     der = public.public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
     openssh = public.public_bytes(serialization.Encoding.OpenSSH, serialization.PublicFormat.OpenSSH).decode()
@@ -83,7 +90,10 @@ def subject(inputs: Properties) -> x509.Name:
     fields = inputs.get("subject") or {}
     unknown = set(fields) - set(SUBJECT)
     if unknown:
-        raise ValueError(f"subject: {', '.join(sorted(unknown))} not supported; accepted: {', '.join(SUBJECT)}")
+        raise ValueError(
+            f"the mock tls provider does not support {', '.join(sorted(unknown))} in subject. It supports:"
+            f" {', '.join(SUBJECT)}"
+        )
     return x509.Name([x509.NameAttribute(SUBJECT[name], value) for name, value in fields.items()])
 
 
@@ -109,7 +119,10 @@ def builder_for(inputs: Properties, name: x509.Name, public: Any, issuer: x509.N
     unknown = uses - set(KEY_USES) - set(EXTENDED_USES)
     if unknown:
         accepted = ", ".join([*KEY_USES, *EXTENDED_USES])
-        raise ValueError(f"allowedUses: {', '.join(sorted(unknown))} not supported; accepted: {accepted}")
+        raise ValueError(
+            f"the mock tls provider does not support {', '.join(sorted(unknown))} in allowedUses. It supports:"
+            f" {accepted}"
+        )
     is_ca = bool(inputs.get("isCaCertificate"))
     start = datetime.now(UTC).replace(microsecond=0)
     builder = (
