@@ -13,7 +13,7 @@ from kube_ha.drills.summary import Row, summarize
 RESOLUTION: Final = 0.1
 """Smallest outage in seconds that a drill can measure: the interval between two test requests of a client.
 
-Ratios use this value in place of any shorter outage.
+When two outages are compared as a ratio, a shorter outage is rounded up to this value.
 """
 
 
@@ -27,15 +27,20 @@ class Comparison:
 
     @property
     def last_failure(self) -> float:
-        """Median time from the event to the last failed request on kubeadm's setup, divided by the same on kube-ha.
+        """Ratio of the kubeadm setup's outage to kube-ha's outage. A value above 1 means that kube-ha recovered faster.
 
-        Only requests that open a new connection count.
+        Here, the outage is the median time from injecting or reverting the fault to the last failed request on a new
+        connection.
         """
         return ratio(self.reference.last_failure.middle, self.kube_ha.last_failure.middle)
 
     @property
     def longest_gap(self) -> float:
-        """Median of the longest time without a successful write on kubeadm's setup, divided by the same on kube-ha."""
+        """Ratio of the kubeadm setup's write gap to kube-ha's write gap. A value above 1 means that kube-ha's is
+        shorter.
+
+        The write gap is the longest time without a successful write. Each setup uses the median of its runs.
+        """
         return ratio(self.reference.longest_gap.middle, self.kube_ha.longest_gap.middle)
 
 
@@ -64,8 +69,8 @@ def compare(
 
 def table(comparisons: Sequence[Comparison]) -> Table:
     result = Table(
-        title="kube-ha (first line) and kubeadm reference (second line): seconds as min / median / p95 / max, ratios"
-        " of medians"
+        title="Outages of kube-ha (first line of each row) and of the kubeadm reference setup (second line). Times"
+        " are seconds, as min / median / p95 / max. A ratio is kubeadm's median divided by kube-ha's."
     )
     for column in (
         "fault",

@@ -22,13 +22,13 @@ HASH_LENGTH: Final = 12
 
 @dataclass(frozen=True)
 class Conditions:
-    """Values that must be equal for two runs of a fault to count as repeats."""
+    """The setup of a drill run. Results of two runs are combined only if all of these values are equal."""
 
     stack: str
     program: str
     """Hash of the machines' cloud-init user data. It also changes when the kube-ha node agent changes."""
     fault: str
-    """Hash of the steps that inject the fault, excluding each step's `expect` limits."""
+    """Hash of the steps that inject the fault. The steps' outage limits (`expect`) are not part of the hash."""
     load: str
     """Hash of the types and rates of the drill's test requests, and of the background load."""
 

@@ -1,4 +1,7 @@
-"""Negative controls: deliberately misconfigured clusters that the drills must detect by a specific symptom."""
+"""Negative controls, which test the drills themselves.
+
+Each control misconfigures the cluster on purpose. A drill must then report a specific symptom, such as lost writes.
+"""
 
 from collections.abc import Mapping
 from enum import StrEnum
@@ -36,7 +39,9 @@ class ExpectedSymptom(BaseModel):
 
 
 class Control(Declared):
-    """A misconfiguration, the fault that exposes it, and the expected symptom."""
+    """A test of the drills themselves: a deliberate misconfiguration, a fault that exposes it, and the expected
+    symptom.
+    """
 
     alteration: Alteration
     found: ExpectedSymptom
@@ -60,11 +65,15 @@ def measure(run: Run, symptom: Symptom) -> float:
 def detection_failure(control: Control, run: Run, verdict: Verdict) -> str | None:
     """Return why the drill did not detect the misconfiguration, or None if it did."""
     if verdict in {Verdict.PASSED, Verdict.VOID}:
-        return f"{control.name}: not detected. The verdict on the misconfigured cluster is {verdict!s}"
+        return (
+            f"{control.name}: the deliberate misconfiguration was not detected. The drill should have reported a"
+            f" problem, but its verdict is '{verdict!s}'"
+        )
     value = measure(run, control.found.what)
     if value < control.found.at_least:
         return (
-            f"{control.name}: the verdict is {verdict!s}, but not for the expected reason:"
-            f" {control.found.what} is {value:.1f}, expected at least {control.found.at_least:g}"
+            f"{control.name}: the drill's verdict is '{verdict!s}', but not for the expected reason. The"
+            f" misconfiguration should raise the measurement {control.found.what} to at least"
+            f" {control.found.at_least:g}, but the drill measured {value:.1f}"
         )
     return None

@@ -1,6 +1,7 @@
-"""Create many CustomResourceDefinitions at once, as operator installers do.
+"""A drill fault that creates many CustomResourceDefinitions (CRDs) at once, as installers of Kubernetes operators do.
 
-Each API server opens a watch for every definition, and lists all of them again when its etcd connections close.
+This loads the control plane. Each API server opens a watch for every CRD, and must list all watched resources again
+whenever its connections to etcd close.
 """
 
 import time
@@ -72,6 +73,7 @@ def delete_crds(api: Api) -> None:
                 raise
         if time.monotonic() > deadline:
             raise ApiError(
-                f"CustomResourceDefinitions with the label {LABEL} were not deleted within {DELETE_SECONDS:g} s"
+                "cannot clean up after the drill: deleting its CustomResourceDefinitions made no progress"
+                f" for {DELETE_SECONDS:g} s. List them with `kubectl get crds -l {LABEL}`"
             )
         time.sleep(RETRY_SECONDS)

@@ -23,10 +23,10 @@ SLOW_WRITES: Final = 20
 UNIFIED_HIERARCHY: Final = Path("/sys/fs/cgroup")
 """Mount point of the cgroup v2 hierarchy on a host that does not use cgroup v1."""
 WRITES_PER_SYNC: Final = 4
-"""Number of disk writes in one sync of etcd's write-ahead log, measured on cgroup v1 at `SLOW_WRITES` per second.
+"""Number of disk writes that one sync of etcd's write-ahead log needs, as measured on a throttled disk.
 
-cgroup v2 cannot throttle the kernel's file system journal thread. On v2 the write limit is therefore divided by this
-number, so that a single write takes as long as a whole sync on v1.
+The slow disk fault uses this number on cgroup v2. Unlike v1, v2 cannot throttle the writes of the file system's
+journal. kube-ha therefore divides the allowed writes per second by this number, so that a sync is as slow as on v1.
 """
 LOOP_MAJOR: Final = 7
 """Major device number of loop devices, which back the local cloud's volumes."""
@@ -56,7 +56,7 @@ def throttle(mount: Path, pid: int, writes: int) -> None:
     """
     device = mount.stat().st_dev
     if os.major(device) != LOOP_MAJOR:
-        raise InjectionError(f"cannot slow down {mount}: it is not a separate volume")
+        raise InjectionError(f"cannot inject the slow disk fault, because no volume is mounted at {mount}")
     device_number = f"{os.major(device)}:{os.minor(device)}"
     if (BLKIO_HIERARCHY / THROTTLE).exists():
         # A v1 limit does not cover subgroups. The kernel writes the journal in the root group.
@@ -66,7 +66,8 @@ def throttle(mount: Path, pid: int, writes: int) -> None:
         limit.write_text(f"{device_number} wiops={max(2, writes // WRITES_PER_SYNC)}")
     else:
         raise InjectionError(
-            f"this kernel cannot throttle disk writes: neither {BLKIO_HIERARCHY / THROTTLE} nor {limit} exists"
+            "cannot inject the slow disk fault, because this kernel cannot throttle disk writes. Neither"
+            f" {BLKIO_HIERARCHY / THROTTLE} nor {limit} exists"
         )
 
 

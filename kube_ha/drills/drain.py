@@ -57,7 +57,8 @@ def _evict(api: Api, namespace: str, name: str, deadline: float) -> None:
                 raise
             if time.monotonic() > deadline:
                 raise InjectionError(
-                    f"pod {namespace}/{name} was not evicted in {EVICTION_SECONDS:g} s: {error}"
+                    f"cannot drain the node: pod {namespace}/{name} was not evicted in {EVICTION_SECONDS:g}"
+                    f" s. Check the pod's PodDisruptionBudget. The API returned: {error}"
                 ) from error
             time.sleep(RETRY_SECONDS)
         else:

@@ -51,14 +51,18 @@ BASELINE_SECONDS: Final = 3.2
 TAIL_SECONDS: Final = 2.0
 """Time for which test requests continue after the whole control plane is healthy again."""
 START_SECONDS: Final = 30.0
-"""Time to wait for a child process of the drill to create its output file.
+"""Time to wait for a child process of the drill, such as the load generator, to create its output file.
 
-A timeout raises no error. The child's own error is reported later, when the drill stops the child.
+If the file does not appear, the drill continues. Any error of the child process is reported when the drill stops that
+process.
 """
 START_POLL_SECONDS: Final = 0.02
 POLL_SECONDS: Final = 0.5
 NOTICE_SECONDS: Final = 1.0
-"""Delay before the first health check, because a target may still look healthy just after the fault."""
+"""Delay between the drill's last step and its first check of the cluster's health.
+
+Just after a fault, the affected machine may still look healthy.
+"""
 LEADER_SECONDS: Final = 1.0
 STOPPING_SECONDS: Final = 120.0
 """Time to wait for the cluster to become unhealthy after a cloud machine is killed or shut down.
@@ -66,7 +70,10 @@ STOPPING_SECONDS: Final = 120.0
 The cloud's API call returns before the machine has stopped.
 """
 BACKGROUND_API_PACE: Final = 4.0
-"""Multiplier for the interval between Kubernetes API requests, in drills that measure an application on the workers."""
+"""Factor by which a drill slows down its Kubernetes API requests while it measures a test application on the workers.
+
+In such drills, the API requests serve only to check that no writes are lost.
+"""
 
 
 @dataclass
@@ -189,7 +196,10 @@ class Drill:
         self.injector.power_off(machine)
         # Wait for the replacement first, because a machine that is about to stop still looks healthy.
         if not wait_until(lambda: self.injector.incarnation(machine) not in {before, ""}, seconds, POLL_SECONDS):
-            raise UnhealthyError(f"{machine} was shut down but was not replaced")
+            raise UnhealthyError(
+                f"{machine} was shut down but was not replaced within {seconds:g} s. Check the cluster with"
+                " `kube-ha status`"
+            )
         if problems := self.wait_for_redundancy():
             raise UnhealthyError(
                 f"the control plane did not fully recover after {machine} was shut down: " + "; ".join(problems)
@@ -300,8 +310,9 @@ class Drill:
     def _final_problems(self, trace: Trace) -> list[str]:
         """Return the control plane's health problems at the end of the drill.
 
-        If the cluster recovered and then became unhealthy again, wait for a second recovery. This happens because a
-        controller manager that lost its lease during the fault exits a few seconds after the fault is reverted.
+        If the cluster recovered but is now unhealthy again, first wait for a second recovery. A cluster can relapse in
+        this way when a controller manager lost its lease during the fault, because that process exits a few seconds
+        after the fault is reverted.
         """
         problems = self.cluster.redundancy_problems()
         if problems and trace.redundancy_seconds is not None:
@@ -351,5 +362,5 @@ class Drill:
 
 
 def _wait_for_file(output: Path) -> None:
-    """Wait until a child process creates its output file. Nothing is measured before that."""
+    """Wait until a child process of the drill creates its output file, which shows that the process has started."""
     wait_until(output.exists, START_SECONDS, START_POLL_SECONDS)

@@ -33,8 +33,9 @@ class DrillSession:
     log: Callable[[str], None]
 
     def run(self, fault: Fault, folder: Path, *, alteration: Alteration | None = None) -> DrillResult:
-        """Run one drill and save the result in `folder`. If `alteration` is given, apply that configuration change
-        first.
+        """Run one drill and save the result in `folder`.
+
+        `alteration` is an optional, temporary change to the cluster's configuration. It is applied before the drill.
 
         Raises:
             DrillError, InjectionError, UnhealthyError, ApiError: The configuration change or the drill failed.
@@ -46,11 +47,11 @@ class DrillSession:
         return result
 
     def repeat(self, selected: Sequence[Fault], times: int, output: Path) -> list[str]:
-        """Run drills until each fault has `times` conclusive runs in `output`. The fault with the fewest runs goes
-        first.
+        """Run drills until the directory `output` holds `times` conclusive runs of each selected fault.
 
-        Earlier runs with the same stack, configuration and load count. An aborted run is logged and retried later.
-        Return the names of the faults that did not get enough conclusive runs.
+        The fault with the fewest runs goes first. Runs that are already in `output` are counted if they used the same
+        stack, configuration and load. An aborted run is logged and retried later. Return the names of the faults that
+        did not get enough conclusive runs.
 
         Raises:
             StoreError: `output` cannot be read or written.
@@ -102,7 +103,10 @@ class DrillSession:
             UnhealthyError, InjectionError: A node could not be replaced, or the cluster did not recover in time.
         """
         for name in self.cluster.backed_off_nodes():
-            self.log(f"replacing {name}, whose containers were restarted too often")
+            self.log(
+                f"replacing {name} before the next drill, because the restart back-off of its containers would"
+                " distort the measurement"
+            )
             self.drill.replace(name)
 
     def supported_faults(self, selected: Sequence[Fault]) -> Iterator[Fault]:
@@ -119,14 +123,15 @@ class DrillSession:
 
 
 def next_fault(names: Sequence[str], valid: Mapping[str, int], wasted: Mapping[str, int], repeat: int) -> str | None:
-    """Return the unfinished fault with the fewest runs, or None if no fault needs more runs.
+    """Return the name of the fault to run next, or None if no fault needs more runs.
+
+    Choose the fault with the fewest runs. If several faults tie, choose the first of them in `names`.
 
     Args:
-        names: Fault names. Ties are resolved in this order.
-        valid: Number of valid runs per fault, including earlier sessions.
+        valid: Number of conclusive runs per fault, including earlier sessions.
         wasted: Number of inconclusive or aborted runs per fault in this session. A fault with `repeat` such runs is not
             tried again.
-        repeat: Required number of valid runs per fault.
+        repeat: Required number of conclusive runs per fault.
     """
     unfinished = [name for name in names if valid.get(name, 0) < repeat and wasted.get(name, 0) < repeat]
     return min(unfinished, key=lambda name: valid.get(name, 0) + wasted.get(name, 0), default=None)

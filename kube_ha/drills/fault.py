@@ -22,7 +22,10 @@ class TargetSelector(StrEnum):
 
     MASTER = "master"
     FIRST_MASTER = "first-master"
-    """The first control plane node by name. In the `one-master` drill, the load balancer uses only this node."""
+    """Selects the control plane node whose name sorts first.
+
+    The `one-master` drill needs this selector, because that drill configures the load balancer to use only this node.
+    """
     ETCD_LEADER = "etcd-leader"
     ETCD_FOLLOWER = "etcd-follower"
     TWO_MEMBERS = "two-members"
@@ -39,12 +42,18 @@ class TargetSelector(StrEnum):
     MACHINES_IN_ZONE_OF_LEADER = "machines-in-zone-of-etcd-leader"
     WORKER = "worker"
     ZONE_OF_WORKER = "zone-of-worker"
-    """A zone that has a worker, except the zone of the node through which clients reach the test application."""
+    """Selects a random zone that has a worker.
+
+    The drill's clients reach the test application through one control plane node. That node's zone is never selected.
+    """
     EVERYTHING = "everything"
 
 
 WORKER_TARGETS: Final = frozenset({TargetSelector.WORKER, TargetSelector.ZONE_OF_WORKER})
-"""Selectors that choose workers. For these faults, a drill measures requests to a test application on the workers."""
+"""Target selectors that inject a fault into workers.
+
+For such a fault, a drill measures the outage of a test application on the workers instead of the Kubernetes API.
+"""
 
 
 class Step(BaseModel):
@@ -91,7 +100,10 @@ class Drain(Inject):
 
 
 class Roll(Inject):
-    """Shut down machines gracefully, one at a time. Wait for full redundancy after each machine."""
+    """A drill step that shuts down machines gracefully, one at a time.
+
+    After each machine, the step waits until the machine is replaced and the whole control plane is healthy.
+    """
 
     do: Literal["roll"]
 
@@ -140,9 +152,9 @@ class Heal(Step):
 class Wait(Step):
     """A drill step that waits for a fixed time, for example while a machine is disconnected.
 
-    Most faults disconnect a machine for 7 s. This is longer than the 6 s after which the kernel closes unacknowledged
-    connections. It is shorter than the 8 to 10 s after which an isolated controller manager or scheduler loses its
-    lease and exits. The fault named `second-fault` waits 20 s, to test the loss of the lease.
+    Most faults keep a machine disconnected for 7 s. This is long enough for the kernel to close unresponsive
+    connections, which takes 6 s. It is too short for an isolated controller manager or scheduler to lose its lease and
+    exit, which takes 8 to 10 s. The fault named `second-fault` waits 20 s, to test the loss of the lease.
     """
 
     do: Literal["wait"]
@@ -191,7 +203,7 @@ class Declared(BaseModel):
                 raise DrillError(f"{path.name}: {format_error(error)}") from error
             if declaration.name in declarations:
                 raise DrillError(
-                    f"{path.name}: name: {declaration.name} is already used by another file. Choose a unique name"
+                    f"{path.name}: the name {declaration.name} is already used by another file. Choose a unique name"
                 )
             declarations[declaration.name] = declaration
         return declarations
@@ -211,8 +223,10 @@ class Fault(Declared):
 
     @property
     def clients(self) -> str:
-        """Where the measured requests go: `APPLICATION` (a test application) for worker faults, else `ENDPOINT` (the
-        API).
+        """The destination of the requests that a drill measures for this fault.
+
+        This is `application` (a test application) if the fault affects workers, and otherwise `endpoint` (the
+        Kubernetes API).
         """
         targets = {step.target for step in self.steps if isinstance(step, Inject)}
         return APPLICATION if targets & WORKER_TARGETS else ENDPOINT
@@ -254,7 +268,9 @@ def load(folder: Path = DECLARATIONS) -> Mapping[str, Fault]:
 
 
 def select_faults(names: Sequence[str], declared: Mapping[str, Fault]) -> list[Fault]:
-    """Return the faults with these names. Without names, return all faults that do not require explicit selection.
+    """Return the faults with these names.
+
+    If `names` is empty, return all faults except the slow ones that run only when a user names them.
 
     Raises:
         DrillError: A name is unknown.
@@ -291,7 +307,8 @@ def resolve_target(target: TargetSelector, view: View, rng: random.Random) -> tu
     names = _RESOLVERS[target](view, rng)
     if not names:
         raise DrillError(
-            f"cannot inject the fault: no machine or zone matches the target {target} now (etcd leader: {view.leader})."
+            f"cannot inject the fault: no machine or zone currently matches its target '{target}'. The etcd"
+            f" leader is {view.leader or 'unknown'}. Check the cluster with `kube-ha status`."
         )
     return names
 

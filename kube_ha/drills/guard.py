@@ -20,7 +20,10 @@ from kube_ha.drills.location import ClusterLocation
 
 DONE: Final = "done"
 API_TIMEOUT: Final = 60.0
-"""Timeout in seconds for Kubernetes API requests. A cluster needs time to respond again after a fault is reverted."""
+"""Timeout in seconds for the Kubernetes API requests that clean up after a killed drill.
+
+The timeout is long, because the API may be slow to respond just after a fault is reverted.
+"""
 
 
 @contextmanager
@@ -44,7 +47,10 @@ def guarded(place: ClusterLocation, kubeconfig: Path) -> Iterator[None]:
 
 
 def main() -> None:
-    """Wait for the drill process to close standard input. Revert all faults unless that process first wrote `DONE`."""
+    """Wait until the drill process closes this process's standard input, and then revert any remaining faults.
+
+    A drill that ends normally writes `done` first. In that case, do nothing.
+    """
     if sys.stdin.read() != DONE:
         kubeconfig, stack, *inventory_args = sys.argv[1:]
         undo(ClusterLocation(stack, *map(Path, inventory_args)), Path(kubeconfig))
@@ -57,7 +63,10 @@ def undo(place: ClusterLocation, kubeconfig: Path) -> None:
         injector.heal()
         leftovers.clear(Api(load(kubeconfig), timeout=API_TIMEOUT))
     except (InjectionError, ApiError) as error:
-        sys.exit(f"faults injected into {place.stack} may still be active: {error}")
+        sys.exit(
+            f"cannot revert the faults that a drill injected into stack {place.stack}, so they may still be"
+            f" active. The next drill will try to revert them again. Cause: {error}"
+        )
     try:
         Alterer(Cluster(kubeconfig, injector), injector, print).undo()
     except (InjectionError, UnhealthyError) as error:

@@ -26,7 +26,7 @@ class Injector(Protocol):
         """Return all machines of the cluster, including stopped machines."""
 
     def program(self) -> str:
-        """Return a hash of the machines' user data (see `conditions.user_data_hash`)."""
+        """Return a hash of the machines' cloud-init user data, which identifies the tested configuration."""
 
     def incarnation(self, machine: str) -> str:
         """Return the ID of the machine's current instance, or an empty string if none is running."""

@@ -30,7 +30,9 @@ class Verdict(StrEnum):
     MISSED = "missed a target"
     """All SLOs were met, but a stricter target was missed."""
     VOID = "void"
-    """The run is inconclusive: before the fault, the host was too busy, or too few requests succeeded or were measured.
+    """The run is inconclusive, because a problem already existed before the fault was injected.
+
+    The host was too busy, too many requests failed, or requests were measured for too short a time.
     """
     FAILED = "failed"
 
@@ -58,7 +60,9 @@ class Run:
     broken_registers: tuple[str, ...]
     """Names of the test ConfigMaps whose reads and writes were not linearizable."""
     redundancy_seconds: float | None
-    """Seconds from the last injection or revert until the whole control plane was healthy, or None after a timeout."""
+    """Recovery time: seconds from the last time that a fault was injected or reverted until the whole control plane was
+    healthy. None if it did not recover in time.
+    """
     missing: tuple[str, ...]
     """Health problems of the control plane that remained at the end of the drill."""
     load_share: float | None
@@ -77,19 +81,20 @@ class Run:
         return next(result.windows for result in self.felt if result.stream == f"{via}/{connection}/{operation}")
 
     def windows_after(self, index: int, via: str, *connections: str) -> list[Window]:
-        """Return the request statistics after event number `index`, which injected or reverted a fault.
+        """Return each matching test client's request statistics for one period of the drill.
 
-        The list has one item for each test client that sends to `via` and uses one of the connection types
-        `connections`.
+        A period starts each time that a fault is injected or reverted, and `index` selects the period. A client matches
+        if its destination is `via` and its connection type is in `connections`.
         """
         prefixes = tuple(f"{via}/{connection}" for connection in connections)
         return [result.windows[index] for result in self.felt if result.stream.startswith(prefixes)]
 
 
 def common_label(runs: Sequence[Run], index: int) -> str:
-    """Return the first words that the label of event number `index` has in all runs.
+    """Return a label for one drill event (an injected or reverted fault) that fits all runs.
 
-    For example, "kill master-0" and "kill master-1" give "kill".
+    `index` selects the event. The result is the leading words that the event's labels share. For example, "kill
+    master-0" and "kill master-1" give "kill".
     """
     words = []
     for variants in zip(*(run.marks[index].label.split() for run in runs), strict=False):
@@ -124,14 +129,20 @@ def _check_run(fault: Fault, run: Run, floor: SloLimits | None) -> Iterator[Find
     yield from problems
     for member, names in run.durability.lost.items():
         yield Finding(
-            Verdict.FAILED, f"{len(names)} acknowledged writes are missing from {member}, starting with {names[0]}"
+            Verdict.FAILED,
+            f"data was lost: {len(names)} acknowledged writes are missing from {member}. The first missing"
+            f" ConfigMap is {names[0]}",
         )
     if len(set(run.durability.hashes.values())) > 1:
-        yield Finding(Verdict.FAILED, f"etcd members have different data: HashKV {dict(run.durability.hashes)}")
+        yield Finding(
+            Verdict.FAILED,
+            "etcd members have different data at the same revision. Their hashes (HashKV) are"
+            f" {dict(run.durability.hashes)}",
+        )
     for register in run.broken_registers:
         yield Finding(Verdict.FAILED, f"the reads and writes of the test ConfigMap {register} are not linearizable")
     for problem in run.missing:
-        yield Finding(Verdict.FAILED, f"full redundancy is not restored: {problem}")
+        yield Finding(Verdict.FAILED, f"the control plane did not fully recover: {problem}")
     # Skip the outage limits if requests already failed before the fault. Lost writes always count.
     if floor and not fault.outage and fault.clients == ENDPOINT and not problems:
         yield from _check_slos(run, floor)
@@ -145,27 +156,29 @@ def inconclusive_findings(run: Run) -> Iterator[Finding]:
     if run.baseline_seconds < MIN_BASELINE_SECONDS:
         yield Finding(
             Verdict.VOID,
-            f"requests were measured for only {run.baseline_seconds:.1f} s before the fault (minimum"
-            f" {MIN_BASELINE_SECONDS} s)",
+            f"requests were measured for only {run.baseline_seconds:.1f} s before the fault, but a valid run"
+            f" needs at least {MIN_BASELINE_SECONDS} s",
         )
     if run.probe_late > MAX_LATE_SECONDS:
         yield Finding(
             Verdict.VOID,
-            f"the host is too busy: test requests were sent up to {run.probe_late:.2f} s late (maximum"
-            f" {MAX_LATE_SECONDS} s)",
+            "the host is too busy for a valid measurement. Test requests were sent up to"
+            f" {run.probe_late:.2f} s late, and the limit is {MAX_LATE_SECONDS} s. Use --pace 3 to send fewer"
+            " requests",
         )
     if run.taken > MAX_CPU_UTILIZATION:
         yield Finding(
             Verdict.VOID,
-            f"host CPU utilization was {run.taken:.0%} before the fault (maximum {MAX_CPU_UTILIZATION:.0%}), so the"
-            " outage reflects the host and not the cluster. Use --pace 3 to send fewer requests",
+            f"the host is too busy for a valid measurement. Its CPU utilization was {run.taken:.0%} before"
+            f" the fault, and the limit is {MAX_CPU_UTILIZATION:.0%}. Use --pace 3 to send fewer requests",
         )
     shares: Mapping[str, float | None] = {**achieved_rates(run.felt), "load": run.load_share}
     for name, share in shares.items():
         if share is not None and share < MIN_ACHIEVED:
             yield Finding(
                 Verdict.VOID,
-                f"{name} reached only {share:.0%} of its request rate before the fault (minimum {MIN_ACHIEVED:.0%})",
+                f"only {share:.0%} of the requests of the client '{name}' succeeded before the fault, but a"
+                f" valid run needs at least {MIN_ACHIEVED:.0%}",
             )
 
 
@@ -174,11 +187,16 @@ def _check_slos(run: Run, floor: SloLimits) -> Iterator[Finding]:
         if not result.stream.startswith(f"{ENDPOINT}/"):
             continue
         for mark, window in zip(run.marks, result.windows, strict=True):
-            for metric, seconds in (("longest gap", window.longest_gap), ("last failure", window.last_failure)):
+            for metric, seconds in (
+                ("the longest gap between successful requests", window.longest_gap),
+                ("the time until the last failed request", window.last_failure),
+            ):
                 if seconds > floor.failover_seconds:
                     limit = floor.failover_seconds
                     yield Finding(
-                        Verdict.FAILED, f"{mark.label}: {metric} {seconds:.1f} s on {result.stream}, SLO {limit} s"
+                        Verdict.FAILED,
+                        f"after '{mark.label}', {metric} was {seconds:.1f} s for the client"
+                        f" '{result.stream}'. The SLO allows {limit} s",
                     )
     yield from _check_latency_slo(run)
 
@@ -189,10 +207,10 @@ def _check_latency_slo(run: Run) -> Iterator[Finding]:
     for operation, latency in run.latency.items():
         if latency.budget_used > 1:
             window = (
-                f"{latency.slow} requests were slower or failed, but only {latency.allowed:.0f} are allowed in"
-                f" {WINDOW_SECONDS:g} s"
+                f"{latency.slow} requests were too slow or failed, but the SLO allows only"
+                f" {latency.allowed:.0f} such requests in {WINDOW_SECONDS:g} s"
             )
-            yield Finding(Verdict.FAILED, f"p99 {operation} latency is over {slo_text}: {window}")
+            yield Finding(Verdict.FAILED, f"p99 {operation} latency is over the SLO of {slo_text}: {window}")
 
 
 def _check_drill_latency(runs: Sequence[Run]) -> Iterator[Finding]:
@@ -208,15 +226,16 @@ def _check_drill_latency(runs: Sequence[Run]) -> Iterator[Finding]:
                 f"p99 {operation} latency from the fault to the end of the drill was too high in {over} of"
                 f" {len(p99s)} runs"
             )
-            worst_text = f"{max(p99s) * 1000:.0f} ms at worst"
-            yield Finding(Verdict.MISSED, f"{text}: {worst_text}; target {SLO_SECONDS * 1000:.0f} ms")
+            worst_text = f"The worst run had {max(p99s) * 1000:.0f} ms"
+            yield Finding(Verdict.MISSED, f"{text}. {worst_text}, and the target is {SLO_SECONDS * 1000:.0f} ms")
 
 
 def mark_targets(fault: Fault, marks: int) -> list[Target]:
-    """Return the outage limits for each of the `marks` events in a run that inject or revert a fault.
+    """Return the outage limits for each event of a drill run. An event is the injection or the revert of a fault.
 
-    An event uses the `expect` limits of its step, or else the defaults. A `roll` step produces one event per machine,
-    all with the same limits.
+    `marks` is the number of events in the run. Each event uses the `expect` limits of its drill step, or else the
+    default limits. A `roll` step, which shuts down machines in turn, produces one event per machine, all with the same
+    limits.
     """
     marked_steps = [step for step in fault.steps if isinstance(step, Inject | Heal)]
     kinds = [MarkKind.HEAL if isinstance(step, Heal) else MarkKind.FAULT for step in marked_steps]
@@ -238,13 +257,24 @@ def _check_targets(fault: Fault, runs: Sequence[Run]) -> Iterator[Finding]:
         consecutive = max(window.in_a_row for measured in windows for window in measured)
         failed = max(sum(window.failed for window in measured) for measured in windows)
         for metric, measured, limit in (
-            ("s to the last failed new request (median)", median(last), target.last_failure_median),
-            ("s to the last failed new request (maximum)", max(last), target.last_failure_max),
-            ("failed requests", failed, target.failed),
-            ("consecutive failed requests", consecutive, target.in_a_row),
+            (
+                "the median time in seconds until the last failed request on a new connection",
+                median(last),
+                target.last_failure_median,
+            ),
+            (
+                "the longest time in seconds until the last failed request on a new connection",
+                max(last),
+                target.last_failure_max,
+            ),
+            ("the number of failed requests", failed, target.failed),
+            ("the number of consecutive failed requests", consecutive, target.in_a_row),
         ):
             if limit is not None and measured > limit:
-                yield Finding(Verdict.MISSED, f"{mark_label}: {round(measured, 2)} {metric}; target {limit}")
+                yield Finding(
+                    Verdict.MISSED,
+                    f"after '{mark_label}', {metric} was {round(measured, 2)}. The target is at most {limit}",
+                )
 
 
 def _check_server_latency(runs: Sequence[Run]) -> Iterator[Finding]:
@@ -252,5 +282,6 @@ def _check_server_latency(runs: Sequence[Run]) -> Iterator[Finding]:
         if served.requests >= MIN_REQUESTS_FOR_P99 and served.share < 0.99:
             share = f"{served.share:.1%} of {served.requests} {served.verb}"
             yield Finding(
-                Verdict.MISSED, f"API servers completed {share} requests within {BUCKET_SECONDS:g} s; target 99%"
+                Verdict.MISSED,
+                f"API servers completed only {share} requests within {BUCKET_SECONDS:g} s. The target is 99%",
             )

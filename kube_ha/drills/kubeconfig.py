@@ -58,9 +58,14 @@ def load(path: Path) -> Access:
     except UnreadableError as error:
         raise DrillError(f"invalid kubeconfig: {error}.") from error
     except (KeyError, TypeError, LookupError) as error:
-        raise DrillError(f"{path}: expected a kubeconfig with a current context ({error!r}).") from error
+        raise DrillError(
+            f"{path} is not a complete kubeconfig. It needs a current context, and the cluster and user that this"
+            f" context names. Cause: {error!r}."
+        ) from error
     if server.scheme != "https" or not server.hostname:
-        raise DrillError(f"{path}: invalid server {cluster['server']!r}. Expected https://host:port.")
+        raise DrillError(
+            f"{path}: the server address {cluster['server']!r} is invalid. Use the form https://host:port."
+        )
     try:
         ca = _read_pem(path, cluster, "certificate-authority")
         certificate, key = _read_pem(path, user, "client-certificate"), _read_pem(path, user, "client-key")
@@ -68,9 +73,15 @@ def load(path: Path) -> Access:
         raise DrillError(f"{path}: cannot read a certificate or key: {error}.") from error
     token = user.get("token")
     if ca is None:
-        raise DrillError(f"{path}: the cluster has no certificate-authority. Drills trust only the cluster's CA.")
+        raise DrillError(
+            f"{path}: this kubeconfig has no certificate-authority for its cluster. Add the cluster's CA"
+            " certificate, because drills trust no other CA."
+        )
     if token is None and (certificate is None or key is None):
-        raise DrillError(f"{path}: the user needs a token, or a client certificate and key.")
+        raise DrillError(
+            f"{path}: this kubeconfig has no credentials that drills can use. Its user needs a token, or a client"
+            " certificate and key."
+        )
     access = Access(server.hostname, server.port or 443, ca, certificate, key, token)
     try:
         access.tls()

@@ -1,13 +1,15 @@
-"""Evaluate request latency against the p99 SLO, both over the drill and over the SLO's five-minute window.
+"""Evaluate a drill's request latency against the p99 latency SLO.
 
-A 0.6 s fault affects 2% of the requests in a 30 s drill, so even a very short fault determines the drill's p99.
-Kubernetes defines its SLI over five minutes: "latency of mutating API calls for single objects for every (resource,
+Kubernetes defines this SLI over five minutes: "latency of mutating API calls for single objects for every (resource,
 verb) pair, measured as 99th percentile over last 5 minutes" (kubernetes/community, sig-scalability/slos/slos.md and
 slos/api_call_latency.md). In that window, 1% of requests may be slow. Drills report how much of this latency budget a
 fault used.
 
+Drills also report the p99 of the drill alone, which is much more sensitive. For example, an outage of 0.6 s affects 2%
+of the requests in a 30 s drill, and so determines the p99.
+
 Drills are stricter than Kubernetes in two ways. Latency is measured at the client from the scheduled send time, and
-unacknowledged requests count as slow.
+failed requests count as slow.
 """
 
 from bisect import bisect_left
@@ -20,9 +22,9 @@ from kube_ha.drills.outage import percentile
 from kube_ha.drills.record import ENDPOINT, Record
 
 SLO_SECONDS: Final = 0.5
-"""The p99 latency SLO. It is half of the Kubernetes limit for single-object requests."""
+"""Highest p99 request latency that kube-ha's SLO allows. Kubernetes itself allows 1 s for single-object requests."""
 WINDOW_SECONDS: Final = 300.0
-"""Window of the Kubernetes latency SLI."""
+"""Length of the time window over which Kubernetes defines its p99 latency SLI: five minutes."""
 ALLOWED_SHARE: Final = 0.01
 """Fraction of requests that may exceed a p99 limit."""
 
@@ -40,10 +42,10 @@ class Latency:
 
     @property
     def budget_used(self) -> float:
-        """Number of slow requests divided by the number that the SLO allows in five minutes. Above 1, the SLO is
-        violated.
+        """Fraction of the SLO's allowance of slow requests that the drill used. A value above 1 violates the SLO.
 
-        If the drill is shorter than five minutes, the remaining time is assumed to have no slow requests.
+        The allowance covers five minutes. If the drill is shorter, the remaining time is assumed to have no slow
+        requests.
         """
         return self.slow / self.allowed
 

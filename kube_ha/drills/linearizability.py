@@ -24,9 +24,10 @@ class Event:
 
     start: float
     end: float
-    """Time when the response arrived, or `inf` for a write with an unknown outcome.
+    """Time when the response arrived, or `inf` for a write whose outcome is unknown.
 
-    `inf` also covers a write that never took effect, because the check can order that write after all other operations.
+    Such a write may never have taken effect. With an end time of `inf`, the linearizability check can place the write
+    after all other operations, where no read sees it.
     """
     value: int | None
     write: bool
@@ -53,19 +54,32 @@ class Zone:
     """A time interval in which a test ConfigMap held one value, derived from the write and the reads of that value."""
 
     first_end: float
-    """Earliest time at which a read or the write of this value finished. The value was written by this time."""
+    """Earliest finish time among the operations that wrote or read one ConfigMap value.
+
+    The ConfigMap must have received the value by this time.
+    """
     last_start: float
-    """Latest time at which a read or the write of this value started. The value was not yet overwritten at this time.
+    """Latest start time among the operations that wrote or read one ConfigMap value.
+
+    The value cannot have been overwritten before this time.
     """
 
     @property
     def forward(self) -> bool:
-        """Whether the ConfigMap must have held the value for this whole interval, and not only at one moment in it."""
+        """Whether the ConfigMap must have held one value during this whole time interval.
+
+        This is true if one operation on the value finished before another started. Otherwise all operations on the
+        value overlap, and the ConfigMap needs to have held the value for only one moment.
+        """
         return self.first_end < self.last_start
 
 
 def is_linearizable(history: Iterable[Event]) -> bool:
-    """Return whether some order of the operations respects real time and explains every read."""
+    """Return whether the reads and writes of one ConfigMap are linearizable.
+
+    They are linearizable if they can be put in a sequence in which each read returns the latest written value. An
+    operation that finished before another started must come first in the sequence.
+    """
     values: dict[int | None, list[Event]] = defaultdict(list)
     for event in history:
         values[event.value].append(event)

@@ -46,7 +46,10 @@ class Declaration(BaseModel):
     name: str = Field(pattern=r"^[a-z0-9-]+$")
     namespace: str
     iterations: int = Field(ge=1)
-    """Number of copies of the whole `objects` list that exist in the cluster at the same time."""
+    """Number of iterations of the load. Each iteration creates objects from every template in `objects`.
+
+    The objects of all iterations exist in the cluster at the same time.
+    """
     qps: int = Field(gt=0)
     """Requests per second."""
     burst: int = Field(ge=1)
@@ -72,7 +75,7 @@ def load(path: Path) -> Declaration:
 
 def scale(declaration: Declaration, factor: int) -> Declaration:
     if factor < 1:
-        raise DrillError(f"--times {factor}: expected 1 or more.")
+        raise DrillError(f"--times must be 1 or more, but is {factor}.")
     return declaration.model_copy(update={"qps": declaration.qps * factor, "burst": declaration.burst * factor})
 
 

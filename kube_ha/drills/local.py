@@ -51,9 +51,10 @@ class LocalInjector:
         self._client = Client()
         self._faults = Faults(stack, self._client)
         self._affected: set[str] | None = None
-        """Machines that may have a fault which `heal` must revert from inside the machine.
+        """Names of the machines that may have a fault inside them, such as a paused process or a full disk.
 
-        None means all machines. This is the initial value, because an earlier drill may have left faults.
+        None means that any machine may have such a fault. None is the initial value, because an earlier drill may have
+        left faults behind.
         """
 
     def machines(self) -> Sequence[Machine]:
@@ -76,7 +77,8 @@ class LocalInjector:
     def program(self) -> str:
         if rolling := [view.machine for view in self._views() if view.template != view.desired_template]:
             raise InjectionError(
-                f"stack {self._stack} is still updating {', '.join(rolling)}. Wait for the update to finish."
+                f"cannot run drills while stack {self._stack} is still updating these machines:"
+                f" {', '.join(rolling)}. Wait for the update to finish."
             )
         with _as_injection_error():
             specs = [

@@ -32,7 +32,8 @@ def read_inventory(path: Path) -> Inventory:
         return Inventory.model_validate(read_yaml(path))
     except (OSError, UnreadableError, ValidationError) as error:
         raise DrillError(
-            f"{path}: expected an inventory with cloud (aws), region and cluster: {format_error(error)}"
+            f"{path} is not a valid inventory file. It needs the keys `cloud` (which must be aws), `region`"
+            f" and `cluster`. Cause: {format_error(error)}"
         ) from error
 
 
@@ -75,7 +76,7 @@ def resolve_location(stack: str, inventory: Path | None, harm: str | None) -> Cl
     cluster = read_inventory(inventory).cluster
     if harm != cluster:
         raise DrillError(
-            f"drills stop and disconnect machines of cluster {cluster!r}. To confirm, pass --harm {cluster}"
-            f" (got {harm or 'nothing'})."
+            f"drills will stop and disconnect machines of cluster {cluster!r}. To confirm, pass --harm"
+            f" {cluster}. You passed {harm or 'no --harm option'}."
         )
     return ClusterLocation(cluster, inventory)

@@ -44,7 +44,10 @@ def page(summaries: Sequence[Summary]) -> str:
 
 
 def fault_heal_pairs(rows: Sequence[Row]) -> Iterator[tuple[Row, Row | None]]:
-    """Yield the results of each fault injection, paired with those of the revert that follows it, or with None."""
+    """Yield pairs of result rows: the row for injecting a fault, and the row for reverting that fault.
+
+    The second item is None if the injection is not directly followed by a revert.
+    """
     for number, row in enumerate(rows):
         if row.kind is MarkKind.FAULT:
             following = rows[number + 1] if number + 1 < len(rows) else None

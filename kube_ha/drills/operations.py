@@ -81,7 +81,10 @@ def run(
         stopped = False
     exit_code = _write_reports(output_dir)
     if incomplete:
-        console.print(f"[red]stopped with fewer than {repeat} valid runs of: {', '.join(incomplete)}")
+        console.print(
+            f"[red]these faults have fewer than {repeat} valid runs, because runs were aborted or inconclusive:"
+            f" {', '.join(incomplete)}"
+        )
     sys.exit(exit_code or (EXIT_INCONCLUSIVE if stopped or incomplete else 0))
 
 
@@ -93,7 +96,7 @@ def controls(
     with _report_errors(output_dir):
         declared = control.load()
         if name and name not in declared:
-            raise DrillError(f"unknown control {name!r}. Expected one of: {', '.join(declared)}.")
+            raise DrillError(f"there is no negative control named {name!r}. Choose one of: {', '.join(declared)}.")
         with drill_session(kubeconfig, ClusterLocation(stack), None, _log) as session:
             limit = slo_limits(scenario(session.cluster.machines))
             for declared_control in [declared[name]] if name else declared.values():
@@ -111,8 +114,9 @@ def controls(
                     measured = control.measure(result.run, declared_control.found.what)
                     message = (
                         problem
-                        or f"{declared_control.name}: detected, {summary.verdict};"
-                        f" {declared_control.found.what} {measured:.1f}"
+                        or f"{declared_control.name}: detected as expected. The drill's verdict is"
+                        f" '{summary.verdict}', and the measurement {declared_control.found.what} is"
+                        f" {measured:.1f}"
                     )
                     console.print(f"[{'red' if problem else 'green'}]{escape(message)}", soft_wrap=True)
         stopped = False
@@ -173,9 +177,10 @@ def _default_output_dir() -> Path:
 
 @contextmanager
 def _report_errors(output_dir: Path) -> Iterator[None]:
-    """Catch expected errors and print them without a traceback. Then exit, unless `output_dir` has finished runs.
+    """Catch Ctrl-C and expected drill errors in the `with` block, and print them without a traceback.
 
-    A StoreError always exits.
+    If `output_dir` has finished runs, continue so that the caller can report them. Otherwise exit. Always exit if the
+    error was a failure to store or read results.
     """
     try:
         yield
@@ -194,7 +199,7 @@ def _report_errors(output_dir: Path) -> Iterator[None]:
 def _write_reports(output_dir: Path) -> int:
     """Print the drill results in `output_dir`, write the HTML and Markdown reports, and return the exit code.
 
-    Runs whose setup differs from that of the newest run are left out.
+    Only runs with the same stack, configuration and load as the newest run are included.
     """
     declared, results = faults.load(), store.comparable(store.load(output_dir))
     if not results:

@@ -25,8 +25,7 @@ class Mark:
     """The moment when a drill injects or reverts a fault. The outage is measured separately after each such moment."""
 
     at: float
-    """Monotonic time just before the call that injects or reverts the fault. The call has no effect before this time.
-    """
+    """Monotonic time just before the drill started to inject or revert the fault."""
     done: float
     """Monotonic time when the call that injects or reverts the fault returned."""
     kind: MarkKind
@@ -43,7 +42,9 @@ class Window:
     """Largest number of consecutive failed requests. With two or more, even a client that retries once sees an error.
     """
     longest_gap: float
-    """Longest time in seconds between two successful responses. The gap may start before this window or end after it.
+    """Longest time in seconds between two consecutive successful responses.
+
+    A gap that only partly overlaps the measured period counts with its full length.
     """
     last_failure: float
     """Seconds from the start of this window to the scheduled time of the last failed request, or 0 if none failed."""
@@ -86,10 +87,11 @@ def percentile(values: Sequence[float], share: float) -> float:
 
 
 def longest_gap(acknowledged: Sequence[float], begin: float, end: float, horizon: float) -> float:
-    """Return the length in seconds of the longest gap between successful responses that overlaps [begin, end].
+    """Return the longest time in seconds without a successful response, around the period from `begin` to `end`.
 
-    `acknowledged` holds the sorted times of the successful responses. A gap with no earlier response starts at `begin`.
-    A gap with no later response lasts until `horizon`, the time when the last request ended.
+    `acknowledged` holds the sorted times of the successful responses. A gap that only partly overlaps the period counts
+    with its full length. If no response precedes the period, the first gap starts at `begin`. If no response follows
+    the period, the last gap lasts until `horizon`, the time when the last request ended.
     """
     inside = acknowledged[bisect_right(acknowledged, begin) : bisect_left(acknowledged, end)]
     before = acknowledged[: bisect_right(acknowledged, begin)][-1:] or [begin]

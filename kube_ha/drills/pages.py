@@ -27,8 +27,8 @@ def page(
     facts = [
         f"stack {stack}, scenario {scenario}",
         f"{len(all_results)} runs, finished {_time_range(all_results)}",
-        f"the probe sent {max((_rate(result) for result in all_results), default=0):.0f} requests/s and used at most"
-        f" {cpu:.0%} of a core",
+        f"the test clients sent {max((_rate(result) for result in all_results), default=0):.0f} requests/s"
+        f" and used at most {cpu:.0%} of a CPU core",
         f"background load of {qps} requests/s" if qps else "no background load",
         f"SLOs: no lost writes{_format_slos(limit)}",
     ]
@@ -44,7 +44,10 @@ def page(
 def _format_slos(limit: SloLimits | None) -> str:
     if limit is None:
         return ""
-    return f", failover {limit.failover_seconds:g} s, p99 over five minutes {SLO_SECONDS * 1000:g} ms"
+    return (
+        f", failover within {limit.failover_seconds:g} s, and p99 latency of at most {SLO_SECONDS * 1000:g} ms"
+        " over five minutes"
+    )
 
 
 def _time_range(all_results: Sequence[DrillResult]) -> str:

@@ -27,16 +27,17 @@ NAMESPACE: Final = "kube-ha-drill"
 REGISTERS: Final = 4
 """Number of ConfigMaps that the test clients read and overwrite for the linearizability check.
 
-The number is small enough that clients share ConfigMaps, and large enough that patches rarely conflict.
+With more ConfigMaps, clients would rarely use the same one. With fewer, their patches would often conflict.
 """
 LABEL: Final = "kube-ha.dev/drill"
 """Key of the Kubernetes label on the ConfigMaps that a drill creates."""
 HEALTH: Final = "/health"
 """URL path that test clients request from the test application on the workers."""
 JOURNALS: Final = 4
-"""Number of label values over which the ConfigMaps created during a drill are spread.
+"""Number of different label values on the ConfigMaps that a drill creates to check for lost writes.
 
-An API server deletes the objects of one request sequentially, so cleanup sends one request per value in parallel.
+Several values make cleanup faster. An API server deletes the objects of one request one at a time, so cleanup sends one
+delete request per label value, in parallel.
 """
 
 STAGGER_SECONDS: Final = 0.004
@@ -73,14 +74,14 @@ class Plan:
 
 
 def streams(endpoint: tuple[str, int], masters: dict[str, tuple[str, int]], pace: float = 1.0) -> tuple[Stream, ...]:
-    """Return the test clients of a drill, each as a stream of identical requests.
+    """Return the test clients of a drill. Each client repeats one kind of request at a fixed interval.
 
-    The main clients open a new connection for each request, or reuse connections. Both kinds alternate a write and a
-    read through the API endpoint, with one request every 50 ms. Diagnostic clients send less often: they behave like
+    Four main clients write or read through the API endpoint every 100 ms. Two of them open a new connection for each
+    request, and two reuse connections. Additional clients send less often, to help with diagnosis. They behave like
     client-go, or send directly to one control plane node.
 
-    Twice this rate would saturate a two-core host that runs the whole cluster, and the drill would then measure the
-    host. For the same reason, larger clusters use `pace` to multiply all intervals.
+    The rates are low because a two-core host that runs the whole cluster would be saturated at twice these rates.
+    `pace` multiplies all intervals, to lower the rates further for larger clusters.
     """
     host, port = endpoint
     endpoint_streams = [
@@ -125,8 +126,9 @@ class Probe:
         self._values: Iterator[int] = itertools.count(1)
         self._running: set[asyncio.Task[None]] = set()
         self.late = 0.0
-        """Longest time in seconds by which this process sent a request later than scheduled. This is a measurement
-        error.
+        """Longest time in seconds by which this process sent a request later than scheduled.
+
+        A large value means that the drill's measurements are inaccurate.
         """
 
     async def drive(self, stream: Stream, first: float) -> None:

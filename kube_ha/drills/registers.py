@@ -19,7 +19,7 @@ from kube_ha.waiting import retry_call
 
 CONFIGMAPS: Final = f"/api/v1/namespaces/{probe.NAMESPACE}/configmaps"
 REGISTER: Final = "register"
-"""Value of the drill label on the ConfigMaps that test clients read and overwrite."""
+"""Value of the `kube-ha.dev/drill` label on the ConfigMaps that a drill's test clients read and overwrite."""
 PARTS: Final = (REGISTER, *map(probe.journal_label, range(probe.JOURNALS)))
 FORBIDDEN: Final = frozenset({http.client.UNAUTHORIZED, http.client.FORBIDDEN})
 RETRY_SECONDS: Final = 0.5

@@ -7,9 +7,9 @@ from typing import Final
 
 METRIC: Final = "apiserver_request_duration_seconds"
 BUCKET_SECONDS: Final = 0.4
-"""Upper bound of the API server's latency histogram bucket that counts fast requests.
+"""Latency up to which a request counts as fast in the API server's latency histogram.
 
-The SLO is 0.5 s, but the histogram has no bucket at 0.5 s, so the next lower bucket is used.
+The SLO is 0.5 s, but the histogram has no bucket boundary at 0.5 s. This is the next lower boundary.
 """
 LONG_RUNNING: Final = frozenset({"WATCH", "WATCHLIST", "CONNECT", "PROXY"})
 """Verbs of long-running requests, whose duration depends on the client."""

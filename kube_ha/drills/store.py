@@ -57,9 +57,10 @@ def load(output: Path) -> Mapping[str, Sequence[DrillResult]]:
 
 
 def comparable(results: Mapping[str, Sequence[DrillResult]]) -> Mapping[str, Sequence[DrillResult]]:
-    """Return, for each fault, the runs that used the same stack, configuration and load as its newest run.
+    """Return only the drill runs that can be reported together, as a map from fault name to runs.
 
-    A fault is omitted if its stack or machine configuration differs from that of the newest run of all faults.
+    For each fault, keep the runs that used the same stack, configuration and load as that fault's newest run. Then drop
+    any fault that was last run on a different stack or machine configuration than the most recent drill.
     """
     if not results:
         return {}

@@ -94,13 +94,15 @@ class Summary:
     The p99 latency is in seconds, measured from the fault onward.
     """
     used: Spread
-    """Slow requests as a fraction of the number that the SLO allows in five minutes, for each run's worst request type.
+    """Fraction of the latency SLO's allowance of slow requests that the runs used. A value above 1 violates the SLO.
+
+    Each run contributes the value of its worst request type (create, write or read).
     """
     served: tuple[Served, ...]
     """Requests that the API servers handled in all runs, by verb."""
     redundancy: Spread | None
-    """Seconds from the last injection or revert until the whole control plane was healthy, or None if any run timed
-    out.
+    """Recovery time: seconds from the last time that a fault was injected or reverted until the whole control plane was
+    healthy. None if any run did not recover in time.
     """
 
     @property

@@ -27,7 +27,10 @@ NARROW_COLUMNS: Final = (
     "latency budget used",
     "lost",
 )
-"""Columns to show in a narrow terminal. The `mark` column is left out, and event labels go in the `fault` column."""
+"""Columns of the drill results table in a narrow terminal.
+
+The column that describes each injected or reverted fault is left out. Its text appears in the first column instead.
+"""
 MIN_WIDE_WIDTH: Final = 150
 """Minimum terminal width for the full table."""
 STYLES: Final = {Verdict.PASSED: "green", Verdict.MISSED: "yellow", Verdict.VOID: "magenta", Verdict.FAILED: "red"}

@@ -15,15 +15,17 @@ MIN_BASELINE_SECONDS: Final = 3.0
 """Minimum time for which requests are measured before the fault. A shorter time cannot confirm the request rate."""
 
 MAX_LATE_SECONDS: Final = 0.25
-"""Longest acceptable delay in sending a test request: one sixth of the 1.5 s failover target.
+"""Longest time by which a test request may be sent later than scheduled. A longer delay makes the run inconclusive.
 
-With longer delays, the drill would measure the overloaded host instead of the cluster.
+Long delays mean that the host is overloaded, so the drill would measure the host instead of the cluster. The limit is
+one sixth of the failover target of 1.5 s.
 """
 
 MAX_CPU_UTILIZATION: Final = 0.9
 """Highest CPU utilization of the host before the fault at which a run is still conclusive.
 
-On a saturated host, clients are affected by a killed node until its replacement has booted (docs/measurements.md).
+A saturated host makes outages look longer, because booting a replacement node takes CPU time from the remaining nodes
+(docs/measurements.md).
 """
 
 MIN_REQUESTS_FOR_P99: Final = 100
@@ -48,7 +50,9 @@ class Target(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     last_failure_median: float | None = None
-    """Limit in seconds for the median time from the injection or revert to the last failed request on a new connection.
+    """Limit in seconds for the median length of the outage over all runs.
+
+    The outage lasts from injecting or reverting the fault until the last failed request on a new connection.
     """
     last_failure_max: float | None = None
     failed: int | None = None

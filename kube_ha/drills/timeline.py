@@ -41,9 +41,9 @@ class Latency:
 
 
 def availability(records: Sequence[Record], start: float, end: float) -> list[Stretch]:
-    """Return the availability intervals between `start` and `end`.
+    """Split the time from `start` to `end` into periods in which all, some or none of the test requests succeeded.
 
-    Adjacent intervals with equal availability are merged. Periods without scheduled requests are omitted.
+    Adjacent periods of the same kind are merged. Periods without scheduled requests are omitted.
     """
     buckets: dict[int, list[bool]] = defaultdict(list)
     for record in records:

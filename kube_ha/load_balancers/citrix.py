@@ -8,7 +8,11 @@ from kube_ha.node.health import API_PORT
 
 INTERVAL_SECONDS: Final = 3
 TIMEOUT_SECONDS: Final = 2
-"""Timeout of one health check. `/readyz` responds within one second, and NetScaler requires less than the interval."""
+"""Timeout of one health check.
+
+The API server's `/readyz` responds within one second. NetScaler requires the timeout to be shorter than the interval
+between checks.
+"""
 PROBES: Final = 2
 """Number of consecutive failed checks that mark a node down."""
 

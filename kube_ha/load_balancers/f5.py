@@ -7,7 +7,10 @@ from kube_ha.load_balancers.front import IDLE_SECONDS, READINESS, Front
 from kube_ha.node.health import API_PORT
 
 SCHEMA_VERSION: Final = "3.0.0"
-"""Version of the F5 AS3 schema. It is old, because a BIG-IP rejects a schema newer than its installed AS3 version."""
+"""Version of the F5 AS3 schema that the generated configuration declares.
+
+kube-ha uses an old version, because a BIG-IP rejects a schema that is newer than its installed AS3 extension.
+"""
 
 INTERVAL_SECONDS: Final = 1
 TIMEOUT_SECONDS: Final = 3 * INTERVAL_SECONDS + 1

@@ -8,9 +8,10 @@ from kube_ha.node.boot.machine import Peer
 from kube_ha.node.health import FRONT
 
 IDLE_SECONDS: Final = 3600
-"""Idle timeout of a connection.
+"""Time after which the load balancer closes an idle connection.
 
-`kubectl exec` and `kubectl logs --follow` can be idle for a long time, and a watch for about a minute.
+The time is long, because `kubectl exec` and `kubectl logs --follow` can be idle for a long time. A watch is idle for
+only about a minute.
 """
 
 TIMINGS: Final = replace(FRONT, timeout_connect=500)
@@ -32,9 +33,9 @@ class Front:
     nodes: Sequence[Peer] = ()
     """Control plane nodes. A replaced node keeps its address."""
     can_reach_agents: bool = True
-    """Whether the load balancer can reach the port on which each node's agent reports whether etcd has a leader.
+    """Whether the load balancer can reach the status port of the kube-ha agent on each control plane node.
 
-    In a cloud, the firewall blocks that port.
+    On that port, the agent reports whether etcd has a leader. In a cloud, the firewall blocks the port.
     """
 
     @property

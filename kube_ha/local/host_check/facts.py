@@ -50,8 +50,9 @@ class Facts:
     cache: Path = Path()
     has_image: bool = False
     is_running: bool = False
-    """Whether the stack's machines already run on this host. If so, their memory is already subtracted from
-    `memory_mb`.
+    """Whether the stack's machines already run on this host.
+
+    If so, the host needs no additional free memory for them.
     """
 
 

@@ -28,7 +28,10 @@ INSTALLERS: Final[Mapping[str, tuple[str, Mapping[str, str]]]] = {
     "arch": ("pacman -S", {"systemd-container": "systemd", "procps": "procps-ng"}),
     "suse": ("zypper install", {}),
 }
-"""Maps each Linux distribution family to its install command and to its own names for Debian packages."""
+"""Maps each Linux distribution family to (package install command, package name translations).
+
+The translations map a Debian package name to that family's name for the package, where the names differ.
+"""
 
 
 @dataclass(frozen=True)
@@ -44,10 +47,16 @@ def find(facts: Facts, stack: str, stack_file: str) -> Iterator[Problem]:
         yield Problem(f"local stacks need Linux, but this host runs {name}", f"use a virtual machine with {SUPPORTED}")
         return
     if facts.architecture not in ARCHITECTURES:
-        yield Problem(f"there are no binaries for {facts.architecture}", "use an x86_64 or aarch64 host")
+        yield Problem(
+            f"kube-ha has no binaries for this host's CPU architecture, {facts.architecture}",
+            "use an x86_64 or aarch64 host",
+        )
     if not facts.is_root:
         suffix = "" if stack == "local" else f" --stack {shlex.quote(stack)}"
-        yield Problem("local machines need root for their mounts, namespaces and cgroups", f"sudo kube-ha up{suffix}")
+        yield Problem(
+            "a local stack needs root access to create the mounts, namespaces and cgroups of its machines",
+            f"sudo kube-ha up{suffix}",
+        )
     yield from kernel_problems(facts)
     yield from package_problems(facts)
     if not facts.is_running and (needed := memory_mb(stack_file)) > facts.memory_mb:
@@ -65,7 +74,9 @@ def find(facts: Facts, stack: str, stack_file: str) -> Iterator[Problem]:
 
 def kernel_problems(facts: Facts) -> Iterator[Problem]:
     if facts.missing_modules:
-        yield Problem(f"kernel {facts.kernel} lacks {', '.join(facts.missing_modules)}", kernel_fix(facts))
+        yield Problem(
+            f"kernel {facts.kernel} lacks these required modules: {', '.join(facts.missing_modules)}", kernel_fix(facts)
+        )
     if facts.missing_controllers:
         enable = " ".join(f"cgroup_enable={name}" for name in facts.missing_controllers)
         yield Problem(
@@ -73,7 +84,11 @@ def kernel_problems(facts: Facts) -> Iterator[Problem]:
             f"remove cgroup_disable from the kernel's command line (on a Raspberry Pi, add {enable}), and reboot",
         )
     if not facts.cgroups_writable:
-        yield Problem("/sys/fs/cgroup is read-only, as in a container", "run on the host or in a virtual machine")
+        yield Problem(
+            "/sys/fs/cgroup is read-only, so kube-ha cannot create machines. This usually means that it runs in"
+            " a container",
+            "run kube-ha directly on the host or in a virtual machine",
+        )
 
 
 def kernel_fix(facts: Facts) -> str:
@@ -96,7 +111,8 @@ def package_problems(facts: Facts) -> Iterator[Problem]:
     if family != "debian" and "mmdebstrap" in missing:
         missing.remove("mmdebstrap")
         yield Problem(
-            f"the machine image is built with mmdebstrap and apt, which {facts.distributions[0]} does not include",
+            f"kube-ha builds the machine image with mmdebstrap and apt, but {facts.distributions[0]} does not"
+            " provide these tools",
             f"use a virtual machine with {SUPPORTED}",
         )
     if missing:
@@ -114,7 +130,10 @@ def setting_values(stack_file: str, key: str) -> list[str]:
 
 
 def memory_mb(stack_file: str) -> int:
-    """Return the minimum memory that a stack's machines need. The provider checks the exact amount later."""
+    """Return the minimum memory in MiB that a stack's machines need, estimated from the text of its YAML file.
+
+    The local cloud's Pulumi provider checks the exact amount later.
+    """
     scenario = next(iter(setting_values(stack_file, "scenario")), "")
     if scenario not in SCENARIO_MB:
         return 0  # The Pulumi program reports the invalid scenario.

@@ -65,7 +65,10 @@ def port(slot: Slot) -> str:
 
 
 def host_interface(network: str) -> str:
-    """Return the name of the host's interface to a network. It is a hash, to fit Linux's 15-character limit."""
+    """Return the name of the host's network interface that connects to a local cloud network.
+
+    The name contains a hash of the network's name, because Linux limits interface names to 15 characters.
+    """
     return "kha-" + hashlib.sha256(network.encode()).hexdigest()[:10]
 
 
@@ -74,5 +77,8 @@ def router(network: str) -> str:
 
 
 def prefix(network: str) -> str:
-    """Return the prefix of all namespaces of a network. Network names contain no dot, so the prefix is unique."""
+    """Return the name prefix of all Linux network namespaces that belong to a local cloud network.
+
+    The prefix ends in a dot. Network names contain no dot, so the prefix never matches another network.
+    """
     return f"kha-{network}."

@@ -1,6 +1,6 @@
-"""Bucket permissions of a load balancer's agent.
+"""Rules for which bucket objects the kube-ha agent on a load balancer machine may access.
 
-The agent may access its boot files and the objects that coordinate rolling updates (`node/agent/health/rolling.py`).
+The agent may read its boot files, and use the objects that coordinate rolling updates (`node/agent/health/rolling.py`).
 """
 
 import re

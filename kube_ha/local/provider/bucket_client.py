@@ -1,4 +1,4 @@
-"""Access a stack's bucket from the host, through the supervisor's control API."""
+"""Access a local stack's bucket from the host, through the API of the daemon that runs the local cloud."""
 
 import json
 import shutil

@@ -1,7 +1,7 @@
-"""Manage one cgroup per machine, in every hierarchy that the host has mounted (v1, v2 or both).
+"""Manage one cgroup per local machine, in every hierarchy that the host has mounted (v1, v2 or both).
 
-Machines cannot share the supervisor's cgroup, because systemd-nspawn with --keep-unit puts every machine into the same
-subgroup, `payload`.
+Machines cannot simply inherit the cgroup of the daemon that starts them. systemd-nspawn with --keep-unit would then put
+all machines into the same subgroup, `payload`.
 """
 
 import contextlib
@@ -14,16 +14,17 @@ from pathlib import Path
 PARENT = "kube-ha"
 
 HEAVY, DEFAULT = 800, 100
-"""The two CPU weights (cgroup v2 `cpu.weight`) that the parent cgroup of all machines can have.
+"""The two CPU weights (cgroup v2 `cpu.weight`) that the parent cgroup of all local machines can have.
 
-The weight is normally `HEAVY`, so that other processes on the host cannot starve the machines. It is `DEFAULT` while
-any machine has idle CPU priority. The reason is that the kernel threads that write to the machines' disks run outside
-the cgroup. They wait for a cgroup with a high weight even if that cgroup runs only idle-priority tasks, which delays
-disk flushes by up to 220 ms (docs/timeouts.md).
+The weight is normally `HEAVY`, so that other processes on the host cannot starve the machines.
+
+While any machine runs at idle CPU priority, the weight is `DEFAULT`. With a high weight, even that idle-priority
+machine would take CPU time from the kernel threads that write to the machines' disks. Disk flushes would be delayed by
+up to 220 ms (docs/timeouts.md).
 """
 
 REQUIRED = ("cpu", "cpuset", "memory", "pids")
-"""Controllers that the kubelet and runc need to start pods."""
+"""The cgroup controllers that the kubelet and runc need to start pods."""
 MOUNTS = Path("/proc/self/mounts")
 
 JOIN = 'while [ "$1" != -- ]; do echo $$ > "$1" || exit; shift; done; shift; exec "$@"'
@@ -119,8 +120,9 @@ def _delegate(group: Path) -> None:
 def set_idle_priority(name: str, *, only_idle: bool) -> None:
     """Set a machine's CPU priority to idle (`cpu.idle`) or to normal. Do nothing if the machine is not running.
 
-    A low `cpu.weight` would not protect the other machines, because a running task first finishes its time slice. A
-    request that passes through ten processes would wait ten times (docs/timeouts.md).
+    A task with idle priority gives up the CPU as soon as another task needs it. A task with only a low `cpu.weight`
+    would first finish its time slice. That delay would repeat for each process that handles a client's request
+    (docs/timeouts.md).
     """
     with _weight_lock:
         for hierarchy in hierarchies():

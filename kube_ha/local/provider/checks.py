@@ -95,8 +95,8 @@ def _already_exists_message(resource: Resource, other: Resource) -> str:
     stack = other.owner.stack
     if other.backend and other.backend != resource.backend:
         return (
-            f"{message} in {other.backend}. Two clones cannot run the same stack on one host. Run `kube-ha down"
-            f" --stack {stack}` in the other clone, or rename this stack"
+            f"{message} in {other.backend}. Two clones cannot run the same stack on one host. Run `kube-ha"
+            f" down --stack {stack}` in the other clone of the repository, or rename this stack"
         )
     return (
         f"{message}. Choose another name, or delete the local resources of stack {stack!r} with"
@@ -107,7 +107,11 @@ def _already_exists_message(resource: Resource, other: Resource) -> str:
 def _check_network(spec: specs.Network, others: Sequence[Resource]) -> Iterator[Failure]:
     for other in others:
         if isinstance(other.spec, specs.Network) and IPv4Network(spec.cidr).overlaps(IPv4Network(other.spec.cidr)):
-            yield "cidr", f"{spec.cidr} overlaps {other.spec.cidr} of network {other.spec.name!r} ({other.owner.urn})"
+            yield (
+                "cidr",
+                f"{spec.cidr} overlaps {other.spec.cidr}, the range of the existing network {other.spec.name!r}"
+                f" ({other.owner.urn}). Choose another range",
+            )
 
 
 def _check_zone(name: str, zone: str, network: specs.Network) -> Iterator[Failure]:
@@ -126,7 +130,8 @@ def _check_slots(spec: MachineGroup, network: specs.Network, others: Sequence[Re
         if machines[slot.machine] > 1 or slot.machine in network.zones:
             yield (
                 f"{path}.machine",
-                f"the name {slot.machine!r} is already used by another machine or a zone of {network.name!r}",
+                f"the name {slot.machine!r} is already used by another machine or a zone in network"
+                f" {network.name!r}. Choose another name",
             )
         if addresses[slot.address] > 1:
             yield f"{path}.address", f"{slot.address} is already used by another machine"
@@ -140,7 +145,11 @@ def _check_volume(path: str, slot: Slot, volume: specs.Volume | None, machines: 
     if volume is None:
         yield path, f"volume {slot.volume!r} not found"
     elif volume.zone != slot.zone:
-        yield path, f"volume {slot.volume!r} is in {volume.zone}, but the machine is in {slot.zone}"
+        yield (
+            path,
+            f"volume {slot.volume!r} is in {volume.zone}, but the machine is in {slot.zone}. A machine and its"
+            " volume must be in the same zone",
+        )
     if machines > 1:
         yield path, f"volume {slot.volume!r} is already used by another machine"
 
@@ -150,6 +159,6 @@ def _check_address(path: str, slot: Slot, network: specs.Network) -> Iterator[Fa
     if slot.address not in segment.cidr or int(slot.address) & 0xFF in RESERVED_HOSTS:
         yield (
             path,
-            f"{slot.address} is not a valid machine address in {segment.name}: expected an address in"
-            f" {segment.cidr}, except .0, .1 and .255",
+            f"{slot.address} is not a valid machine address in the subnet {segment.name}. Use an address in"
+            f" {segment.cidr} that does not end in .0, .1 or .255",
         )

@@ -20,7 +20,10 @@ from kube_ha.places import PACKAGE
 
 SOURCE: Final = PACKAGE.resolve().parent
 START_TIMEOUT: Final = 60.0
-"""Seconds to wait for the supervisor to start. After a reboot, it must first recreate the machines' networks."""
+"""Seconds to wait for the supervisor, the daemon that runs the local cloud, to start.
+
+After a reboot of the host, the supervisor must first recreate the machines' networks.
+"""
 REQUEST_TIMEOUT: Final = 180.0
 """Seconds to wait for a response from the supervisor, the daemon that runs the local cloud.
 
@@ -30,7 +33,7 @@ an old resource with the same name is deleted.
 
 
 class CloudRefusalError(Exception):
-    """An error response from the supervisor."""
+    """The supervisor, the daemon that runs the local cloud, returned an error response."""
 
     def __init__(self, status: int, message: str) -> None:
         super().__init__(message)
@@ -38,7 +41,7 @@ class CloudRefusalError(Exception):
 
 
 class UnreachableError(Exception):
-    """The supervisor is not running or does not respond."""
+    """The supervisor, the daemon that runs the local cloud, is not running or does not respond."""
 
 
 def root() -> Path:
@@ -157,7 +160,9 @@ class Client:
         while not self._is_responding():
             if time.monotonic() > deadline or child.poll():
                 tail = "\n".join(log.read_text(errors="replace").splitlines()[-20:])
-                raise UnreachableError(f"the supervisor did not start. Last lines of {log}:\n{tail}")
+                raise UnreachableError(
+                    f"the local cloud's supervisor process did not start. Last lines of {log}:\n{tail}"
+                )
             time.sleep(0.05)
 
     def _is_responding(self) -> bool:
@@ -168,7 +173,10 @@ class Client:
         return True
 
     def _replace_outdated(self) -> None:
-        """Restart a supervisor that runs outdated code. The new supervisor adopts the running machines."""
+        """Restart the local cloud's daemon if kube-ha's code has changed since the daemon started.
+
+        The machines keep running, and the new daemon takes over managing them.
+        """
         try:
             outdated = bool(self._request("GET", "/v1/supervisor", None)["outdated"])
         except CloudRefusalError:
@@ -220,6 +228,9 @@ class Client:
                 raise CloudRefusalError(response.status, json.loads(response.read())["error"])
             yield response
         except (OSError, http.client.HTTPException) as error:
-            raise UnreachableError(f"cannot reach the supervisor at {self.socket}: {error}") from error
+            raise UnreachableError(
+                f"cannot reach the local cloud's supervisor process at {self.socket}: {error}. See its log,"
+                f" {self.root / 'supervisor.log'}"
+            ) from error
         finally:
             connection.close()

@@ -31,7 +31,10 @@ class ConflictError(Exception):
 
 
 class Cloud:
-    """All resources of the local cloud. Thread-safe: records change under one lock, and slow work runs outside it."""
+    """All resources of the local cloud, such as networks, machines and volumes.
+
+    This class is thread-safe. One lock protects the list of resources. Slow changes on the host run without that lock.
+    """
 
     def __init__(self, root: Path) -> None:
         self.root = root
@@ -117,7 +120,9 @@ class Cloud:
         with self.lock:
             spec = self._resource(resource_id).spec
         if not self.hardware.exists(spec):
-            raise MissingError(f"resource {resource_id} is in the state but no longer exists on this host")
+            raise MissingError(
+                f"resource {resource_id} is recorded in the local cloud's state, but no longer exists on this host"
+            )
         return spec.to_properties() | outputs(spec, self.root)
 
     def remove(self, resource_id: str) -> None:
@@ -296,9 +301,10 @@ class Cloud:
 
 
 def is_unrecorded(old: Resource, new: Resource) -> bool:
-    """Return whether `new` repeats the creation of `old`, which an interrupted Pulumi run never saved in its state.
+    """Return whether `new` is a second request to create the resource `old`.
 
-    Both requests must come from the same stack and Pulumi backend.
+    This happens when a Pulumi run is interrupted after it created `old`, but before it saved `old` in its state. Both
+    requests must come from the same stack and Pulumi backend.
     """
     return (
         old.id != new.id

@@ -1,4 +1,7 @@
-"""The supervisor's control API, which the provider and the command line call over a Unix socket."""
+"""HTTP API of the supervisor, the daemon that runs the local cloud.
+
+The Pulumi provider and the command line call this API over a Unix socket.
+"""
 
 import hashlib
 import socket

@@ -47,17 +47,18 @@ class Cable:
     namespace: str
     interface: str
     peers: tuple[IPv4Address, ...] = ()
-    """Addresses of the other etcd machines (those with a volume). Empty if the machine on this link has no volume."""
+    """IP addresses of the etcd peers of the machine on this network link. Empty if that machine runs no etcd member."""
 
 
 class UnknownTargetError(Exception):
-    """The target is not a zone or a machine, or does not support the requested kind of cut."""
+    """A network fault names a target that is not a zone or a machine, or that does not support this kind of fault."""
 
 
 def cables(addresses: Addresses, slots: Sequence[Slot], target: str) -> list[Cable]:
     """Return the network links to disconnect in order to isolate a machine or a zone.
 
-    For a zone, these are its link to the router, and the links of its machines in the subnet that all zones share.
+    A machine has one link. For a zone, return the link between the zone's subnet and the router. Also return the links
+    of the zone's machines that are in the `edge` subnet, which all zones share.
 
     Raises:
         UnknownTargetError: The network has no such zone or machine.
@@ -71,7 +72,7 @@ def cables(addresses: Addresses, slots: Sequence[Slot], target: str) -> list[Cab
             return [Cable(addresses.segment(slot).namespace, port(slot), _peers(slots, slot))]
     valid_targets = [*addresses.zones, *(slot.machine for slot in slots)]
     raise UnknownTargetError(
-        f"{target!r} is not a zone or a machine of {addresses.name}. Valid targets: {', '.join(valid_targets)}"
+        f"{target!r} is not a zone or a machine of network {addresses.name}. Valid targets: {', '.join(valid_targets)}"
     )
 
 

@@ -36,5 +36,8 @@ def _zones_added(old: Any, new: Any) -> bool:
 def shrink_error(kind: Kind, old: Mapping[str, Any], new: Mapping[str, Any]) -> str | None:
     before, after = old.get("sizeMb"), new.get("sizeMb")
     if kind is Kind.VOLUME and isinstance(before, int) and isinstance(after, int) and after < before:
-        return f"{after} is less than the current size ({before}). A volume cannot shrink"
+        return (
+            f"the new size of {after} MiB is less than the current size of {before} MiB. A volume cannot shrink."
+            f" Use {before} MiB or more"
+        )
     return None

@@ -75,7 +75,10 @@ def enable(addresses: Addresses) -> None:
         os.close(write_fd)
     with os.fdopen(read_fd, "rb") as ready:
         if not ready.read(1):
-            raise OSError(f"{COMMAND} did not start. See the supervisor's log")
+            raise OSError(
+                f"{COMMAND}, which gives local machines internet access, did not start. See supervisor.log in the"
+                " local cloud's directory"
+            )
 
 
 def disable(router: str) -> None:

@@ -27,8 +27,9 @@ class MissingError(Exception):
 
 
 class Hardware:
-    """Manages the networks, machines, volumes and buckets on the host, to match the desired state that the caller
-    keeps.
+    """Creates, updates and deletes the local cloud's networks, machines, volumes and buckets on the host.
+
+    The caller keeps the list of resources that should exist.
     """
 
     def __init__(self, root: Path, state: State, lock: threading.Condition, save: Callable[[], None]) -> None:
@@ -151,7 +152,8 @@ class Hardware:
         actual_sha256 = sha256(Path(spec.source))
         if actual_sha256 != spec.sha256:
             raise MissingError(
-                f"{spec.source}: sha256 is {actual_sha256}, expected {spec.sha256}. Run `kube-ha tools` again"
+                f"cannot upload {spec.source} to the bucket: its sha256 is {actual_sha256}, but kube-ha"
+                f" expects {spec.sha256}. Run `kube-ha tools` again"
             )
         bucket.put_file(spec.key, Path(spec.source))
 

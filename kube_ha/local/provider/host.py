@@ -47,13 +47,20 @@ def inspect_host(root: Path) -> Host:
 def unmet_requirements(
     resource: Resource, planned: Sequence[Resource], existing: Sequence[Resource], host: Host
 ) -> Iterator[Failure]:
-    """Yield each requirement of a resource that the host does not meet, counting the other planned resources."""
+    """Yield each requirement of `resource`, such as memory or root access, that the host does not meet.
+
+    The memory and disk checks include the needs of the other `planned` resources.
+    """
     spec = resource.spec
     if isinstance(spec, specs.Network):
         if not host.is_root:
-            yield "name", "networks and machines of the local cloud need root. Run as root or with sudo"
+            yield "name", "the local cloud needs root access to create networks and machines. Run as root or with sudo"
         if host.missing:
-            yield "name", f"{', '.join(host.missing)}: not installed. Run `kube-ha tools`"
+            yield (
+                "name",
+                f"these required programs are not installed: {', '.join(host.missing)}. Run `kube-ha tools` to"
+                " install them",
+            )
         for route in host.routes:
             if IPv4Network(spec.cidr).overlaps(route):
                 yield "cidr", f"{spec.cidr} overlaps this host's route to {route}. Choose another /16"
@@ -64,14 +71,19 @@ def unmet_requirements(
         if needed > host.memory_mb:
             yield (
                 "memoryMb",
-                f"the machines need {needed} MiB of memory, but this host has only {host.memory_mb} MiB available",
+                f"the machines need {needed} MiB of memory, but this host has only {host.memory_mb} MiB"
+                " available. Close other programs, or use a smaller stack",
             )
     elif isinstance(spec, specs.Volume):
         needed = new_disk_mb([*planned, resource], existing)
         if needed > host.disk_mb:
             yield (
                 "sizeMb",
-                f"the volumes need {needed} MiB of disk space, but this host has only {host.disk_mb} MiB free",
+                f"the volumes need {needed} MiB of disk space, but this host has only {host.disk_mb} MiB"
+                " free. Free some disk space",
             )
     elif isinstance(spec, specs.BucketObject) and not Path(spec.source).is_file():
-        yield "source", f"{spec.source}: file not found. Run `kube-ha tools`"
+        yield (
+            "source",
+            f"cannot upload {spec.source} to the bucket, because the file does not exist. Run `kube-ha tools`",
+        )

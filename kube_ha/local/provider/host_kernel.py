@@ -58,8 +58,8 @@ def load_modules() -> None:
         subprocess.run(["modprobe", "--quiet", "--all", *MODULES], capture_output=True, check=False)
     if not (SETTINGS / BRIDGE_FILTER).exists():
         raise KernelError(
-            "the kernel module br_netfilter is not loaded, so pods could not reach Services on their own node."
-            " Run `sudo modprobe br_netfilter` to see why"
+            "the kernel module br_netfilter is not loaded. Pods need it to reach Services on their own node."
+            " Run `sudo modprobe br_netfilter` to see why it does not load"
         )
     if not had_filter:
         # Loading the module would also send the traffic of the host's own bridges through its firewall. Machines have

@@ -17,9 +17,9 @@ def exit_on_signal() -> None:
 class Interrupts:
     """A queue of received SIGINT and SIGTERM signals, which a process can wait on in order to shut down gracefully.
 
-    A threading.Event could deadlock. It holds a lock in `set` and at the start of `wait`, and a signal handler that
-    runs at that moment waits forever for its own thread's lock. This happens when Ctrl-C and a signal from the Pulumi
-    engine arrive together.
+    This class uses a queue because a threading.Event could deadlock. If a signal arrives while the main thread holds
+    the Event's internal lock, the signal handler waits forever for that lock. This can happen when Ctrl-C and a signal
+    from the Pulumi engine arrive together.
     """
 
     def __init__(self) -> None:

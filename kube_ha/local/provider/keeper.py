@@ -28,12 +28,14 @@ QUICK_DEATH = 10.0
 """
 MAX_BACK_OFF = 30.0
 BOOT_IDLE_SECONDS = 60.0
-"""Longest time for which a booting machine runs at idle CPU priority while it is not yet ready.
+"""Longest time for which a booting machine runs at idle CPU priority. After this time, it gets normal priority.
 
-Without a limit, the machine would never become ready on a busy host. A control plane node needs 10 to 30 seconds to
-boot. With a lower limit, a slow node would get normal priority just as its API server starts, and would slow down
-clients. On an overloaded host the machine gets normal priority immediately, because a running node without CPU time
-delays a third of all clients (docs/timeouts.md).
+Without a limit, the machine would never become ready on a busy host. The limit is well above a control plane node's
+usual boot time of 10 to 30 seconds. Otherwise, a slow node would get normal priority just as its API server starts, and
+would take CPU time from the nodes that serve clients.
+
+On an overloaded host, a booting machine gets normal priority immediately. There, a node that has started but gets no
+CPU time would delay the clients that are sent to it (docs/timeouts.md).
 """
 HEAL_IDLE_SECONDS = 2.0
 """Time for which a machine stays at idle CPU priority after it is reconnected to the network.
@@ -56,7 +58,7 @@ class Status(BaseModel):
 
 
 class Order(Enum):
-    """An action that the supervisor requests for a running machine."""
+    """An action to perform on a running local machine, such as killing it or shutting it down."""
 
     NONE = auto()
     KILL = auto()
@@ -110,7 +112,10 @@ class Keeper(threading.Thread):
         super().__init__(name=f"keeper {place.label}", daemon=True)
         self.place = place
         self.rolling = rolling
-        """Whether the local cloud, instead of a kube-ha agent on the machine, manages the machine's graceful shutdown.
+        """Whether the local cloud itself replaces this machine when its configuration is outdated.
+
+        This is true for machines that have no kube-ha agent, such as workers. The local cloud also shuts down such a
+        machine gracefully when it is removed.
         """
         self.volume = volume
         self.incarnation = last

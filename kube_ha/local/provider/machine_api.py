@@ -177,7 +177,9 @@ class MachineApi:
     def _pod_cidr(self, body: object) -> IPv4Network:
         cidr, network_cidr = IPv4Network(_string_field(body, "cidr")), self._cloud.addresses(self._name).cidr
         if cidr.overlaps(network_cidr):
-            raise HttpError(400, f"{cidr} overlaps the network's range {network_cidr}")
+            raise HttpError(
+                400, f"cannot route {cidr} to pods, because it overlaps the machine network's range {network_cidr}"
+            )
         return cidr
 
     def _unroute(self, request: Request) -> AnyResponse:
@@ -189,7 +191,9 @@ class MachineApi:
     def _require_master(self, request: Request) -> Slot:
         group, slot, _ = self._caller(request)
         if group.role != MASTER:
-            raise HttpError(403, f"this request is not allowed for the role {group.role!r}")
+            raise HttpError(
+                403, f"only control plane nodes may make this request, but {slot.machine} has the role {group.role!r}"
+            )
         return slot
 
     def _slot_at(self, address: IPv4Address) -> Slot:

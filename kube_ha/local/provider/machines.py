@@ -26,9 +26,9 @@ NSPAWN_RUN = Path("/run/systemd/nspawn")
 INIT_TIMEOUT = 20.0
 """Seconds to wait for nspawn to start the machine's init. This takes 0.1 s on an idle host."""
 INIT_IDLE_SECONDS = 4.0
-"""Seconds after which a machine whose init has not started gets normal CPU priority.
+"""Seconds after which a booting machine gets normal CPU priority if its init process has not started yet.
 
-With idle priority, init would never start on a busy host.
+Machines boot at idle CPU priority. On a busy host, init might never start at that priority.
 """
 
 
@@ -129,7 +129,10 @@ def _wait_for_init(place: MachineLocation, container: Process) -> Process:
     container.send(signal.SIGKILL)
     container.wait(5)
     console = "\n".join(place.disk.last_lines(20))
-    raise BootError(f"{place.slot.machine}: init did not start. Last lines of the console:\n{console}")
+    raise BootError(
+        f"machine {place.slot.machine} failed to boot: its init process did not start. Last lines of its"
+        f" console:\n{console}"
+    )
 
 
 def _is_pid_one(pid: int) -> bool:

@@ -1,4 +1,7 @@
-"""Build networks in the kernel. The router, the edge segment and each zone are namespaces, connected by veth pairs.
+"""Build the local cloud's networks from Linux network namespaces that are connected by veth pairs.
+
+A network has one namespace for its router, one for each zone's subnet, and one for the `edge` subnet that all zones
+share.
 
 host ─ kha-… ─ router ┬ seg0 ─ wan ─ bridge (edge)
                       ├ seg1 ─ wan ─ bridge (first zone) ─ port21 ─ eth0 (a machine)
@@ -40,7 +43,7 @@ def remove(addresses: Addresses) -> None:
 
 
 def sweep(network: str) -> None:
-    """Remove all namespaces with the network's prefix, and the host's link to the network."""
+    """Remove a local cloud network from the host: all of its Linux network namespaces, and the host's link to it."""
     egress.disable(router(network))
     for name in netns.names(prefix(network)):
         netns.remove(name)

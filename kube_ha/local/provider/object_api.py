@@ -61,5 +61,5 @@ class ObjectApi:
 def parse_condition(headers: Mapping[str, str]) -> Condition:
     absent, etag = headers.get("if-none-match"), headers.get("if-match")
     if absent not in (None, "*"):
-        raise HttpError(400, f"unsupported If-None-Match: {absent}: expected *")
+        raise HttpError(400, f"the If-None-Match header supports only the value *, but the request has {absent}")
     return Condition(absent=absent == "*", etag=etag.strip('"') if etag else None)

@@ -21,7 +21,10 @@ from pydantic import BaseModel, ConfigDict
 
 CHUNK = 1024**2
 MAX_FILE_NAME = 240
-"""Maximum length in bytes of a key used as a file name. Most file systems, including ext4, allow 255."""
+"""Maximum length in bytes of a URL-encoded object key.
+
+The encoded key becomes part of a file name, and most file systems limit file names to 255 bytes.
+"""
 
 
 class PreconditionError(Exception):
@@ -57,7 +60,9 @@ class Condition:
             raise PreconditionError(f"{entry.key} already exists with etag {entry.etag}")
         if self.etag is not None and (entry is None or entry.etag != self.etag):
             actual = f"has etag {entry.etag}" if entry else "does not exist"
-            raise PreconditionError(f"expected etag {self.etag}, but the object {actual}")
+            raise PreconditionError(
+                f"the conditional write was rejected: it expected etag {self.etag}, but the object {actual}"
+            )
 
 
 class Bucket:
@@ -180,7 +185,9 @@ class Bucket:
 def _check_retention(entry: Entry) -> None:
     if entry.retain_until > time.time():
         until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(entry.retain_until))
-        raise RetainedError(f"{entry.key} is locked until {until}")
+        raise RetainedError(
+            f"object {entry.key} is locked until {until}, and cannot be deleted or overwritten before then"
+        )
 
 
 def sha256(file: Path) -> str:

@@ -47,5 +47,5 @@ def test_slow_deletion_is_awaited_and_stuck_deletion_fails(monkeypatch):
         return Mock(call=lambda method, *_, **__: method == "GET" and next(pages, {"items": []}))
 
     delete_crds(listing("abcde"))
-    with pytest.raises(ApiError, match="were not deleted"):
+    with pytest.raises(ApiError, match="made no progress"):
         delete_crds(listing("aaaaa"))

@@ -42,5 +42,5 @@ def test_error_names_the_missing_or_invalid_field(
 def test_file_that_is_not_a_kubeconfig_is_refused(tmp_path: Path, content: str) -> None:
     path = tmp_path / "config"
     path.write_text(content)
-    with pytest.raises(DrillError, match=r"invalid kubeconfig|expected a kubeconfig"):
+    with pytest.raises(DrillError, match=r"invalid kubeconfig|is not a complete kubeconfig"):
         kubeconfig.load(path)

@@ -32,7 +32,9 @@ def test_control_with_the_expected_symptom_is_detected(name: str, bad: Run) -> N
 
 
 def test_control_with_another_symptom_is_not_detected() -> None:
-    assert "lost-writes is 0.0" in (detection_failure(CONTROLS["no-fsync"], LONG, Verdict.FAILED) or "")
+    reason = detection_failure(CONTROLS["no-fsync"], LONG, Verdict.FAILED) or ""
+    assert "lost-writes to at least" in reason
+    assert reason.endswith("the drill measured 0.0")
 
 
 @pytest.mark.parametrize("verdict", [Verdict.PASSED, Verdict.VOID])

@@ -211,7 +211,7 @@ def test_unsupported_or_unknown_named_fault_is_refused_before_any_run(
 
 def test_abandoned_fault_is_named_and_makes_the_result_inconclusive(refused: Refused) -> None:
     output = refused(operations.run, Stub(run(), InjectionError("no")), "master-kill", "apiserver-killed")
-    assert "fewer than 1 valid runs of: apiserver-killed" in output
+    assert "fewer than 1 valid runs, because runs were aborted or inconclusive: apiserver-killed" in output
 
 
 def test_no_report_is_written_without_runs(refused: Refused, tmp_path: Path) -> None:

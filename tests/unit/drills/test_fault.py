@@ -128,5 +128,5 @@ def test_utf_16_declaration_is_read_and_cp1252_is_refused(tmp_path: Path) -> Non
 def test_duplicate_fault_name_is_refused(tmp_path: Path) -> None:
     for name in ("1-x.yaml", "2-y.yaml"):
         (tmp_path / name).write_text("name: x\ntitle: X\nsteps: []")
-    with pytest.raises(DrillError, match=r"2-y.yaml: name: x is already used by another file"):
+    with pytest.raises(DrillError, match=r"2-y.yaml: the name x is already used by another file"):
         fault.load(tmp_path)

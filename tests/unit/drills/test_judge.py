@@ -66,7 +66,8 @@ def test_the_median_has_a_target_of_its_own() -> None:
 
 def test_finding_across_runs_does_not_name_a_machine() -> None:
     other = replace(run(((10.0, 11.7),)), marks=(replace(MARKS[0], label="cut master-2"), MARKS[1]))
-    assert {one.text.split(":")[0] for one in judge(FAULT, [run(), other], SLO) if "target 1.5" in one.text} == {"cut"}
+    texts = [one.text for one in judge(FAULT, [run(), other], SLO)]
+    assert {text.split(",")[0] for text in texts if "target is at most 1.5" in text} == {"after 'cut'"}
 
 
 def test_p99_finding_is_reported_once_with_the_worst_value() -> None:
@@ -74,7 +75,7 @@ def test_p99_finding_is_reported_once_with_the_worst_value() -> None:
         replace(run(), latency={"create": Latency(p99=seconds, slow=1, allowed=30.0)}) for seconds in (0.6, 0.4, 0.7)
     ]
     (text,) = (one.text for one in judge(FAULT, runs, SLO))
-    assert "in 2 of 3 runs: 700 ms at worst" in text
+    assert "in 2 of 3 runs. The worst run had 700 ms" in text
 
 
 def test_one_bad_run_of_several_misses_the_target() -> None:

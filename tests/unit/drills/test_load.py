@@ -75,7 +75,7 @@ def test_acknowledged_share_counts_dropped_requests_up_to_the_cutoff() -> None:
 def test_scaling_changes_only_rate_and_burst() -> None:
     quick = load.scale(DECLARATION, 4)
     assert (quick.qps, quick.burst, quick.iterations) == (200, 40, 3)
-    with pytest.raises(DrillError, match="--times 0"):
+    with pytest.raises(DrillError, match="--times must be 1 or more, but is 0"):
         load.scale(DECLARATION, 0)
 
 

@@ -1,5 +1,6 @@
 """Tests of the Markdown report of a drill session."""
 
+import re
 from dataclasses import replace
 
 from kube_ha.drills.fault import Fault
@@ -40,7 +41,7 @@ def test_slo_violations_and_missed_targets_are_listed_separately() -> None:
     cut = summarize(FAULT, [run(((20.0, 51.0),))], SLO)
     text = page([cut, summarize(FAULT, [run()], SLO)])
     slos, targets = text.split("Violated SLOs:")[1].split("Missed targets:")
-    assert "SLO 30.0 s" in slos
-    assert "failed requests; target 0" not in slos
-    assert "failed requests; target 0" in targets
+    assert "The SLO allows 30.0 s" in slos
+    assert "the number of failed requests was" not in slos
+    assert re.search(r"the number of failed requests was \d+\. The target is at most 0", targets)
     assert "2 valid runs, 0 inconclusive. 0 of 20 acknowledged writes were lost." in text

@@ -28,7 +28,7 @@ def page(*runs: Run) -> str:
 def test_failures_are_listed_before_the_table() -> None:
     top = page(run(((10.0, 10.9),)), replace(run(), missing=("pod x is in crash back-off",))).split("<table")[0]
     assert "<h1>1 failed</h1>" in top
-    assert "run 2: full redundancy is not restored: pod x is in crash back-off" in top
+    assert "run 2: the control plane did not fully recover: pod x is in crash back-off" in top
     assert "target" not in top
 
 

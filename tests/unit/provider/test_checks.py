@@ -71,7 +71,7 @@ def test_name_conflict_names_the_owner() -> None:
 
 def test_overlapping_networks_are_refused() -> None:
     other = resource(Kind.NETWORK, "theirs", name="other", cidr="10.1.0.0/16", zones=["a"])
-    assert "10.1.0.0/16 of network 'other'" in dict(find_conflicts(NETWORK, [other]))["cidr"]
+    assert "10.1.0.0/16, the range of the existing network 'other'" in dict(find_conflicts(NETWORK, [other]))["cidr"]
 
 
 def test_error_names_a_missing_network() -> None:
