@@ -1,9 +1,10 @@
 """Resolve the `pulumi.Input` values in a component's settings to plain values.
 
-Settings are validated, and an existing network is looked up, before the first resource is registered. A component
-therefore waits for its inputs. If an input is unknown in a preview, a placeholder in the right format passes
-validation. `Resolved.hide_placeholders` then turns the placeholder back into an unknown value in every resource's
-inputs.
+A component validates its settings and looks up an existing network before it registers any resource. It must therefore
+wait for the values of its inputs.
+
+In a preview, some values are unknown. Each one is replaced by a valid dummy value (a placeholder), so that validation
+passes. In the inputs of resources, placeholders are turned back into unknown values.
 """
 
 import copy
@@ -47,7 +48,7 @@ In a setting's name, `*` matches any key or index.
 """
 
 ASSUMED_RANGE: Final = IPv4Network("10.255.0.0/16")
-"""Address range that a preview shows for a network that does not exist yet."""
+"""Dummy address range that a preview assumes for a user-supplied network that has not been created yet."""
 
 NETWORK: Final = ("network", "existing")
 IMMUTABLE: Final = (NETWORK, ("loadBalancer", "endpoint"))
@@ -63,9 +64,11 @@ class NetworkSource(Enum):
 
     LITERAL = auto()
     PROGRAM = auto()
-    """The IDs are Outputs, so the same update may still be changing the network."""
+    """The network's IDs were passed as Pulumi Outputs with known values. The current update may still be changing that
+    network.
+    """
     UNKNOWN = auto()
-    """The IDs are Outputs that are unknown in this preview."""
+    """The network's IDs were passed as Pulumi Outputs whose values are unknown in this preview."""
 
 
 def wait(awaitable: Awaitable[T]) -> T:
@@ -128,7 +131,11 @@ class Resolver:
         self.result = Resolved()
 
     def resolve(self, settings: Mapping[str, Any]) -> Resolved:
-        """Wait for all Outputs. Raise `SettingsError` for a secret, or for an Output where none is allowed."""
+        """Return the settings with each Pulumi Output replaced by its value. Wait for the values if necessary.
+
+        Raises:
+            SettingsError: An Output is a secret, or was passed for a setting that accepts only plain values.
+        """
         self.result.settings = self.value(settings, ())
         return self.result
 
@@ -149,7 +156,8 @@ class Resolver:
         if wait(output.is_secret()):
             raise setting_error(
                 path,
-                "got a secret, which would be stored unencrypted. If that is fine, pass pulumi.Output.unsecret(value)",
+                "got a secret, but kube-ha would store this setting unencrypted. If the value does not have"
+                " to stay secret, pass pulumi.Output.unsecret(value)",
             )
         self.result.dependencies |= wait(output.resources())
         is_network_setting = path[:2] == NETWORK
@@ -158,7 +166,11 @@ class Resolver:
         if wait(output.is_known()):
             return wait(output.future())
         if not pulumi.runtime.is_dry_run():
-            raise setting_error(path, "its value is unknown, because this update skips the resource that it comes from")
+            raise setting_error(
+                path,
+                "the value is unknown, because it comes from a resource that this update skips. Include that"
+                " resource in the update",
+            )
         if path[:2] in IMMUTABLE and (before := value_at(self.previous, path)):
             return before
         if is_network_setting:
@@ -169,8 +181,11 @@ class Resolver:
 
     def output_not_allowed_reason(self, path: Path) -> str:
         if any(name.startswith(f"{dotted(path)}.") for name in self.placeholders):
-            return "got an Output for the whole argument. Pass a plain dict or list, with Outputs as its values"
-        return "got an Output. A preview must know this value to plan the resources, so pass a plain value"
+            return (
+                "got an Output for the whole argument, which is not supported. Pass a plain dict or list"
+                " instead. Its items may be Outputs"
+            )
+        return "got an Output, but this setting must already be known during a preview. Pass a plain value instead"
 
 
 def dotted(path: Path) -> str:

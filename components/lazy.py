@@ -1,6 +1,7 @@
-"""Export a cloud's public classes on first use, to avoid a circular import.
+"""Import each cloud's public component classes only when they are first used.
 
-The settings import each cloud's package for its regions, and the public classes import the settings.
+This avoids a circular import. The settings module imports each cloud's package to get its regions, and the component
+classes import the settings module.
 """
 
 from collections.abc import Callable, Collection

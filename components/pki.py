@@ -22,7 +22,7 @@ CA_HOURS: Final = 10 * 365 * 24
 
 ADMIN_HOURS: Final = 365 * 24
 ADMIN_RENEWAL_HOURS: Final = 60 * 24
-"""Period before the administrator's certificate expires (60 days) in which `pulumi up` renews the certificate."""
+"""Renewal window of the administrator's certificate: `pulumi up` renews it during its last 60 days."""
 
 CA_NAMES: Final = {
     "kubernetes-ca": "kubernetes",
@@ -49,9 +49,9 @@ class CertificateAuthority:
 class PkiArgs:
     authorities: AuthoritySettings = field(default_factory=AuthoritySettings)
     keys: AuthoritySettings = field(default_factory=AuthoritySettings)
-    """Rotation state of the service account key and of the key that encrypts Secrets at rest.
+    """Selects which versions of two keys are in use and which are still trusted. Each key rotation adds a version.
 
-    It selects which numbered version of the keys is in use, and which versions are still trusted.
+    The two keys are the service account signing key and the key that encrypts Secrets at rest.
     """
 
 
@@ -59,7 +59,10 @@ class Pki(pulumi.ComponentResource):
     uid: pulumi.Output[str]
     """Unique ID of 16 hexadecimal digits. It identifies the cluster in the object store."""
     secrets: dict[str, pulumi.Output[str]]
-    """Maps each secret's name to its JSON content. The kube-ha agent on each machine reads it from the secret store."""
+    """Maps the name of each secret, such as `kubernetes-ca`, to its JSON content.
+
+    The secrets are saved in the cloud's secret store, from which the kube-ha agent on each machine reads them.
+    """
     account_keys: pulumi.Output[str]
     """PEM public keys that verify service account tokens. During a key rotation, both the old and the new key are
     included.
@@ -101,10 +104,9 @@ class Pki(pulumi.ComponentResource):
         return CertificateAuthority(certificate, key, pulumi.Output.concat(certificate, *others))
 
     def generation(self, name: str, common_name: str, number: int) -> tuple[pulumi.Output[str], pulumi.Output[str]]:
-        """Return the certificate and private key of version `number` of a CA. Each CA rotation adds a version
-        (generation).
+        """Return the certificate and private key of version `number` of a CA. Each CA rotation adds a version.
 
-        If the stack restores another cluster from its recovery keys, version 1 is that cluster's CA.
+        A stack that restores another cluster imports that cluster's CA as version 1.
         """
         if number == FIRST and (recovered_keys := self.recovered.get(name)) is not None:
             return pulumi.Output.from_input(recovered_keys["certificate"]), pulumi.Output.secret(recovered_keys["key"])
@@ -138,10 +140,10 @@ class Pki(pulumi.ComponentResource):
         return pulumi.Output.secret(pulumi.Output.json_dumps(document))
 
     def service_account(self, number: int) -> tuple[pulumi.Input[str], pulumi.Input[str]]:
-        """Return the public and private service account key with the version `number`. Each key rotation adds a
-        version.
+        """Return version `number` of the key pair that signs service account tokens, as (public key, private key).
 
-        A key that was imported from another cluster's recovery keys keeps its version number.
+        Each key rotation adds a version. A stack that restores another cluster imports that cluster's key pair under
+        the same version number.
         """
         recovered_keys = self.recovered.get("service-account")
         if recovered_keys is not None and number == recovery.generation(self.recovered):

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from kube_ha.components.base import ControlPlane
 
 UNKNOWN: Final = "knownafterupdate"
-"""Marker text in the placeholders that replace unknown Output values during a preview (see `inputs.py`)."""
+"""Text that marks a string as a dummy value. A preview uses such dummy values for Pulumi Outputs that are unknown."""
 
 
 @dataclass(frozen=True)
@@ -28,8 +28,8 @@ class Tagging:
 
 @dataclass(frozen=True)
 class AccountSource:
-    """Specifies which resource output in a stack's state contains the ID of the cloud account that the control plane is
-    in.
+    """Describes where to find a control plane's cloud account ID in the Pulumi state: in which output of which
+    resource.
     """
 
     noun: str
@@ -61,9 +61,11 @@ class CloudSpec:
     provider: str
     """Name of the Pulumi package, such as `azure-native`."""
     region_key: str = "region"
-    """Name of the provider's region setting."""
+    """Name of the Pulumi provider's configuration key that selects the region."""
     machine_type: tuple[re.Pattern[str], str] | None = None
-    """Regular expression for a valid machine type, and an example for error messages. None if the cloud has no types.
+    """Regular expression for a valid machine type, and an example for error messages.
+
+    None if the cloud has no machine types.
     """
     network_id: tuple[re.Pattern[str], str] | None = None
     """Regular expression for a valid network ID, and an example for error messages.
@@ -73,8 +75,9 @@ class CloudSpec:
     tagging: Tagging | None = None
     account: AccountSource | None = None
     placeholders: Mapping[str, str] = field(default_factory=dict)
-    """Maps settings with a cloud-specific format to the dummy values that a preview uses while their Outputs are
-    unknown.
+    """Maps a setting's name to a dummy value in this cloud's format.
+
+    A preview uses the dummy value if the setting is a Pulumi Output whose value is not known yet.
     """
     commands: Callable[[], CloudCommands] | None = None
     """Function that returns the cloud-specific parts of the CLI commands. None if the default `CloudCommands` is

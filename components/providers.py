@@ -28,8 +28,10 @@ def callers_provider(opts: pulumi.ResourceOptions | None, package: str) -> pulum
 
 
 def config_of(provider: pulumi.ProviderResource) -> ProviderConfig:
-    """Return a provider's settings. They are read from the Pulumi engine, so the provider may be created in any
-    language.
+    """Return the configuration of a Pulumi provider resource.
+
+    The values are read from the Pulumi engine, so this also works for a provider that a TypeScript or Go program
+    created.
     """
     resource = pulumi.runtime.invoke("pulumi:pulumi:getResource", {"urn": wait(provider.urn.future())}).value
     state = unwrap_rpc_secret(resource["state"])
@@ -38,9 +40,7 @@ def config_of(provider: pulumi.ProviderResource) -> ProviderConfig:
 
 
 def account_in(state: Mapping[str, Any], name: str, source: AccountSource | None) -> str:
-    """Return the ID of the cloud account that the control plane `name` is in, or "" if the stack's state does not have
-    it.
-    """
+    """Return the cloud account ID of the control plane `name` from the Pulumi state, or "" if it is not there."""
     if source is None:
         return ""
     for urn, resource in state.items():
@@ -53,9 +53,10 @@ def account_in(state: Mapping[str, Any], name: str, source: AccountSource | None
 def default_tags(
     tags: Mapping[str, str], property_name: str, takes_defaults: Callable[[pulumi.ResourceTransformationArgs], bool]
 ) -> pulumi.ResourceTransformation:
-    """Return a transformation that adds `tags` to resources when the user supplies the cloud provider.
+    """Return a Pulumi transformation that adds `tags` to each resource that accepts tags.
 
-    A provider that kube-ha creates adds these tags by default. IAM policies rely on the tags.
+    Use it when the user supplies the cloud provider, because only a provider that kube-ha creates adds these tags
+    automatically. kube-ha's IAM policies depend on the tags.
     """
 
     def add(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:

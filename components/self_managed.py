@@ -23,14 +23,17 @@ class SelfManaged(ControlPlane):
         self.pki = Pki(self.name, args, opts=self.child)
 
     def probe_files(self) -> Sequence[Artifact]:
-        """Return the user's health check script, if there is one, as a file for control plane nodes."""
+        """Return the user's health check script (`loadBalancer.probe`) as a file to install on the control plane nodes.
+
+        The result is empty if no script is configured.
+        """
         with report_settings_errors(self.name):
             return probe.artifacts(self.settings.load_balancer.probe)
 
     def size_file(self) -> Path:
-        """Write the file with the cluster's desired machine count, etcd members and etcd version, and return its path.
+        """Write a file that lists the cluster's desired machine count, etcd members and etcd version. Return its path.
 
-        The caller uploads the file to the bucket under the key `size.KEY`, where the machines read it.
+        The caller uploads the file to the stack's bucket, from which the machines read it.
         """
         return machine_document.size(self.settings, self.topology, self.member_addresses).write(cache.root() / "agent")
 

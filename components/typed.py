@@ -23,7 +23,7 @@ EXISTING: Final = "network.existing"
 
 
 class TypedComponent(control_plane.Component):
-    """Base class of the public components, such as `EksControlPlane`, that each build one kind of control plane in one
+    """Base class of public components such as `EksControlPlane`. Each subclass builds one kind of control plane in one
     cloud.
     """
 
@@ -82,7 +82,10 @@ def camel_case(value: Any, path: tuple[str, ...]) -> Any:
 
 
 def with_argument_names(message: str, platform: Platform) -> str:
-    """Replace each setting name in an error message, such as `kube-ha:loadBalancer`, with its argument name."""
+    """Rewrite an error message to use the component's argument names instead of the stack file's setting names.
+
+    For example, `kube-ha:loadBalancer` becomes `load_balancer`.
+    """
     names = {f"{EXISTING}.{argument.key}": name for name, argument in platform.network_arguments.items()}
 
     def argument(setting: re.Match[str]) -> str:

@@ -17,7 +17,7 @@ from kube_ha.settings.stack import Settings
 
 @dataclass(frozen=True)
 class Machine:
-    """Machine type and provisioning model, which together determine the quota and the price."""
+    """A kind of VM: its machine type, and whether it is a Spot VM. Both affect its price and the quota that it uses."""
 
     kind: str
     spot: bool
@@ -69,5 +69,5 @@ def monthly_cost(needs: Requirements, region: str) -> Bill:
     ]
     if needs.own_network:
         nat_cost = (prices.GATEWAY_HOUR * count + prices.ADDRESS_HOUR) * prices.HOURS
-        items.append(Item(f"Cloud NAT and its public address (nodes served: {count})", nat_cost))
+        items.append(Item(f"Cloud NAT and its public IP address (number of nodes: {count})", nat_cost))
     return Bill.of(items, f"Google's price list of {prices.AS_OF} for {region}")

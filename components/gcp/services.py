@@ -17,9 +17,10 @@ AGENTS: Final = {
     "gkebackup": "gcp-sa-gkebackup",
     "monitoring": "gcp-sa-monitoring-notification",
 }
-"""Maps each API to the first part of the domain in its service agent's email address.
+"""Maps each API to the name that identifies its service agent (a Google-managed service account).
 
-Source: "Service agents" in Google's IAM documentation.
+The agent's email address is service-<project number>@<name>.iam.gserviceaccount.com. Source: "Service agents" in
+Google's IAM documentation.
 """
 
 AGENT_CREATED_WITH_API: Final = ("compute",)
@@ -27,7 +28,10 @@ AGENT_CREATED_WITH_API: Final = ("compute",)
 
 
 PROPAGATION_SECONDS: Final = 60
-"""Time to wait until a newly enabled API responds (the provider's guide on google_project_service)."""
+"""Time to wait after enabling a Google Cloud API, because the API is not usable immediately.
+
+Source: the Google provider's guide on google_project_service.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)

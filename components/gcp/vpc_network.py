@@ -52,8 +52,8 @@ def find_problems(
         ):
             network = subnetwork["network"].partition("/v1/")[2] or subnetwork["network"]
             yield (
-                f"{KEY}.privateSubnets.{use}: {subnetwork['name']} is in {network}."
-                f" Use a subnetwork of {network_settings.vpc}"
+                f"{KEY}.privateSubnets.{use}: subnetwork {subnetwork['name']} belongs to another network,"
+                f" {network}. Use a subnetwork of {network_settings.vpc}"
             )
     yield from node_subnetwork_problems(settings, descriptions[NODES])
     yield from secondary_range_problems(settings, network_settings, descriptions[NODES])
@@ -70,8 +70,8 @@ def node_subnetwork_problems(settings: Settings, nodes: Properties) -> Iterator[
     capacity = IPv4Network(nodes["ipCidrRange"]).num_addresses - RESERVED_ADDRESSES
     if capacity < required:
         yield (
-            f"{key}: {name} has {capacity} addresses, but the stack needs up to {required} for its nodes and the"
-            " extra nodes of an upgrade. Use a larger subnetwork"
+            f"{key}: {name} has {capacity} addresses, but the stack needs up to {required}. That includes the"
+            " extra nodes that run during an upgrade. Use a larger subnetwork"
         )
 
 
@@ -85,15 +85,14 @@ def secondary_range_problems(
             yield f"{KEY}.{key}: {nodes['name']} has no secondary range {name}. Available ranges: {available}"
     if network_settings.pod_range == network_settings.service_range:
         yield (
-            f"{KEY}.serviceRange: {network_settings.service_range} is also the podRange. Use separate ranges for"
-            " pods and Services"
+            f"{KEY}.serviceRange and {KEY}.podRange are both set to {network_settings.service_range}. Use"
+            " separate ranges for pods and Services"
         )
     required = sum(pool.max_size for pool in pools(settings))
     if (pods := ranges.get(network_settings.pod_range)) and (
         capacity := 2**NODE_PREFIX // 2**pods.prefixlen
     ) < required:
         yield (
-            f"{KEY}.podRange: {network_settings.pod_range} ({pods}) has room for the pods of {capacity} nodes,"
-            " but the stack"
-            f" has up to {required}. Use a larger range"
+            f"{KEY}.podRange: the range {network_settings.pod_range} ({pods}) has enough pod addresses for"
+            f" only {capacity} nodes, but the stack can have {required} nodes. Use a larger range"
         )

@@ -38,9 +38,9 @@ for number, (kind, name, custom, inputs) in enumerate(json.load(open("resources.
 """
 ENGINE_TYPES: Final = ("pulumi:pulumi:Stack", "pulumi:providers:")
 MORE_MEMBERS: Final = 7
-"""Number of etcd members in an extra preview that shows how the preview time grows with the number of machines.
+"""Number of etcd members in the benchmark's extra preview of a larger stack.
 
-The stack prod-aws has 5 members.
+Comparing it with the stack prod-aws (5 members) shows how the preview time grows with the number of machines.
 """
 
 
@@ -91,7 +91,7 @@ def measure_cloud_stack(stack: str, runs: int) -> list[spread.Row]:
         spread.row("… with policy checks", with_policies, "s"),
         spread.row("baseline program with the same resources", baseline_seconds, "s"),
         spread.row("program / baseline program", ratios(program_seconds, baseline_seconds), ""),
-        spread.row("with policy checks / without", ratios(with_policies, program_seconds), ""),
+        spread.row("time with policy checks / time without them", ratios(with_policies, program_seconds), ""),
         *larger_stack_rows,
     ]
 
@@ -146,10 +146,12 @@ def describe_resource(state: Mapping[str, Any]) -> ResourceDescription:
 
 
 def sdk_class(kind: str) -> tuple[str, str] | None:
-    """Return the SDK module and class for a type token: `aws:ec2/vpc:Vpc` gives `pulumi_aws.ec2` and `Vpc`.
+    """Return the Python module and class for a Pulumi type token, or None if the token is not a cloud resource type.
 
-    The `/vpc` part is optional, because Azure's tokens omit it. The benchmark's baseline program imports these classes,
-    because each import loads a whole SDK module, which takes most of a preview's time.
+    For example, `aws:ec2/vpc:Vpc` gives `pulumi_aws.ec2` and `Vpc`. Azure's tokens have no part like `/vpc`.
+
+    Importing SDK modules takes most of a preview's time. For a fair comparison, the benchmark's baseline program
+    therefore imports the same classes as the real program.
     """
     match = re.fullmatch(r"(aws|azure-native|gcp):(\w+)(?:/\w+)?:(\w+)", kind)
     return (f"pulumi_{match[1].replace('-', '_')}.{match[2]}", match[3]) if match else None

@@ -13,8 +13,10 @@ KIB_PER_MIB: Final = 1024
 TICKS_PER_SECOND: Final = os.sysconf("SC_CLK_TCK")
 MILLICORES_PER_CORE: Final = 1000
 CPU_TIME_FIELDS: Final = slice(11, 15)
-"""Fields utime, stime, cutime and cstime of /proc/<pid>/stat, counted after the process name (proc_pid_stat(5)). The
-last two hold the CPU time of children that have exited.
+"""Positions of the CPU time fields (utime, stime, cutime, cstime) in /proc/<pid>/stat.
+
+Position 0 is the first field after the process name. cutime and cstime hold the CPU time of child processes that have
+exited. See proc_pid_stat(5).
 """
 
 

@@ -40,7 +40,10 @@ class Forwarding(Protocol):
     """A cloud's port-forwarding service. Raises `RefusedError` if no session can be opened."""
 
     def open(self, port: int, *, avoid: str) -> ForwardingSession:
-        """Start forwarding the local `port` to the API server, if possible not through the machine `avoid`."""
+        """Start forwarding the local `port` to the API server.
+
+        `avoid` is the ID of a machine that is used for forwarding only if no other machine is available.
+        """
 
 
 def is_local(engine: Engine) -> bool:
@@ -92,7 +95,7 @@ def explain_remote_kubectl(engine: Engine, text: str) -> bool:
 
 
 def describe_nodes(engine: Engine) -> str:
-    """Return a prefix for an error message that says how many control plane nodes the cloud reports as healthy.
+    """Return a text that says how many control plane nodes the cloud reports as healthy, to start an error message.
 
     Return "" if the cloud does not provide this information.
     """
@@ -113,7 +116,10 @@ def preferred_port(stack: str) -> int:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             probe.bind(("127.0.0.1", port))
             return int(probe.getsockname()[1])
-    raise RefusedError("cannot open a tunnel: no local port is free")
+    raise RefusedError(
+        "cannot open a tunnel to the API server, because no TCP port is free on 127.0.0.1. Close some"
+        " connections and try again"
+    )
 
 
 class Tunnel:
@@ -155,7 +161,9 @@ class Tunnel:
                 return
             reason = session.ended()
         self._close()
-        raise RefusedError(f"cannot connect through {session.via}: {reason or 'the API server does not respond'}")
+        raise RefusedError(
+            f"cannot open a tunnel through machine {session.via}: {reason or 'the API server does not respond'}"
+        )
 
     def _close(self) -> None:
         if self._session:

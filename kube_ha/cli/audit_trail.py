@@ -1,4 +1,7 @@
-"""Finds the author of a change in the API server audit logs, which control plane nodes upload to the stack's bucket."""
+"""Finds out who changed a Kubernetes object by searching the API server's audit logs.
+
+Control plane nodes upload these logs to the stack's bucket.
+"""
 
 import gzip
 import json
@@ -22,7 +25,7 @@ DELETIONS: Final = frozenset({"delete", "deletecollection"})
 READS: Final = (b'"verb":"get"', b'"verb":"list"', b'"verb":"watch"')
 """Byte strings that identify read requests in an audit log. Most lines are reads, so they are skipped unparsed."""
 MAX_SKEW_SECONDS: Final = 10.0
-"""Maximum time difference at which an audit event is still matched to a change recorded from etcd.
+"""Maximum time between an audit event and a change in etcd for both to be treated as the same write.
 
 The margin covers slow responses and clock skew.
 """

@@ -24,7 +24,9 @@ KINDS: Final[Mapping[str, Callable[[Front], str]]] = {
     "citrix": citrix.render,
 }
 KINDS_WITH_ADDRESS: Final = ("f5", "citrix")
-"""Kinds of load balancer whose generated configuration must include an IP address, because they serve many addresses.
+"""Load balancer products whose generated configuration must name the IP address to listen on.
+
+One such appliance usually serves many addresses.
 """
 
 
@@ -39,8 +41,9 @@ def print_setup_reminder(engine: Engine) -> None:
     endpoint = configuration.load_settings(engine).load_balancer.endpoint
     if endpoint is not None and not engine.resources():
         print_info(
-            f"the nodes of {engine.stack} become ready only after your load balancer at {endpoint} forwards"
-            f" to them. Print its configuration with `kube-ha balancer --stack {engine.stack} --kind haproxy`"
+            f"the nodes of stack {engine.stack} become ready only after your load balancer at {endpoint}"
+            " forwards traffic to them. To print a configuration for the load balancer, run `kube-ha"
+            f" balancer --stack {engine.stack} --kind haproxy`"
         )
 
 
@@ -66,7 +69,9 @@ def build_frontend(stack: str, settings: Settings, kind: str, address: str = "")
     host, _, port = endpoint.partition(":")
     frontend_address = address or settings.load_balancer.external_address
     if frontend_address is None and kind in KINDS_WITH_ADDRESS:
-        raise RefusedError(f"--kind {kind} needs the IP address of {host}. Add it, for example --address 192.0.2.10")
+        raise RefusedError(
+            f"--kind {kind} needs the IP address of {host}. Pass it with --address, for example --address 192.0.2.10"
+        )
     return Front(stack=stack, address=frontend_address, port=int(port), can_reach_agents=settings.cloud is Cloud.LOCAL)
 
 

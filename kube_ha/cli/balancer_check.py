@@ -22,7 +22,7 @@ from kube_ha.node.health import API_PORT
 
 TIMEOUT_SECONDS: Final = 5.0
 TRIES: Final = 3
-"""Number of attempts to connect through the load balancer, which may pick a node that has just stopped."""
+"""Number of attempts to connect through the load balancer. One attempt may fail on a node that has just stopped."""
 IDLE_SECONDS: Final = 65.0
 """Time for which a test connection stays idle, to check the load balancer's idle timeout.
 
@@ -33,7 +33,7 @@ CONNECTIONS: Final = 10
 DETECTION_SECONDS: Final = 7.0
 """Time within which the load balancer must stop sending connections to a node that is not ready.
 
-An API server that is shutting down keeps serving for this long.
+The value matches how long a stopping API server keeps serving after it reports that it is not ready.
 """
 
 
@@ -86,7 +86,7 @@ def findings(
     ) is not None:
         yield failure
         return
-    yield fact(f"{endpoint} presents the API server's certificate and passes client certificates through")
+    yield fact(f"the load balancer at {endpoint} passes TLS through correctly, for both server and client certificates")
     with ThreadPoolExecutor(1) as pool:
         idle_test = pool.submit(check_idle_timeout, endpoint, idle)
         yield from check_distribution(
@@ -117,9 +117,9 @@ def check_handshake(endpoint: Endpoint) -> Finding | None:
 
 def no_api_problem(endpoint: Endpoint, error: object) -> Finding:
     return problem(
-        f"no API server responds through {endpoint} ({error}). Check that the load balancer is running, that"
-        f" this workstation can reach it, and that it can reach port {API_PORT} of the nodes that `kube-ha"
-        " balancer` lists"
+        f"no API server responds through {endpoint} ({error}). Check that the load balancer is running and"
+        f" reachable from this workstation. Also check that the load balancer can reach port {API_PORT} on"
+        " the nodes that `kube-ha balancer` lists"
     )
 
 
@@ -152,14 +152,15 @@ def check_distribution(endpoint: Endpoint, nodes: dict[str, Endpoint]) -> Iterat
     yield fact("new connections: " + ", ".join(f"{name} {counts[name]}" for name in nodes))
     for name in not_ready:
         if counts[name]:
-            yield problem(f"{name} is not ready but receives connections. Configure an HTTPS health check on /readyz")
+            yield problem(
+                f"{name} is not ready, but the load balancer still sends connections to it. Configure the load"
+                " balancer with an HTTPS health check on /readyz"
+            )
     if failed:
-        context = (
-            f"while {', '.join(not_ready)} is not ready" if not_ready else "although no node is known to be unready"
-        )
+        context = f"while {', '.join(not_ready)} is not ready" if not_ready else "although all nodes appear to be ready"
         yield problem(
-            f"{failed} of {CONNECTIONS * len(nodes)} new connections failed {context}. Configure an HTTPS health"
-            " check on /readyz"
+            f"{failed} of {CONNECTIONS * len(nodes)} test connections through the load balancer failed"
+            f" {context}. Configure the load balancer with an HTTPS health check on /readyz"
         )
     if missed := [name for name in nodes if not counts[name] and name not in not_ready]:
         yield note(
@@ -167,11 +168,14 @@ def check_distribution(endpoint: Endpoint, nodes: dict[str, Endpoint]) -> Iterat
             " (compare with `kube-ha balancer`), or the load balancer uses session affinity"
         )
     if no_direct_access:
-        yield note("health checks were not tested, because this workstation cannot reach the nodes directly")
+        yield note(
+            "the load balancer's health checks were not tested, because this workstation cannot reach the nodes"
+            " directly"
+        )
     elif not not_ready:
         yield note(
-            "health checks were not tested, because all nodes are ready. Run this check again while a node is"
-            " being replaced"
+            "the load balancer's health checks can be tested only while a node is not ready. To test them,"
+            " run `kube-ha check` again while a node is being replaced"
         )
 
 
@@ -210,8 +214,9 @@ def check_idle_timeout(endpoint: Endpoint, seconds: float) -> Finding:
     except (OSError, http.client.HTTPException):
         return problem(
             f"a connection was closed after {seconds:g} s of idle time. Raise the load balancer's idle"
-            " timeout to one hour, or `kubectl exec` and `kubectl logs --follow` will be disconnected"
+            " timeout to one hour. Otherwise, idle sessions of `kubectl exec` and `kubectl logs --follow`"
+            " will be disconnected"
         )
     finally:
         connection.close()
-    return fact(f"a connection stayed open during {seconds:g} s of idle time")
+    return fact(f"the load balancer kept an idle connection open for {seconds:g} s")

@@ -21,7 +21,10 @@ from kube_ha.toolchain.progress import console, print_json, print_table, step
 NOISY_RESOURCES: Final = frozenset(
     {"leases", "masterleases", "peerserverleases", "events", "endpoints", "endpointslices", "ranges"}
 )
-"""Resources that change constantly or as a side effect. They are shown only if `--kind` selects them."""
+"""Kubernetes resource types that `kube-ha changes` hides unless `--kind` selects them.
+
+These resources change constantly, or as a side effect of other changes.
+"""
 
 MAX_DIFFS: Final = 50
 """Maximum number of diffs shown for one object. The newest are shown. Each diff costs an API server request."""
@@ -70,7 +73,9 @@ def print_changes(storage: ClusterStorage, options: ChangesOptions) -> int:
     begin = parse_since(options.since, datetime.now().astimezone())
     history = History(storage)
     if not history.segments:
-        raise RefusedError("no changes have been recorded yet. Check that kube-ha:etcd.changes is not turned off")
+        raise RefusedError(
+            "no changes have been recorded yet. Check that the setting kube-ha:etcd.changes is not false"
+        )
     if (oldest := min(segment.time for segment in history.segments)) > begin:
         console.print(f"the change history starts at {format_time(oldest)}")
     try:
@@ -78,7 +83,7 @@ def print_changes(storage: ClusterStorage, options: ChangesOptions) -> int:
             return print_diffs(storage, history, options, begin)
         table_rows = build_rows(history.since(begin), options, load_audit_trail(storage, begin))
     except BrokenSegmentError as error:
-        raise RefusedError(f"{error}. To see the changes after this point, pass a later time to --since") from None
+        raise RefusedError(f"{error}. To skip the damaged part of the history, pass a later time to --since") from None
     if options.as_json:
         print_json([row.to_json() for row in table_rows])
     elif table_rows:
@@ -95,7 +100,9 @@ def parse_since(text: str, now: datetime) -> float:
             f"{text} ago" if time_parsing.AGO.fullmatch(f"{text} ago") else text, now
         ).timestamp()
     except time_parsing.InvalidTimeError as error:
-        raise RefusedError(f"--since {text}: {error}. A duration also works: 30m, 2h, 1d") from None
+        raise RefusedError(
+            f"--since {text} is invalid: {error}. You can also pass a duration, such as 30m, 2h or 1d"
+        ) from None
 
 
 def build_rows(changes: Iterable[Change], options: ChangesOptions, trail: AuditTrail) -> list[Row]:
@@ -127,7 +134,10 @@ def load_audit_trail(storage: ClusterStorage, begin: float) -> AuditTrail:
 
 
 def author(trail: AuditTrail, name: Name | None, change: Change) -> str:
-    """Return who made a change: the user in the audit log, or else the object's last field manager, or else ""."""
+    """Return who made a change to a Kubernetes object, or "" if that is unknown.
+
+    The user in the audit log is preferred. If there is none, return the object's last field manager.
+    """
     return (trail.author(name, change.time, verb(change)) if name else "") or last_manager(change.value)
 
 
@@ -152,13 +162,14 @@ def print_diffs(storage: ClusterStorage, history: History, options: ChangesOptio
     snapshot = history.base_snapshot(revisions[0])
     if snapshot is None:
         raise RefusedError(
-            f"cannot show the change of {options.object} at {format_time(shown[0].time)}: there is no earlier"
-            " snapshot with a complete history up to that change. Pass a later time to --since"
+            f"cannot show how {options.object} changed at {format_time(shown[0].time)}. That needs an older"
+            " snapshot and all changes recorded since that snapshot, and they are not available. Pass a"
+            " later time to --since"
         )
     stored_name = parse_key(shown[0].key)
     resource = ".".join(filter(None, (stored_name.resource, stored_name.group))) if stored_name else kind
     trail = load_audit_trail(storage, begin)
-    with step("loading earlier versions into a temporary API server"):
+    with step("loading the object's earlier versions into a temporary API server"):
         response = request_and_wait(
             storage, RequestKind.VERSIONS, snapshot=snapshot.name, revision=revisions[-1], revisions=revisions,
             namespace=namespace, object=f"{resource}/{name}",
@@ -189,8 +200,9 @@ def parse_object(options: ChangesOptions) -> tuple[str, str, str]:
         case [kind, namespace, name] if kind and name and options.namespace in ("", namespace):
             return kind, namespace, name
     raise RefusedError(
-        f"--object {options.object}: expected kind/namespace/name (deployment/shop/web), kind/name together"
-        " with --namespace, or kind/name of a cluster-scoped object (clusterrole/view)"
+        f"--object {options.object}: expected kind/namespace/name, such as deployment/shop/web. You can use"
+        " kind/name if you also pass --namespace, or if the object is cluster-scoped, such as"
+        " clusterrole/view"
     )
 
 

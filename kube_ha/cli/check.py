@@ -23,7 +23,7 @@ def check(engine: Engine, *, as_json: bool = False) -> int:
     settings = configuration.load_settings(engine)
     has_own_balancer = settings.load_balancer.endpoint is not None
     if settings.cloud is Cloud.LOCAL and not has_own_balancer:
-        raise RefusedError(f"stack {engine.stack} is local: there is no cloud account to check")
+        raise RefusedError(f"stack {engine.stack} runs on this host, so there is no cloud account to check")
     findings = [] if settings.cloud is Cloud.LOCAL else account_findings(engine, settings)
     findings += balancer_findings(engine, settings) if has_own_balancer else []
     return print_findings(engine.stack, findings, as_json=as_json)

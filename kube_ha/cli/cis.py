@@ -15,9 +15,9 @@ from kube_ha.toolchain.progress import print_json, print_table, step
 from kube_ha.waiting import wait_until
 
 STALE_SECONDS: Final = 7200.0
-"""Age, relative to the newest report, above which a machine's settings report is ignored.
+"""Maximum time by which a machine's settings report may be older than the newest report of any machine.
 
-Such an old report comes from a machine that no longer exists.
+An older report is ignored, because it comes from a machine that no longer exists.
 """
 WAIT_SECONDS: Final = 180.0
 """Maximum time to wait for all machines to report their settings. Each machine's agent collects them once a minute."""
@@ -34,9 +34,9 @@ def machine_names(resources: Sequence[Resource]) -> set[str]:
 
 
 def print_results(storage: ClusterStorage, expected: Collection[str] = (), *, as_json: bool = False) -> int:
-    """Print the result of every check. Return 1 if a check fails that is not a documented exception, otherwise 0.
+    """Print the result of every CIS check. Return 1 if a check fails, otherwise 0. Documented exceptions do not fail.
 
-    Wait for the `expected` machines first, because right after an update some have not reported their settings yet.
+    First wait until the `expected` machines have reported their settings, which takes some time after an update.
     """
     machines = read_reports(storage)
     if not is_complete(machines, expected):
@@ -45,9 +45,9 @@ def print_results(storage: ClusterStorage, expected: Collection[str] = (), *, as
         machines = read_reports(storage)
     if missing := unreported(machines, expected):
         raise RefusedError(
-            f"received no settings from {', '.join(missing)} after {WAIT_SECONDS:.0f} s. Check that `kubectl"
-            " get nodes` shows every control plane node as Ready, and that the machines can reach the"
-            " stack's bucket"
+            f"cannot run the CIS checks: received no settings report from {', '.join(missing)} within"
+            f" {WAIT_SECONDS:.0f} s. Check that `kubectl get nodes` shows every control plane node as Ready,"
+            " and that the machines can reach the stack's bucket"
         )
     rows = []
     failures = 0
@@ -63,7 +63,9 @@ def print_results(storage: ClusterStorage, expected: Collection[str] = (), *, as
     print_table(("", "check", "inspected", "result"), rows)
     exceptions = sum(bool(check.reason) for check in CHECKS)
     passed = len(CHECKS) - exceptions - failures
-    print(f"{', '.join(machines)}: {passed} passed, {exceptions} exceptions, {failures} failed")
+    print(
+        f"CIS checks on {', '.join(machines)}: {passed} passed, {exceptions} documented exceptions, {failures} failed"
+    )
     return 1 if failures else 0
 
 

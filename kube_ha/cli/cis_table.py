@@ -14,7 +14,10 @@ Facts = Mapping[str, Any]
 
 @dataclass(frozen=True)
 class Requirement:
-    """A requirement on a value, as a description and a predicate. The predicate receives None for an unset value."""
+    """A condition that one setting must meet, such as "is set".
+
+    `holds` receives the setting's value, or None if the setting is not set.
+    """
 
     description: str
     holds: Callable[[Any], bool]
@@ -44,9 +47,9 @@ SET: Final = Requirement("is set", lambda actual: actual not in (None, ""))
 UNSET: Final = Requirement("is not set", lambda actual: actual is None)
 
 ON, OFF = equals("true"), equals("false")
-"""Requirements on command-line flags, whose values are strings."""
+"""Requirements that a command-line flag is the string "true" (`ON`) or "false" (`OFF`)."""
 YES, NO, NOT_YES = equals(True), equals(False), differs_from(True)
-"""Requirements on configuration file fields, whose values are booleans."""
+"""Requirements that a boolean field of a configuration file is true, is false, or is anything but true."""
 
 STRONG: Final = {
     f"TLS_ECDHE_{kind}_WITH_{cipher}"
@@ -95,14 +98,16 @@ class FileRule:
     optional: bool = False
 
     def __str__(self) -> str:
-        return f"{self.pattern}: {f'owned by {self.owner}' if self.owner else f'{self.max_mode:o} or less'}"
+        return (
+            f"{self.pattern} {f'is owned by {self.owner}' if self.owner else f'has mode {self.max_mode:o} or stricter'}"
+        )
 
     def violation(self, facts: Facts) -> str | None:
         files = {path: entry for path, entry in facts["files"].items() if fnmatch(path, self.pattern)}
         if not files and not self.optional:
             return f"{self.pattern} is missing"
         violations = [
-            f"{path} is {entry['owner'] if self.owner else entry['mode']}"
+            f"{path} has {'owner' if self.owner else 'mode'} {entry['owner'] if self.owner else entry['mode']}"
             for path, entry in files.items()
             if (entry["owner"] != self.owner if self.owner else int(entry["mode"], 8) & ~self.max_mode)
         ]
@@ -111,7 +116,7 @@ class FileRule:
 
 @dataclass(frozen=True)
 class CustomRule:
-    """A requirement that depends on more than one value."""
+    """A CIS rule that is tested by a custom function, because it depends on more than one setting or file."""
 
     description: str
     holds: Callable[[Facts], bool]
@@ -130,7 +135,7 @@ class Check:
     rule: SettingRule | FileRule | CustomRule | None
     """The automated test, or None if the recommendation can only be checked manually."""
     reason: str = ""
-    """Why kube-ha does not follow the recommendation. Empty if it does."""
+    """Reason why kube-ha does not follow this CIS recommendation. Empty if kube-ha follows it."""
 
     def applies_to(self, facts: Facts) -> bool:
         """Return whether this CIS check applies to the machine that reported `facts`.
@@ -232,7 +237,8 @@ CHECKS: Final = (
         "1.2.3",
         "Admission plugin DenyServiceExternalIPs",
         plugins(has("DenyServiceExternalIPs")),
-        "The plugin blocks updates to Services with external IPs. A ValidatingAdmissionPolicy can forbid new ones.",
+        "This plugin would block updates to Services with external IPs. To forbid new external IPs, use a"
+        " ValidatingAdmissionPolicy.",
     ),
     Check("1.2.4", "The API server has a client certificate for kubelets", api("kubelet-client-certificate")),
     Check("1.2.5", "The API server verifies kubelets' certificates", api("kubelet-certificate-authority")),
@@ -243,7 +249,8 @@ CHECKS: Final = (
         "1.2.9",
         "Admission plugin EventRateLimit",
         plugins(has("EventRateLimit")),
-        "The plugin is alpha. API Priority and Fairness already stops one client from starving others.",
+        "This plugin is still alpha. API Priority and Fairness already keeps one client from overloading the"
+        " API server.",
     ),
     Check("1.2.10", "No admission plugin AlwaysAdmit", plugins(lacks("AlwaysAdmit"))),
     Check(
@@ -317,13 +324,13 @@ CHECKS: Final = (
         "3.1.2",
         "Users do not authenticate by service accounts",
         None,
-        "You must enforce this. kube-ha gives no service account tokens to users.",
+        "kube-ha gives no service account tokens to users. You must ensure that users do not log in with such tokens.",
     ),
     Check(
         "3.1.3",
         "Users do not authenticate by bootstrap tokens",
         None,
-        "You must enforce this. kube-ha uses bootstrap tokens to join nodes.",
+        "kube-ha uses bootstrap tokens only to join nodes. You must ensure that users do not log in with such tokens.",
     ),
     Check("3.2.1", "An audit policy is configured", api("audit-policy-file")),
     Check(
@@ -360,7 +367,8 @@ CHECKS: Final = (
         "4.2.14",
         "The default seccomp profile is on",
         kubelet("seccompDefault", YES),
-        "A default profile could break running workloads. The Pod Security level `restricted` requires one per pod.",
+        "A default seccomp profile could break running workloads. To require a profile for each pod, use the"
+        " Pod Security level `restricted`.",
     ),
     Check("4.3.1", "kube-proxy's metrics listen on loopback", SettingRule("kube-proxy", METRICS, LOOPBACK)),
 )

@@ -40,11 +40,11 @@ class CloudCommands:
 
     def instances(self, engine: Engine) -> list[Instance]:
         """Return the machines of a self-managed cluster, including its workers."""
-        raise RefusedError("this cloud cannot list its machines")
+        raise RefusedError("kube-ha does not support listing machines in this cloud")
 
     def console(self, engine: Engine, instance: Instance) -> str:
         """Return the end of a machine's console output."""
-        raise RefusedError("this cloud cannot read the console of a machine")
+        raise RefusedError("kube-ha does not support reading a machine's console in this cloud")
 
     def managed_parts(self, engine: Engine) -> list[ManagedPart]:
         """Return the state of a managed control plane and of its node pools."""
@@ -52,7 +52,10 @@ class CloudCommands:
 
     def reserved_addresses(self, engine: Engine, settings: Settings) -> Mapping[str, str]:
         """Return the fixed address of each control plane node."""
-        raise RefusedError(f"cloud {settings.cloud}: control plane nodes have no fixed addresses")
+        raise RefusedError(
+            "cannot list the addresses of the control plane nodes, because they have no fixed addresses on"
+            f" {settings.cloud}"
+        )
 
     def forwarding(self, engine: Engine, host: str, port: int) -> Forwarding:
         """Return an object that opens tunnels to a private API server."""
@@ -62,7 +65,7 @@ class CloudCommands:
         )
 
     def describe_nodes(self, engine: Engine) -> str:
-        """Return a prefix for an error message that says how many control plane nodes the cloud reports as healthy."""
+        """Return the start of an error message, saying how many control plane nodes the cloud reports as healthy."""
         return ""
 
     def explain_remote_kubectl(self, engine: Engine, kubeconfig: str) -> bool:
@@ -73,9 +76,10 @@ class CloudCommands:
         return False
 
     def remote_kubectl(self, engine: Engine) -> AbstractContextManager[Kubectl] | None:
-        """Return a kubectl that falls back to the cloud's API, such as `az aks command invoke`, for a private cluster.
+        """Return a context manager that yields a `Kubectl` which also works if the API server is private.
 
-        Return None if the cloud has no such feature.
+        It then runs commands through the cloud's API, such as `az aks command invoke`. Return None if the cloud has no
+        such feature.
         """
         return None
 
@@ -87,7 +91,7 @@ class CloudCommands:
         return []
 
     def sweep(self, engine: Engine) -> list[str]:
-        """Clean up the cloud resources that a deleted managed cluster with this stack's name left behind.
+        """Clean up the cloud resources that remain after this stack's managed cluster (such as EKS) was deleted.
 
         Return a message for each resource that the user must delete by hand.
         """

@@ -15,7 +15,10 @@ from kube_ha.settings.saved_settings import SETTINGS
 def choose_cluster(resources: Sequence[Resource], stack: str, requested: str) -> str:
     names = sorted({resource_name(resource) for resource in resources if resource["type"] in CONTROL_PLANES})
     if not names:
-        raise RefusedError(f"stack {stack} has no kube-ha control plane. `pulumi stack ls` lists the project's stacks")
+        raise RefusedError(
+            f"stack {stack} has no kube-ha control plane. Run `pulumi stack ls` to list the project's stacks, and"
+            " choose one with --stack"
+        )
     if requested and requested not in names:
         raise RefusedError(f"--cluster {requested}: not found in stack {stack}. Available clusters: {', '.join(names)}")
     if not requested and len(names) > 1:
@@ -44,7 +47,10 @@ def settings_of(resources: Sequence[Resource], cluster: str) -> dict[str, str]:
         saved = resource["outputs"].get("input") if resource["type"] == STASH else None
         if isinstance(saved, dict) and SETTINGS in saved:
             return {key: config_text(value) for key, value in json.loads(saved[SETTINGS]).items()}
-    raise RefusedError(f"cluster {cluster} has no saved settings. Complete one `pulumi up` with kube-ha 0.3.0 or newer")
+    raise RefusedError(
+        f"the Pulumi state does not contain the settings of cluster {cluster}. To save them, run `pulumi up` once"
+        " with kube-ha 0.3.0 or newer"
+    )
 
 
 def provider_of(resources: Sequence[Resource], cluster: str, package: str) -> dict[str, Any]:

@@ -21,14 +21,15 @@ def run(engine: Engine, to: str) -> int:
         return upgrade.upgrade(engine, to)
     desired, target = DesiredVersions.from_state(engine), upgrade.validate_version(engine, to)
     next_step = (
-        f'Next: set kubernetes_version="{target}" on {engine.cluster}, and run `pulumi up --stack {engine.stack}`.'
+        f'Next, set kubernetes_version="{target}" on the component {engine.cluster} in your program, and run'
+        f" `pulumi up --stack {engine.stack}`."
     )
     if desired.managed and desired.saved[VERSION] == target:
         cloud_commands.for_cloud(configuration.load_settings(engine).cloud).finish_upgrade(engine, target)
         print_info(f"cluster {engine.cluster} runs Kubernetes {target}")
     elif desired.managed:
         upgrade.check_managed(engine, target)
-        print_info(f"{next_step} Then run this command again.")
+        print_info(f"{next_step} Then run this `kube-ha upgrade` command again.")
     else:
         upgrade_self_managed(engine, desired, target, next_step)
     return 0
@@ -44,12 +45,12 @@ def upgrade_self_managed(engine: Engine, desired: DesiredVersions, target: str, 
         elif target not in involved_versions(desired, actual):
             raise RefusedError(f"--to {target}: {upgrade.describe_unfinished(engine, desired, actual)}")
         print_info(
-            f"{next_step} The update first takes and verifies a snapshot. Then run this command again to wait for the"
-            " machines."
+            f"{next_step} The update starts by taking and verifying an etcd snapshot. After the update, run"
+            " this `kube-ha upgrade` command again to wait until the machines are upgraded."
         )
     elif desired.control_plane != desired.workers:
         await_first_step(engine, desired, target)
-        print_info(f"{next_step} That update moves the remaining machines to {target}.")
+        print_info(f"{next_step} That update upgrades the remaining machines to {target}.")
     else:
         await_machines(engine, desired, lambda actual, desired: not actual.remaining(desired))
         print_info(f"all machines of {engine.cluster} run Kubernetes {target}")

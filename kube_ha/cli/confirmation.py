@@ -22,4 +22,4 @@ def confirm(stack: str, action: str, without_terminal: str = "To confirm without
     except EOFError:
         answer = ""
     if answer != stack:
-        raise RefusedError(f"nothing was changed: the answer did not match {stack}")
+        raise RefusedError(f"nothing was changed, because the name that you typed did not match {stack}")

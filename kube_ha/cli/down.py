@@ -31,7 +31,10 @@ def down(engine: Engine) -> int:
     interrupted.clear_pending_creates(engine)
     remaining: list[str] = []
     if not resources:
-        print_info(f"stack {engine.stack} has no resources in {engine.env['PULUMI_BACKEND_URL']}")
+        print_info(
+            f"nothing to delete: stack {engine.stack} has no resources in the Pulumi backend"
+            f" {engine.env['PULUMI_BACKEND_URL']}"
+        )
     else:
         print_deletion_plan(engine.stack, resources)
         if not local:
@@ -71,7 +74,7 @@ def print_remaining(remaining: list[str]) -> None:
 def print_deletion_plan(stack: str, resources: list[stack_state.Resource]) -> None:
     deleted, kept = stack_state.describe_data(resources), stack_state.describe_data(resources, kept=True)
     suffix = " and permanently deletes this data:" if deleted else ". No data is lost"
-    print_info(f"stack {stack}: this deletes the cluster{suffix}")
+    print_info(f"destroying stack {stack} deletes the cluster{suffix}")
     for line in deleted:
         print_info(f"  {line}")
     if kept:

@@ -105,7 +105,10 @@ class Engine:
         return self._state_section("resources")
 
     def pending(self) -> list[dict[str, Any]]:
-        """Return the pending operations of an interrupted run. Each has a `type` and a `resource`."""
+        """Return the operations that an interrupted Pulumi update left unfinished.
+
+        Each operation has the keys `type` and `resource`.
+        """
         return self._state_section("pending_operations")
 
     def _state_section(self, section: str) -> list[dict[str, Any]]:

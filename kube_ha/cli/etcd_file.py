@@ -16,7 +16,7 @@ from kube_ha.node.etcd.protobuf import fields
 from kube_ha.node.kubernetes.stored import PROTOBUF, bytes_field
 
 HEADER: Final = struct.Struct("<QHHI")
-"""Page header: page ID, flags, element count and number of overflow pages."""
+"""Binary layout of a bbolt page header: page ID, flags, element count and number of overflow pages."""
 BRANCH: Final = struct.Struct("<IIQ")
 LEAF: Final = struct.Struct("<IIII")
 META: Final = struct.Struct("<IIIIQQQQQQ")
@@ -30,7 +30,10 @@ MAX_DEPTH: Final = 20
 """
 
 TOMBSTONE_BYTES: Final = 18
-"""Length of the bbolt key of an etcd revision that deletes a key (a tombstone). Other revisions have 17 bytes."""
+"""Length of a revision's key in etcd's bbolt database if the revision is a deletion (a tombstone).
+
+The keys of all other revisions are 17 bytes long.
+"""
 
 Buffer = mmap.mmap | bytes
 
@@ -50,7 +53,8 @@ class Summary:
     """Facts about a snapshot that matter when it is restored into another cluster."""
 
     secret: bytes | None = None
-    """Stored bytes of the most recently written Secret, or None if there is no Secret."""
+    """Raw value of the most recently written Kubernetes Secret in the snapshot, or None if the snapshot has no Secret.
+    """
     names: Mapping[str, list[str]] = field(default_factory=dict)
     api_address: str = ""
     """ClusterIP of the Service `kubernetes`, which is the first address of the Service range. Empty if unknown."""
@@ -115,12 +119,12 @@ def newest_first(file: Path) -> Iterator[Entry]:
                 record = dict(fields(stored))
                 key, value = record.get(1, b""), record.get(5, b"")
                 if not isinstance(key, bytes) or not isinstance(value, bytes):
-                    raise DatabaseError("an entry is not in etcd's format")
+                    raise DatabaseError("the snapshot is damaged: it contains a record that is not in etcd's format")
                 yield Entry(key, value, len(revision) == TOMBSTONE_BYTES)
     except DatabaseError as error:
         raise DatabaseError(f"{file.name}: {error}") from None
     except (struct.error, ValueError) as error:
-        raise DatabaseError(f"{file.name}: not a complete etcd database: {error}") from None
+        raise DatabaseError(f"{file.name} is damaged or is not an etcd snapshot: {error}") from None
 
 
 class _Tree:
@@ -131,11 +135,11 @@ class _Tree:
         offsets = [0, *(SMALLEST_PAGE << power for power in range(7))]
         metas = [meta for offset in offsets if (meta := self._meta(offset)) is not None]
         if not metas:
-            raise DatabaseError("no valid database header was found")
+            raise DatabaseError("the file has no valid database header, so it is damaged or is not an etcd snapshot")
         _, self._page_bytes, self._root, pages = max(metas)
         if pages * self._page_bytes > len(content):
             raise DatabaseError(
-                f"the file is truncated: it has {len(content)} bytes, expected {pages * self._page_bytes}"
+                f"the file is truncated: it has {len(content)} bytes, but should have {pages * self._page_bytes}"
             )
         self._pages_left = pages
         """Number of pages that may still be read. Stops the endless loop that a cycle in a damaged tree would cause."""
@@ -147,7 +151,7 @@ class _Tree:
                 # A small bucket is stored inline, as a page inside its own entry.
                 yield from self._entries(*((self._content, root * self._page_bytes) if root else (value, 16)))
                 return
-        raise DatabaseError(f"bucket {name.decode()} is missing, so this is not an etcd database")
+        raise DatabaseError(f"the file is not an etcd snapshot, because it has no bbolt bucket named {name.decode()!r}")
 
     def _meta(self, offset: int) -> tuple[int, int, int, int] | None:
         """Return the transaction ID, page size, root page and page count from a meta page, or None if it is invalid."""
@@ -163,7 +167,7 @@ class _Tree:
         _, kind, count, _ = HEADER.unpack_from(buffer, at)
         self._pages_left -= 1
         if kind not in (IS_BRANCH, IS_LEAF) or depth > MAX_DEPTH or self._pages_left < -1:
-            raise DatabaseError(f"the page at byte {at} is damaged")
+            raise DatabaseError(f"the snapshot is damaged: the database page at byte {at} is invalid")
         for element in range(at + HEADER.size + 16 * (count - 1), at, -16):
             if kind == IS_BRANCH:
                 _, _, page = BRANCH.unpack_from(buffer, element)

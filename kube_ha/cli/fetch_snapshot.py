@@ -17,7 +17,7 @@ def fetch(storage: ClusterStorage, name: str | None, file: Path) -> int:
         RefusedError: The snapshot is missing or damaged, or the file already exists.
     """
     if file.exists():
-        raise RefusedError(f"{file}: already exists; choose another file name")
+        raise RefusedError(f"{file} already exists; choose another file name")
     snapshot_store = SnapshotStore(storage.store, storage.uid)
     snapshot = find_snapshot(snapshot_store, name) if name is not None else snapshot_store.catalogue().newest
     if snapshot is None:

@@ -33,12 +33,15 @@ class Finding:
 def run_checks(
     checks: Mapping[str, Iterable[Finding]], error_type: type[ErrorT], describe_error: Callable[[ErrorT], str]
 ) -> Iterator[Finding]:
-    """Yield the results of each check. If a check raises `error_type`, yield a note that it could not run, and why."""
+    """Yield the results of each check.
+
+    If a check raises `error_type`, yield a note that names the check and the error, and continue with the next check.
+    """
     for label, findings in checks.items():
         try:
             yield from findings
         except error_type as error:
-            yield note(f"{label}: not checked ({describe_error(error)})")
+            yield note(f"could not check {label} ({describe_error(error)})")
 
 
 def capacity_findings(initial: Iterable[Finding], grown: Iterable[Finding]) -> Iterator[Finding]:
@@ -50,7 +53,10 @@ def capacity_findings(initial: Iterable[Finding], grown: Iterable[Finding]) -> I
     yield from findings
     if not any(finding.kind is Kind.PROBLEM for finding in findings):
         shortages = (finding.text for finding in grown if finding.kind is Kind.PROBLEM)
-        yield from (note(f"with all worker groups at their maximum size: {text}") for text in shortages)
+        yield from (
+            note(f"if all worker groups grow to their maximum size, a quota will be too low. {text}")
+            for text in shortages
+        )
 
 
 def fact(text: str) -> Finding:
@@ -69,7 +75,7 @@ def cost_findings(bill: Bill, grown: Bill) -> Iterator[Finding]:
     """Yield the monthly cost, total first. `grown` is the bill with every worker group at its maximum size."""
     yield fact(f"estimated cost: US$ {bill.dollars:,.0f} per month, based on {bill.source}")
     if grown.dollars > bill.dollars:
-        yield fact(f"up to US$ {grown.dollars:,.0f} with all worker groups at their maximum size")
+        yield fact(f"the cost rises to US$ {grown.dollars:,.0f} per month with all worker groups at their maximum size")
     for item in bill.items:
         yield fact(
             f"{item.dollars:9,.2f}  {item.description}"

@@ -1,4 +1,4 @@
-"""Create a GKE cluster without nodes, with the availability settings of the stack's scenario, such as production."""
+"""Create a GKE cluster without nodes. The stack's `scenario` setting selects how highly available the cluster is."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -26,7 +26,7 @@ EXCLUSION_START: Final = "2026-01-01T00:00:00Z"
 """
 
 PATCHES_PER_INTERVAL: Final = 4
-"""Number of patch upgrades allowed within the interval between two minor upgrades."""
+"""Number of automatic patch upgrades that GKE may run during the minimum interval between two minor upgrades."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -43,7 +43,7 @@ class ClusterArgs:
     node_account: pulumi.Input[str]
     public: bool
     clients: Mapping[str, str]
-    """Maps a display name to each CIDR range that may reach the API server."""
+    """CIDR ranges that may reach the API server. Each key is the range's display name in Google Cloud."""
     labels: Mapping[str, str]
 
 
@@ -144,7 +144,10 @@ def dns_endpoint_config(*, allowed: bool) -> container.ClusterControlPlaneEndpoi
 
 
 def authorized_networks(ranges: Mapping[str, str]) -> container.ClusterMasterAuthorizedNetworksConfigArgs:
-    """Return the authorized networks. Google Cloud's public ranges are excluded, because any customer can use them."""
+    """Return GKE's "authorized networks" configuration, which lets only `ranges` reach the API server.
+
+    Google Cloud's own public IP ranges get no automatic access, because any Google customer can use them.
+    """
     return container.ClusterMasterAuthorizedNetworksConfigArgs(
         cidr_blocks=[
             container.ClusterMasterAuthorizedNetworksConfigCidrBlockArgs(display_name=name, cidr_block=cidr)

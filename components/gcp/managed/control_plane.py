@@ -36,7 +36,10 @@ ENCRYPTERS: Final = ("container", "compute", BACKUP)
 """Google Cloud APIs that use the stack's KMS key to encrypt Secrets, disks and backups."""
 
 RESERVED_PROVIDER_ARGS: Final = frozenset({"project", "region", "default_labels"})
-"""Provider arguments that the program sets itself, instead of copying them from the `gcp:` configuration."""
+"""Arguments of the Google Cloud provider that kube-ha sets itself.
+
+All other arguments are copied from the stack's `gcp:` configuration.
+"""
 
 
 class ControlPlane(control_plane.ControlPlane):
@@ -105,7 +108,7 @@ class ControlPlane(control_plane.ControlPlane):
         }
 
     def look_up_existing_network(self) -> ExistingNetwork | None:
-        """Look up the existing network, or return None if the stack creates its own."""
+        """Look up the user's existing VPC network. Return None if the stack creates its own network."""
         network_settings = self.settings.network.existing
         if network_settings is None:
             return None
@@ -209,8 +212,8 @@ def configured_project() -> str:
     project_id = gcp.config.project
     if not project_id:
         raise SettingsError(
-            "gcp:project: missing. Run `pulumi config set gcp:project <id>`, or set the environment variable"
-            " GOOGLE_PROJECT."
+            "no Google Cloud project is selected. Run `pulumi config set gcp:project <id>`, or set the"
+            " environment variable GOOGLE_PROJECT."
         )
     return str(project_id)
 
@@ -219,14 +222,16 @@ def project_of(provider: pulumi.ProviderResource) -> str:
     if project_id := providers.config_of(provider).values.get("project"):
         return str(project_id)
     raise SettingsError(
-        "the provider in the component's options has no project, or the project is not known yet. Pass"
-        " `project` to gcp.Provider. If this program creates the project, create it first with `pulumi up"
-        " --target`."
+        "cannot read the Google Cloud project from the provider in the component's options. Pass `project`"
+        " to gcp.Provider. If this program also creates the project, create the project first with `pulumi"
+        " up --target`."
     )
 
 
 def takes_labels(args: pulumi.ResourceTransformationArgs) -> bool:
-    """Return whether the provider's default labels apply to a resource's `labels`."""
+    """Return whether a resource type accepts labels, and would therefore get the Google Cloud provider's default
+    labels.
+    """
     return all(hasattr(type(args.resource), name) for name in ("labels", "pulumi_labels"))
 
 

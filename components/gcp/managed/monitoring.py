@@ -117,8 +117,8 @@ class Monitoring(pulumi.ComponentResource):
 def failed_backup_condition() -> monitoring.AlertPolicyConditionArgs:
     """Return an alert condition that fires on any failed backup.
 
-    The metric is a distribution of backup durations, and Cloud Monitoring cannot count its values. The condition
-    therefore selects failed backups and fires on any duration above zero.
+    Google's metric records only how long each backup took, and Cloud Monitoring cannot count those records. The
+    condition therefore fires when a failed backup has any duration above zero.
     """
     aggregation = monitoring.AlertPolicyConditionConditionThresholdAggregationArgs(
         alignment_period=f"{10 * MINUTE}s", per_series_aligner="ALIGN_PERCENTILE_99"

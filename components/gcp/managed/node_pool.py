@@ -10,7 +10,9 @@ from pulumi_gcp import container
 from kube_ha.components.gcp.managed.pools import Pool
 
 SCOPES: Final = ("https://www.googleapis.com/auth/cloud-platform",)
-"""Broadest OAuth scope, so that only the service account's IAM roles limit a node."""
+"""OAuth scopes of the nodes. This scope allows every API, so only the IAM roles of the nodes' service account limit
+their access.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)

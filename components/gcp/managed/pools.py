@@ -10,10 +10,10 @@ from kube_ha.settings.stack import Settings
 
 DISK_GB: Final = 50
 SYSTEM_DISK_GB: Final = 30
-"""Disk size of a node in the pool for GKE's system pods.
+"""Disk size of each node in the pool that runs GKE's system pods.
 
-With this size, three system nodes and three ordinary nodes fit a new project's regional SSD quota of 250 GB (Google's
-page "Allocation quotas": SSD_TOTAL_GB, which includes balanced disks).
+The disks are small so that three system nodes and three ordinary nodes fit into a new project's regional SSD quota of
+250 GB. Balanced disks count against this quota (SSD_TOTAL_GB on Google's page "Allocation quotas").
 """
 
 SYSTEM_MACHINE_TYPE: Final = "e2-standard-2"
@@ -43,7 +43,7 @@ class Pool:
 
     @property
     def per_zone(self) -> int:
-        """Number of nodes per zone without an autoscaler."""
+        """Number of nodes in each zone, for a pool that has a fixed size."""
         return self.min_size // len(self.zones)
 
     @property

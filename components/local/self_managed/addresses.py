@@ -20,9 +20,9 @@ FIRST_BALANCER: Final = 11
 FIRST_MEMBER: Final = 11
 FIRST_MASTER: Final = 21
 FIRST_WORKER: Final = 101
-"""Host number of the first address that each zone's subnet reserves for worker groups.
+"""Last octet of the first IP address that is reserved for workers in each zone's /24 subnet.
 
-The reserved block has `LOCAL_WORKERS` addresses. Machines that users add themselves can use lower addresses.
+The reserved block has `LOCAL_WORKERS` addresses. Users can give lower addresses to machines that they add by hand.
 """
 BALANCERS: Final = 2
 

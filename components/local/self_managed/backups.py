@@ -1,6 +1,4 @@
-"""Bucket of a local control plane. It stores the files that machines need to boot, the list of etcd members and
-snapshots.
-"""
+"""Bucket of a local control plane. It stores etcd snapshots, the list of etcd members, and the machines' boot files."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

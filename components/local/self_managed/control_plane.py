@@ -27,11 +27,14 @@ from kube_ha.toolchain import artifacts, cache, debian_nginx, envoy, versions
 from kube_ha.toolchain.image import build, catalogue
 
 READY_SECONDS = 600
-"""Time that `up` waits for the machines. A cold start takes under a minute, and a rolling update several minutes."""
-WORKER_SECONDS = 180
-"""Time that `up` waits for each worker, in addition to `READY_SECONDS`.
+"""Maximum time that `pulumi up` waits for the machines to become ready.
 
-Workers are replaced one at a time, and each drain can take 90 s.
+A new cluster needs under a minute, and a rolling update needs several minutes.
+"""
+WORKER_SECONDS = 180
+"""Extra time per worker that `pulumi up` waits for the cluster to become ready.
+
+Workers are replaced one at a time, and draining each worker can take 90 s.
 """
 
 
@@ -124,7 +127,10 @@ class ControlPlane(SelfManaged):
         )
 
     def balancer_groups(self) -> Iterable[MachineGroup]:
-        """Yield the load balancers' group, unless the stack has a single node or uses the user's own load balancer."""
+        """Create and yield the group of load balancer machines.
+
+        Yield nothing if the stack has a single control plane node or uses the user's own load balancer.
+        """
         if self.addresses.virtual is None:
             return
         balancing = Balancing(
@@ -186,7 +192,9 @@ class ControlPlane(SelfManaged):
 
 
 def load_balancer_files(proxy: Proxy) -> Sequence[artifacts.Artifact]:
-    """Return the files that the load balancer machines need to run `proxy` and that the machine image does not contain.
+    """Return the extra files that the load balancer machines need to run `proxy`, such as the Envoy binary.
+
+    HAProxy needs no extra files, because the machine image contains it.
 
     Raises:
         RunError: The files could not be obtained. The message lists the attempts.

@@ -12,7 +12,10 @@ from kube_ha.components.local.self_managed.machines import MachineGroup, Machine
 from kube_ha.node.boot.machine import Proxy, Role
 
 ENVOY_MB: Final = 128
-"""Extra memory for Envoy. Its 102 MiB binary counts against the memory limit while it is in the page cache."""
+"""Extra memory for a load balancer machine that runs Envoy.
+
+Envoy's 102 MiB binary counts against the machine's memory limit while the binary is in the page cache.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -26,7 +29,8 @@ class LoadBalancerArgs:
     metadata.
     """
     needs: Sequence[pulumi.Resource] = ()
-    """Resources to create before the machines. See `MachineGroupArgs.needs`."""
+    """Resources that are created before the load balancer machines boot, and deleted after these machines are deleted.
+    """
 
 
 class LoadBalancer(pulumi.ComponentResource):

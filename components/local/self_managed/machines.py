@@ -14,7 +14,10 @@ from kube_ha.node.boot.machine import Role
 from kube_ha.toolchain.artifacts import NOT_DOWNLOADED
 
 MEMORY_MB: Final[Mapping[str, int]] = {Role.MASTER: 2048, Role.MEMBER: 512, Role.BALANCER: 256, WORKER: 1024}
-"""Memory limit for each role: at least twice the measured usage (docs/measurements.md)."""
+"""Maps each machine role to the memory limit of one machine.
+
+Each limit is at least twice the measured usage (docs/measurements.md).
+"""
 
 VOLUME_MB: Final = 10 * 1024
 """Size of an etcd member's volume: enough for etcd's 8 GiB quota plus defragmentation.

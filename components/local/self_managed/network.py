@@ -15,7 +15,7 @@ class NetworkArgs:
 
 
 class Network(pulumi.ComponentResource):
-    """A network whose zones can be partitioned from each other."""
+    """An emulated network on this host, with one subnet per zone. Tests can cut the connection between zones."""
 
     id: pulumi.Output[str]
     """Name that machines, volumes, secrets and buckets use to refer to this network."""

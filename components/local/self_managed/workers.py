@@ -31,9 +31,11 @@ class WorkersArgs:
     """Trusted Kubernetes CA certificates in PEM format, with the signing CA first."""
     machines: Mapping[str, Sequence[Worker]]
     control_plane: Sequence[MachineGroup]
-    """Machine groups of the control plane, which Pulumi must update before the worker groups.
+    """Machine groups of the control plane. Pulumi must update these groups before the worker groups.
 
-    The order matters because the provider replaces workers as soon as no control plane machine is outdated.
+    The local cloud replaces outdated workers once all control plane machines are up to date. If a worker group were
+    updated first, the old control plane machines would still count as up to date, and the workers would be replaced too
+    early.
     """
 
 

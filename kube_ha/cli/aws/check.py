@@ -26,7 +26,7 @@ def findings(stack: str, settings: Settings, provider: Mapping[str, str]) -> Ite
     try:
         aws = Aws(settings.region, provider)
         identity = aws.identity()
-        yield fact(f"account {identity.account} in {settings.region}, as {identity.arn}")
+        yield fact(f"using AWS account {identity.account} in {settings.region}, logged in as {identity.arn}")
         with explain_errors(aws.profile):
             checks = {
                 "instance types": check_instance_types(aws, settings, chosen),
@@ -64,7 +64,8 @@ def findings(stack: str, settings: Settings, provider: Mapping[str, str]) -> Ite
 def check_instance_types(aws: Aws, settings: Settings, chosen: dict[str, str]) -> Iterator[Finding]:
     """Report zones that do not offer the stack's instance types.
 
-    `chosen` maps each setting name to an instance type. It is updated in place with types that the zones do offer.
+    `chosen` maps each instance type setting to its preferred type. If the zones offer only an alternative type, this
+    function writes that alternative into `chosen`.
     """
     control_plane_types = (
         (setting, names, settings.topology.zones) for setting, names in needs.candidate_types(settings).items()
@@ -84,23 +85,27 @@ def check_instance_types(aws: Aws, settings: Settings, chosen: dict[str, str]) -
     for setting, (names, worker_zones) in workers.items():
         if unavailable := zones_without_types(names, worker_zones, offers):
             yield problem(
-                f"{', '.join(unavailable)} does not offer {' or '.join(names)}. Add a type that is offered there"
-                f" to {NAMESPACE}:{setting}"
+                f"instance type {' or '.join(names)} is not available in {', '.join(unavailable)}. Add a type"
+                f" that is available there to {NAMESPACE}:{setting}"
             )
         else:
             chosen[setting] = next(name for name in names if offers[name])
 
 
 def check_image(aws: Aws, settings: Settings) -> Iterator[Finding]:
-    """Report a custom AMI whose root device the stack would not resize or encrypt."""
+    """Report a problem if the user's custom AMI has an unexpected root device name.
+
+    The stack resizes and encrypts the root volume only if the device has the expected name.
+    """
     image_id = settings.machines.image
     if image_id is None:
         return
     images = aws.client("ec2").describe_images(ImageIds=[image_id])["Images"]
     for root in {entry.get("RootDeviceName") for entry in images} - {ROOT_DEVICE}:
         yield problem(
-            f"{image_id} uses the root device {root}, which the stack would neither resize nor encrypt. Set"
-            f" {NAMESPACE}:machines.image to an image with the root device {ROOT_DEVICE}, such as Debian's"
+            f"image {image_id} has the root device {root}, but kube-ha can resize and encrypt only"
+            f" {ROOT_DEVICE}. Set {NAMESPACE}:machines.image to an image with the root device {ROOT_DEVICE},"
+            " such as a Debian image"
         )
 
 
@@ -116,7 +121,8 @@ def check_certificate(aws: Aws, settings: Settings) -> Iterator[Finding]:
         status = "not in this account"
     if status != "ISSUED":
         yield problem(
-            f"{arn} is {status}. Set {NAMESPACE}:loadBalancer.certificate to an ACM certificate with the status ISSUED"
+            f"certificate {arn} is {status}. Set {NAMESPACE}:loadBalancer.certificate to an ACM certificate"
+            " with the status ISSUED"
         )
 
 
@@ -132,12 +138,15 @@ def describe_api_access(stack: str, settings: Settings) -> Finding:
     if settings.load_balancer.public:
         ranges = ", ".join(map(str, settings.load_balancer.cidrs))
         return note(
-            f"the API will accept connections from {ranges} ({NAMESPACE}:loadBalancer.cidrs). To see this"
-            " workstation's public address, run `curl https://checkip.amazonaws.com`"
+            f"the API will accept connections from {ranges} (set in {NAMESPACE}:loadBalancer.cidrs). Check"
+            " that this includes your public IP address, which `curl https://checkip.amazonaws.com` shows"
         )
     message = f"the API will be private. Reach it with `kube-ha connect --stack {stack}`"
     if plugin.find() is None:
-        return note(f"{message}, which needs {plugin.NAME}. To install it: {plugin.install_command()}")
+        return note(
+            f"{message}. That command needs {plugin.NAME}, which is not installed. To install it, run:"
+            f" {plugin.install_command()}"
+        )
     return fact(message)
 
 
@@ -152,7 +161,7 @@ def check_public_access_block(aws: Aws, account: str, settings: Settings) -> Ite
         block = aws.client("s3control").get_public_access_block(AccountId=account)["PublicAccessBlockConfiguration"]
     except ClientError as error:
         if (code := error.response["Error"]["Code"]) != NO_BLOCK:
-            yield note(f"S3 Block Public Access: not checked ({code})")
+            yield note(f"could not check the account's S3 Block Public Access settings ({code})")
         return
     if blocking := [name for name in ("BlockPublicPolicy", "RestrictPublicBuckets") if block.get(name)]:
         yield problem(

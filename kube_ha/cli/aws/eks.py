@@ -25,7 +25,7 @@ CLI: Final = "https://docs.aws.amazon.com/cli/latest/userguide/getting-started-i
 
 def findings(aws: Aws, stack: str, settings: Settings, needs: Requirements) -> Iterator[Finding]:
     if shutil.which("aws") is None:
-        yield problem(f"kubectl needs the `aws` command to get EKS tokens, and it is not installed. See {CLI}")
+        yield problem(f"the AWS CLI (`aws`) is not installed. kubectl needs it to log in to EKS. Install it from {CLI}")
     yield from run_checks({"EKS support in the zones": check_zones(aws, settings)}, ClientError, quotas.describe_error)
     yield from check_surge_quota(aws, stack, needs)
 
@@ -49,7 +49,10 @@ def check_surge_quota(aws: Aws, stack: str, needs: Requirements) -> Iterator[Fin
     updating = replace(needs, machines={kind: count + extra_nodes for kind, count in needs.machines.items()})
     for finding in quotas.findings(aws, stack, updating, quotas.MACHINES):
         if finding.kind is Kind.PROBLEM:
-            yield note(f"a node update runs up to {extra_nodes} extra nodes for a few minutes. {finding.text}")
+            yield note(
+                f"the vCPU quota is too low for a rolling update, which adds up to {extra_nodes} nodes for a few"
+                f" minutes. {finding.text}"
+            )
 
 
 def check_version(aws: Aws, settings: Settings) -> tuple[Finding, bool]:
@@ -60,7 +63,7 @@ def check_version(aws: Aws, settings: Settings) -> tuple[Finding, bool]:
     try:
         offered = aws.client("eks").describe_cluster_versions()["clusterVersions"]
     except ClientError as error:
-        return note(f"Kubernetes versions: not checked ({quotas.describe_error(error)})"), False
+        return note(f"could not check which Kubernetes versions EKS offers ({quotas.describe_error(error)})"), False
     requested = settings.managed_version
     matching = [
         entry for entry in offered if (entry["clusterVersion"] == requested if requested else entry["defaultVersion"])

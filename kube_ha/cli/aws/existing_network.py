@@ -32,7 +32,10 @@ def findings(aws: Aws, stack: str, settings: Settings) -> Iterator[Finding]:
         if error.response["Error"]["Code"].startswith("InvalidSubnet"):
             yield problem(f"{SETTING}: {error.response['Error']['Message']}. Use subnets in {aws.region}")
         else:
-            yield note(f"etcd member addresses: not checked ({quotas.describe_error(error)})")
+            yield note(
+                "could not check whether the IP addresses for the etcd members are free"
+                f" ({quotas.describe_error(error)})"
+            )
 
 
 def check_addresses(ec2: Any, stack: str, subnets: Mapping[str, str], topology: Topology) -> Iterator[Finding]:
@@ -62,7 +65,10 @@ def check_addresses(ec2: Any, stack: str, subnets: Mapping[str, str], topology: 
 
 
 def has_address(interface: Mapping[str, Any], address: str) -> bool:
-    """Return whether an interface has the address, either directly or in a delegated prefix as on EKS nodes."""
+    """Return whether an EC2 network interface uses the IP address.
+
+    The address may be assigned directly, or be part of a prefix that is delegated to the interface, as on EKS nodes.
+    """
     held = [entry["PrivateIpAddress"] for entry in interface["PrivateIpAddresses"]]
     held += [entry["Ipv4Prefix"] for entry in interface.get("Ipv4Prefixes", ())]
     return any(IPv4Address(address) in IPv4Network(entry) for entry in held)

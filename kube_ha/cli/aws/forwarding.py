@@ -78,7 +78,10 @@ class SessionManager:
             for instance in sorted(instances, key=lambda instance: master not in instance["Tags"])
         ]
         if not running:
-            raise RefusedError(f"stack {self.stack} has no running machine in {self.aws.region}")
+            raise RefusedError(
+                f"cannot open a tunnel, because stack {self.stack} has no running machine in {self.aws.region}."
+                " Check the machines with `kube-ha status`"
+            )
         # Workers do not support sessions, and there can be a thousand of them.
         running = running[:MAX_INSTANCE_IDS]
         id_filter = [{"Key": "InstanceIds", "Values": running}]

@@ -68,7 +68,10 @@ def describe_volumes(aws: Aws, stack: str) -> Iterator[str]:
         tags = {tag["Key"]: tag["Value"] for tag in volume["Tags"]}
         claim = "/".join(tags.get(f"kubernetes.io/created-for/pvc/{part}", "?") for part in ("namespace", "name"))
         name = volume["VolumeId"]
-        yield f"volume {name} of claim {claim}: `aws ec2 delete-volume --region {aws.region} --volume-id {name}`"
+        yield (
+            f"volume {name} of PersistentVolumeClaim {claim}: delete it with `aws ec2 delete-volume --region"
+            f" {aws.region} --volume-id {name}`"
+        )
 
 
 def check_balancers(aws: Aws, stack: str) -> None:
@@ -91,8 +94,8 @@ def check_balancers(aws: Aws, stack: str) -> None:
 def remove_security_groups(aws: Aws, stack: str) -> None:
     """Delete the security groups that remain after a user deletes a Service's load balancer by hand.
 
-    These groups block the deletion of the VPC. Do not call this function for EKS, because it selects groups by a tag
-    that the EKS cluster's own security group also has.
+    These groups block the deletion of the VPC. Do not call this function for an EKS cluster. It finds the groups by a
+    tag, and would also delete the EKS cluster's own security group, which has the same tag.
     """
     ec2 = aws.client("ec2")
     filters = [{"Name": f"tag:{kubernetes_tag(stack)}", "Values": [OWNED]}]

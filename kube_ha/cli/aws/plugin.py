@@ -47,5 +47,8 @@ def require() -> Path:
     version = subprocess.run([path, "--version"], capture_output=True, text=True, check=False).stdout.strip()
     parts = version.split(".")
     if not all(part.isdigit() for part in parts) or tuple(map(int, parts)) <= LAST_WITH_TOKEN_IN_ARGUMENTS:
-        raise RefusedError(f"{path}: version {version or 'unknown'} is too old. To update it: {install_command()}")
+        raise RefusedError(
+            f"{path} is too old (version {version or 'unknown'}) and could expose the session token to other"
+            f" users of this workstation. To update it, run: {install_command()}"
+        )
     return path

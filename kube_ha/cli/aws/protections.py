@@ -72,16 +72,17 @@ UNLOCKERS: Final[Mapping[str, Callable[[Aws, Mapping[str, Any]], None]]] = {
 
 KEPT: Final = {
     "aws:s3/bucket:Bucket": (
-        "bucket {bucket}: empty it at https://{region}.console.aws.amazon.com/s3/bucket/{bucket}/empty"
-        " (locked snapshots only after their retention ends), then run `aws s3 rb s3://{bucket}`"
+        "bucket {bucket}: to delete it, first empty it at"
+        " https://{region}.console.aws.amazon.com/s3/bucket/{bucket}/empty and then run `aws s3 rb"
+        " s3://{bucket}`. Locked snapshots cannot be deleted until their retention period ends"
     ),
     "aws:kms/key:Key": (
-        "key {keyId}: `aws kms schedule-key-deletion --region {region} --key-id {keyId}`. Without this key,"
-        " the snapshots cannot be read"
+        "KMS key {keyId}: delete it with `aws kms schedule-key-deletion --region {region} --key-id {keyId}`."
+        " Without this key, the snapshots cannot be read"
     ),
     "aws:backup/vault:Vault": (
-        "vault {name}: `aws backup delete-backup-vault --region {region} --backup-vault-name {name}`, after"
-        " its backups have expired"
+        "backup vault {name}: after its backups have expired, delete it with `aws backup delete-backup-vault"
+        " --region {region} --backup-vault-name {name}`"
     ),
 }
 

@@ -92,9 +92,9 @@ def networks(account: Account, needs: Requirements) -> Amount:
 
 
 def gateways(account: Account, needs: Requirements) -> Amount:
-    """Return the number of NAT gateways that the stack needs per zone, and the number that other resources use.
+    """Return two counts for the quota "NAT gateways per zone": what the stack needs, and what other resources use.
 
-    The second number is for the stack's zone that has the most gateways.
+    The second count is the highest number of other gateways in any one of the stack's zones.
     """
     states = [{"Name": "state", "Values": ["pending", "available"]}]
     others = account.other_resources("ec2", "describe_nat_gateways", "NatGateways", Filters=states)
@@ -137,7 +137,9 @@ def findings(aws: Aws, stack: str, needs: Requirements, quotas: Sequence[Quota] 
         try:
             needed, others = quota.amount(account, needs)
         except ClientError as error:
-            yield note(f"{quota.label}: not checked ({describe_error(error)}). See the quota at {page}")
+            yield note(
+                f"could not check the quota for {quota.label} ({describe_error(error)}). Check it yourself at {page}"
+            )
             continue
         total = needed + others
         limit, read_error = limit_of(aws, quota)
@@ -146,11 +148,11 @@ def findings(aws: Aws, stack: str, needs: Requirements, quotas: Sequence[Quota] 
         usage = f"{quota.label}: the stack needs {needed}, other resources use {others}"
         if read_error:
             yield note(
-                f"{usage}, and the default quota is {limit}. This account's quota cannot be read ({read_error})."
-                f" Check it at {page}"
+                f"{usage}, and the default quota is only {limit}. kube-ha could not read this account's"
+                f" actual quota ({read_error}). Check it at {page}"
             )
         else:
-            yield problem(f"{usage}, and the quota is {limit}. Request at least {total} at {page}")
+            yield problem(f"{usage}, and the quota is {limit}. Request a quota of at least {total} at {page}")
 
 
 def limit_of(aws: Aws, quota: Quota) -> tuple[int, str]:

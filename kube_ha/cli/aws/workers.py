@@ -13,9 +13,10 @@ from kube_ha.node.boot.machine import Role
 TEMPLATE: Final = "aws:ec2/launchTemplate:LaunchTemplate"
 GROUP: Final = "aws:ec2/securityGroup:SecurityGroup"
 RESERVATION: Final = "aws:ec2/subnetCidrReservation:SubnetCidrReservation"
-"""Pulumi type of a subnet CIDR reservation, which is used to find each zone's private subnet in the state.
+"""Pulumi resource type of a subnet CIDR reservation.
 
-The stack creates a reservation in every private subnet, even in an existing VPC.
+The stack creates one in every private subnet, even in an existing VPC. The CLI therefore reads each zone's subnet ID
+from these resources in the Pulumi state.
 """
 
 

@@ -23,7 +23,10 @@ SPOT_QUOTA: Final = "lowprioritycores"
 """Name of the regional vCPU quota that Spot VMs of all sizes share."""
 
 PLAN: Final = "KubernetesOfficial"
-"""The AKS support plan that every stack uses: standard support. Older Kubernetes versions need the long-term plan."""
+"""Azure's name for the standard AKS support plan, which every stack uses.
+
+Kubernetes versions that only the long-term support plan offers are treated as unavailable.
+"""
 ALTERNATIVES: Final = 3
 GENERAL: Final = re.compile(r"Standard_D\d+a?ds_v\d+")
 """Pattern of the VM sizes to suggest when the requested size is unavailable.
@@ -46,7 +49,7 @@ def sizes(azure: Azure) -> dict[str, Size]:
 
 
 def parse_size(sku: Mapping[str, Any]) -> Size:
-    """Return the VM size that an Azure SKU describes, without the zones that are restricted for this subscription."""
+    """Convert an Azure SKU into a `Size`. Zones in which this subscription may not use the VM size are left out."""
     zones = {zone for place in sku["locationInfo"] for zone in place.get("zones", [])}
     for restriction in sku.get("restrictions", []):
         whole_region = restriction["type"] == "Location"
@@ -109,8 +112,8 @@ def check_quotas(azure: Azure, stack: str, needs: Requirements, offered: Mapping
         make_finding = problem if total > usage["limit"] else note
         yield make_finding(
             f"{usage['name']['localizedValue']} in {azure.region}: the stack needs {requested}, plus {extra}"
-            f" during an upgrade. Other resources use {others}, and the quota is {usage['limit']}. Request at"
-            f" least {total + extra}: {QUOTA_URL}"
+            f" during an upgrade. Other resources use {others}, and the quota is {usage['limit']}. Request a"
+            f" quota of at least {total + extra} at {QUOTA_URL}"
         )
 
 
@@ -120,7 +123,10 @@ def quota_names(size: Size, *, spot: bool) -> tuple[str, ...]:
 
 
 def current_usage(azure: Azure, stack: str, offered: Mapping[str, Size]) -> Counter[str]:
-    """Return the number of vCPUs that the stack's VMs already use in each quota, so that they are not counted twice."""
+    """Return a mapping from each quota's name to the number of vCPUs that the stack's existing VMs use.
+
+    The quota check subtracts these vCPUs from the subscription's usage, so that it does not count them twice.
+    """
     used: Counter[str] = Counter()
     for entry in azure.list_all(f"{COMPUTE}/virtualMachineScaleSets", COMPUTE_VERSION):
         size = offered.get(entry["sku"]["name"])

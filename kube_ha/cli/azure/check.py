@@ -26,7 +26,10 @@ def findings(stack: str, settings: Settings, provider: Mapping[str, str]) -> Ite
         azure = Azure(settings.region, provider)
         with explain_errors():
             name = azure.get("", "2022-12-01")["displayName"]
-        yield fact(f"subscription {name} ({azure.subscription}) in {settings.region}, as {azure.principal}")
+        yield fact(
+            f"using Azure subscription {name} ({azure.subscription}) in {settings.region}, logged in as"
+            f" {azure.principal}"
+        )
         look_up = existing_network.network_lookup(azure, settings)
         checks = {
             "roles": check_role_assignment(azure),
@@ -67,8 +70,8 @@ def check_resource_providers(azure: Azure, settings: Settings) -> Iterator[Findi
     if missing := [name for name in required if name.lower() not in ready]:
         commands = " && ".join(f"az provider register --wait --namespace {name}" for name in missing)
         yield note(
-            "some resource providers are not registered, and the update may time out while it registers"
-            f" them. To register them now, run `{commands}`"
+            "some Azure resource providers are not registered in this subscription. Pulumi registers them"
+            f" during the update, but may time out. To register them now, run `{commands}`"
         )
 
 
@@ -76,7 +79,8 @@ def describe_api_access(stack: str, settings: Settings) -> Finding:
     if settings.load_balancer.public:
         ranges = ", ".join(map(str, settings.load_balancer.cidrs))
         public_message = (
-            f"the API will accept connections from {ranges} ({NAMESPACE}:loadBalancer.cidrs). kubectl needs kubelogin"
+            f"the API will accept connections from {ranges} (set in {NAMESPACE}:loadBalancer.cidrs). To log"
+            " in, kubectl needs the kubelogin plugin"
         )
         return (
             fact(public_message)
@@ -89,5 +93,6 @@ def describe_api_access(stack: str, settings: Settings) -> Finding:
     if shutil.which("az"):
         return fact(private_message)
     return note(
-        f"{private_message}, which needs the Azure CLI: https://learn.microsoft.com/cli/azure/install-azure-cli"
+        f"{private_message}. That command needs the Azure CLI. Install it from"
+        " https://learn.microsoft.com/cli/azure/install-azure-cli"
     )

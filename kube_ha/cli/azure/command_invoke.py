@@ -1,4 +1,7 @@
-"""Runs kubectl on a private AKS cluster through `az aks command invoke`, which does not forward a port."""
+"""Runs kubectl commands on a private AKS cluster through `az aks command invoke`.
+
+Azure runs each command inside the cluster, so no tunnel to the API server is needed.
+"""
 
 import json
 import shlex
@@ -48,7 +51,7 @@ class Cluster:
         command_line = [*self.command(kubectl), *options, "--output", "json"]
         process = subprocess.run(command_line, capture_output=True, text=True, check=False)
         if process.returncode != 0:
-            raise RefusedError(f"az aks command invoke: {process.stderr.strip()}")
+            raise RefusedError(f"`az aks command invoke` failed: {process.stderr.strip()}")
         result = json.loads(process.stdout)
         if result["exitCode"] != 0:
             raise RefusedError(f"{kubectl}: {result.get('logs') or result.get('reason')}".strip())
@@ -87,17 +90,18 @@ class RemoteKubectl(Kubectl):
             )
         except ValueError:
             raise RefusedError(
-                f"kubectl get {subject}: Azure truncated the output. Run this command from the cluster's"
-                " network, through a VPN or a bastion host"
+                f"Azure truncated the output of `kubectl get {subject}`. Connect to the cluster's network"
+                " through a VPN or a bastion host, then run this kube-ha command again"
             ) from None
         return parsed
 
 
 @contextmanager
 def admin_kubectl(engine: Engine) -> Iterator[Kubectl]:
-    """Yield a kubectl for the cluster: a local one if the API server is reachable, else `az aks command invoke`.
+    """Yield a `Kubectl` that runs commands on the AKS cluster as administrator.
 
-    May raise `RefusedError`.
+    It runs kubectl locally if the API server is reachable, and otherwise through `az aks command invoke`. May raise
+    `RefusedError`.
     """
     if kubeconfig.is_api_reachable(kubeconfig.admin_kubeconfig(engine)):
         with api_access.admin_kubectl(engine) as kubectl:
@@ -120,6 +124,6 @@ def print_usage(engine: Engine) -> None:
     example = shlex.join(cluster.command("kubectl get pods --all-namespaces"))
     print_info(
         f"\nThe API of {engine.stack} is private. Run kubectl and helm through Azure, for example:\n "
-        f" {example}\nAttach files with --file. The kubeconfig works only from machines that can reach the"
-        " stack's network."
+        f" {example}\nIf a command needs local files, upload them with --file. The kubeconfig works only from"
+        " machines that can reach the stack's network."
     )

@@ -27,9 +27,9 @@ GITHUB: Final = {
     "oidcRequestToken": "ACTIONS_ID_TOKEN_REQUEST_TOKEN",
     "oidcRequestUrl": "ACTIONS_ID_TOKEN_REQUEST_URL",
 }
-"""Maps provider settings to the environment variables that GitHub Actions sets for them.
+"""Maps the azure-native provider's OIDC settings to the GitHub Actions environment variables that hold their values.
 
-All other settings use variables named ARM_*.
+All other provider settings are read from variables named ARM_*.
 """
 AUDIENCE: Final = "api://AzureADTokenExchange"
 

@@ -32,9 +32,10 @@ REQUIRED_ACTIONS: Final[Mapping[str, str]] = {
     "Microsoft.Network/virtualNetworks/subnets/join/action": "Network Contributor",
     "Microsoft.Authorization/roleAssignments/write": "Role Based Access Control Administrator",
 }
-"""Maps each Azure permission that the caller needs on the subnets to a role that grants it.
+"""Maps each Azure permission that the user needs on the existing subnets to a role that grants the permission.
 
-The Pulumi program needs them to join the cluster to a subnet and to give the cluster's identity access to it.
+The first permission lets Pulumi place the cluster in a subnet. The second lets Pulumi give the cluster's managed
+identity access to the subnet.
 """
 
 
@@ -54,7 +55,7 @@ def findings(azure: Azure, settings: Settings, look_up: LookUp) -> Iterator[Find
         if properties := find_subnet(network, name):
             yield from check_permissions(azure, properties["id"])
     outbound_type = outbound(find_subnet(network, existing.private_subnets[NODES]), routes)
-    yield fact(f"network {network['name']}: the outbound type is {outbound_type}")
+    yield fact(f"AKS will use the outbound type {outbound_type} in network {network['name']}")
 
 
 def network_lookup(azure: Azure, settings: Settings) -> LookUp:
@@ -87,6 +88,7 @@ def check_permissions(azure: Azure, subnet: str) -> Iterator[Finding]:
     for action, role in REQUIRED_ACTIONS.items():
         if not azure.is_allowed(action, subnet):
             yield problem(
-                f"{azure.principal} lacks {action} on a subnet. Ask the network's owner to run `az role assignment"
-                f" create --role '{role}' --scope {subnet} --assignee …`"
+                f"{azure.principal} lacks the permission {action} on one of the stack's subnets. Ask the"
+                f" network's owner to run `az role assignment create --role '{role}' --scope {subnet}"
+                " --assignee …`"
             )

@@ -13,7 +13,7 @@ from kube_ha.toolchain.progress import print_info
 GROUP: Final = "azure-native:resources:ResourceGroup"
 INSTANCE: Final = "azure-native:dataprotection:BackupInstance"
 NODES: Final = "-nodes"
-"""Suffix of the node resource group that AKS manages."""
+"""Text that is appended to the name of the cluster's resource group to name the AKS node resource group."""
 
 LOCKS: Final = "/providers/Microsoft.Authorization/locks"
 LOCKS_VERSION: Final = "2020-05-01"
@@ -35,15 +35,17 @@ def disable(azure: Azure, resources: Sequence[Resource]) -> None:
 def delete_lock(azure: Azure, lock: dict[str, Any]) -> None:
     """Delete an Azure management lock.
 
-    Even a lock on a resource that is kept must be deleted, because it blocks deleting that resource's role assignments.
+    Locks on resources that outlive the stack are deleted too. Such a lock would prevent Pulumi from deleting the role
+    assignments on that resource.
     """
     lock_id, level = lock["id"], lock["properties"]["level"]
     try:
         azure.send("DELETE", lock_id, LOCKS_VERSION)
     except HttpResponseError as error:
         raise RefusedError(
-            f"a management lock ({level}) blocks the deletion, and you could not remove it"
-            f" ({error_code(error)}). Ask an owner to run `az lock delete --ids {lock_id}`"
+            f"a management lock ({level}) blocks the deletion of the stack, and kube-ha could not remove the"
+            f" lock ({error_code(error)}). Ask an owner of the subscription to run `az lock delete --ids"
+            f" {lock_id}`"
         ) from None
     print_info(f"removed lock {lock_id} ({level})")
 
@@ -57,25 +59,27 @@ def suspend_backups(azure: Azure, instance: str) -> None:
         azure.send("POST", f"{instance}/suspendBackups", BACKUP_VERSION)
     except HttpResponseError as error:
         print_info(
-            f"could not suspend the backups of {instance.rsplit('/', 1)[1]} ({error_code(error)}). They will keep"
-            " running and failing"
+            f"could not suspend the scheduled backups of {instance.rsplit('/', 1)[1]} ({error_code(error)})."
+            " After the cluster is deleted, they will fail until you suspend them in the Azure portal"
         )
 
 
 DELETE_INSTANCE_HINT: Final = (
-    "backups of the cluster: `az dataprotection backup-instance delete --yes --resource-group {group}"
-    " --vault-name {vault} --backup-instance-name {name}`. The vault can be deleted after the backups have"
-    " expired"
+    "backups of the cluster: delete them with `az dataprotection backup-instance delete --yes"
+    " --resource-group {group} --vault-name {vault} --backup-instance-name {name}`. The vault can be deleted"
+    " after the backups have expired"
 )
-DELETE_GROUP_HINT: Final = "resource group {name} and its contents: `az group delete --name {name}`"
+DELETE_GROUP_HINT: Final = "resource group {name}: delete it and its contents with `az group delete --name {name}`"
 
 
 def describe_retained(region: str, resources: Sequence[Resource]) -> Iterator[str]:
     """Yield a message with a delete command for each backup instance and resource group that outlives the stack.
 
-    The messages are in the order in which to delete. Every other retained resource is inside one of the resource
-    groups. Retained resources, including a deleted key vault that cannot be purged, do not block a new stack with the
-    same name, because their names have a random suffix.
+    The user must run the commands in the order of the messages. Deleting the resource groups also deletes all other
+    retained resources.
+
+    Retained resources have names with a random suffix, so they do not conflict with a new stack of the same name. This
+    is also true of a deleted key vault that cannot be purged yet.
     """
     retained = [entry for entry in resources if entry.get("retainOnDelete")]
     for instance in (entry["id"].split("/") for entry in retained if entry["type"] == INSTANCE):

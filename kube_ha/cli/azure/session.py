@@ -31,7 +31,7 @@ logging.getLogger("azure.identity").setLevel(logging.CRITICAL)
 
 class Azure:
     def __init__(self, region: str, provider: Mapping[str, str]) -> None:
-        """Raise `RefusedError` if there are no credentials or no subscription is selected."""
+        """Log in to Azure and select the subscription. Raise `RefusedError` if either step fails."""
         self.region = region
         setting = credentials.setting_lookup(provider)
         with explain_errors():
@@ -55,7 +55,10 @@ class Azure:
         return str(payload.get("upn") or payload.get("unique_name") or f"application {payload.get('appid')}")
 
     def send(self, method: str, path: str, version: str, **query: str) -> HttpResponse:
-        """Send a request to a subscription-relative path or a resource ID. Raise `HttpResponseError` on failure."""
+        """Send a request to Azure Resource Manager. Raise `HttpResponseError` on failure.
+
+        `path` is a full resource ID, or a path relative to the subscription. `version` is the API version.
+        """
         full_path = path if path.startswith("/subscriptions/") else f"/subscriptions/{self.subscription}{path}"
         return self._send(HttpRequest(method, f"{ENDPOINT}{full_path}", params={"api-version": version, **query}))
 

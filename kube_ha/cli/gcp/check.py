@@ -53,18 +53,19 @@ def check_project(google: Google) -> Iterator[Finding]:
     except ApiError as error:
         if error.is_api_disabled:
             raise RefusedError(
-                f"{error}. The program requires this API. Enable it with {enable_command(google, PREREQUISITE_APIS)}"
+                f"{error}. kube-ha needs this Google Cloud API. Enable it with"
+                f" {enable_command(google, PREREQUISITE_APIS)}"
             ) from None
         raise RefusedError(
-            f"project {project} does not exist, or {google.principal} has no access to it ({error}). List your"
-            " projects with `gcloud projects list`, and select one with `pulumi config set gcp:project <id>`"
-            " or GOOGLE_PROJECT"
+            f"project {project} does not exist, or {google.principal} has no access to it ({error}). Run"
+            " `gcloud projects list` to see your projects. Select one with `pulumi config set gcp:project"
+            " <id>`, or set GOOGLE_PROJECT"
         ) from None
     if response.get("lifecycleState") != "ACTIVE":
         raise RefusedError(
             f"project {project} is being deleted. Run `gcloud projects undelete {project}`, or choose another project"
         )
-    yield fact(f"project {project} in {google.region}, as {google.principal}")
+    yield fact(f"using Google Cloud project {project} in {google.region}, logged in as {google.principal}")
 
 
 def check_billing(google: Google) -> Iterator[Finding]:
@@ -86,7 +87,8 @@ def check_apis(google: Google) -> Iterator[Finding]:
     disabled = [entry["name"].rpartition("/")[2].partition(".")[0] for entry in response if entry["state"] != "ENABLED"]
     if missing := [name for name in disabled if name in PREREQUISITE_APIS]:
         yield problem(
-            f"some APIs must be enabled before kube-ha can enable the other APIs. Run {enable_command(google, missing)}"
+            "some required Google Cloud APIs are disabled, and kube-ha cannot enable them itself. Run"
+            f" {enable_command(google, missing)}"
         )
     if later := [name for name in disabled if name in APIS]:
         yield fact(f"the update will enable these APIs: {', '.join(later)}")
@@ -111,7 +113,10 @@ def check_permissions(google: Google, settings: Settings) -> Iterator[Finding]:
 
 
 def check_version(google: Google, stack: str, settings: Settings) -> Iterator[Finding]:
-    """Check that the release channel offers the stack's version. An existing cluster may keep an older version."""
+    """Check that the GKE release channel offers the stack's Kubernetes version.
+
+    An existing cluster passes even if its version is no longer offered.
+    """
     response = google.request("container", f"{google.project_path}/locations/{google.region}/serverConfig")
     required, channel = settings.managed_version, AVAILABILITY_SETTINGS[settings.scenario].release_channel
     offer = next(entry for entry in response["channels"] if entry["channel"] == channel)
@@ -124,7 +129,9 @@ def check_version(google: Google, stack: str, settings: Settings) -> Iterator[Fi
             f" {NAMESPACE}:kubernetesVersion to one of {', '.join(minors)}, or remove the setting"
         )
     else:
-        yield fact(f"Kubernetes {required or offer['defaultVersion']} from GKE's {channel} channel")
+        yield fact(
+            f"the cluster will use Kubernetes {required or offer['defaultVersion']} from GKE's {channel} channel"
+        )
 
 
 def check_machines(
@@ -140,8 +147,9 @@ def check_machines(
     for pool in pools(settings):
         if lacking := [zone for zone in pool.zones if zone not in offers[pool.machine_type]]:
             yield problem(
-                f"{', '.join(lacking)} does not offer {pool.machine_type}. Set {NAMESPACE}:{pool.setting} to"
-                f" a type that all of the stack's zones offer, or change {NAMESPACE}:zones"
+                f"machine type {pool.machine_type} is not available in {', '.join(lacking)}. Set"
+                f" {NAMESPACE}:{pool.setting} to a type that all of the stack's zones offer, or change"
+                f" {NAMESPACE}:zones"
             )
     larger = quotas.findings(google, stack, grown, vcpus) if grown != required else ()
     yield from capacity_findings(quotas.findings(google, stack, required, vcpus), larger)
@@ -150,9 +158,9 @@ def check_machines(
 def describe_api_access(settings: Settings) -> Finding:
     if settings.load_balancer.public:
         ranges = ", ".join(map(str, settings.load_balancer.cidrs))
-        message = f"the API will accept connections from {ranges} ({NAMESPACE}:loadBalancer.cidrs)"
+        message = f"the API will accept connections from {ranges} (set in {NAMESPACE}:loadBalancer.cidrs)"
     else:
-        message = "the API will be reachable through GKE's DNS endpoint, controlled by IAM"
+        message = "the API will be reachable through GKE's DNS endpoint, and IAM will control who may connect"
     if shutil.which(PLUGIN) is None:
-        return note(f"{message}. kubectl needs {PLUGIN}, which is not installed: {INSTALL_HINT}")
+        return note(f"{message}. kubectl needs {PLUGIN}, which is not installed. Install it with {INSTALL_HINT}")
     return fact(f"{message}. kubectl uses your identity from `gcloud auth login`")

@@ -18,7 +18,10 @@ TAKEN: Final[Mapping[str, frozenset[str]]] = {
     "podRange": frozenset({"IN_USE_SERVICE", "IN_USE_MANAGED_POD"}),
     "serviceRange": frozenset({"IN_USE_SHAREABLE_POD", "IN_USE_MANAGED_POD"}),
 }
-"""Maps the settings `podRange` and `serviceRange` to the GKE statuses that mean another cluster uses the range."""
+"""Maps the settings `podRange` and `serviceRange` to the statuses that make a secondary IP range unusable for them.
+
+GKE reports these statuses when another cluster already uses the range.
+"""
 
 
 def findings(google: Google, settings: Settings) -> Iterator[Finding]:
@@ -74,19 +77,20 @@ def check_usable_by_gke(google: Google, existing: ExistingNetworkSettings, node_
         if not (error.is_api_disabled and shared):
             raise
         yield problem(
-            f"host project {project} can grant GKE access only after the GKE API is enabled in this project."
-            f" Run `gcloud services enable container.googleapis.com --project {google.project}`, then run"
-            " `kube-ha check` again"
+            f"the GKE API is disabled in project {google.project}, so the Shared VPC host project {project}"
+            " cannot give GKE access to its network. Run `gcloud services enable container.googleapis.com"
+            f" --project {google.project}`, then run `kube-ha check` again"
         )
         return
     if subnet is None:
         number = google.request("cloudresourcemanager", google.project_path)["projectNumber"]
         agent = f"serviceAccount:service-{number}@container-engine-robot.iam.gserviceaccount.com"
         yield problem(
-            f"GKE is not allowed to use {node_subnetwork}. {grant_instructions(node_subnetwork, agent)}, the same"
-            " command for"
-            f" serviceAccount:{number}@cloudservices.gserviceaccount.com, and `gcloud projects"
-            f" add-iam-policy-binding {project} --role roles/container.hostServiceAgentUser --member {agent}`"
+            f"GKE is not allowed to use {node_subnetwork}. {grant_instructions(node_subnetwork, agent)}. The"
+            " owner must repeat that command with `--member"
+            f" serviceAccount:{number}@cloudservices.gserviceaccount.com`. Finally, the owner must run"
+            f" `gcloud projects add-iam-policy-binding {project} --role roles/container.hostServiceAgentUser"
+            f" --member {agent}`"
         )
         return
     states = {entry["rangeName"]: entry.get("status") for entry in subnet.get("secondaryIpRanges", [])}
@@ -96,7 +100,7 @@ def check_usable_by_gke(google: Google, existing: ExistingNetworkSettings, node_
 
 
 def check_cloud_nat(google: Google, existing: ExistingNetworkSettings, node_subnetwork: str) -> Iterator[Finding]:
-    """Warn if the nodes' subnetwork has no Cloud NAT, because the nodes have no public address.
+    """Warn if the nodes' subnetwork has no Cloud NAT. Nodes have no public address, so they usually need NAT.
 
     This is not an error, because the network may reach the internet in another way, such as through a firewall.
     """

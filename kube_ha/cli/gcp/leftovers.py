@@ -29,7 +29,10 @@ def sweep(google: Google, stack: str, resources: Sequence[Resource]) -> Iterator
 
 
 def deactivate_backup_plans(google: Google, stack: str) -> None:
-    """Deactivate retained backup plans, which would keep trying to back up a deleted cluster. This is permanent."""
+    """Deactivate the GKE backup plans that outlive the stack, so that they stop trying to back up the deleted cluster.
+
+    A deactivated plan cannot be activated again.
+    """
     plans = google.request("gkebackup", f"{google.project_path}/locations/-/backupPlans").get("backupPlans", [])
     for plan in plans:
         if plan.get("labels", {}).get(CLUSTER_LABEL) == stack and not plan.get("deactivated"):
@@ -45,4 +48,7 @@ def describe_disks(google: Google, stack: str) -> Iterator[str]:
     for place, disk in google.list_aggregated("disks", filter=f'labels.{CLUSTER_LABEL} = "{stack}"'):
         location_flag = place.replace("zones/", "--zone=").replace("regions/", "--region=")
         name = disk["name"]
-        yield f"disk {name}: `gcloud compute disks delete {name} {location_flag} --project={google.project}`"
+        yield (
+            f"disk {name}: delete it with `gcloud compute disks delete {name} {location_flag}"
+            f" --project={google.project}`"
+        )

@@ -69,12 +69,14 @@ def delete_rules(google: Google, network: str) -> None:
 
 KEPT: Final = {
     PLAN: (
-        "backup plan {name}: `gcloud beta container backup-restore backup-plans delete {name}"
-        " --location={location} --project={project}`, after its backups have expired or been deleted"
+        "backup plan {name}: after its backups have expired or been deleted, delete the plan with `gcloud"
+        " beta container backup-restore backup-plans delete {name} --location={location}"
+        " --project={project}`"
     ),
     "gcp:kms/cryptoKey:CryptoKey": (
-        "key {name}: `gcloud kms keys versions destroy <version> --key={id}` for each version that `gcloud"
-        " kms keys versions list --key={id}` shows. Without this key, the backups cannot be read"
+        "KMS key {name}: list its versions with `gcloud kms keys versions list --key={id}`. Destroy each"
+        " version with `gcloud kms keys versions destroy <version> --key={id}`. Without this key, the"
+        " backups cannot be read"
     ),
 }
 
@@ -85,6 +87,6 @@ def describe_retained(region: str, resources: Sequence[Resource]) -> Iterator[st
             yield KEPT[resource["type"]].format(**resource["outputs"])
         if resource["type"] == "gcp:kms/keyRing:KeyRing":
             yield (
-                f"key ring {resource['outputs']['name']}: Google does not delete key rings. It is free and does not"
-                " block a new stack"
+                f"key ring {resource['outputs']['name']}: Google does not delete key rings. The key ring"
+                " costs nothing and does not block a new stack"
             )

@@ -15,9 +15,9 @@ SPOT: Final = "PREEMPTIBLE_CPUS"
 DISKS: Final = "SSD_TOTAL_GB"
 NETWORKS: Final = "NETWORKS"
 LABELS: Final = {DISKS: "GB of SSD and balanced disks", NETWORKS: "networks"}
-"""Display names of the quota metrics that do not count vCPUs.
+"""Maps Compute Engine quota metrics to the labels shown in messages. All other checked metrics count vCPUs.
 
-IP addresses are not listed, because the addresses that Cloud NAT allocates automatically use no quota.
+The IP address quota is not checked, because the addresses that Cloud NAT allocates automatically use no quota.
 """
 
 
@@ -73,21 +73,23 @@ def findings(google: Google, stack: str, needs: Requirements, processors: Mappin
         if (quota := region.quotas.get(metric)) is None:
             if metric != GLOBAL_CPUS:
                 yield note(
-                    f"vCPUs ({metric}): the stack needs {amount}. The API does not report this family's quota, so"
-                    f" check it at {page}"
+                    f"the stack needs {amount} vCPUs of the quota {metric}, but Google's API does not report"
+                    f" this quota. Check it yourself at {page}"
                 )
             continue
         others = quota.usage - current[metric]
         total, extra = amount + others, surge[metric]
         message = (
             f"{LABELS.get(metric, 'vCPUs')} ({metric}): the stack needs {amount}, other resources use"
-            f" {others}, and the quota is {quota.limit}. Request at least {total + extra} at {page}"
+            f" {others}, and the quota is {quota.limit}. Request a quota of at least {total + extra} at"
+            f" {page}"
         )
         if total > quota.limit:
             yield problem(message)
         elif total + extra > quota.limit:
             yield note(
-                f"the quota is enough to deploy, but a node upgrade needs {extra} more for a few minutes. {message}"
+                f"the quota is enough to deploy the stack, but a node upgrade briefly needs {extra} more of"
+                f" this quota. {message}"
             )
 
 
@@ -98,7 +100,10 @@ def read_quotas(google: Google) -> Mapping[str, Quota]:
 
 
 def current_usage(google: Google, stack: str) -> tuple[Counter[Machine], int]:
-    """Return the machines and disk GB that the stack already uses, so that they are not counted twice."""
+    """Return the stack's existing VMs, counted by kind, and their total disk size in GB.
+
+    The quota check subtracts these amounts from the project's usage, so that it does not count them twice.
+    """
     machines: Counter[Machine] = Counter()
     disk = 0
     for pool in (pool for cluster in google.clusters(stack) for pool in cluster.get("nodePools", [])):

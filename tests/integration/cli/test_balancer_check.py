@@ -97,7 +97,10 @@ def test_unready_node_gets_connections_only_without_readiness_checks(
     monkeypatch.setattr(balancer_check, "DETECTION_SECONDS", 2.5)
     port = start_balancer(kind, nodes, stack)
     nodes.running["master-2"].ready = False
-    expected = ["master-2 is not ready but receives connections. Configure an HTTPS health check on /readyz"]
+    expected = [
+        "master-2 is not ready, but the load balancer still sends connections to it."
+        " Configure the load balancer with an HTTPS health check on /readyz"
+    ]
     assert problems(port, nodes) == ([] if kind in WITH_READINESS_CHECKS else expected)
 
 

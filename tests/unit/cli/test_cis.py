@@ -57,7 +57,7 @@ def test_check_numbers_cover_the_benchmark_without_gaps() -> None:
 def test_default_control_plane_node_fails_no_check(memory: ClusterStorage, capsys: pytest.CaptureFixture[str]) -> None:
     write_reports(memory, one=MASTER, two=MASTER)
     assert cis.print_results(memory) == 0
-    assert "one, two: 89 passed, 8 exceptions, 0 failed" in capsys.readouterr().out
+    assert "one, two: 89 passed, 8 documented exceptions, 0 failed" in capsys.readouterr().out
 
 
 def test_failure_names_the_machine(memory: ClusterStorage, capsys: pytest.CaptureFixture[str]) -> None:
@@ -65,7 +65,7 @@ def test_failure_names_the_machine(memory: ClusterStorage, capsys: pytest.Captur
     files = {**MASTER["files"], key: {"owner": "root:root", "mode": "644"}}
     write_reports(memory, one=MASTER, two={**MASTER, "files": files})
     assert cis.print_results(memory) == 1
-    assert f"FAIL: two: {key} is 644" in capsys.readouterr().out
+    assert f"FAIL: two: {key} has mode 644" in capsys.readouterr().out
 
 
 @pytest.fixture(autouse=True)
@@ -102,7 +102,9 @@ def test_expected_machines_come_from_the_state():
 
 def test_timeout_names_the_machines_that_did_not_report(memory: ClusterStorage) -> None:
     write_reports(memory, one=MASTER, two={**MASTER, "kubelet": {}}, member={**MASTER, "role": "etcd", "kubelet": {}})
-    with pytest.raises(RefusedError, match=r"^received no settings from three, two after 180 s"):
+    with pytest.raises(
+        RefusedError, match=r"^cannot run the CIS checks: received no settings report from three, two within 180 s"
+    ):
         cis.print_results(memory, {"one", "two", "three"})
 
 
@@ -116,7 +118,7 @@ def test_kube_proxy_is_checked_only_where_it_runs(
 
 
 def test_stale_reports_are_ignored(memory: ClusterStorage) -> None:
-    with pytest.raises(RefusedError, match="no settings from any machine"):
+    with pytest.raises(RefusedError, match="no settings report from any machine"):
         cis.print_results(memory)
     write_reports(memory, gone={})
     memory.store.clock = cis.STALE_SECONDS + 1  # type: ignore[attr-defined]

@@ -91,8 +91,8 @@ def test_a_project_of_stack_files_is_told_from_a_program_of_the_users(tmp_path, 
 @pytest.mark.parametrize(
     ("versions", "action", "next_step"),
     [
-        ((OLD, OLD), "check_self_managed", "The update first takes and verifies a snapshot"),
-        ((NEW, OLD), "await_first_step", f"moves the remaining machines to {NEW}"),
+        ((OLD, OLD), "check_self_managed", "The update starts by taking and verifying an etcd snapshot"),
+        ((NEW, OLD), "await_first_step", f"upgrades the remaining machines to {NEW}"),
         ((NEW, NEW), "await_machines", f"all machines of shop run Kubernetes {NEW}"),
     ],
 )
@@ -119,4 +119,7 @@ def test_an_upgrade_checks_or_waits_and_names_the_next_step(versions, action, ne
 
 def test_a_stack_file_refuses_another_clusters_name(capsys):
     assert main(["restore", "local", "--cluster", "shop"]) == 1
-    assert "--cluster shop: a stack file has only one cluster" in capsys.readouterr().err
+    assert (
+        "--cluster shop: this option is not needed, because a stack file has only one cluster"
+        in capsys.readouterr().err
+    )

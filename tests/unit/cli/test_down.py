@@ -76,7 +76,7 @@ def test_stack_with_a_cloud_resource_is_not_local() -> None:
     ("terminal", "answer", "refused"),
     [
         (True, "prod-aws", ""),
-        (True, "prod-azure", "nothing was changed: the answer did not match prod-aws"),
+        (True, "prod-azure", "nothing was changed, because the name that you typed did not match prod-aws"),
         (False, "", "nothing was changed: confirmation requires a terminal. Run `kube-ha down --stack prod-aws` in a"),
     ],
 )

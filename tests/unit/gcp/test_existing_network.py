@@ -85,7 +85,7 @@ def test_node_range_is_authorised_to_reach_the_api() -> None:
     [
         (
             {"network": f"{HOST}/global/networks/other"},
-            rf"nodes: gke is in {HOST}/global/networks/other\. Use a subnetwork of",
+            rf"nodes: subnetwork gke belongs to another network, {HOST}/global/networks/other\. Use a subnetwork of",
         ),
         ({"privateIpGoogleAccess": False}, r"nodes: Private Google Access is disabled on gke"),
         ({"ipCidrRange": "172.20.0.0/29"}, r"nodes: gke has 4 addresses, but the stack needs up to 8"),
@@ -93,7 +93,8 @@ def test_node_range_is_authorised_to_reach_the_api() -> None:
         ({"secondaryIpRanges": []}, r"podRange: gke has no secondary range pods\. Available ranges: none"),
         (
             {"secondaryIpRanges": [{**PODS, "ipCidrRange": "172.21.0.0/22"}, SERVICES]},
-            r"podRange: pods \(172.21.0.0/22\) has room for the pods of 4 nodes, but the stack has up to 6",
+            r"podRange: the range pods \(172.21.0.0/22\) has enough pod addresses for only 4 nodes,"
+            " but the stack can have 6 nodes",
         ),
     ],
 )
@@ -105,5 +106,5 @@ def test_unsuitable_subnetwork_is_refused_before_any_resource_is_created(changed
 
 
 def test_pods_and_services_cannot_share_a_range() -> None:
-    with pytest.raises(pulumi.RunError, match=r"serviceRange: pods is also the podRange"):
+    with pytest.raises(pulumi.RunError, match=r"serviceRange and .*podRange are both set to pods"):
         register_in_existing_network(GcpWithExistingNetwork(), serviceRange="pods")

@@ -200,7 +200,7 @@ def test_since_accepts_a_duration(text: str, ago: int) -> None:
 
 
 def test_invalid_since_or_object_is_refused_with_the_accepted_forms() -> None:
-    with pytest.raises(RefusedError, match=r"--since soon: expected .*30m"):
+    with pytest.raises(RefusedError, match=r"--since soon is invalid: expected .*30m"):
         parse_since("soon", datetime.now(UTC))
     with pytest.raises(RefusedError, match="--object web: expected kind/namespace/name"):
         parse_object(ChangesOptions("30m", object="web"))

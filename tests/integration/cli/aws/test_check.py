@@ -65,7 +65,7 @@ def test_default_vcpu_quota_is_too_low_for_prod_aws(account: Any) -> None:
     (line,) = finding_texts(quotas.findings(account(5), "prod-aws", NEEDS), Kind.PROBLEM)
     assert line == (
         "vCPUs of running on-demand instances: the stack needs 11, other resources use 0, and the quota is 5."
-        " Request at least 11 at https://eu-west-1.console.aws.amazon.com/servicequotas/home/services/ec2/quotas/L-1216C47A"
+        " Request a quota of at least 11 at https://eu-west-1.console.aws.amazon.com/servicequotas/home/services/ec2/quotas/L-1216C47A"
     )
 
 
@@ -76,7 +76,7 @@ def test_instances_of_the_stack_are_not_counted_twice(account: Any) -> None:
     launch(aws, 1, {"team": "shop"}, "m5.large")
     launch(aws, 1, {"team": "shop"}, "p3.2xlarge")  # counts against a different quota
     (line,) = finding_texts(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
-    assert "the stack needs 11, other resources use 2, and the quota is 11. Request at least 13" in line
+    assert "the stack needs 11, other resources use 2, and the quota is 11. Request a quota of at least 13" in line
 
 
 def test_elastic_ip_vpc_and_nat_gateway_quotas_are_checked(account: Any) -> None:
@@ -107,11 +107,17 @@ def test_missing_permission_is_only_a_note(account: Any, monkeypatch: pytest.Mon
     findings = list(quotas.findings(account(readable=False), "prod-aws", NEEDS))
     assert not finding_texts(findings, Kind.PROBLEM)
     (line,) = finding_texts(findings, Kind.NOTE)
-    assert "the default quota is 5. This account's quota cannot be read (GetServiceQuota: AccessDenied)" in line
+    assert (
+        "the default quota is only 5. kube-ha could not read this account's actual quota"
+        " (GetServiceQuota: AccessDenied)"
+    ) in line
     monkeypatch.setattr(quotas.Account, "other_resources", Mock(side_effect=denied("DescribeInstances")))
     findings = list(quotas.findings(account(), "prod-aws", NEEDS))
     assert {finding.kind for finding in findings} == {Kind.NOTE}
-    assert "vCPUs of running on-demand instances: not checked (DescribeInstances: AccessDenied)" in findings[0].text
+    assert (
+        "could not check the quota for vCPUs of running on-demand instances (DescribeInstances: AccessDenied)"
+        in findings[0].text
+    )
 
 
 def test_all_findings_are_reported_in_one_run(account: Any, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -127,7 +133,7 @@ def test_all_findings_are_reported_in_one_run(account: Any, monkeypatch: pytest.
     (access_note,) = finding_texts(findings, Kind.NOTE)
     assert access_note.startswith("the API will be private. Reach it with `kube-ha connect --stack prod-aws`")
     facts = finding_texts(findings, Kind.FACT)
-    assert facts[0].startswith(f"account 123456789012 in {REGION}, as arn:aws:")
+    assert facts[0].startswith(f"using AWS account 123456789012 in {REGION}, logged in as arn:aws:")
     assert any(line.startswith("estimated cost: US$ ") for line in facts)
     assert "        ?  m0.tiny: 5 (price unknown)" in facts
 
@@ -139,8 +145,8 @@ def test_worker_groups_are_checked_and_counted_against_quotas(account: Any) -> N
     findings = list(check.findings("prod-aws", settings, {}))
     odd, on_demand, spot = finding_texts(findings, Kind.PROBLEM)
     assert odd.startswith(
-        "eu-west-1a, eu-west-1b, eu-west-1c does not offer m0.tiny."
-        " Add a type that is offered there to kube-ha:workers[2]"
+        "instance type m0.tiny is not available in eu-west-1a, eu-west-1b, eu-west-1c."
+        " Add a type that is available there to kube-ha:workers[2]"
     )
     assert on_demand.startswith("vCPUs of running on-demand instances: the stack needs 17, other resources use 0")
     assert spot.startswith(
@@ -206,7 +212,9 @@ def test_certificate_must_exist_and_be_issued(aws: Aws) -> None:
     made = aws.client("acm").import_certificate(Certificate=pair.certificate, PrivateKey=pair.key)["CertificateArn"]
     assert not problems(made)
     (line,) = problems(CERTIFICATE)
-    assert line.startswith(f"{CERTIFICATE} is not in this account. Set kube-ha:loadBalancer.certificate to an ACM")
+    assert line.startswith(
+        f"certificate {CERTIFICATE} is not in this account. Set kube-ha:loadBalancer.certificate to an ACM"
+    )
     pending = aws.client("acm").request_certificate(DomainName="api.example.com")["CertificateArn"]
     assert f"{pending} is PENDING_VALIDATION" in problems(pending)[0]
 

@@ -68,14 +68,17 @@ def test_eks_findings_are_part_of_the_account_check(region: Aws, monkeypatch: py
     found = list(check.findings("prod-eks", settings_of("prod-eks", kubernetesVersion="1.32"), {}))
     problems = finding_texts(found, Kind.PROBLEM)
     assert problems[0].startswith(
-        "kubectl needs the `aws` command to get EKS tokens, and it is not installed. See http"
+        "the AWS CLI (`aws`) is not installed. kubectl needs it to log in to EKS. Install it from http"
     )
     assert problems[1].startswith(
         "EKS is not available in eu-west-1b, eu-west-1c for this account. Choose kube-ha:zones from"
     )
     assert len(problems) == 2
-    (updates,) = (finding.text for finding in found if finding.kind is Kind.NOTE and "node update" in finding.text)
-    assert updates.startswith("a node update runs up to 6 extra nodes for a few minutes. vCPUs of running on-demand")
+    (updates,) = (finding.text for finding in found if finding.kind is Kind.NOTE and "rolling update" in finding.text)
+    assert updates.startswith(
+        "the vCPU quota is too low for a rolling update, which adds up to 6 nodes for a few minutes."
+        " vCPUs of running on-demand"
+    )
     assert "the stack needs 18, other resources use 0, and the quota is 12" in updates
     assert any(finding.text == "   365.00  EKS, extended support" for finding in found)
 
@@ -107,7 +110,7 @@ def test_worker_groups_are_checked_with_their_own_types_and_zones(region: Aws, m
     spot = "vCPUs of running spot instances: the stack needs"
     assert not finding_texts(found("eu-west-1b", "m5.large", "m4.large"), Kind.PROBLEM)
     notes = finding_texts(found("eu-west-1b", "m5.large", "m4.large"), Kind.NOTE)
-    assert f"with all worker groups at their maximum size: {spot} 20, other resources use 0" in "".join(notes)
+    assert f"to their maximum size, a quota will be too low. {spot} 20, other resources use 0" in "".join(notes)
     (line,) = finding_texts(found("eu-west-1a", "m5.large", "m4.large"), Kind.PROBLEM)
     assert line.startswith("eu-west-1a does not offer m4.large. Set kube-ha:workers[1].types to a type")
     (line,) = finding_texts(found("eu-west-1b", "m5.4xlarge"), Kind.PROBLEM)

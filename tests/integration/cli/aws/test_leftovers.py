@@ -72,7 +72,8 @@ def test_pod_volumes_are_listed_with_delete_commands(aws: Aws) -> None:
     finally:
         ec2.delete_volume(VolumeId=volume_id)
     assert line == (
-        f"volume {volume_id} of claim shop/data-0: `aws ec2 delete-volume --region eu-west-1 --volume-id {volume_id}`"
+        f"volume {volume_id} of PersistentVolumeClaim shop/data-0: delete it with"
+        f" `aws ec2 delete-volume --region eu-west-1 --volume-id {volume_id}`"
     )
 
 

@@ -48,8 +48,8 @@ def test_retained_resources_are_listed_with_delete_commands() -> None:
         resource("aws:kms/key:Key", "prod-aws", keyId="goes-with-the-stack"),
     ]
     bucket, key = protections.describe_retained("eu-west-1", stack)
-    assert bucket.startswith("bucket prod-aws-1a2b: empty it at https://")
-    assert bucket.endswith("then run `aws s3 rb s3://prod-aws-1a2b`")
+    assert bucket.startswith("bucket prod-aws-1a2b: to delete it, first empty it at https://")
+    assert "then run `aws s3 rb s3://prod-aws-1a2b`. Locked snapshots cannot be deleted" in bucket
     assert "`aws kms schedule-key-deletion --region eu-west-1 --key-id k-1`" in key
 
 

@@ -76,7 +76,7 @@ def test_subscription_with_enough_quota_has_no_problems(roomy: Subscription) -> 
     assert not finding_texts(findings, Kind.PROBLEM)
     assert not finding_texts(findings, Kind.NOTE)
     facts = finding_texts(findings, Kind.FACT)
-    assert facts[0] == f"subscription Shop ({SUBSCRIPTION}) in {REGION}, as anna@example.com"
+    assert facts[0] == f"using Azure subscription Shop ({SUBSCRIPTION}) in {REGION}, logged in as anna@example.com"
     assert "estimated cost: US$ 1,286 per month, based on Azure's price list of June 2026 for westeurope" in facts
     assert " 1,191.36  Standard_D4ds_v5: 6" in facts
 
@@ -86,7 +86,7 @@ def test_default_vcpu_quota_is_too_low_for_prod_aks(roomy: Subscription) -> None
     (line,) = finding_texts(run_checks(), Kind.PROBLEM)
     assert line.startswith(
         "Total Regional vCPUs in westeurope: the stack needs 24, plus 16 during an upgrade. Other resources use 4,"
-        " and the quota is 20. Request at least 44: https://"
+        " and the quota is 20. Request a quota of at least 44 at https://"
     )
 
 
@@ -137,7 +137,10 @@ def test_maximum_worker_count_gives_a_quota_note_and_a_cost_estimate(roomy: Subs
     findings = run_checks(**workers("3", "Standard_D8ds_v5"))
     assert not finding_texts(findings, Kind.PROBLEM)
     (line,) = finding_texts(findings, Kind.NOTE)
-    assert line.startswith("with all worker groups at their maximum size: Total Regional Spot vCPUs in westeurope")
+    assert line.startswith(
+        "if all worker groups grow to their maximum size, a quota will be too low."
+        " Total Regional Spot vCPUs in westeurope"
+    )
     assert any(
         "with all worker groups at their maximum size" in finding for finding in finding_texts(findings, Kind.FACT)
     )
@@ -166,7 +169,7 @@ def test_denied_read_and_unregistered_provider_are_only_notes(roomy: Subscriptio
     assert not finding_texts(findings, Kind.PROBLEM)
     providers, machines = finding_texts(findings, Kind.NOTE)
     assert providers.endswith("`az provider register --wait --namespace Microsoft.Storage`")
-    assert machines == "VM sizes and quotas: not checked (AuthorizationFailed)"
+    assert machines == "could not check VM sizes and quotas (AuthorizationFailed)"
 
 
 def test_missing_credentials_report_the_fix_and_the_cost_estimate() -> None:
@@ -175,7 +178,7 @@ def test_missing_credentials_report_the_fix_and_the_cost_estimate() -> None:
     assert line.startswith("no Azure credentials found (")
     assert "Log in with `az login`, or set ARM_CLIENT_ID" in line
     assert any(finding.text.startswith("estimated cost: US$ ") for finding in findings)
-    assert "which needs the Azure CLI: https://" in finding_texts(findings, Kind.NOTE)[0]
+    assert "That command needs the Azure CLI. Install it from https://" in finding_texts(findings, Kind.NOTE)[0]
 
 
 HUB = f"/subscriptions/{SUBSCRIPTION}/resourceGroups/platform/providers/Microsoft.Network/virtualNetworks/hub"
@@ -217,7 +220,7 @@ def test_suitable_existing_network_has_no_problems(hub: Subscription) -> None:
     findings = run_checks(network=EXISTING)
     assert not finding_texts(findings, Kind.PROBLEM)
     assert not finding_texts(findings, Kind.NOTE)
-    assert "network hub: the outbound type is userDefinedRouting" in finding_texts(findings, Kind.FACT)
+    assert "AKS will use the outbound type userDefinedRouting in network hub" in finding_texts(findings, Kind.FACT)
     assert not outbound_cost_lines(findings), "AKS creates no load balancer with this outbound type"
     hub.answers[TABLE]["properties"]["routes"] = []
     assert outbound_cost_lines(run_checks(network=EXISTING))

@@ -83,7 +83,7 @@ def test_up_and_connect_run_kubectl_through_azure_and_print_the_command(
     ("invoked", "expected"),
     [
         (None, "the Azure CLI is not installed. See https://"),
-        ("echo 'Please run az login' >&2; exit 1", "az aks command invoke: Please run az login"),
+        ("echo 'Please run az login' >&2; exit 1", "`az aks command invoke` failed: Please run az login"),
         (invoke_result(1, "Forbidden"), "kubectl get nodes: Forbidden"),
     ],
 )

@@ -54,7 +54,10 @@ def test_locks_of_the_stack_are_removed_and_backups_are_suspended(
 
 def test_lock_that_cannot_be_removed_stops_the_destroy(subscription: Subscription, azure: Azure) -> None:
     subscription.answers |= {LOCKS: {"value": [lock("/resourceGroups/prod")]}, f"/resourceGroups/prod{LOCKS}/keep": 403}
-    with pytest.raises(RefusedError, match=r"AuthorizationFailed\)\. Ask an owner to run `az lock delete --ids /sub"):
+    with pytest.raises(
+        RefusedError,
+        match=r"AuthorizationFailed\)\. Ask an owner of the subscription to run `az lock delete --ids /sub",
+    ):
         protections.disable(azure, STACK)
 
 
@@ -66,10 +69,10 @@ def test_missing_backup_instance_is_only_a_warning(
         f"{VAULT.removeprefix(SUBSCRIPTION_PATH)}/backupInstances/cluster/suspendBackups": 404,
     }
     protections.disable(azure, STACK)
-    assert "could not suspend the backups of cluster (NotFound)" in capsys.readouterr().err
+    assert "could not suspend the scheduled backups of cluster (NotFound)" in capsys.readouterr().err
 
 
 def test_retained_resources_are_listed_with_delete_commands_in_order() -> None:
     backups, group = protections.describe_retained("westeurope", STACK)
     assert "--resource-group prod-kept --vault-name safe --backup-instance-name cluster`" in backups
-    assert group == "resource group prod-kept and its contents: `az group delete --name prod-kept`"
+    assert group == "resource group prod-kept: delete it and its contents with `az group delete --name prod-kept`"

@@ -60,8 +60,8 @@ def test_ready_project_has_no_problems_and_gets_a_cost_estimate(ready: Project) 
     assert not finding_texts(findings, Kind.PROBLEM)
     facts = finding_texts(findings, Kind.FACT)
     assert facts[:2] == [
-        f"project {NAME} in {REGION}, as user:ann@example.com",
-        "Kubernetes 1.35.2-gke.1 from GKE's STABLE channel",
+        f"using Google Cloud project {NAME} in {REGION}, logged in as user:ann@example.com",
+        "the cluster will use Kubernetes 1.35.2-gke.1 from GKE's STABLE channel",
     ]
     assert any(line.startswith("estimated cost: US$ 594 per month, based on Google's price list of ") for line in facts)
 
@@ -76,12 +76,13 @@ def test_ready_project_has_no_problems_and_gets_a_cost_estimate(ready: Project) 
         (
             f"GET {COMPUTE}/regions/{REGION}",
             {"quotas": quotas(CPUS=24, N2D_CPUS=8, SSD_TOTAL_GB=500)},
-            "vCPUs (N2D_CPUS): the stack needs 12, other resources use 2, and the quota is 8. Request at least 18 at https://",
+            "vCPUs (N2D_CPUS): the stack needs 12, other resources use 2, and the quota is 8."
+            " Request a quota of at least 18 at https://",
         ),
         (
             TYPES,
             {"items": {f"zones/{ZONES[0]}": {"machineTypes": [{"name": "n2d-standard-4", "guestCpus": 4}]}}},
-            f"{ZONES[1]}, {ZONES[2]} does not offer n2d-standard-4. Set kube-ha:nodes.type to a type",
+            f"machine type n2d-standard-4 is not available in {ZONES[1]}, {ZONES[2]}. Set kube-ha:nodes.type to a type",
         ),
         (
             SERVICES,
@@ -101,8 +102,10 @@ def test_quota_too_low_only_for_an_upgrade_is_a_note(ready: Project) -> None:
     findings = run_checks()
     assert not finding_texts(findings, Kind.PROBLEM)
     (line,) = (text for text in finding_texts(findings, Kind.NOTE) if "SSD" in text)
-    assert line.startswith("the quota is enough to deploy, but a node upgrade needs 50 more for a few minutes.")
-    assert "the stack needs 240, other resources use 2, and the quota is 250. Request at least 292" in line
+    assert line.startswith(
+        "the quota is enough to deploy the stack, but a node upgrade briefly needs 50 more of this quota."
+    )
+    assert "the stack needs 240, other resources use 2, and the quota is 250. Request a quota of at least 292" in line
 
 
 def test_resources_of_the_stack_are_not_counted_twice(ready: Project) -> None:
@@ -125,10 +128,13 @@ def test_worker_groups_are_checked_with_their_own_types_and_zones(ready: Project
     findings = run_checks(**workers(ZONES[1], "n2-standard-8"))
     assert not finding_texts(findings, Kind.PROBLEM)
     assert any(
-        "with all worker groups at their maximum size: GB of SSD" in text for text in finding_texts(findings, Kind.NOTE)
+        "to their maximum size, a quota will be too low. GB of SSD" in text
+        for text in finding_texts(findings, Kind.NOTE)
     )
     (line,) = finding_texts(run_checks(**workers(ZONES[2], "n2-standard-8")), Kind.PROBLEM)
-    assert line.startswith(f"{ZONES[2]} does not offer n2-standard-8. Set kube-ha:workers[1].types to a type")
+    assert line.startswith(
+        f"machine type n2-standard-8 is not available in {ZONES[2]}. Set kube-ha:workers[1].types to a type"
+    )
 
 
 def test_kubernetes_version_must_be_available_in_the_region(ready: Project) -> None:
@@ -147,7 +153,7 @@ def test_unreadable_quotas_are_only_a_note(ready: Project) -> None:
     findings = run_checks()
     assert not finding_texts(findings, Kind.PROBLEM)
     (line,) = (text for text in finding_texts(findings, Kind.NOTE) if "quotas" in text)
-    assert line == "machine types and quotas: not checked (GET compute projects/shop-1234: this API is not enabled)"
+    assert line == "could not check machine types and quotas (GET compute projects/shop-1234: this API is not enabled)"
 
 
 def test_inaccessible_project_is_a_problem(ready: Project) -> None:

@@ -112,7 +112,9 @@ def test_sweep_deactivates_backup_plans_and_lists_disks(project: Project, google
         DISKS: {"items": {"zones/europe-west1-b": {"disks": [{"name": "pvc-1"}]}, "zones/europe-west1-c": {}}},
     }
     (disk,) = leftovers.sweep(google, "prod-gke", [])
-    assert disk == f"disk pvc-1: `gcloud compute disks delete pvc-1 --zone=europe-west1-b --project={NAME}`"
+    assert disk == (
+        f"disk pvc-1: delete it with `gcloud compute disks delete pvc-1 --zone=europe-west1-b --project={NAME}`"
+    )
     assert [body for request, body in project.asked if request.startswith("PATCH")] == [{"deactivated": True}]
 
 
