@@ -13,17 +13,19 @@ from kube_ha.toolchain.progress import console
 
 
 def release_lock(engine: Engine) -> None:
-    """Release the stack's locks if all of them belong to dead processes on this host.
+    """Release the stack's Pulumi locks if all of them belong to processes on this host that have exited.
 
     Raises:
-        RefusedError: A running process on this host holds a lock. Pulumi's own error would advise deleting that lock.
+        RefusedError: A process that is still running on this host holds a lock. This error is shown instead of Pulumi's
+            own, which would advise the user to delete the lock.
     """
     locks = read_locks(Path(engine.env["PULUMI_BACKEND_URL"].removeprefix("file://")), engine.stack)
     for lock in locks:
         if lock.get("hostname") == socket.gethostname() and "pid" in lock and not is_stale(lock):
             raise RefusedError(
                 f"stack {engine.stack} is locked by process {lock['pid']}. Wait for that process to finish."
-                f" Only if it is not a Pulumi process, run `pulumi cancel {engine.stack}`"
+                " If it is not a Pulumi process, the lock is stale: remove it with `pulumi cancel"
+                f" {engine.stack}`"
             )
     if locks and all(is_stale(lock) for lock in locks):
         console.print(f"releasing the lock of an interrupted run on stack {engine.stack}")

@@ -21,9 +21,10 @@ class KeySet:
     """A set of keys that are rotated together."""
 
     name: str
-    """Name of the stack setting for these keys: `authorities` or `keys`.
+    """Name of the stack setting that selects the versions of these keys.
 
-    The control plane component's inputs and each machine's record in the bucket use the same field name.
+    It is `authorities` for the CAs, and `keys` for the service account and Secret encryption keys. The same name is
+    used in the ControlPlane component's inputs, and in the status that each machine writes to the bucket.
     """
     machine_roles: tuple[str, ...]
     """Roles of the machines that hold these keys: `masters` (control plane nodes) or `members` (etcd members)."""
@@ -41,9 +42,10 @@ class KeySet:
         return generations
 
     def from_record(self, record: Mapping[str, Any]) -> AuthoritySettings:
-        """Return which versions (generations) of these keys sign and which are trusted, according to `record`.
+        """Return which version (generation) of these keys is used for signing, and which versions are trusted.
 
-        `record` is either the control plane component's inputs or a machine's record in the bucket.
+        The values are read from `record`, which is either the ControlPlane component's inputs or the status that a
+        machine wrote to the bucket.
         """
         return AuthoritySettings.model_validate(record.get(self.name, {}))
 
@@ -67,10 +69,10 @@ def validate_rotation_step(engine: Engine) -> None:
         if not configured.reachable_from(current):
             raise RefusedError(
                 f"cannot change {key_set.config_key} from ({describe_generations(current)}) to"
-                f" ({describe_generations(configured)}): old and new machines"
-                " would not trust each other. Keep the current value, or use the next step"
+                f" ({describe_generations(configured)}). This change skips a rotation step, so old and new"
+                " machines would not trust each other. Keep the current value, or use the next step"
                 f" ({describe_generations(current.next_step)}). `{key_set.command} --stack {engine.stack}`"
-                " performs one step"
+                " performs that step for you"
             )
 
 
@@ -80,7 +82,7 @@ def deployed_declaration(engine: Engine) -> Mapping[str, Any] | None:
 
 
 def describe_generations(generations: AuthoritySettings) -> str:
-    return f"signing {generations.signing}, trusted {list(generations.trusted)}"
+    return f"signing with generation {generations.signing}, trusting generations {list(generations.trusted)}"
 
 
 def write_generations(engine: Engine, key_set: KeySet, generations: AuthoritySettings) -> None:

@@ -20,7 +20,9 @@ from kube_ha.node.kubernetes import encryption
 from kube_ha.settings.authorities import FIRST, AuthoritySettings
 from kube_ha.toolchain.progress import print_info, step
 
-NOW_HINT: Final = "If a key has leaked, add --now to continue anyway. Old tokens are then rejected"
+NOW_HINT: Final = (
+    "If a key has leaked, add --now to continue anyway. Tokens that the old key signed will then stop working"
+)
 
 
 class ServiceKeyRotation(Rotation):
@@ -31,14 +33,17 @@ class ServiceKeyRotation(Rotation):
 
     key_set = SERVICE_KEYS
     trust = (
-        "API servers also accept tokens and read Secrets of key generation {newest}. Generation {signing} still"
-        " signs and encrypts."
+        "the API servers start to accept new keys (generation {newest}) in addition to the current"
+        " keys.\nThe current keys (generation {signing}) still sign tokens and encrypt Secrets."
     )
-    sign = "key generation {newest} signs tokens and encrypts Secrets. All Secrets are then re-encrypted."
+    sign = (
+        "the new keys (generation {newest}) start to sign tokens and encrypt Secrets. All Secrets are then"
+        " re-encrypted."
+    )
     retire = (
-        "tokens of key generation {oldest} are rejected, and its encryption key is removed from the API"
-        " servers.\nBefore you confirm, replace every token from `kubectl create token` with a --duration of"
-        " more than one hour,\nand restart pods that read their token only at startup."
+        "the old keys (generation {oldest}) are removed from the API servers. Tokens that they signed stop"
+        " working.\nBefore you confirm, replace every token that `kubectl create token` issued for more than"
+        " one hour.\nAlso restart pods that read their token only at startup."
     )
 
     def __init__(self, *, at_once: bool = False) -> None:
@@ -46,7 +51,10 @@ class ServiceKeyRotation(Rotation):
         """Whether to continue the rotation even if that invalidates service account tokens still in use (`--now`)."""
 
     def finish_step(self, engine: Engine, storage: ClusterStorage, current: AuthoritySettings) -> None:
-        """Re-encrypt every Secret with the current key, including Secrets that a restore brought back."""
+        """Re-encrypt every Secret with the current encryption key.
+
+        This includes Secrets that an etcd restore brought back with an older key.
+        """
         if current.signing == FIRST:
             return
         restored = read_order(storage.store, storage.uid)
@@ -69,17 +77,21 @@ class ServiceKeyRotation(Rotation):
             old_secrets = tokens.secrets_with_old_tokens(kubectl) if is_retiring else []
             pods = tokens.pods_with_old_tokens(kubectl, since) if is_retiring else []
         if pods:
-            print_info(f"pods that started before the signing key changed ({len(pods)}): {format_names(pods)}")
+            print_info(
+                f"these {len(pods)} pod(s) started before the signing key changed, and may still use an old"
+                f" token: {format_names(pods)}"
+            )
         if old_secrets:
             self.refuse_unless_forced(
-                f"these Secrets hold a token of key generation {current.trusted[0]}: {format_names(old_secrets)}."
-                " Delete and"
-                " recreate each Secret, then give the new token to its clients"
+                f"these Secrets hold a token that the old key (generation {current.trusted[0]}) signed:"
+                f" {format_names(old_secrets)}. Delete and recreate each Secret. Then give the new token to"
+                " its clients"
             )
         if datetime.now(UTC) < (end := since + tokens.TOKEN_LIFETIME):
             self.refuse_unless_forced(
-                "tokens and cached public keys from before the last step are valid until"
-                f" {end.astimezone():%H:%M:%S}. Run this command again after that time"
+                "it is too early for the next rotation step. Clients may use tokens and cached public keys"
+                f" from before the last step until {end.astimezone():%H:%M:%S}. Run this command again after"
+                " that time"
             )
 
     def refuse_unless_forced(self, reason: str) -> None:

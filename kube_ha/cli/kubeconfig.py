@@ -36,7 +36,7 @@ def endpoint(kubeconfig: str) -> tuple[str, int]:
 
 
 def ca_certificates(kubeconfig: str) -> bytes:
-    """Return the trusted CA certificates. Empty if the kubeconfig uses the system's trust store."""
+    """Return the kubeconfig's CA certificates as PEM, or empty bytes if it uses the system's trust store."""
     return base64.b64decode(cluster_entry(yaml.safe_load(kubeconfig)).get("certificate-authority-data") or "")
 
 

@@ -59,7 +59,7 @@ def machine_views(engine: Engine) -> list[MachineView]:
 
 def to_instance(view: MachineView) -> Instance:
     if view.cuts:
-        problem = "cut off from the network until you run `kube-ha heal`"
+        problem = "the machine is cut off from the network until you run `kube-ha heal`"
     elif view.init_pid is None:
         problem = "not running"
     else:

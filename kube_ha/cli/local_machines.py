@@ -17,9 +17,9 @@ GROUP: Final = "local:index:MachineGroup"
 READINESS: Final = "local:index:Readiness"
 POLL_SECONDS: Final = 0.5
 NO_QUORUM_SECONDS: Final = 90.0
-"""How long to wait for etcd quorum before failing with advice to restore a snapshot.
+"""How long to wait for etcd quorum before the command fails and advises the user to restore a snapshot.
 
-After this time, lost disks are a more likely cause than members that are still booting.
+If there is still no quorum after this time, the members have probably lost their disks and are not just booting.
 """
 
 
@@ -36,9 +36,9 @@ def require_machines_exist(engine: Engine) -> None:
     if missing_ids:
         names = ", ".join(sorted(resource_name(groups[group_id]) for group_id in missing_ids))
         raise RefusedError(
-            f"stack {engine.stack} is deployed according to its state, but these machine groups and their"
-            f" data no longer exist on this host: {names}. Run `kube-ha down --stack {engine.stack}`, then"
-            f" `kube-ha up --stack {engine.stack}`"
+            f"the Pulumi state of stack {engine.stack} lists machine groups that no longer exist on this"
+            f" host: {names}. Their data is missing too. To recreate the stack, run `kube-ha down --stack"
+            f" {engine.stack}`, then `kube-ha up --stack {engine.stack}`"
         )
 
 
@@ -71,8 +71,8 @@ def await_ready(engine: Engine, client: Client | None = None) -> None:
                 no_quorum_since = time.monotonic()
             elif time.monotonic() - no_quorum_since > NO_QUORUM_SECONDS:
                 raise EngineError(
-                    f"stack {engine.stack}: {summary}. If most etcd members have lost their disks, restore a"
-                    f" snapshot with `kube-ha restore --stack {engine.stack}`"
+                    f"stack {engine.stack} has no etcd quorum: {summary}. If most etcd members have lost"
+                    f" their disks, restore a snapshot with `kube-ha restore --stack {engine.stack}`"
                 )
             update_progress(summary)
             time.sleep(POLL_SECONDS)

@@ -1,6 +1,7 @@
-"""Selects the same backend for a cloud stack as plain `pulumi` does: the backend of `pulumi login`.
+"""Makes kube-ha store a cloud stack's state in the Pulumi backend that the user chose with `pulumi login`.
 
-Otherwise `kube-ha up` after `pulumi up` would create a second cluster, and `kube-ha down` would find none.
+If kube-ha and plain `pulumi` used different backends, `kube-ha up` after `pulumi up` would create a second cluster, and
+`kube-ha down` would not find the first one.
 """
 
 import json

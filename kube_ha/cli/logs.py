@@ -45,7 +45,10 @@ def print_log(engine: Engine, machine: str, lines: int) -> int:
         raise RefusedError(f"stack {engine.stack} has no instance for {machine}. Its instances are: {names}")
     console = CONTROL_CODES.sub("", cloud.console(engine, instance))
     if not (log := AGENT_LINE.findall(console)):
-        print_info(f"the console of {machine} has no agent output, so all of it is shown. Workers run no agent")
+        print_info(
+            f"the console of {machine} has no agent output, so the unfiltered console output is shown. This is"
+            " normal for workers, which run no kube-ha agent"
+        )
     for line in (log or console.splitlines())[-lines:]:
         print(line)
     return 0

@@ -57,8 +57,9 @@ def monitor(engine: Engine) -> int:
     settings = configuration.load_settings(engine)
     if settings.cloud is not Cloud.LOCAL:
         raise RefusedError(
-            f"stack {engine.stack} is not a local stack. To write the configuration for your own Prometheus,"
-            f" run `kube-ha monitoring --stack {engine.stack}`"
+            f"`kube-ha monitor` works only on local stacks, and stack {engine.stack} is not a local stack. To"
+            " write the configuration for your own Prometheus, run `kube-ha monitoring --stack"
+            f" {engine.stack}`"
         )
     install_command = [sys.executable, "-m", "kube_ha.toolchain", "tools", "--quiet", "victoria-metrics"]
     if subprocess.run(install_command, check=False).returncode != 0:

@@ -55,7 +55,9 @@ def main(arguments: Sequence[str], folder: Path) -> int:
     stacks, pack = shipped_path("stacks"), PACKAGE / "policy"
     available = sorted(path.name.split(".")[1] for path in stacks.glob("Pulumi.*.yaml"))
     if len(arguments) != 1 or arguments[0] not in available:
-        print_error(f"kube-ha new {' '.join(arguments)}: expected one of {', '.join(available)}")
+        print_error(
+            f"kube-ha new {' '.join(arguments)}: there is no such example stack. Choose one of {', '.join(available)}"
+        )
         return 2
     (stack,) = arguments
     file = f"Pulumi.{stack}.yaml"
@@ -101,7 +103,10 @@ def project_file(python: Path) -> dict[str, Any]:
 
 
 def requirement(stack: str) -> str:
-    """Return the pip requirement for this package: the URL that it was installed from, or else its version."""
+    """Return the pip requirement that installs kube-ha in a new project.
+
+    The requirement names the URL from which this copy of kube-ha was installed, or its version if there is no URL.
+    """
     package = distribution("kube-ha")
     extra = yaml.safe_load((shipped_path("stacks") / f"Pulumi.{stack}.yaml").read_text())["config"]["kube-ha:cloud"]
     name = "kube-ha" if extra == "local" else f"kube-ha[{extra}]"

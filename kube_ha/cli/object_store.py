@@ -22,9 +22,9 @@ MANAGED_ALTERNATIVES: Final = {
     Cloud.AZURE: ("Azure Backup (az dataprotection backup-instance restore)", "the audit log in Log Analytics"),
     Cloud.GCP: ("Backup for GKE (gcloud beta container backup-restore restores create)", "Cloud Audit Logs"),
 }
-"""Maps each cloud to two services that errors suggest for a managed cluster, whose etcd kube-ha cannot access.
+"""Maps each cloud to its backup service and its audit log service.
 
-The first service restores backups. The second shows the history of changes.
+kube-ha cannot access the etcd of a managed cluster, so its error message refers the user to these services.
 """
 
 
@@ -118,16 +118,17 @@ def open_storage(engine: Engine) -> ClusterStorage:
     if (declaration := control_plane_inputs(resources)) and declaration.get("controlPlane") == Management.MANAGED:
         backups, log = MANAGED_ALTERNATIVES[declaration["cloud"]]
         raise EngineError(
-            f"stack {engine.stack} has a managed control plane, so kube-ha cannot access its etcd. If the"
-            f" scenario includes backups (`pulumi stack output backups --stack {engine.stack}`), restore"
-            f" objects and volumes with {backups}. For the history of changes, see {log}"
+            f"stack {engine.stack} has a managed control plane, so kube-ha cannot access its etcd. To check"
+            f" whether the stack has backups, run `pulumi stack output backups --stack {engine.stack}`. If it"
+            f" does, restore objects and volumes with {backups}. For the history of changes, see {log}"
         )
     if not uids:
         raise EngineError(f"stack {engine.stack} is not deployed. Run `kube-ha up --stack {engine.stack}` first")
     if declaration and (store := cloud_commands.for_cloud(declaration["cloud"]).store(engine)):
         return ClusterStorage(uids[0], store)
     raise EngineError(
-        f"cannot access the snapshots of stack {engine.stack}: its state has no bucket that kube-ha supports"
+        f"cannot access the snapshots of stack {engine.stack}, because its Pulumi state has no bucket that"
+        " kube-ha supports"
     )
 
 

@@ -23,7 +23,7 @@ from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
 from kube_ha.toolchain.progress import step
 
 CONFIG_MAP: Final = "kube-root-ca.crt"
-"""The ConfigMap that the leading controller manager publishes in every namespace."""
+"""Name of the ConfigMap with the cluster's CA bundle. kube-controller-manager publishes it in every namespace."""
 PUBLISHER: Final = "kube-controller-manager"
 TIMEOUT_SECONDS: Final = 300.0
 """Maximum wait for the controller manager to publish the CA bundle in all namespaces.
@@ -64,9 +64,10 @@ def await_published(kubectl: Kubectl, expected: frozenset[bytes]) -> None:
             return
         if time.monotonic() > deadline:
             raise EngineError(
-                f"ConfigMap {CONFIG_MAP} still differs from the stack's CA bundle after {TIMEOUT_SECONDS:.0f} s:"
-                f" {', '.join(outdated)}. The leading controller manager writes this ConfigMap. Check that"
-                " there is a leader: `kubectl get lease -n kube-system kube-controller-manager`"
+                f"ConfigMap {CONFIG_MAP} still differs from the stack's CA bundle after {TIMEOUT_SECONDS:.0f}"
+                f" s (affected namespaces or last error: {', '.join(outdated)}). kube-controller-manager"
+                " updates this ConfigMap. Check that it has a leader: `kubectl get lease -n kube-system"
+                " kube-controller-manager`"
             )
         time.sleep(POLL_SECONDS)
 

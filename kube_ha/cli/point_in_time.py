@@ -65,7 +65,10 @@ def replay_changes(storage: ClusterStorage, source: Source, at: float | None, fo
     if last.revision == source.revision:
         return replace(
             source,
-            details=(*source.details, f"replay    {last.damage or 'no changes between the snapshot and that time'}"),
+            details=(
+                *source.details,
+                f"replay    {last.damage or 'there are no changes between the snapshot and the requested time'}",
+            ),
         )
     digest = sha256_of(result)
     replay_line = f"replay    all changes until {format_time(last.time)}, revision {last.revision}"
@@ -96,12 +99,15 @@ class ReplayPosition:
 
 
 def describe_gap(segments: list[Segment], revision: int, at: float | None) -> str:
-    """Return a message if etcd changes after `revision` and before Unix time `at` were not recorded, or else ""."""
+    """Return a warning if the log of etcd changes has a gap after `revision` and before the Unix time `at`.
+
+    Return an empty string if there is no gap.
+    """
     beyond = [
         segment.first for segment in segments if segment.first > revision + 1 and segment.time <= (at or time.time())
     ]
     return (
-        f"revisions {revision + 1} to {min(beyond) - 1} were not recorded, so later changes cannot be replayed"
+        f"etcd revisions {revision + 1} to {min(beyond) - 1} were not recorded, so later changes cannot be replayed"
         if beyond
         else ""
     )

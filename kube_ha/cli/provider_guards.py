@@ -1,4 +1,7 @@
-"""Turns off deletion protections that a Pulumi provider enforces. They exist only in the state, not in the cloud."""
+"""Turns off deletion protection that is enforced by a Pulumi provider and not by the cloud.
+
+Such protection exists only as a property in the Pulumi state.
+"""
 
 import json
 from collections.abc import Mapping, Sequence

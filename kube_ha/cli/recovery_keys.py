@@ -28,7 +28,7 @@ def export_keys(storage: ClusterStorage, file: Path) -> int:
         RefusedError: No keys are stored yet, or the file already exists.
     """
     if file.exists():
-        raise RefusedError(f"{file}: already exists; choose another file name")
+        raise RefusedError(f"{file} already exists. Choose another file name")
     latest = read_newest(storage)
     if latest is None:
         raise RefusedError(
@@ -36,12 +36,20 @@ def export_keys(storage: ClusterStorage, file: Path) -> int:
         )
     key, text = latest
     write_private(file, text)
-    print_info(f"decrypted {key} to {file}. Keep this file safe: it gives full control of the cluster")
+    print_info(
+        f"wrote the recovery keys to {file}, decrypted from {key} in the bucket. Keep this file safe: it gives"
+        " full control of the cluster"
+    )
     return 0
 
 
 def read_newest(storage: ClusterStorage) -> tuple[str, str] | None:
-    """Return the object key and decrypted content of the newest recovery keys, or None. May raise `CloudError`."""
+    """Return the newest recovery keys in the cluster's bucket as (object name, decrypted JSON), or None if there are
+    none.
+
+    Raises:
+        CloudError: The keys cannot be read or decrypted.
+    """
     stored = storage.store.list(SnapshotKeys(storage.uid).recovery)
     if not stored:
         return None
@@ -84,8 +92,8 @@ def adopt(engine: Engine, file: Path) -> int:
 def from_kubeadm_pki(pki: Path) -> str:
     """Convert a copy of a kubeadm cluster's `/etc/kubernetes/pki` to the JSON that `kube-ha recovery-keys` writes.
 
-    The Secret encryption key is newly generated, because kubeadm does not encrypt Secrets by default. Errors from
-    `text_files.read`, such as for a missing file, are passed on.
+    The Secret encryption key is newly generated, because kubeadm does not encrypt Secrets by default. If a file is
+    missing or unreadable, the error is passed on to the caller.
     """
 
     def pair(base: str, certificate: str = "certificate", extension: str = "crt") -> dict[str, str]:

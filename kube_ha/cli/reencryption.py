@@ -41,13 +41,19 @@ def reencrypt_secrets(kubectl: Kubectl) -> None:
 
 
 def list_secrets(kubectl: Kubectl) -> Sequence[Name]:
-    """Return the names of all Secrets. Table output makes the API server send only metadata."""
+    """Return the namespace and name of every Secret.
+
+    kubectl's table output is used, because the API server then sends only metadata and not the Secrets' content.
+    """
     lines = kubectl.run("get", "secrets", "--all-namespaces", "--no-headers", f"--chunk-size={BATCH_SIZE}").splitlines()
     return [(namespace, name) for namespace, name, *_ in map(str.split, lines)]
 
 
 def touch(kubectl: Kubectl, page: Sequence[Name]) -> None:
-    """Apply an empty patch to each Secret that still exists. Raise `RefusedError` on failure."""
+    """Apply an empty patch to each Secret in `page`, which makes the API server re-encrypt it with the current key.
+
+    Secrets that no longer exist are skipped. Raise `RefusedError` on any other failure.
+    """
     items = [
         {"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": namespace, "name": name}}
         for namespace, name in page

@@ -28,8 +28,8 @@ def unprotect_removed_volumes(engine: Engine) -> Iterator[None]:
     if removed:
         names = ", ".join(resource_name(resource) for resource in removed)
         explanation = (
-            "no longer an etcd member of this stack. Its volume is deleted with its machine. The other members"
-            " hold the same data"
+            "this machine is no longer an etcd member of this stack, so the update deletes it and its"
+            " volume. The other members hold the same data"
         )
         print_info(f"{names}: {explanation}")
         set_protection(engine, "unprotect", removed)
@@ -67,7 +67,11 @@ def unlock_balancers(engine: Engine) -> None:
 
 
 def removed_balancers(settings: Settings, stack: str, balancers: Sequence[Resource]) -> list[Resource]:
-    """Return the load balancers to delete. A switch between internal and internet-facing requires a replacement."""
+    """Return the AWS load balancers that the next update deletes.
+
+    These are the load balancers that the settings no longer include, and those that change between internal and
+    internet-facing. AWS can make that change only by replacing the load balancer.
+    """
     config = settings.load_balancer
     internal = {stack: True} if settings.topology.load_balancer else {}
     if config.public:

@@ -31,7 +31,7 @@ from kube_ha.toolchain.progress import console, print_error, print_info
 
 POLL_SECONDS: Final = 0.5
 QUIET_SECONDS: Final = 20.0
-"""If a restore shows no progress for this long, the command prints which stage the restore is in."""
+"""Time without progress after which `kube-ha restore` prints the current stage of the restore."""
 READY_SECONDS: Final = 180.0
 
 
@@ -75,8 +75,8 @@ def run_restore(engine: Engine, options: RestoreOptions, folder: Path) -> int:
         plan.require_no_active_restore(read_progress(storage, previous_order) if previous_order else None, time.time())
     machines = read_machine_records(storage)
     print_info(
-        f"stack {engine.stack}: this restore replaces all data in etcd. Each member keeps a copy of its current"
-        " data on disk"
+        f"stack {engine.stack}: this restore replaces all data in etcd. Each etcd member keeps a copy of its"
+        " current data on disk"
     )
     for line in (
         *source.details,
@@ -109,11 +109,12 @@ def run_restore(engine: Engine, options: RestoreOptions, folder: Path) -> int:
         storage.store.put(Keys(storage.uid).restore, order.encode(), if_absent=etag is None, if_match=etag)
     except ConflictError:
         raise RefusedError(
-            "another restore was started at the same time, so this one was not. Check `kube-ha status --stack"
-            f" {engine.stack}` before you try again"
+            "this restore was not started, because another restore was started at the same time. Check"
+            f" `kube-ha status --stack {engine.stack}` before you try again"
         ) from None
     print_info(
-        f"restore started (generation {generation}). It continues on the machines even if you close this terminal."
+        f"restore started. It creates a new etcd cluster (generation {generation}), and continues on the"
+        " machines even if you close this terminal."
     )
     return watch(engine, storage, order, source, previous_order, started=started)
 
@@ -161,8 +162,8 @@ def watch(
         if progress.ended_at is not None:
             print_event(
                 started,
-                f"discarded {source.describe_actual_loss(progress.ended_at, previous_order)}. The members keep"
-                " the old data on disk",
+                f"the restore discarded {source.describe_actual_loss(progress.ended_at, previous_order)}. The"
+                " etcd members keep a copy of the old data on disk",
             )
         return await_ready(engine, started)
     except KeyboardInterrupt:
@@ -215,8 +216,8 @@ def read_record(storage: ClusterStorage) -> Record:
         return Record.model_validate_json(storage.store.get(Keys(storage.uid).record)[0])
     except NotFoundError:
         raise RefusedError(
-            f"cannot restore: cluster {storage.uid} has no record in the object store, so none of its etcd"
-            " members has ever started. Check the machines with `kube-ha status`"
+            f"cannot restore: no etcd member of cluster {storage.uid} has ever started (the bucket has no"
+            " membership record). Check the machines with `kube-ha status`"
         ) from None
 
 

@@ -23,13 +23,13 @@ class Loss:
     """The writes that a restore would lose: all that etcd accepted after the snapshot was taken."""
 
     revisions: int | None
-    """Number of lost revisions, or None if no member reported its revision."""
+    """Number of etcd revisions that the restore would discard, or None if no etcd member reported its revision."""
     seconds: float
 
     def __str__(self) -> str:
         span = f"written in the last {self.seconds:.0f} s"
         if self.revisions is None:
-            return f"everything {span} (number of revisions unknown: no etcd member is reachable)"
+            return f"everything {span} (the number of revisions is unknown, because no etcd member is reachable)"
         return f"{self.revisions} revisions: everything {span}" if self.revisions else "nothing"
 
 
@@ -45,13 +45,16 @@ def select_snapshot(snapshots: Sequence[Snapshot], name: str | None, at: str | N
     if name is not None and at is not None:
         raise RefusedError("--snapshot and --at cannot be combined. Use only one of them")
     if not snapshots:
-        raise RefusedError("there is no snapshot to restore")
+        raise RefusedError(
+            "there is no snapshot to restore in the cluster's bucket. To restore a snapshot file, use `kube-ha"
+            " restore --from FILE`"
+        )
     if name is not None:
         for snapshot in snapshots:
             if snapshot.name == name:
                 return snapshot
         newest = ", ".join(snapshot.name for snapshot in snapshots[-3:])
-        raise RefusedError(f"--snapshot {name}: not found. The newest snapshots are {newest}")
+        raise RefusedError(f"--snapshot {name}: there is no snapshot with this name. The newest snapshots are {newest}")
     if at is None:
         return snapshots[-1]
     moment = parse_timestamp(at)
@@ -90,7 +93,10 @@ def validate_snapshot(
         RefusedError: A check failed.
     """
     if metadata.uid not in uids:
-        raise RefusedError(f"snapshot {snapshot.name} belongs to cluster {metadata.uid}, not to {' or '.join(uids)}")
+        raise RefusedError(
+            f"snapshot {snapshot.name} cannot be restored here, because it belongs to cluster {metadata.uid}, not"
+            f" to {' or '.join(uids)}"
+        )
     if metadata.bytes != size:
         raise RefusedError(
             f"snapshot {snapshot.name} is damaged: expected {metadata.bytes} bytes, but the stored object has"
@@ -117,12 +123,13 @@ def require_compatible_etcd(name: str, written_by: str, etcd: str) -> None:
 def loss(
     revision: int, taken: float, newest: int | None, now: float, previous_order: RestoreOrder | None = None
 ) -> Loss:
-    """Return the writes that a restore would lose now.
+    """Return the writes that would be lost if a snapshot were restored now.
 
     Args:
-        revision: Revision of the snapshot.
-        taken: Unix time of the snapshot.
-        newest: Highest revision of any member, or None if no member is reachable.
+        revision: The snapshot's etcd revision.
+        taken: Unix time at which the snapshot was taken.
+        newest: Highest revision of any etcd member, or None if no member is reachable.
+        previous_order: The request of the most recent earlier restore, if any.
     """
     return Loss(None if newest is None else lost_revisions(revision, newest, previous_order), max(now - taken, 0.0))
 
@@ -161,11 +168,12 @@ def revision_bump(revision: int, order: RestoreOrder | None) -> int:
 
 
 def next_generation(record: Record, order: RestoreOrder | None, now: float) -> int:
-    """Return the generation number for a new restore. It is higher than any number that a machine has used.
+    """Return a number that identifies the new etcd cluster that a restore creates (its generation).
 
-    Each restore creates a new etcd cluster, which this number identifies. The last number normally comes from `record`
-    (the cluster's membership record in the bucket) or `order` (the previous restore request). If the record was lost
-    and recreated, an unreachable machine may have a higher number. The Unix time `now` is then used, because it is
-    higher than any earlier number.
+    The number must be higher than any number that a machine has used. Normally it is one more than the highest number
+    in the cluster's membership record and in the previous restore request (`order`).
+
+    If the membership record was lost and recreated, an unreachable machine may know a higher number. In that case the
+    number is based on the current Unix time, which is higher than any earlier number.
     """
     return max(record.generation, order.generation if order else 0, 0 if record.begun else int(now)) + 1

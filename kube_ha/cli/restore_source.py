@@ -47,7 +47,9 @@ class Source:
     """
     file: Path | None = None
     survivor: str | None = None
-    """Name of the surviving etcd member, if the snapshot was copied from its disk after quorum was lost."""
+    """Name of the etcd member from whose disk the snapshot was copied after quorum was lost. None for a normal
+    snapshot.
+    """
 
     def describe_expected_loss(self, newest: int | None, previous_order: RestoreOrder | None) -> str:
         """Describe the data that would be lost if this snapshot were restored now.
@@ -59,13 +61,16 @@ class Source:
         if self.time is None:
             return "all data that is in the cluster now"
         if self.survivor is not None and newest is None:
-            return f"nothing that {self.survivor} had stored: no member has accepted a write since then"
+            return f"nothing that {self.survivor} had stored. No etcd member accepted a write after its disk was copied"
         return str(plan.loss(self.revision, self.time, newest, time.time(), previous_order))
 
     def describe_actual_loss(self, ended_at: int, previous_order: RestoreOrder | None) -> str:
-        """Describe the data that a finished restore discarded. `ended_at` is the last etcd revision before it."""
+        """Describe the data that a finished restore discarded.
+
+        `ended_at` is the last etcd revision before the restore.
+        """
         if self.time is None:
-            return f"the stack's previous history of {ended_at % REVISIONS} revisions"
+            return f"all of the stack's previous etcd data ({ended_at % REVISIONS} revisions)"
         return f"{plan.lost_revisions(self.revision, ended_at, previous_order)} revisions"
 
     def upload(self, storage: ClusterStorage) -> None:
@@ -128,7 +133,8 @@ def source_from_file(storage: ClusterStorage, file: Path, service_cidr: str | No
             " their addresses, so restore into a stack with the original cluster's Service CIDR"
         )
     details = (
-        f"file      {file}, {'a member database with valid pages' if is_bare(file) else 'checksum verified'}",
+        f"file      {file},"
+        f" {'a copy of an etcd database, structure verified' if is_bare(file) else 'checksum verified'}",
         f"contains  revision {info.revision}, {info.keys} keys, {format_bytes(info.bytes)}",
         f"keys      {check_encryption_key(storage, contents, file)}",
         *(f"includes  {kind}: {format_names(names)}" for kind, names in contents.names.items()),
@@ -163,8 +169,9 @@ def check_encryption_key(storage: ClusterStorage, contents: Summary, file: Path)
         return "the stack's key decrypts the snapshot's Secrets"
     raise RefusedError(
         f"--from {file}: the Secrets in this snapshot are encrypted with a key that this stack does not have,"
-        " so no API server would start. Run `kube-ha recovery-keys` on the original stack, then `kube-ha"
-        " adopt-keys` on a new stack before its first `kube-ha up`. See docs/snapshots.md"
+        " so no API server would start. Export the keys of the original stack with `kube-ha recovery-keys`."
+        " Then import them into a new stack with `kube-ha adopt-keys`, before its first `kube-ha up`. See"
+        " docs/snapshots.md"
     )
 
 

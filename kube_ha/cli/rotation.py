@@ -27,7 +27,10 @@ from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.toolchain.progress import console, print_info
 
 ROLLOUT_SECONDS: Final = 3600.0
-"""Maximum wait for one rotation step to replace all machines. In a cloud, each takes one to five minutes."""
+"""Maximum wait for one step of a CA or key rotation to replace all machines.
+
+In a cloud, replacing one machine takes one to five minutes.
+"""
 POLL_SECONDS: Final = 5.0
 
 
@@ -64,16 +67,21 @@ class Rotation(ABC):
 
 class CaRotation(Rotation):
     key_set = CERTIFICATE_AUTHORITIES
-    trust = "every machine also trusts CA generation {newest}. Generation {signing} still signs certificates."
+    trust = (
+        "every machine starts to trust new CAs (generation {newest}) in addition to the current CAs.\nThe"
+        " current CAs (generation {signing}) still sign certificates."
+    )
     sign = (
-        "CA generation {newest} signs certificates. Both generations are trusted.\nBefore you confirm, give all"
-        " users the current kubeconfig (`kube-ha kubeconfig`), and replace every worker that\njoined before the"
-        " last step. Older kubeconfigs and workers do not trust generation {newest}."
+        "the new CAs (generation {newest}) start to sign certificates. The old CAs are still"
+        " trusted.\nBefore you confirm, give all users the current kubeconfig (`kube-ha kubeconfig`).\nAlso"
+        " replace every worker that joined before the last step. Older kubeconfigs and workers do not trust"
+        " the new CAs."
     )
     retire = (
-        "CA generation {oldest} is no longer trusted, and its keys are deleted.\nBefore you confirm, give all"
-        " users the current kubeconfig (`kube-ha kubeconfig`), and replace every worker that\njoined before"
-        " generation {newest} started signing. Certificates of generation {oldest} will be rejected."
+        "the old CAs (generation {oldest}) are no longer trusted, and their keys are deleted. Certificates"
+        " that they signed stop working.\nBefore you confirm, give all users the current kubeconfig"
+        " (`kube-ha kubeconfig`).\nAlso replace every worker that joined before the new CAs (generation"
+        " {newest}) started signing."
     )
 
     def finish_step(self, engine: Engine, storage: ClusterStorage, current: AuthoritySettings) -> None:
@@ -81,7 +89,10 @@ class CaRotation(Rotation):
 
     def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
         if current.signing != current.next_step.signing and (workers := pod_trust.workers_with_old_bundle(engine)):
-            print_info(f"workers to replace first ({len(workers)}): {', '.join(workers)}")
+            print_info(
+                f"replace these {len(workers)} worker(s) first, because they do not trust the new CAs:"
+                f" {', '.join(workers)}"
+            )
 
 
 def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
@@ -98,15 +109,15 @@ def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
     current, desired = key_set.from_record(declaration), key_set.from_settings(configuration.load_settings(engine))
     if current != desired:
         raise RefusedError(
-            f"stack {engine.stack} is configured with ({describe_generations(desired)}) but deployed with"
-            f" ({describe_generations(current)}). Run"
-            f" `kube-ha up --stack {engine.stack}` first"
+            "cannot rotate, because the stack file has a change that is not deployed yet. Stack"
+            f" {engine.stack} is configured with ({describe_generations(desired)}) but deployed with"
+            f" ({describe_generations(current)}). Run `kube-ha up --stack {engine.stack}` first"
         )
     if pending := pending_machines(declaration, read_machine_records(storage), key_set, current):
         raise RefusedError(
-            f"the previous step ({describe_generations(current)}) has not reached {', '.join(pending)} yet. Wait"
-            " for the replacement to"
-            " finish, then run this command again"
+            f"the previous rotation step ({describe_generations(current)}) has not reached"
+            f" {', '.join(pending)} yet. Wait until the machines have been replaced, then run this command"
+            " again"
         )
     # The previous run may have been interrupted after the last replacement, before its follow-up work.
     rotation.finish_step(engine, storage, current)
@@ -121,8 +132,8 @@ def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
     wait_for_rollout(engine, storage, key_set, following)
     rotation.finish_step(engine, storage, following)
     console.print(
-        f"all machines now use {describe_generations(following)}. Commit the changed file"
-        f" stacks/Pulumi.{engine.stack}.yaml"
+        f"this rotation step is complete on all machines ({describe_generations(following)}). Commit the"
+        f" changed file stacks/Pulumi.{engine.stack}.yaml"
     )
     return 0
 
@@ -136,10 +147,12 @@ def pending_machines(
 
 
 def wait_for_rollout(engine: Engine, storage: ClusterStorage, key_set: KeySet, desired: AuthoritySettings) -> None:
-    """Wait until every machine uses the `desired` CA or key versions. `kube-ha up` waits only for local stacks.
+    """Wait until every machine uses the `desired` CA or key versions.
+
+    This wait is needed because in a cloud, `kube-ha up` returns before the machines have been replaced.
 
     Raises:
-        EngineError: The wait timed out. One unhealthy machine stops the rollout.
+        EngineError: The wait timed out, for example because an unhealthy machine blocks further replacements.
     """
     declaration, deadline, last_printed = deployed_declaration(engine), time.monotonic() + ROLLOUT_SECONDS, ""
     while declaration and (
@@ -147,8 +160,9 @@ def wait_for_rollout(engine: Engine, storage: ClusterStorage, key_set: KeySet, d
     ):
         if time.monotonic() > deadline:
             raise EngineError(
-                f"still not replaced after {ROLLOUT_SECONDS / 60:.0f} minutes: {pending}. An unhealthy machine stops"
-                f" the rollout. Check `kube-ha status --stack {engine.stack}`"
+                f"these machines were still not replaced after {ROLLOUT_SECONDS / 60:.0f} minutes: {pending}."
+                " Replacements pause while any machine is unhealthy. Check `kube-ha status --stack"
+                f" {engine.stack}`"
             )
         if pending != last_printed:
             console.print(f"  waiting for {pending}", highlight=False)

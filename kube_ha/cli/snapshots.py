@@ -138,7 +138,7 @@ def find_snapshot(snapshot_store: SnapshotStore, name: str) -> Snapshot:
         if snapshot.name == name:
             return snapshot
     newest = ", ".join(snapshot.name for snapshot in snapshots[-3:]) or "none"
-    raise RefusedError(f"snapshot {name} not found. The newest snapshots are: {newest}")
+    raise RefusedError(f"snapshot {name} was not found. The newest snapshots are: {newest}")
 
 
 def request_and_wait(

@@ -12,9 +12,10 @@ LOCAL_PACKAGES = {"pulumi", "kube-ha", "local", "tls", "random"}
 DATA_TYPES = ("Volume", "Bucket", "BucketV2", "Disk", "ManagedDisk", "StorageAccount")
 """Type names, without package and module, of the Pulumi resources that hold cluster data in any cloud."""
 DATALESS_TYPES = ("Readiness", "Stash")
-"""Type names, without package and module, of Pulumi resources that are protected but hold no data.
+"""Type names, without package and module, of Pulumi resources that have the `protect` option but hold no data.
 
-They are protected only because other resources depend on them, so they are not listed as data that will be lost.
+They are protected only because other resources depend on them. `kube-ha down` leaves them out of its list of data that
+will be lost.
 """
 
 Resource = dict[str, Any]

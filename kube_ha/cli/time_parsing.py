@@ -54,7 +54,8 @@ def parse_time(text: str, now: datetime) -> datetime:
     moment = datetime.combine(days[0], clock, zone)
     if zone is None and moment.timestamp() != moment.replace(fold=1).timestamp():
         raise InvalidTimeError(
-            "the time is ambiguous, because the clocks changed in that hour. Add a time zone, such as Z or +01:00"
+            "the time is ambiguous, because daylight saving time starts or ends in that hour. Add a time"
+            " zone, such as Z or +01:00"
         )
     return moment if zone else moment.astimezone()
 

@@ -82,7 +82,10 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
 @dataclass(frozen=True)
 class State:
     snapshot: str | None = None
-    """Name of the etcd snapshot to recover objects from. None selects the newest snapshot that contains them."""
+    """Name of the etcd snapshot to recover deleted objects from.
+
+    With None, the newest snapshot that contains the objects is used.
+    """
     revision: int = 0
     """The etcd revision to recover objects from, or 0 to use the snapshot as it is.
 

@@ -44,7 +44,7 @@ Try next:
   kube-ha preview{stack}"""
 OWN_PLUGIN = "Nodes stay NotReady until you install a network plugin. See docs/networking.md\n\n"
 DNS_ENDPOINT = ".gke.goog"
-CONNECT = "  kube-ha connect{stack}     in another terminal: opens a tunnel to the private API until Ctrl-C\n"
+CONNECT = "  kube-ha connect{stack}     run this in another terminal to open a tunnel to the private API\n"
 
 
 def up(engine: Engine) -> int:

@@ -138,8 +138,9 @@ def report_findings(engine: Engine, findings: Sequence[Finding], current: str, t
         return
     if check.print_findings(engine.stack, list(findings)) != 0:
         raise UpgradeBlockedError(
-            f"stack {engine.stack} was not changed and still runs {current}. Fix the problems above. To skip the"
-            f" checks and the snapshot, set {NAMESPACE}:{VERSION} to {target} and {SKIP_CHECKS_HINT}"
+            f"stack {engine.stack} was not changed and still runs {current}. Fix the problems above. To"
+            f" upgrade without the checks and the snapshot, set {NAMESPACE}:{VERSION} to {target} and"
+            f" {SKIP_CHECKS_HINT}"
         )
 
 
@@ -148,7 +149,9 @@ def take_verified_snapshot(engine: Engine) -> None:
     console.print("requesting a snapshot …")
     name = str(snapshots.request_and_wait(storage, RequestKind.SNAPSHOT).snapshot)
     if snapshots.verify(storage, name) != 0:
-        raise RefusedError(f"nothing was changed: snapshot {name} failed its restore test. See docs/snapshots.md")
+        raise RefusedError(
+            f"the upgrade was not started, because snapshot {name} failed its restore test. See docs/snapshots.md"
+        )
 
 
 def upgrade_managed(engine: Engine, to: str) -> int:
@@ -189,7 +192,10 @@ def check_managed(engine: Engine, target: str, *, by_hand: bool = False) -> None
 
 @contextmanager
 def managed_cluster(engine: Engine) -> Iterator[tuple[Kubectl, str]]:
-    """Yield a kubectl for a managed cluster, and its minor version. Raise `RefusedError` if it is unreachable."""
+    """Yield a kubectl client for a managed cluster, and the cluster's Kubernetes minor version, such as 1.36.
+
+    Raise `RefusedError` if the cluster is unreachable.
+    """
     remote = cloud_commands.for_cloud(configuration.load_settings(engine).cloud).remote_kubectl(engine)
     with remote or admin_kubectl(engine) as kubectl:
         major, number = minor(json.loads(kubectl.run("get", "--raw=/version"))["gitVersion"].removeprefix("v"))

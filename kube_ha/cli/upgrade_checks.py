@@ -49,14 +49,16 @@ def check_running_operations(storage: ClusterStorage, declaration: Mapping[str, 
         lock = Lock.model_validate_json(storage.store.get(Keys(storage.uid).lock)[0])
         if lock.holder:
             yield problem(
-                f"{lock.holder} holds the cluster lock ({lock.purpose}). Try again when that operation has finished"
+                f"another operation ({lock.purpose}) is in progress on {lock.holder}. Try again when that"
+                " operation has finished"
             )
 
 
 def check_agents(kubectl: Kubectl, control_plane: Collection[str], expected_count: int) -> Iterator[Finding]:
     if len(control_plane) < expected_count:
         yield problem(
-            f"only {len(control_plane)} of {expected_count} control plane nodes are registered. Wait for the others"
+            f"only {len(control_plane)} of {expected_count} control plane nodes are registered. Wait for the"
+            " others to join the cluster, then try again"
         )
     for name in control_plane:
         try:
@@ -76,12 +78,16 @@ def check_agents(kubectl: Kubectl, control_plane: Collection[str], expected_coun
 
 
 def check_ungrouped_workers(workers: Mapping[str, str], target: str) -> Iterator[Finding]:
-    """Report manually joined workers whose kubelet is newer than the target version. kube-ha cannot replace them."""
+    """Report manually joined workers whose kubelet is newer than the target version.
+
+    kube-ha cannot replace these workers, so the user must remove them before the downgrade.
+    """
     for name, version in workers.items():
         if minor(version) > minor(target):
             yield problem(
-                f"worker {name} runs {version}, and a kubelet must not be newer than the API server. Drain"
-                " and delete this worker, then join a new one afterwards with `kube-ha worker`"
+                f"worker {name} runs {version}, which is newer than the target version. A kubelet must not be"
+                " newer than the API server. Drain and delete this worker first. After the downgrade, add a"
+                " new one with `kube-ha worker`"
             )
 
 
@@ -122,7 +128,7 @@ def check_removed_apis(kubectl: Kubectl, target: str, servers: int) -> Iterator[
         if len(pages) >= servers:
             break
     else:
-        yield note(f"use of removed APIs was checked on only {len(pages)} of {servers} API servers")
+        yield note(f"only {len(pages)} of {servers} API servers could be checked for clients that use removed APIs")
     for api, removed in sorted(removed_apis(pages.values(), target)):
         yield problem(
             f"a client uses {api}, which Kubernetes {removed} removes. Migrate the client to a newer API"
@@ -131,7 +137,10 @@ def check_removed_apis(kubectl: Kubectl, target: str, servers: int) -> Iterator[
 
 
 def removed_apis(pages: Iterable[str], target: str) -> set[tuple[str, str]]:
-    """Return (API, release that removes it) pairs from the API servers' metrics."""
+    """Return the APIs that clients have requested and that Kubernetes `target` no longer serves.
+
+    Each item is a pair of the API and the release that removes it. `pages` holds the /metrics text of each API server.
+    """
     samples = [dict(LABEL.findall(labels)) for page in pages for labels in REQUESTED.findall(page)]
     return {
         ("/".join(filter(None, (sample["group"], sample["version"], sample["resource"]))), sample["removed_release"])
@@ -161,8 +170,8 @@ def check_webhooks(configurations: Iterable[Object], slices: Iterable[Object]) -
             if (service["namespace"], service["name"]) not in serving:
                 yield problem(
                     f"webhook {webhook['name']} rejects requests, because Service"
-                    f" {service['namespace']}/{service['name']} has no ready endpoint. Start its pods, or"
-                    f" delete {configuration['kind']} {configuration['metadata']['name']}"
+                    f" {service['namespace']}/{service['name']} has no ready endpoint. Start the Service's"
+                    f" pods, or delete {configuration['kind']} {configuration['metadata']['name']}"
                 )
 
 

@@ -57,7 +57,8 @@ class RunningStack(Engine):
     def outputs(self) -> dict[str, Any]:
         """Return the stack's outputs, read from the running Pulumi engine.
 
-        A new `pulumi` process could not decrypt them if the user entered the passphrase at a prompt.
+        `pulumi stack output` is not used. If the user typed the passphrase at a prompt, a new `pulumi` process would
+        not know the passphrase and could not decrypt the outputs.
         """
         values = next(
             resource["outputs"]

@@ -31,7 +31,8 @@ POLL_SECONDS: Final = 5.0
 def set_version(engine: Engine, version: str) -> None:
     """Write the Kubernetes version to the stack file.
 
-    Also turn off the Pulumi program's upgrade checks for this engine, because `kube-ha upgrade` runs them itself.
+    Also set an environment variable that makes the following Pulumi updates skip their preflight checks. `kube-ha
+    upgrade` runs those checks itself.
     """
     engine.env[CHECKS] = "no"
     engine.read("config", "set", f"{NAMESPACE}:{VERSION}", version, "--stack", engine.stack)
@@ -67,8 +68,8 @@ def roll_out(engine: Engine, target: str, previous: str) -> int:
     print_info(f"all machines run {target}. Commit the changed file stacks/Pulumi.{engine.stack}.yaml")
     if others := [f"{name} ({version})" for name, version in actual.ungrouped.items() if version != target]:
         print_info(
-            "replace these workers yourself with `kube-ha worker`, because they are not in a worker group:"
-            f" {', '.join(others)}"
+            f"these workers were not upgraded, because they are not in a worker group: {', '.join(others)}."
+            " Replace them yourself with `kube-ha worker`"
         )
     return 0
 
@@ -76,8 +77,9 @@ def roll_out(engine: Engine, target: str, previous: str) -> int:
 def await_first_step(engine: Engine, desired: DesiredVersions, target: str) -> None:
     """Wait for the first half of an upgrade to finish, if an earlier run started it.
 
-    An upgrade replaces the control plane nodes first and then the workers. A rollback uses the opposite order. The next
-    update would start the second half at once, because the cloud's machine groups do not wait for each other.
+    An upgrade replaces the control plane nodes first and then the workers. A rollback replaces the workers first.
+    Without this wait, the next Pulumi update would start the second half too early, because the cloud replaces each
+    machine group independently.
 
     Raises:
         EngineError: The wait timed out.

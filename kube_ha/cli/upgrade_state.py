@@ -51,7 +51,8 @@ class NodeVersions:
     grouped: Mapping[str, str]
     """Maps the name of each worker in the stack's worker groups to its kubelet version."""
     ungrouped: Mapping[str, str]
-    """Maps the name of each manually joined worker to its kubelet version. An upgrade does not replace them."""
+    """Maps the name of each manually joined worker to its kubelet version. An upgrade does not replace these workers.
+    """
     unready: frozenset[str]
 
     @classmethod
@@ -72,7 +73,10 @@ class NodeVersions:
 
     @property
     def stack_owned(self) -> dict[str, str]:
-        """Kubelet version by Node name, for the nodes that an upgrade replaces: control plane and worker groups."""
+        """Maps the name of each node that an upgrade replaces to its kubelet version.
+
+        These nodes are the control plane nodes and the workers in worker groups.
+        """
         return {**self.control_plane, **self.grouped}
 
     def outdated(self, desired: DesiredVersions) -> dict[str, str]:
@@ -80,8 +84,9 @@ class NodeVersions:
         return outdated | {name: version for name, version in self.grouped.items() if version != desired.workers}
 
     def remaining(self, desired: DesiredVersions) -> dict[str, str]:
-        """Return a map from each node that the upgrade still waits for to the reason: old version, not Ready or
-        missing.
+        """Return the nodes that an upgrade is still waiting for, as a map from node name to reason.
+
+        The reason is that the node runs an old version, is not Ready, or is missing.
         """
         unready = {name: "not Ready" for name in self.stack_owned if name in self.unready}
         return {**unready, **self.outdated(desired), **self.missing(desired)}
@@ -122,7 +127,10 @@ def involved_versions(desired: DesiredVersions, actual: NodeVersions) -> tuple[s
 
 
 def previous_version(desired: DesiredVersions, actual: NodeVersions, target: str) -> str:
-    """Return the version that the stack is moving away from, or `target` if there is no other version."""
+    """Return the Kubernetes version that the stack ran before the upgrade to `target`.
+
+    Return `target` if neither the Pulumi state nor any of the stack's nodes has another version.
+    """
     return next((version for version in involved_versions(desired, actual) if version != target), target)
 
 
@@ -155,6 +163,6 @@ def require_first_step_done(engine: Engine) -> None:
     if outdated := [f"{name} ({version})" for name, version in first.items() if version != target]:
         raise RefusedError(
             f"stack {engine.stack} was not changed: {', '.join(outdated)} must run {target} first, because a"
-            " kubelet must not be newer than the API server. To wait for them and then continue, run"
+            " kubelet must not be newer than the API server. To wait for these nodes and then continue, run"
             f" `kube-ha upgrade --stack {engine.stack} --to {target}`"
         )

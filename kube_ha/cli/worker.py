@@ -26,9 +26,9 @@ from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 SECRET: Final = ("aws:secretsmanager/secret:Secret", f"-{bootstrap_token.SECRET}")
 PROFILE: Final = ("aws:iam/instanceProfile:InstanceProfile", "-worker")
 BUCKET: Final = ("aws:s3/bucket:Bucket", "")
-"""Pulumi type and name suffix that identify the S3 bucket from which an AWS worker downloads its files.
+"""Pair of (Pulumi type, name suffix) that finds the stack's S3 bucket in the Pulumi state.
 
-`SECRET` and `PROFILE` have the same form.
+AWS workers download their binaries from this bucket.
 """
 OBJECT: Final = "aws:s3/bucketObjectv2:BucketObjectv2"
 
@@ -54,7 +54,8 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
     declaration = stack_state.control_plane_inputs(resources) or {}
     if declaration.get("controlPlane") == Management.MANAGED:
         raise RefusedError(
-            f"stack {engine.stack} is managed, so the cloud creates its workers. Configure them with kube-ha:nodes"
+            f"stack {engine.stack} has a managed control plane, so the cloud creates its workers. Configure"
+            " them with the setting kube-ha:nodes"
         )
     with admin_kubectl(engine) as kubectl:
         labels = labels_of(zone, kubectl.get("nodes", f"--selector={CONTROL_PLANE}"))
@@ -103,8 +104,9 @@ def worker_artifacts(resources: Sequence[Resource]) -> tuple[Artifact, ...]:
     names = [name for _, _, name in key_parts if name in WORKER_ARTIFACT_PATHS]
     if len(names) > len(set(names)):
         raise RefusedError(
-            "a Kubernetes upgrade has not reached the workers yet, and a kubelet must not be newer than the"
-            " API server. Finish the upgrade first: `kube-ha upgrade` shows how"
+            "cannot add a worker now, because a Kubernetes upgrade has not reached the workers yet. The new"
+            " kubelet could be newer than the API server. Finish the upgrade first. Run `kube-ha upgrade` to"
+            " see how"
         )
     return tuple(
         Artifact(
@@ -125,7 +127,10 @@ def resource_output(resources: Sequence[Resource], selector: tuple[str, str], ou
         resource["outputs"] for resource in resources if resource["type"] == kind and resource["urn"].endswith(suffix)
     ]
     if not outputs:
-        raise RefusedError(f"the stack has no {kind} for workers. Run `kube-ha up` with this version of kube-ha first")
+        raise RefusedError(
+            f"the stack has no {kind} resource, which workers need. To create it, run `kube-ha up` with this"
+            " version of kube-ha"
+        )
     return str(outputs[0][output])
 
 

@@ -39,7 +39,8 @@ def connect(*, stack: Stack = DEFAULT_STACK, cluster: Cluster = "") -> int:
 def worker(*, zone: str, stack: Stack = DEFAULT_STACK, cluster: Cluster = "") -> int:
     """Print cloud-init user data that joins your own machine as a worker.
 
-    The user data contains a join token. On a local stack, the token is valid for one day.
+    On a local stack, the user data contains a join token that is valid for one day.
+    In a cloud, the worker reads the token from the cloud's secret store.
 
     Parameters
     ----------

@@ -48,7 +48,10 @@ def expand_home(_: type, tokens: Sequence[Token]) -> Path:
 DEFAULT_STACK: Final = "local"
 Stack = Annotated[str, Parameter(name=("--stack", "-s"), help="Name of the Pulumi stack.")]
 Cluster = Annotated[
-    str, Parameter(show_default=False, help="In your own program: the component's name, if the stack has several.")
+    str,
+    Parameter(
+        show_default=False, help="Name of the cluster's component, if your own Pulumi program creates several clusters."
+    ),
 ]
 Yes = Annotated[bool, Parameter(name=("--yes", "-y"), show_default=False, help="Do not ask for confirmation.")]
 Json = Annotated[bool, Parameter(name="--json", show_default=False, help="Print JSON.")]
@@ -72,7 +75,7 @@ class Command:
     Such a command may use source builds and mock providers instead of official downloads.
     """
     exports: bool = False
-    """Whether to set the environment variables that `kube-ha env` prints before the command runs."""
+    """Whether the command needs the environment variables that `kube-ha env` prints. They are set before it runs."""
 
 
 COMMANDS: Final[dict[str, Command]] = {}
@@ -110,8 +113,9 @@ def open_stack(stack: str) -> "Engine":
 
     if is_own_program(REPOSITORY):
         raise RefusedError(
-            f"this command works only on stack files, and {REPOSITORY} is your own program. Use `pulumi preview`,"
-            " `pulumi up` and `pulumi destroy`. Commands that have a --cluster option also work here"
+            f"this command works only in a project with kube-ha stack files, but {REPOSITORY} is your own"
+            " Pulumi program. Use `pulumi preview`, `pulumi up` and `pulumi destroy` instead. You can still"
+            " use the kube-ha commands that have a --cluster option"
         )
     return Engine(stack, REPOSITORY)
 
@@ -129,7 +133,10 @@ def open_cluster(stack: str, cluster: str, *, kubectl: bool = False) -> "Engine"
 
     if not is_own_program(REPOSITORY):
         if cluster not in ("", stack):
-            raise RefusedError(f"--cluster {cluster}: a stack file has only one cluster. Remove the option")
+            raise RefusedError(
+                f"--cluster {cluster}: this option is not needed, because a stack file has only one cluster."
+                " Remove the option"
+            )
         return open_stack(stack)
     engine = ComponentEngine(stack, REPOSITORY, cluster)
     # Reading `cluster` validates the name before anything is downloaded.
@@ -143,7 +150,10 @@ def writable(file: Path) -> Path:
     if not file.parent.is_dir():
         raise UsageError(f"--file {file}: the directory {file.parent} does not exist. Create it first")
     if not os.access(file.parent, os.W_OK):
-        raise UsageError(f"--file {file}: you may not write to the directory {file.parent}")
+        raise UsageError(
+            f"--file {file}: you do not have permission to write to the directory {file.parent}. Choose another"
+            " directory"
+        )
     return file
 
 

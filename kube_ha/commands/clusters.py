@@ -32,7 +32,9 @@ def new(example: str, /) -> int:
     from kube_ha.cli.new import main
 
     if not is_installed():
-        raise UsageError("`kube-ha new` is not needed in a clone, which already has all stacks in stacks/")
+        raise UsageError(
+            "`kube-ha new` is not needed in a git clone of kube-ha. Use one of the example stacks in stacks/"
+        )
     return main([example], Path.cwd())
 
 

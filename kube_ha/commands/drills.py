@@ -23,11 +23,17 @@ from kube_ha.places import find_project
 Faults = Annotated[tuple[str, ...], Parameter(show_default=False)]
 Kubeconfig = Annotated[
     OptionalFile,
-    Parameter(help="Kubeconfig that may write ConfigMaps and read nodes and pods. Default: the one from `kube-ha up`."),
+    Parameter(
+        help="Kubeconfig with permission to write ConfigMaps and to read nodes and pods. Default: the one from"
+        " `kube-ha up`."
+    ),
 ]
 Output = Annotated[
     OptionalFile,
-    Parameter(help="Directory for records and reports. Reuse a directory to resume. Default: .state/drills/TIME."),
+    Parameter(
+        help="Directory for results and reports. To resume an interrupted drill, pass its directory. Default:"
+        " .state/drills/TIME."
+    ),
 ]
 
 

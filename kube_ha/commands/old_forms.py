@@ -26,12 +26,13 @@ FROM_ENVIRONMENT: Final = frozenset({
     "LOAD", "MACHINE", "NAMESPACE", "NOW", "OBJECT", "OUTPUT", "OVERWRITE", "PACE", "REHEARSAL", "REPEAT", "SINCE",
     "SNAPSHOT", "STACK", "SUPERSEDE", "TIMES", "TO", "YES", "ZONE",
 })  # fmt: skip
-"""The `make` variables that may also be set as environment variables.
+"""Names of the `make` variables that kube-ha also accepts from the environment.
 
-Any other variable counts only on the `make` command line, because a name such as LINES is also set by shells.
+All other variables are accepted only on the `make` command line, because shells set some of the same names, such as
+LINES.
 """
 TYPED: Final = "KUBE_HA_TYPED"
-"""Environment variable in which the Makefile passes the names of the variables on the `make` command line."""
+"""Name of an environment variable that the Makefile sets. It lists the variables that the user typed after `make`."""
 SIMILARITY: Final = 0.75
 
 
@@ -55,10 +56,15 @@ def to_options(name: str, variable: str, value: str) -> list[str]:
     if variable == "STACK" and name in IGNORE_STACK:
         return []
     if option not in options_of(name):
-        raise UsageError(f"{variable}: {name} has no option {option}. See `kube-ha {name} --help`")
+        raise UsageError(
+            f"{variable} cannot be used here, because `kube-ha {name}` has no option {option}. See `kube-ha"
+            f" {name} --help`"
+        )
     if options_of(name)[option].is_flag():
         if value not in (*ON, *OFF):
-            raise UsageError(f"{variable}={value}: expected 1, yes or true, or else 0, no or false")
+            raise UsageError(
+                f"{variable}={value}: expected 1, yes or true to turn the option on, and 0, no or false to turn it off"
+            )
         return [option] if value in ON else []
     return [f"{option}={word}" for word in (value.split() if variable == "FAULT" else [value]) if word]
 
@@ -108,8 +114,10 @@ def from_make(target: str, environ: Mapping[str, str]) -> list[str]:
     # Names that resemble none of ours are meant for other programs, such as AWS_PROFILE.
     for unknown in typed - variables - FROM_ENVIRONMENT:
         if intended := get_close_matches(unknown.upper(), FROM_ENVIRONMENT, n=1, cutoff=SIMILARITY):
-            raise UsageError(f"{unknown}: no such variable. Did you mean {intended[0]}? Nothing was changed")
+            raise UsageError(f"there is no make variable {unknown}. Did you mean {intended[0]}? Nothing was changed")
     if environ.get("DRY_RUN", "") not in OFF and "DRY_RUN" not in variables:
-        raise UsageError(f"DRY_RUN={environ['DRY_RUN']}: {name} has no dry run. Nothing was changed")
+        raise UsageError(
+            f"DRY_RUN={environ['DRY_RUN']} is set, but `kube-ha {name}` has no dry run. Nothing was changed"
+        )
     options = (to_options(name, variable, environ.get(variable, "")) for variable in sorted(variables))
     return [name, *(word for words in options for word in words)]

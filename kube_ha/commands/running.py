@@ -56,7 +56,9 @@ def parse(words: Sequence[str]) -> tuple[Callable[..., int | None], BoundArgumen
 def prepare_command(name: str, needs: Command, arguments: BoundArguments) -> int:
     """Install the tools and set the environment variables that a command needs. Return the exit status."""
     if (needs.emulated or arguments.arguments.get("emulated")) and is_installed():
-        raise UsageError(f"{name} uses the cloud emulators, which are not installed. Run it in a git clone of kube-ha")
+        raise UsageError(
+            f"`kube-ha {name}` uses the cloud emulators, which are not installed. Run it in a git clone of kube-ha"
+        )
     if (stack := arguments.arguments.get("stack")) is None:
         return 0
     if needs.tools:
@@ -104,7 +106,10 @@ def run_for_sudo_user(user: tuple[int, int], arguments: BoundArguments) -> int:
 
 
 def expected_errors() -> tuple[type[Exception], ...]:
-    """Return the exception types that are printed as a message only. Any other is a bug and shows a traceback."""
+    """Return the exception types that the CLI prints as a plain error message.
+
+    Any other exception is a bug, and is shown with a traceback.
+    """
     from kube_ha.cli.engine import EngineError
     from kube_ha.cli.refused import RefusedError
     from kube_ha.local.provider.client import CloudRefusalError, UnreachableError

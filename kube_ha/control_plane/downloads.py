@@ -54,8 +54,9 @@ def refuse_mock_providers(settings: Settings) -> None:
     if mocks and not substitutes_allowed(settings):
         raise SettingsError(
             f"PULUMI_HOME={pulumi_home()} has mock providers ({', '.join(mocks)}), which must not generate"
-            " the keys of a cloud stack. Use `kube-ha up`, or a shell in which you have not run `kube-ha env`."
-            f" To accept them, set `{NAMESPACE}:{substitutes.SETTING}: true`"
+            " the keys of a cloud stack. Deploy with `kube-ha up`, or run Pulumi in a shell in which you"
+            " have not run `kube-ha env`. To allow mock providers anyway, set"
+            f" `{NAMESPACE}:{substitutes.SETTING}: true`"
         )
 
 

@@ -115,8 +115,9 @@ def version(settings: Settings, identity: Identity) -> str:
 
 
 def size(settings: Settings, topology: Topology, addresses: Mapping[str, str]) -> Size:
-    """Return the desired number of control plane nodes, the etcd members and the etcd version, for the agents to read.
+    """Return the desired size of the control plane, which the node agents read from the bucket.
 
+    The result holds the number of control plane nodes, the address of each etcd member, and the etcd version.
     `addresses` maps each etcd member's name to its reserved IP address.
     """
     return Size(

@@ -16,8 +16,10 @@ class Group:
     role: Role
     machines: Sequence[Master | Member]
     durable: bool
-    """Whether the group runs an etcd member. Such a group has exactly one machine. Its address and volume survive a
-    replacement, because the member keeps its identity.
+    """Whether this machine group runs an etcd member.
+
+    Such a group has exactly one machine. When that machine is replaced, the new machine gets the same IP address and
+    data volume, so the etcd member keeps its identity.
     """
 
     def identity(self, addresses: Mapping[str, str]) -> Identity:

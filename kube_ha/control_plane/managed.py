@@ -36,9 +36,12 @@ class AvailabilitySetting:
     """
 
     benefit: str
-    """The failure or loss that the setting prevents."""
+    """The failure or data loss that this availability setting prevents."""
     cost: str
-    """What the cloud charges for when the setting is on. It has no price, because prices vary by time and region."""
+    """Description of what the cloud charges for when this availability setting is on.
+
+    The text gives no amount, because prices vary by time and region.
+    """
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -46,7 +49,10 @@ class ManagedPlan:
     tier: str
     agreement: Agreement
     zones: int
-    """Minimum number of zones for nodes. The region's first zones are used unless the stack sets others."""
+    """Minimum number of zones for a managed cluster's nodes.
+
+    If the stack file lists no zones, the first zones of the region are used.
+    """
     survives: tuple[str, ...]
 
 
@@ -93,9 +99,10 @@ versions are available.
 """
 
 NEWEST_MINOR: Final = 37
-"""Newest Kubernetes minor version (the x in 1.x) that is accepted for a managed cluster.
+"""Newest Kubernetes minor version (the x in 1.x) that kube-ha accepts for a managed cluster.
 
-It matches the newest entry of `KUBERNETES_VERSIONS`. A cloud may offer a version only weeks after its release.
+It matches the newest version that kube-ha supports for self-managed clusters. A cloud may not offer a version until
+several weeks after its release.
 """
 
 NODE_TYPES: Final[Mapping[Cloud, tuple[re.Pattern[str], str]]] = {
@@ -114,8 +121,10 @@ RESERVED_RANGES: Final[Mapping[Cloud, tuple[IPv4Network, ...]]] = {
     # These ranges give private networks access to Google's APIs. See the prohibited IPv4 ranges in "Subnets".
     Cloud.GCP: (IPv4Network("199.36.153.4/30"), IPv4Network("199.36.153.8/30")),
 }
-"""Cloud-specific ranges that a managed cluster's network, pods and Services cannot use. The clouds accept other public
-ranges and treat them as private.
+"""Maps each cloud to the IP ranges that it reserves.
+
+A managed cluster cannot use these ranges for its network, pods or Services. Other public IP ranges are allowed, and the
+cloud then treats them as private.
 """
 
 CLIENT_RANGES: Final[Mapping[Cloud, int]] = {
@@ -132,7 +141,7 @@ The AWS quota is 60 rules per group, and kube-ha needs some of them for its own 
 """
 
 PRIVATE_RANGES: Final = (IPv4Network("10.0.0.0/8"), IPv4Network("172.16.0.0/12"), IPv4Network("192.168.0.0/16"))
-"""The private IPv4 ranges of RFC 1918. On EKS, the Service CIDR must lie in one (`KubernetesNetworkConfigRequest`)."""
+"""The private IPv4 ranges of RFC 1918. EKS requires the Service CIDR to be inside one of these ranges."""
 
 
 def check_minor(version: str, cloud: Cloud | None) -> str:
@@ -140,7 +149,7 @@ def check_minor(version: str, cloud: Cloud | None) -> str:
     if not re.fullmatch(r"1\.\d{1,2}", version):
         raise ValueError(f"expected a minor version for a managed control plane, such as 1.{oldest + 4}")
     if int(version.removeprefix("1.")) < oldest:
-        raise ValueError(f"{cloud} no longer creates clusters of this version; the oldest is 1.{oldest}")
+        raise ValueError(f"{cloud} no longer creates clusters of this Kubernetes version. Use 1.{oldest} or newer")
     if int(version.removeprefix("1.")) > NEWEST_MINOR:
-        raise ValueError(f"unknown version; the newest is 1.{NEWEST_MINOR}")
+        raise ValueError(f"kube-ha does not know this Kubernetes version. Use 1.{NEWEST_MINOR} or older")
     return version

@@ -10,9 +10,10 @@ import pulumi
 
 
 async def wait_for_propagation(since: datetime, seconds: int, condition: str) -> None:
-    """Wait until `seconds` after `since`, the time of a change in the cloud, so that the change can take effect.
+    """Wait for a change in the cloud, such as a new permission, to take effect.
 
-    In later Pulumi updates that time has already passed, so they do not wait. `condition` is shown in the log.
+    The change was made at `since`, and the wait ends `seconds` after that time. Later Pulumi updates therefore do not
+    wait again. `condition` is the text for the log message.
     """
     remaining = seconds - (datetime.now(UTC) - since).total_seconds()
     if remaining > 0:

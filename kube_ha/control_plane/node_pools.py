@@ -11,7 +11,7 @@ from kube_ha.settings.stack import Settings
 from kube_ha.settings.workers import TAINT
 
 MAX_NAME_LENGTH: Final = 12
-"""Maximum length of a node pool name. AKS has the lowest limit."""
+"""Maximum length of a node pool name on any cloud. This is the limit of AKS, which is the strictest."""
 HASH_LENGTH: Final = 4
 """Number of hash characters at the end of a node pool's name. They give a replacement pool a different name."""
 
@@ -34,7 +34,7 @@ class Taint:
 
     @property
     def upper_case_effect(self) -> str:
-        """The effect in the format of EKS and GKE, such as `NO_SCHEDULE`."""
+        """The taint's effect in the format that EKS and GKE use, such as `NO_SCHEDULE`."""
         return "".join(f"_{letter}" if letter.isupper() else letter for letter in self.effect)[1:].upper()
 
 

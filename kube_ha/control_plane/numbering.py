@@ -10,7 +10,11 @@ from kube_ha.control_plane.topology import Master, Member
 def assign_addresses(
     machines: Iterable[Master | Member], ranges: Mapping[str, IPv4Network], first: int = 0
 ) -> dict[str, str]:
-    """Return a map from machine name to address. In each zone, addresses start at index `first` of the zone's range."""
+    """Assign consecutive IP addresses to the machines in each zone, and return a map from machine name to address.
+
+    `ranges` maps each zone to its IP range. The first machine in a zone gets the address at index `first` of that
+    range.
+    """
     assigned: Counter[str] = Counter()
     addresses = {}
     for machine in machines:

@@ -50,7 +50,9 @@ def read(file: Path) -> bytes:
             raise probe_error(file, f"the file is larger than {LIMIT_KIB} KiB")
         text = file.read_bytes().decode("utf-8-sig").replace("\r\n", "\n")
     except OSError as error:
-        raise probe_error(file, f"{error.strerror}; relative paths start at {Path.cwd()}") from None
+        raise probe_error(
+            file, f"the file cannot be read ({error.strerror}). Relative paths start at {Path.cwd()}"
+        ) from None
     except UnicodeDecodeError:
         raise probe_error(file, "the file is not UTF-8 text") from None
     if "\n" not in text:

@@ -37,7 +37,9 @@ def parse(text: str | None) -> Mapping[str, Mapping[str, str]]:
     try:
         document: Any = json.loads(text)
     except ValueError:
-        raise RecoveryKeysError("recovery keys: invalid JSON. Export the keys with `kube-ha recovery-keys`") from None
+        raise RecoveryKeysError(
+            "the recovery keys are not valid JSON. Export the keys with `kube-ha recovery-keys`"
+        ) from None
     missing = [
         f"{name}.{field}"
         for name, fields in FIELDS.items()
@@ -48,12 +50,16 @@ def parse(text: str | None) -> Mapping[str, Mapping[str, str]]:
     ]
     if missing:
         raise RecoveryKeysError(
-            f"recovery keys: {', '.join(missing)} missing. Export the keys again with `kube-ha recovery-keys`"
+            f"the recovery keys lack these fields: {', '.join(missing)}. Export the keys again with `kube-ha"
+            " recovery-keys`"
         )
     keys = {name: {field: str(document[name][field]) for field in fields} for name, fields in FIELDS.items()}
     keys[ENCRYPTION] |= encryption.numbered_keys(document[ENCRYPTION])
     if keys[ENCRYPTION]["key"] not in encryption.keys_by_name(keys[ENCRYPTION]).values():
-        raise RecoveryKeysError(f"recovery keys: {ENCRYPTION}.key does not match any of the listed key generations")
+        raise RecoveryKeysError(
+            f"the recovery keys are inconsistent: {ENCRYPTION}.key does not match any of the numbered encryption"
+            " keys in the same file. Export the keys again with `kube-ha recovery-keys`"
+        )
     return keys
 
 

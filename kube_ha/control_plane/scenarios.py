@@ -14,7 +14,10 @@ class Scenario(StrEnum):
 
 @dataclass(frozen=True)
 class Tier:
-    """A retention rule for etcd snapshots, such as one snapshot `every` hour, each with a `keep` time of 7 days."""
+    """A retention rule for etcd snapshots: one snapshot per interval (`every`) is kept for a period (`keep`).
+
+    For example, one snapshot per hour is kept for 7 days.
+    """
 
     every: timedelta
     keep: timedelta
@@ -33,13 +36,17 @@ class SnapshotPlan:
 
     @property
     def interval(self) -> timedelta:
-        """Time between two snapshots, which is the most that a snapshot restore can lose."""
+        """Time between two etcd snapshots. Restoring the newest snapshot loses at most the writes of this period."""
         return self.tiers[0].every
 
 
 @dataclass(frozen=True)
 class Shape:
-    """What a scenario requires: the numbers of machines and zones, the etcd layout, load balancer and snapshots."""
+    """The requirements of an availability scenario (development, production or critical).
+
+    They are the number of machines and zones, whether etcd has its own machines, whether there is a load balancer, and
+    the snapshot schedule.
+    """
 
     masters: int
     members: int

@@ -6,10 +6,11 @@ from kube_ha.node.boot.machine import Role
 
 
 def readers(*, external_etcd: bool) -> Mapping[str, frozenset[Role]]:
-    """Return the roles that may read each secret, by secret name.
+    """Return a map from the name of each secret to the machine roles that may read it.
 
-    Only machines that run etcd read the peer CA, so with external etcd a compromised control plane node cannot join as
-    a member. Control plane nodes read the etcd client CA to issue the API server's client certificate.
+    Only machines that run etcd may read the etcd peer CA. With external etcd, a compromised control plane node
+    therefore cannot join the etcd cluster. Control plane nodes may read the etcd client CA, because they issue the API
+    server's client certificate.
     """
     masters = frozenset({Role.MASTER})
     members = frozenset({Role.MEMBER}) if external_etcd else masters

@@ -39,11 +39,11 @@ ADD_ONS: Final[Mapping[Cloud, tuple[AddOn, ...]]] = {
     ),
     Cloud.GCP: (AddOn(name="konnectivity-agent", labels={"k8s-app": "konnectivity-agent"}),),
 }
-"""Add-ons to spread on each cloud. Names, labels and budgets come from the clouds' documentation and cannot be verified
-offline.
+"""Maps each cloud to the add-on Deployments whose pods kube-ha spreads across zones.
 
-CoreDNS on EKS is spread by its add-on configuration (`components/aws/managed/add_ons.py`). kube-dns on GKE is omitted,
-because multi-zone clusters use Cloud DNS (`components/gcp/managed/availability_settings.py`).
+Their names, labels and PodDisruptionBudgets come from the clouds' documentation and cannot be verified offline. CoreDNS
+on EKS is not listed, because its add-on configuration spreads it (`components/aws/managed/add_ons.py`). kube-dns on GKE
+is not listed, because multi-zone clusters use Cloud DNS (`components/gcp/managed/availability_settings.py`).
 """
 
 

@@ -25,8 +25,8 @@ MAX_MEMBERS: Final = 7
 MASTERS_PER_ZONE: Final = 200
 """Maximum number of control plane nodes in one zone.
 
-The limit comes from the local cloud, where a zone has 234 IP addresses for control plane nodes, starting at .21
-(components/local/self_managed/addresses.py).
+The limit ensures that every node gets an IP address in the local cloud, which has 234 addresses per zone for these
+nodes (components/local/self_managed/addresses.py).
 """
 
 
@@ -48,7 +48,10 @@ class Master:
 
 @dataclass(frozen=True)
 class Topology:
-    """The placement of machines in zones. Create it with `plan`, which validates it."""
+    """The planned control plane nodes and etcd members, with the zone of each.
+
+    Create a topology with the function `plan`, which checks it against the requirements of the availability scenario.
+    """
 
     scenario: Scenario
     zones: tuple[str, ...]
@@ -171,9 +174,9 @@ def stacked_count(shape: Shape, masters: int | None, members: int | None) -> int
     """
     if masters is not None and members is not None and masters != members:
         raise TopologyError(
-            f"{MEMBERS}: {members} members do not match {masters} control plane nodes ({MASTERS}). In this"
-            " scenario each node runs one member. Set only one of the two settings, or use the critical"
-            " scenario."
+            f"{MEMBERS} is {members}, but {MASTERS} is {masters}. The two must be equal, because in this"
+            " scenario each control plane node runs one etcd member. Set only one of the two settings, or"
+            " use the critical scenario."
         )
     return next((count for count in (masters, members) if count is not None), shape.masters)
 
@@ -185,8 +188,9 @@ def check_zones(scenario: Scenario, zones: Sequence[str], needed: int) -> None:
     if len(zones) < needed:
         alternative = ", or set kube-ha:scenario to development" if scenario is not Scenario.DEVELOPMENT else ""
         raise TopologyError(
-            f"kube-ha:zones: got {len(zones)} ({', '.join(zones) or 'none'}), but the {scenario} scenario"
-            f" needs {needed} to keep a quorum when a zone fails. List {needed} or more zones{alternative}."
+            f"kube-ha:zones lists {len(zones)} zone(s) ({', '.join(zones) or 'none'}), but the {scenario}"
+            f" scenario needs {needed} to keep a quorum when a zone fails. List {needed} or more"
+            f" zones{alternative}."
         )
 
 
@@ -198,18 +202,18 @@ def check_members(scenario: Scenario, count: int, key: str) -> None:
     minimum = SHAPES[scenario].members
     if scenario is Scenario.DEVELOPMENT and count != minimum:
         raise TopologyError(
-            f"{key}: got {count}, but the development scenario has one machine; remove the setting, or set"
+            f"{key} is {count}, but the development scenario has one machine. Remove the setting, or set"
             " kube-ha:scenario to production."
         )
     if not minimum <= count <= MAX_MEMBERS:
         raise TopologyError(
-            f"{key}: {count} is out of range for the {scenario} scenario; set an odd number from {minimum} to"
+            f"{key}: {count} is out of range for the {scenario} scenario. Set an odd number from {minimum} to"
             f" {MAX_MEMBERS}."
         )
     if count % 2 == 0:
         raise TopologyError(
-            f"{key}: {count} is even. {count} members tolerate no more failures than {count - 1}; set"
-            f" {count - 1} or {count + 1}."
+            f"{key}: {count} is even. An etcd cluster needs an odd number of members, because the extra"
+            f" member does not let it survive more failures. Set {count - 1} or {count + 1}."
         )
 
 
@@ -218,8 +222,8 @@ def check_masters(scenario: Scenario, count: int, zones: Sequence[str]) -> None:
     minimum = max(shape.masters, len(zones)) if shape.external_etcd else shape.masters
     if not minimum <= count <= maximum:
         raise TopologyError(
-            f"{MASTERS}: {count} is out of range for the {scenario} scenario over {len(zones)} zone(s); set"
-            f" {minimum} to {maximum}."
+            f"{MASTERS}: {count} is out of range for the {scenario} scenario with {len(zones)} zone(s). Set a"
+            f" number from {minimum} to {maximum}."
         )
 
 
@@ -234,19 +238,20 @@ def check_invariants(topology: Topology) -> None:
         for zone, count in per_zone.items():
             if count >= topology.quorum:
                 raise TopologyError(
-                    f"kube-ha:zones: {zone} would hold {count} of {len(topology.members)} etcd members, a"
-                    " majority, so its failure would stop the API. Add more zones."
+                    f"kube-ha:zones: {zone} would hold {count} of {len(topology.members)} etcd members. That"
+                    " is a majority, so a failure of this zone would stop the API. Add more zones."
                 )
     uncovered = set(per_zone) - {master.zone for master in topology.masters}
     if uncovered:
         raise TopologyError(
-            f"{MASTERS}: zones {', '.join(sorted(uncovered))} would have an etcd member"
-            f" but no control plane node; set {len(topology.zones)} or more."
+            f"{MASTERS} is too low: zones {', '.join(sorted(uncovered))} would have an etcd member but no"
+            f" control plane node. Set it to {len(topology.zones)} or more."
         )
     if topology.scenario is Scenario.CRITICAL:
         if topology.machines < 5:
             raise TopologyError(
-                f"{MASTERS}: got {topology.machines} machines; the critical scenario needs five or more."
+                f"{MASTERS} is too low: the control plane would have {topology.machines} machines, but the"
+                " critical scenario needs five or more."
             )
         lost = [zone for zone in topology.zones if not topology.serves_without(zone)]
         if lost:

@@ -24,16 +24,16 @@ def worker_config(
     lifecycle_hook: str = "",
     drain_program: str = "",
 ) -> Worker:
-    """Return the boot configuration for the group's workers in any zone.
+    """Return the boot configuration for the workers of a worker group. It is the same in every zone.
 
     Args:
-        endpoint: host:port of the API.
+        endpoint: host:port of the API server.
         ca_certificate: Kubernetes CA certificate, as PEM.
-        host: Properties of the machines that the cloud starts.
+        host: Properties of the worker machines, such as the cgroup version.
         secret: Name of the secret with the bootstrap token.
-        bucket: Bucket with the `files` that a stock image lacks.
+        bucket: Bucket from which a worker downloads `files`, which its machine image lacks.
         lifecycle_hook: Name of the Auto Scaling group's lifecycle hook.
-        drain_program: The drain program, if it is not one of the `files`.
+        drain_program: The program that drains a worker before it stops, unless it is downloaded as one of `files`.
     """
     return Worker(
         endpoint=endpoint,

@@ -35,7 +35,7 @@ class Balancer(StrEnum):
     ONE_MASTER = "one-master"
     """A misconfigured load balancer that sends all traffic to the first control plane node."""
     USUAL = "usual"
-    """HAProxy and Keepalived as in the kubeadm documentation."""
+    """A load balancer that uses the HAProxy and Keepalived configuration from the kubeadm documentation."""
 
 
 class Alteration(BaseModel):
@@ -101,9 +101,10 @@ def with_tcp_check(configuration: str) -> str:
 
 
 def with_first_server_only(configuration: str) -> str:
-    """Return the HAProxy configuration reduced to the first control plane node.
+    """Return an HAProxy configuration that sends all traffic to the first control plane node.
 
-    Two `server` lines are kept: the first with a health check, and the first fallback line with `no-check`.
+    The original has `server` lines with a health check, and fallback `server` lines without one (`no-check`). Only the
+    first line of each kind is kept.
     """
     seen: set[bool] = set()
     lines = []
@@ -124,7 +125,10 @@ def drop_in(unit: str, override: Override) -> str:
     """
     command = re.search(r"^ExecStart=(.*)$", unit.replace("\\\n", ""), re.MULTILINE)
     if command is None or override.original_path not in command[1]:
-        raise ValueError(f"ExecStart of {override.unit} does not refer to {override.original_path}:\n{unit}")
+        raise ValueError(
+            f"cannot replace the configuration of {override.unit}, because its ExecStart does not refer to"
+            f" {override.original_path}:\n{unit}"
+        )
     return f"[Service]\nExecStart=\nExecStart={command[1].replace(override.original_path, override.path)}\n"
 
 

@@ -43,11 +43,14 @@ class Alterer:
         self._cluster, self._injector, self._log = cluster, injector, log
 
     def apply(self, config: Alteration) -> None:
-        """Apply the configuration change to every machine that lacks it, such as a replacement after a fault."""
+        """Apply a drill's temporary configuration change to every machine that does not have it yet.
+
+        After a fault, call this again to apply the change to replacement machines.
+        """
         for name in self._names():
             machine = self._document(name)
             if self._apply_overrides(machine, config) | self._use_all_members(machine, config):
-                self._log(f"altered the configuration of {machine.name}")
+                self._log(f"temporarily changed the configuration of {machine.name} for the drill")
                 self._wait_for_redundancy()
         for member in (machine.name for machine in self._cluster.machines if machine.member):
             # Flush earlier writes, so that a power failure can lose only writes acknowledged from now on.
@@ -87,7 +90,8 @@ class Alterer:
         name, changed = machine.name, False
         if config.balancer is not Balancer.OURS and machine.balancing and machine.balancing.proxy is not Proxy.HAPROXY:
             raise InjectionError(
-                f"cannot alter {name}: it runs {machine.balancing.proxy}, but only HAProxy is supported"
+                f"the drill cannot change the configuration of load balancer {name}: it runs"
+                f" {machine.balancing.proxy}, but only HAProxy is supported"
             )
         if machine.balancing and config.balancer is Balancer.USUAL:
             self._write(name, kubeadm_reference.CHECK_FILE, kubeadm_reference.CHECK)

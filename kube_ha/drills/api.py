@@ -9,7 +9,8 @@ from kube_ha.drills.kubeconfig import Access
 TIMEOUT: Final = 15.0
 """Timeout of a Kubernetes API request, in seconds.
 
-It is longer than etcd's own 7 s timeout, for which a request can be blocked during a leader election.
+During an etcd leader election, a request can be blocked until etcd's own timeout of 7 s ends. This timeout must be
+longer than that.
 """
 
 

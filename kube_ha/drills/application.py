@@ -106,11 +106,11 @@ def objects(image: str, pods: int) -> list[dict[str, Any]]:
 
 @contextmanager
 def deployed(cluster: Cluster, log: Callable[[str], None]) -> Iterator[Application]:
-    """Deploy the application for the duration of the block.
+    """Deploy the drill's test application, and delete it again when the `with` block ends.
 
     Raises:
         UnhealthyError: The application did not become ready.
-        ApiError: The API rejected an object.
+        ApiError: The API server rejected one of the application's objects.
     """
     remove(cluster.api)
     log("deploying the test application with one pod per worker")

@@ -61,7 +61,10 @@ def node_names_by_address(api: Api) -> Mapping[str, str]:
 
 
 class AwsInjector:
-    """Fault injector for one AWS cluster. `ec2` is a boto3 client, and `node_names` returns node names by address."""
+    """Injects faults into one AWS cluster through the EC2 API.
+
+    `ec2` is a boto3 client. `node_names` is a function that returns a map from IP address to Node name.
+    """
 
     inside = False
     recovery_seconds = 900.0
@@ -108,8 +111,8 @@ class AwsInjector:
                 return None
             case Cut():
                 return (
-                    "needs a kind of network cut that AWS drills do not support (a network ACL can only cut off"
-                    " a zone silently)"
+                    "needs a kind of network cut that AWS drills do not support. They can only drop all"
+                    " packets of a zone, with a network ACL"
                 )
             case _:
                 return "needs to run commands on machines, which the EC2 API does not support"
@@ -123,7 +126,10 @@ class AwsInjector:
 
     def cut(self, target: str, how: str) -> None:
         if how != "silent":
-            raise InjectionError(f"cannot cut {target} ({how}): a network ACL supports only silent cuts")
+            raise InjectionError(
+                f"cannot cut off {target} with a cut of kind `{how}`. AWS drills use a network ACL, which can"
+                " only drop all packets (kind `silent`)"
+            )
         with _as_injection_error(f"cut {target}"):
             aws_cut.cut(self._ec2, self._cluster, target)
 
@@ -154,7 +160,7 @@ class AwsInjector:
     def _stop(self, machine: str, *, skip_shutdown: bool) -> None:
         if machine not in self._instances:
             raise InjectionError(
-                f"machine {machine} not found in cluster {self._cluster}. Expected one of:"
+                f"machine {machine} was not found in cluster {self._cluster}. The cluster's machines are:"
                 f" {', '.join(self._instances)}."
             )
         instance = self._instances[machine]
@@ -168,7 +174,8 @@ class AwsInjector:
             waiting = [instance["InstanceId"] for instance in stopped if not self._try_start(instance)]
             if waiting and time.monotonic() > deadline:
                 raise InjectionError(
-                    f"instances were neither terminated nor restarted within {STOP_SECONDS:g} s: {', '.join(waiting)}"
+                    "these instances were stopped by a drill, and were neither terminated nor restarted"
+                    f" within {STOP_SECONDS:g} s: {', '.join(waiting)}. Check them in the EC2 console"
                 )
             time.sleep(POLL_SECONDS if waiting else 0)
 
@@ -206,12 +213,13 @@ class AwsInjector:
         tagged_name, node = tags(instance).get(MACHINE_TAG), node_names.get(address)
         if tagged_name and tagged_name in node_names.values() and node != tagged_name:
             raise InjectionError(
-                f"Node {tagged_name} does not have the address of instance {tagged_name} ({address})."
-                " The kubeconfig is for another cluster."
+                f"Node {tagged_name} does not have the address of the EC2 instance {tagged_name} ({address})."
+                " The kubeconfig is for another cluster. Pass this cluster's kubeconfig with --kubeconfig."
             )
         if not (name := tagged_name or node):
             raise InjectionError(
-                f"instance {instance['InstanceId']} has no machine tag, and no Node has its address {address}."
+                f"cannot tell which machine instance {instance['InstanceId']} is: it has no {MACHINE_TAG}"
+                f" tag, and no Node has its address {address}."
             )
         return name
 

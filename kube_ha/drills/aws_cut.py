@@ -27,13 +27,15 @@ def cut(ec2: Any, cluster: str, zone: str) -> None:
         InjectionError: The cluster has no subnet in the zone, or a zone is already cut off.
     """
     if _drill_acls(ec2, cluster):
-        raise InjectionError(f"cannot cut {zone}: a zone of {cluster} is already cut off. Heal it first")
+        raise InjectionError(
+            f"cannot cut off {zone}: a zone of {cluster} is already cut off. Reconnect that zone first"
+        )
     subnets = ec2.describe_subnets(Filters=filters({f"tag:{CLUSTER_TAG}": cluster, "availability-zone": zone}))
     subnet_ids = [subnet["SubnetId"] for subnet in subnets["Subnets"]]
     if not subnet_ids:
         raise InjectionError(
-            f"cannot cut {zone}: no subnet in this zone has the tag {CLUSTER_TAG}={cluster}. Other subnets are"
-            " never cut"
+            f"cannot cut off {zone}: no subnet in this zone has the tag {CLUSTER_TAG}={cluster}. Drills"
+            " change only subnets that have this tag"
         )
     previous_acls = ec2.describe_network_acls(Filters=[{"Name": "association.subnet-id", "Values": subnet_ids}])[
         "NetworkAcls"

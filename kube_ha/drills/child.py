@@ -44,4 +44,4 @@ def run_child(module: str, line: str) -> Iterator[Child]:
     finally:
         result.stdout, _ = process.communicate(timeout=EXIT_TIMEOUT_SECONDS)
     if process.returncode:
-        raise DrillError(f"python -m {module} exited with status {process.returncode}")
+        raise DrillError(f"the drill's helper process `python -m {module}` exited with status {process.returncode}")

@@ -21,7 +21,7 @@ from kube_ha.node.kubernetes import ebs, local_storage, metrics_server
 
 API_PORT: Final = 6443
 IGNORED_ADD_ONS: Final = frozenset({metrics_server.NAME, local_storage.NAME, ebs.CONTROLLER, ebs.NODE})
-"""Add-ons that the health check ignores, because the control plane works without them."""
+"""Names of the add-ons whose pods a drill's health check ignores, because the control plane works without them."""
 SYSTEM_PODS: Final = "/api/v1/namespaces/kube-system/pods"
 TIER: Final = "control-plane"
 """Value of the `tier` label on kubeadm's static pods."""
@@ -32,7 +32,7 @@ BACKOFF_RESTARTS: Final = 3
 After this many restarts within ten minutes, the kubelet waits 40 s or more before the next restart.
 """
 HEALTH_TIMEOUT: Final = 1.0
-"""Health check timeout in seconds. A slower machine counts as unhealthy."""
+"""Timeout of a drill's health check requests, in seconds. A machine that responds later counts as unhealthy."""
 
 
 class UnhealthyError(Exception):
@@ -90,7 +90,7 @@ def redundancy_problems(
         for status in pod.get("status", {}).get("containerStatuses", []):
             reason = status.get("state", {}).get("waiting", {}).get("reason")
             if reason == "CrashLoopBackOff":
-                problems.append(f"pod {name} is in crash back-off after {status.get('restartCount')} restarts")
+                problems.append(f"pod {name} is in CrashLoopBackOff after {status.get('restartCount')} restarts")
         if not _has_condition(pod, "Ready") and pod.get("status", {}).get("phase") != "Succeeded":
             problems.append(f"pod {name} is not ready")
     return problems
@@ -156,7 +156,10 @@ class Cluster:
         return None if leader is None else leader.name
 
     def view(self) -> View:
-        """Return the machines, the etcd leader and the active load balancer, from which a fault's target is chosen."""
+        """Return the cluster's current machines, etcd leader and active load balancer.
+
+        A drill uses this information to choose the target of a fault.
+        """
         return View(self.machines, self.leader(), self._active_balancer())
 
     def redundancy_problems(self) -> list[str]:
@@ -236,7 +239,8 @@ def _is_leader(machine: Machine) -> bool:
 def _is_balancer_healthy(address: str) -> bool:
     """Return whether a load balancer accepts connections and is ready to take over the virtual IP.
 
-    Both are checked, because a load balancer can take over only 0.5 s after it starts serving.
+    Accepting connections is not enough. After a load balancer starts to accept them, it needs another 0.5 s before it
+    can take over the virtual IP.
     """
     try:
         socket.create_connection((address, API_PORT), timeout=HEALTH_TIMEOUT).close()

@@ -98,7 +98,10 @@ class Google:
             )
 
     def clusters(self, stack: str) -> list[dict[str, Any]]:
-        """Return the GKE clusters that have the stack's label, whichever Pulumi state they belong to."""
+        """Return the project's GKE clusters that are labeled with the stack's name.
+
+        The result can include clusters that are not in this stack's Pulumi state.
+        """
         try:
             all_clusters = self.request("container", f"{self.project_path}/locations/-/clusters").get("clusters", [])
         except ApiError as error:
@@ -109,7 +112,10 @@ class Google:
 
     @cached_property
     def principal(self) -> str:
-        """The caller as an IAM member, or a placeholder if the token does not reveal the email address."""
+        """The logged-in identity in IAM's format, such as `user:ann@example.com`.
+
+        If the email address cannot be looked up, the value is the placeholder `user:<address>`.
+        """
         try:
             address = str(self.request("openidconnect", "userinfo")["email"])
         except (ApiError, RefusedError, KeyError):

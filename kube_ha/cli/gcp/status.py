@@ -16,7 +16,12 @@ def managed_parts(google: Google, name: str) -> Iterator[ManagedPart]:
     except ApiError as error:
         raise RefusedError(str(error)) from None
     if not clusters:
-        yield ManagedPart("control plane", "", "not found", problem=f"project {google.project} has no cluster {name}")
+        yield ManagedPart(
+            "control plane",
+            "",
+            "not found",
+            problem=f"Google Cloud project {google.project} has no GKE cluster for stack {name}",
+        )
     for cluster in clusters:
         yield managed_part("control plane", cluster.get("currentMasterVersion", ""), cluster)
         for pool in cluster.get("nodePools", ()):

@@ -18,8 +18,8 @@ LIST_PODS: Final = "Check `kubectl get pods --namespace kube-system`"
 RETEST: Final = "Run `kube-ha snapshot --stack {stack}`, then `kube-ha verify-snapshot --stack {stack}`"
 CHECK_LINK: Final = "Check the network traffic of {machine} and its bandwidth limit"
 NEXT_STEPS: Final = {
-    "aggregated-apis": "Restore the API's Service, or delete the APIService with kubectl",
-    "changes-proof": "Run `kube-ha snapshot --stack {stack}`, so that later times can be restored",
+    "aggregated-apis": "Repair the Service behind the aggregated API, or delete its APIService with kubectl",
+    "changes-proof": "Run `kube-ha snapshot --stack {stack}`. Point-in-time restores can then start from it",
     "clock": "Repair time synchronization on {machine}",
     "disk": "Free disk space on {machine}, or give it a larger disk",
     "disk-speed": "Check what else writes to the disk of {machine}, and the disk's IOPS limit",
@@ -101,7 +101,10 @@ def find_instance(observed: Observations, machine: str) -> Instance | None:
 
 
 def current_heartbeat(observed: Observations, machine: str) -> Heartbeat | None:
-    """Return a machine's heartbeat, unless it is old or comes from an instance that has since been replaced."""
+    """Return the last status report (heartbeat) of a machine's agent.
+
+    Return None if there is none, if it is too old, or if it comes from an instance that has since been replaced.
+    """
     beat, instance = observed.heartbeats.get(machine), find_instance(observed, machine)
     if beat is None or observed.time - beat.time > STALE_SECONDS:
         return None
@@ -140,7 +143,8 @@ def machine_problem(
 ) -> str:
     """Return why a machine is unhealthy, or "" if it is healthy.
 
-    The sources are checked from most to least up to date: the cloud instance, the Node, then the agent's heartbeat.
+    The most up-to-date source is checked first: the cloud's view of the instance, then the Node object, then the last
+    status report (heartbeat) of the machine's agent.
     """
     if instance is None and cloud_known:
         return "has no instance"
@@ -159,15 +163,15 @@ def cluster_problems(observed: Observations, machines: Sequence[MachineStatus]) 
     if observed.api_error:
         yield Issue(
             f"the API is unreachable from this workstation: {observed.api_error}",
-            "If nothing else is wrong, check your network path and credentials",
+            "If this is the only problem, check your network connection to the API server and your credentials",
         )
     members = {entry["name"] for entry in observed.declaration.get("members", ())}
     running = [machine for machine in machines if machine.name in members and (machine.healthy or machine.etcd_role)]
     if machines and observed.api_error and not observed.errors and len(running) <= len(members) // 2:
         yield Issue(
             f"etcd has no quorum: {len(running)} of {len(members)} members are running",
-            "Wait for the machines to restart or be replaced. They keep their disks. If most disks are lost,"
-            f" run `kube-ha restore --stack {stack} --dry-run`",
+            "Wait for the machines to restart or be replaced. They keep their disks. If most etcd members"
+            f" have lost their disks, preview a restore with `kube-ha restore --stack {stack} --dry-run`",
         )
     for machine in machines:
         if not machine.healthy:
@@ -195,7 +199,10 @@ def agent_issues(stack: str, heartbeats: Mapping[str, Heartbeat], *, outages: bo
 def other_warnings(observed: Observations, heartbeats: Mapping[str, Heartbeat]) -> Iterator[Issue]:
     stack = observed.stack
     for source, error in observed.errors.items():
-        yield Issue(f"cannot read the {source}: {error}", "This report is incomplete. Fix the error and run it again")
+        yield Issue(
+            f"cannot read the {source}: {error}",
+            "This report is incomplete. Fix the error, then run `kube-ha status` again",
+        )
     managed = is_managed(observed.declaration)
     unready = [
         nodes.name(node)
@@ -208,8 +215,9 @@ def other_warnings(observed: Observations, heartbeats: Mapping[str, Heartbeat]) 
         return
     if silent := [name for name in declared_machines(observed.declaration) if name not in observed.heartbeats]:
         yield Issue(
-            f"no agent has ever reported from {shorten(silent)}",
-            f"Wait a minute. If the agents are older than 0.3.0, run `kube-ha up --stack {stack}`",
+            f"the kube-ha agent has never reported its status from {shorten(silent)}",
+            "If the machines have just started, wait a minute. If they run a kube-ha version older than"
+            f" 0.3.0, update them with `kube-ha up --stack {stack}`",
         )
     if observed.snapshot is None:
         yield Issue("there is no snapshot yet", f"Run `kube-ha snapshot --stack {stack}`")

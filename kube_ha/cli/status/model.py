@@ -14,9 +14,9 @@ class Instance:
 
     id: str
     machine: str
-    """kube-ha's name for the machine, such as master-1.
+    """kube-ha's name for the machine, such as master-1, or "" if the cloud does not report the name.
 
-    Empty if the cloud does not report the name. The agent's heartbeat then links the instance to its name.
+    An instance without a name is matched to its machine by the instance ID that the machine's agent reports.
     """
     role: str
     zone: str
@@ -44,7 +44,7 @@ class Observations:
     stack: str
     time: float
     declaration: Mapping[str, Any]
-    """The control plane's inputs in the Pulumi state."""
+    """Inputs of the ControlPlane component in the Pulumi state. They describe the planned machines and zones."""
     nodes: Sequence[Mapping[str, Any]] = ()
     api_error: str = ""
     instances: Sequence[Instance] | None = None
@@ -55,7 +55,7 @@ class Observations:
     proof: Proof | None = None
     """Result of the most recent test restore of a snapshot. The tested snapshot is not always the newest one."""
     errors: dict[str, str] = field(default_factory=dict)
-    """Error message for each source that could not be read: `cloud` or `bucket`."""
+    """Maps each source of status that could not be read (`cloud` or `bucket`) to its error message."""
 
 
 @dataclass(frozen=True)

@@ -85,7 +85,7 @@ def summary_lines(report: Report) -> Iterator[tuple[str, str]]:
         leaders = " or ".join(machine.name for machine in members if machine.etcd_role == "leader")
         yield "etcd", f"{len(members)} of {report.etcd_members} members reporting, leader {leaders or 'unknown'}"
     else:
-        yield "etcd", "run by the cloud, which also renews the certificates"
+        yield "etcd", "the cloud runs etcd and renews the certificates"
     if snapshot := report.snapshot:
         yield "snapshot", f"{snapshot.name}, {format_duration(report.time - snapshot.time)} old"
         if test := report.restore_test:
@@ -95,5 +95,5 @@ def summary_lines(report: Report) -> Iterator[tuple[str, str]]:
             yield "restore test", "not run yet"
     if expiry := report.certificate_expiry:
         left = expiry - report.time
-        yield "certificates", f"the first expires in {format_duration(left)}" if left > 0 else "EXPIRED"
+        yield "certificates", f"the next certificate expires in {format_duration(left)}" if left > 0 else "EXPIRED"
     yield "update", f"in progress, remaining: {shorten(report.updating)}" if report.updating else "none in progress"

@@ -62,7 +62,7 @@ def test_webhooks_nodes_and_budgets_that_block_an_upgrade_are_reported(kubectl: 
 
     kubectl.create(WEBHOOK)
     assert [problem.partition(" rejects")[0] for problem in problems(kubectl)] == ["webhook fail.example.test"]
-    assert "Start its pods, or delete ValidatingWebhookConfiguration guard" in problems(kubectl)[0]
+    assert "Start the Service's pods, or delete ValidatingWebhookConfiguration guard" in problems(kubectl)[0]
     kubectl.create(READY_ENDPOINTS)
     assert problems(kubectl) == []
 

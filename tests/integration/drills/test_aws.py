@@ -128,7 +128,7 @@ def test_instance_without_a_name_tag_takes_the_name_of_its_node(account: Account
         injector = AwsInjector(account.ec2, THEIRS, lambda: names)
         assert [one.name for one in injector.machines()] == ["master-1", "master-2"]
         names.clear()
-        with pytest.raises(InjectionError, match=f"{instance} has no machine tag"):
+        with pytest.raises(InjectionError, match=f"{instance} is: it has no kube-ha:machine tag"):
             injector.machines()
     finally:
         account.ec2.create_tags(Resources=[instance], Tags=[{"Key": "kube-ha:machine", "Value": "master-1"}])
@@ -192,14 +192,14 @@ def test_zone_cut_affects_only_the_subnets_of_the_cluster(account: Account, inje
 
 def test_zone_without_a_cluster_subnet_is_not_cut(account: Account, injector: AwsInjector) -> None:
     before = account.acls()
-    with pytest.raises(InjectionError, match="Other subnets are never cut"):
+    with pytest.raises(InjectionError, match="Drills change only subnets that have this tag"):
         injector.cut("eu-west-1c", "silent")
     assert account.acls() == before
 
 
 @pytest.mark.parametrize("how", ["link", "one-way"])
 def test_cut_type_that_network_acls_do_not_support_is_refused(injector: AwsInjector, how: str) -> None:
-    with pytest.raises(InjectionError, match="only silent cuts"):
+    with pytest.raises(InjectionError, match="can only drop all packets"):
         injector.cut(ZONES[0], how)
 
 

@@ -19,5 +19,5 @@ def test_stack_without_an_emulator_is_rejected_with_the_supported_stacks(tmp_pat
 def test_invalid_settings_are_rejected_before_the_emulator_starts(tmp_path: Path) -> None:
     project = Project(tmp_path / "project", "prod-aws")
     project.configure({"zones": ["eu-west-1a"]})
-    with pytest.raises(TopologyError, match="kube-ha:zones: got 1"):
+    with pytest.raises(TopologyError, match="kube-ha:zones lists 1 zone"):
         project.check()

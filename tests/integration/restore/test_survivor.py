@@ -57,6 +57,6 @@ def test_restore_uses_the_data_of_the_surviving_member(
     machines.put("k", "later")
     capsys.readouterr()
     assert machines.restore(source=copy, yes=True) == 0
-    assert "a member database with valid pages" in capsys.readouterr().err
+    assert "a copy of an etcd database, structure verified" in capsys.readouterr().err
     machines.heal()
     assert machines.value("k") == "since the snapshot"

@@ -140,13 +140,16 @@ def test_the_reference_page_is_current():
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        (["restore", "DRYRUN=1", "YES=1"], "DRYRUN: restore has no option --dryrun"),
+        (
+            ["restore", "DRYRUN=1", "YES=1"],
+            "DRYRUN cannot be used here, because `kube-ha restore` has no option --dryrun",
+        ),
         (["restore", "--dryrun", "--yes"], "Did you mean --dry-run?"),
-        (["down", "DRY_RUN=1"], "DRY_RUN: down has no option --dry-run"),
+        (["down", "DRY_RUN=1"], "DRY_RUN cannot be used here, because `kube-ha down` has no option --dry-run"),
         (["down", "--dry-run"], "Unknown option: --dry-run"),
         (["down", "local", "other"], "other"),
         (["down", "local", "--stack", "other"], "--stack"),
-        (["--make", "down"], "DRY_RUN=1: down has no dry run. Nothing was changed"),
+        (["--make", "down"], "DRY_RUN=1 is set, but `kube-ha down` has no dry run. Nothing was changed"),
         (["cut"], "--zone"),
         (["drill", "--repeat", "0"], "--repeat"),
         (["drill", "--pace", "6"], "--pace"),

@@ -79,10 +79,12 @@ def test_next_step_waits_for_tokens_and_cached_keys_to_expire(
 ) -> None:
     ServiceKeyRotation().check_next_step(ENGINE, step(number))
     cluster.servers.append(pod("kube-apiserver-3", 9999, 59))
-    with pytest.raises(RefusedError, match=r"valid until \d\d:\d\d:\d\d\. Run this command again after .* add --now"):
+    with pytest.raises(
+        RefusedError, match=r"last step until \d\d:\d\d:\d\d\. Run this command again after .* add --now"
+    ):
         ServiceKeyRotation().check_next_step(ENGINE, step(number))
     ServiceKeyRotation(at_once=True).check_next_step(ENGINE, step(number))
-    assert "continuing because of --now: tokens" in capsys.readouterr().err
+    assert "continuing because of --now: it is too early" in capsys.readouterr().err
 
 
 def test_first_step_does_not_wait(cluster: Cluster) -> None:
@@ -97,10 +99,16 @@ def test_secret_with_an_old_token_blocks_removal_of_the_old_key(
     cluster.keep("renewed", "new")
     cluster.secrets.append({"metadata": {"namespace": "ci", "name": "not-filled-yet"}})
     ServiceKeyRotation().check_next_step(ENGINE, step(1))
-    with pytest.raises(RefusedError, match=r"^these Secrets hold a token of key generation 1: ci/deployer\. Delete"):
+    with pytest.raises(
+        RefusedError,
+        match=r"^these Secrets hold a token that the old key \(generation 1\) signed: ci/deployer\. Delete",
+    ):
         ServiceKeyRotation().check_next_step(ENGINE, step(2))
     ServiceKeyRotation(at_once=True).check_next_step(ENGINE, step(2))
-    assert "--now: these Secrets hold a token of key generation 1: ci/deployer" in capsys.readouterr().err
+    assert (
+        "--now: these Secrets hold a token that the old key (generation 1) signed: ci/deployer"
+        in capsys.readouterr().err
+    )
 
 
 def test_pods_that_may_hold_an_old_token_are_listed(cluster: Cluster, capsys: pytest.CaptureFixture[str]) -> None:
@@ -113,7 +121,8 @@ def test_pods_that_may_hold_an_old_token_are_listed(cluster: Cluster, capsys: py
     ]
     ServiceKeyRotation().check_next_step(ENGINE, step(2))
     stderr = capsys.readouterr().err
-    assert "signing key changed (2): shop/of-before, shop/whose-container-had-an-old-file\n" in stderr
+    assert "2 pod(s) started before the signing key changed" in stderr
+    assert "may still use an old token: shop/of-before, shop/whose-container-had-an-old-file\n" in stderr
 
 
 @pytest.mark.parametrize(("number", "rewritten"), [(0, 0), (1, 0), (2, 1), (3, 1)])
@@ -152,7 +161,8 @@ def test_up_refuses_to_skip_a_key_rotation_step(monkeypatch: pytest.MonkeyPatch)
     stderr["keys"] = json.dumps({"signing": 2, "trusted": [1, 2]})
     with pytest.raises(
         RefusedError,
-        match=r"^cannot change kube-ha:keys .* to \(signing 2, .* `kube-ha rotate-keys --stack s` performs",
+        match=r"^cannot change kube-ha:keys .* to \(signing with generation 2, .*"
+        r" `kube-ha rotate-keys --stack s` performs",
     ):
         key_generations.validate_rotation_step(engine)
     assert key_generations.SERVICE_KEYS.from_record(plane) == AuthoritySettings()

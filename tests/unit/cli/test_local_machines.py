@@ -39,7 +39,8 @@ def test_up_is_refused_when_machines_in_the_state_are_missing(tmp_path: Path, mo
     monkeypatch.setenv("KUBE_HA_LOCAL_ROOT", str(tmp_path))
     local_machines.require_machines_exist(DeployedEngine())
     with pytest.raises(
-        RefusedError, match=r"no longer exist on this host: local-master-1\. Run `kube-ha down --stack prod-aws`, then"
+        RefusedError,
+        match=r"no longer exist on this host: local-master-1\. .* run `kube-ha down --stack prod-aws`, then",
     ):
         local_machines.require_machines_exist(DeployedEngine(GROUP))
     spec = parse(Kind.SECRET, {"name": "s", "network": "local", "value": "v", "readers": []})

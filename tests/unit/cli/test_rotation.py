@@ -101,8 +101,8 @@ def test_three_steps_reach_the_next_generation(engine: FakeEngine, capsys: pytes
     ]
     stderr = capsys.readouterr().err
     assert (
-        stderr.index("also trusts CA generation 2")
-        < stderr.index("generation 2 signs")
+        stderr.index("starts to trust new CAs (generation 2)")
+        < stderr.index("(generation 2) start to sign")
         < stderr.index("no longer trusted")
     )
 
@@ -120,14 +120,17 @@ def test_workers_with_the_old_bundle_are_listed_before_the_new_ca_signs(
     for _ in range(3):
         rotate(engine)
         stderr = capsys.readouterr().err
-        listed.append("workers to replace first (2): worker-1, worker-2\n" in stderr)
+        listed.append("2 worker(s) first, because they do not trust the new CAs: worker-1, worker-2\n" in stderr)
     assert listed == [False, True, False]
 
 
 def test_next_step_is_refused_until_every_machine_has_the_current_one(engine: FakeEngine) -> None:
     rotate(engine)
     engine.machines["master-2"] = {}
-    with pytest.raises(RefusedError, match=r"step \(signing 1, trusted \[1, 2\]\) has not reached master-2 yet"):
+    with pytest.raises(
+        RefusedError,
+        match=r"step \(signing with generation 1, trusting generations \[1, 2\]\) has not reached master-2 yet",
+    ):
         rotate(engine)
     del engine.machines["master-2"]
     with pytest.raises(RefusedError, match="has not reached master-2 yet"):
@@ -138,7 +141,9 @@ def test_next_step_is_refused_until_every_machine_has_the_current_one(engine: Fa
 def test_next_step_is_refused_until_the_current_one_is_deployed(engine: FakeEngine) -> None:
     engine.config = {"signing": 1, "trusted": [1, 2]}
     with pytest.raises(
-        RefusedError, match=r"configured with \(signing 1, trusted \[1, 2\]\) but deployed with \(signing 1, trusted"
+        RefusedError,
+        match=r"configured with \(signing with generation 1, trusting generations \[1, 2\]\)"
+        r" but deployed with \(signing with generation 1, trusting",
     ):
         rotate(engine)
 
@@ -170,7 +175,9 @@ def test_step_waits_for_the_last_machine(engine: FakeEngine, monkeypatch: pytest
 def test_up_refuses_to_skip_a_step(engine: Any, jump: dict[str, Any]) -> None:
     engine.config = jump
     with pytest.raises(
-        RefusedError, match=r"would not trust each other\. Keep .* next step \(signing 1, trusted \[1, 2\]\)"
+        RefusedError,
+        match=r"would not trust each other\. Keep .* next step"
+        r" \(signing with generation 1, trusting generations \[1, 2\]\)",
     ):
         key_generations.validate_rotation_step(engine)
 

@@ -68,7 +68,7 @@ def test_a_healthy_cluster_fits_on_one_screen(observed, capsys):
         "etcd 3 of 3 members reporting, leader master-2",
         f"snapshot {observed.snapshot.name}, 4 min old",
         "restore test passed 3 h ago",
-        "certificates the first expires in 300 d",
+        "certificates the next certificate expires in 300 d",
         "update none in progress",
     ]
 
@@ -114,7 +114,9 @@ def test_agents_without_heartbeats_are_judged_by_their_nodes(observed):
     observed.heartbeats = {}
     report = assess(observed)
     assert report.healthy
-    assert messages(report.warnings) == ["no agent has ever reported from master-1, master-2, master-3"]
+    assert messages(report.warnings) == [
+        "the kube-ha agent has never reported its status from master-1, master-2, master-3"
+    ]
 
 
 def test_an_instance_without_a_name_is_found_by_its_heartbeat(observed):

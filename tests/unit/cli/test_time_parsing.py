@@ -56,8 +56,8 @@ def test_common_time_formats_are_parsed(typed: str, expected: str) -> None:
         ("tomorrow 10:00", "expected a time such as "),
         ("2026-02-30 10:00", "invalid date. Expected a time such as "),
         ("24:01", "invalid time of day"),
-        ("2026-10-25 02:30", "clocks changed in that hour. Add a time zone"),
-        ("2026-03-29 02:30", "clocks changed in that hour. Add a time zone"),
+        ("2026-10-25 02:30", "daylight saving time starts or ends in that hour. Add a time zone"),
+        ("2026-03-29 02:30", "daylight saving time starts or ends in that hour. Add a time zone"),
         ("10:00 +25:00", "invalid time zone"),
     ],
 )

@@ -166,7 +166,9 @@ def test_ungrouped_workers_are_listed_at_the_end(
     real_get = stack.get
     monkeypatch.setattr(stack, "get", lambda kind: {"items": [*real_get(kind)["items"], ungrouped]})
     assert run(stack, NEWEST) == 0
-    assert f"`kube-ha worker`, because they are not in a worker group: own ({OLDER})" in capsys.readouterr().err
+    assert (
+        f"not in a worker group: own ({OLDER}). Replace them yourself with `kube-ha worker`" in capsys.readouterr().err
+    )
 
 
 def test_rollback_works_when_the_only_control_plane_node_is_down(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -45,7 +45,10 @@ def test_removed_api_requested_on_any_server_is_reported(removed: str, count: in
 
 def test_servers_that_never_respond_are_only_a_note() -> None:
     (texts,) = upgrade_checks.check_removed_apis(FakeApiServers(metrics_page(1)), "1.37.2", 3)  # type: ignore[arg-type]
-    assert (texts.kind, texts.text) == (Kind.NOTE, "use of removed APIs was checked on only 1 of 3 API servers")
+    assert (texts.kind, texts.text) == (
+        Kind.NOTE,
+        "only 1 of 3 API servers could be checked for clients that use removed APIs",
+    )
 
 
 def test_running_rotation_and_cluster_lock_are_reported() -> None:
@@ -61,7 +64,10 @@ def test_running_rotation_and_cluster_lock_are_reported() -> None:
         )
     ]
     assert "Finish it first with `kube-ha rotate-cas`" in texts[0]
-    assert texts[1] == "master-2 holds the cluster lock (replacement). Try again when that operation has finished"
+    assert (
+        texts[1]
+        == "another operation (replacement) is in progress on master-2. Try again when that operation has finished"
+    )
     lock.release()
     assert list(upgrade_checks.check_running_operations(storage, {})) == []
 
@@ -79,7 +85,7 @@ def test_missing_unready_and_unreachable_control_plane_nodes_are_reported() -> N
 
     found = upgrade_checks.check_agents(Asked(), ("master-1", "master-2", "master-3"), 4)  # type: ignore[arg-type]
     assert [finding.text for finding in found] == [
-        "only 3 of 4 control plane nodes are registered. Wait for the others",
+        "only 3 of 4 control plane nodes are registered. Wait for the others to join the cluster, then try again",
         "master-2 is not ready (etcd: no quorum). Check `kube-ha logs master-2` and docs/on-call.md",
         "cannot read the status of master-3 (kubectl: no route to host)."
         " Check `kube-ha logs master-3` and docs/on-call.md",
@@ -88,4 +94,6 @@ def test_missing_unready_and_unreachable_control_plane_nodes_are_reported() -> N
 
 def test_ungrouped_worker_newer_than_the_rollback_target_is_reported() -> None:
     (found,) = upgrade_checks.check_ungrouped_workers({"old": "1.36.4", "new": "1.37.2"}, "1.36.4")
-    assert found.text.startswith("worker new runs 1.37.2, and a kubelet must not be newer than the API server")
+    assert found.text.startswith(
+        "worker new runs 1.37.2, which is newer than the target version. A kubelet must not be"
+    )

@@ -125,7 +125,7 @@ def test_cni_template_is_omitted_with_a_custom_network_plugin() -> None:
 
 
 def test_stack_from_an_older_release_must_be_updated_first() -> None:
-    with pytest.raises(RefusedError, match="Run `kube-ha up` with this version of kube-ha first"):
+    with pytest.raises(RefusedError, match="run `kube-ha up` with this version of kube-ha"):
         user_data(FakeEngine(with_workers=False))
 
 
@@ -140,7 +140,9 @@ def test_local_worker_embeds_the_token_and_downloads_nothing(monkeypatch: pytest
 def test_managed_stack_is_refused() -> None:
     managed = FakeEngine()
     managed.declaration["controlPlane"] = "managed"
-    with pytest.raises(RefusedError, match="stack prod-aws is managed, so the cloud creates its workers"):
+    with pytest.raises(
+        RefusedError, match="stack prod-aws has a managed control plane, so the cloud creates its workers"
+    ):
         user_data(managed)
 
 

@@ -32,7 +32,7 @@ def test_byte_order_mark_and_line_endings_are_normalized(saved: bytes, tmp_path:
 @pytest.mark.parametrize(
     ("saved", "why"),
     [
-        (None, "No such file or directory; relative paths start at /"),
+        (None, "No such file or directory). Relative paths start at /"),
         (b"", "the script must start with an interpreter line, such as #!/bin/sh"),
         (b"ping -c 1 192.0.2.1\n", "the script must start with an interpreter line"),
         (SCRIPT.encode("utf-16"), "the file is not UTF-8 text"),

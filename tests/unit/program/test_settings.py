@@ -128,7 +128,9 @@ def test_nodes_of_a_managed_control_plane_have_the_zones_of_its_scenario(
 ) -> None:
     settings = load(stack(cloud=cloud, region=region, controlPlane="managed", scenario=scenario))
     if region == "us-west-1" and scenario is not Scenario.DEVELOPMENT:
-        with pytest.raises(TopologyError, match=r"kube-ha:zones: got 2 \(us-west-1a, us-west-1c\), but .* needs 3"):
+        with pytest.raises(
+            TopologyError, match=r"kube-ha:zones lists 2 zone\(s\) \(us-west-1a, us-west-1c\), but .* needs 3"
+        ):
             _ = settings.topology
         return
     plane = MANAGED_PLANS[settings.cloud][scenario]

@@ -33,9 +33,9 @@ def test_incomplete_keys_are_refused_without_leaking_them(name: str) -> None:
         with pytest.raises(recovery.RecoveryKeysError, match=name) as refused:
             recovery.parse(json.dumps(broken))
         assert "'s key" not in str(refused.value)
-    with pytest.raises(recovery.RecoveryKeysError, match="does not match any of the listed key generations"):
+    with pytest.raises(recovery.RecoveryKeysError, match="does not match any of the numbered encryption keys"):
         recovery.parse(json.dumps({**KEYS, "encryption-at-rest": {"key": "c", "key1": "a", "key2": "b"}}))
-    with pytest.raises(recovery.RecoveryKeysError, match="invalid JSON"):
+    with pytest.raises(recovery.RecoveryKeysError, match="not valid JSON"):
         recovery.parse("secret" + json.dumps(KEYS))
 
 
@@ -45,7 +45,7 @@ def test_export_writes_the_newest_keys_to_a_new_private_file(tmp_path: Path) -> 
     file, storage = tmp_path / "keys.json", ClusterStorage(UID, store)
     assert recovery_keys.export_keys(storage, file) == 0
     assert (file.read_text(), file.stat().st_mode & 0o777) == ("unwrapped new", 0o600)
-    with pytest.raises(RefusedError, match="already exists; choose another file name"):
+    with pytest.raises(RefusedError, match=r"already exists\. Choose another file name"):
         recovery_keys.export_keys(storage, file)
 
 

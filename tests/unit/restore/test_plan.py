@@ -69,7 +69,7 @@ def test_time_selects_the_newest_snapshot_at_or_before_it(ago: int) -> None:
 @pytest.mark.parametrize(
     ("name", "at", "words"),
     [
-        ("20200101T000000Z-1", None, "not found. The newest snapshots are"),
+        ("20200101T000000Z-1", None, "no snapshot with this name. The newest snapshots are"),
         (None, "2126-01-01T00:00:00Z", "in the future"),
         (None, "yesterday", "expected a time with a time zone"),
         (None, "2026-11-22T19:15:00", "expected a time with a time zone"),
@@ -157,7 +157,7 @@ def test_default_revision_bump_equals_that_of_a_first_restore() -> None:
 
 
 def test_unknown_current_revision_is_not_reported_as_no_loss() -> None:
-    assert "number of revisions unknown: no etcd member is reachable" in str(
+    assert "number of revisions is unknown, because no etcd member is reachable" in str(
         plan.loss(METADATA.revision, METADATA.time, None, NOW)
     )
     assert str(plan.loss(METADATA.revision, METADATA.time, METADATA.revision, NOW)) == "nothing"

@@ -70,5 +70,5 @@ def test_error_for_a_managed_stack_names_the_cloud_backup_service(cloud: str, wa
 def test_stack_without_a_supported_bucket_raises_an_error() -> None:
     with pytest.raises(EngineError, match=r"is not deployed\. Run `kube-ha up --stack"):
         open_storage(engine())
-    with pytest.raises(EngineError, match="its state has no bucket that kube-ha supports"):
+    with pytest.raises(EngineError, match="its Pulumi state has no bucket that kube-ha supports"):
         open_storage(engine(PKI, {"type": "azure-native:storage:BlobContainer", "outputs": {}}))
