@@ -23,7 +23,7 @@ def test_container_binary_accepts_its_flags(container: dict[str, Any], accepted:
     name = next((one for one in PACKAGES if f"/{one}:" in container["image"]), "")
     program = cache.folder(TOOL) / name
     if not program.exists():
-        pytest.skip(f"{program} is missing. Build it with `make rehearse STACK=dev-aws BOOT=1`")
+        pytest.skip(f"{program} is missing. Build it with `kube-ha emulate --stack dev-aws --boot`")
     mode = container["args"][:1] if name == DRIVER else []
     flags = container["args"][len(mode) :]
     result = accepted("", str(program), *mode, "--help")

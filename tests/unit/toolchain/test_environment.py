@@ -10,7 +10,7 @@ from tests.support.program.stacks import settings_of
 
 def test_tools_are_put_first_on_path_only_once(tmp_path: Path) -> None:
     once = environment.variables({"PATH": "/usr/bin:/bin"}, tmp_path)
-    assert once["PATH"] == f"{cache.bin_dir()}:/usr/bin:/bin"
+    assert once["PATH"] == f"{cache.bin_dir()}:{tmp_path}/bin:/usr/bin:/bin"
     assert environment.variables(once, tmp_path)["PATH"] == once["PATH"]
 
 
