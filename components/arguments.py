@@ -10,8 +10,8 @@ class EtcdSettings(TypedDict, total=False):
     """Version, size and timing of etcd."""
 
     version: str
-    """Minor version of etcd. A running cluster keeps its version unless this is set. Patch versions come with kube-ha
-    (docs/upgrades.md). Default: 3.7."""
+    """Minor version of etcd. A running cluster keeps its version unless this is set. Each kube-ha release determines
+    the patch version (docs/upgrades.md). Default: 3.7."""
     members: int
     """Number of etcd members: an odd number up to 7. With stacked etcd it must equal `masters`. Default: depends on the
     scenario."""
@@ -46,9 +46,11 @@ class AddOnSettings(TypedDict, total=False):
     storage: bool
     """Install a default StorageClass and its provisioner, unless the cluster already has one. Default: true."""
     pod_identity: bool
-    """On AWS: IAM roles for service accounts. Needs a publicly readable bucket. Default: false."""
+    """On AWS: enable IAM roles for service accounts. The OIDC discovery documents need a publicly readable bucket.
+    Default: false."""
     load_balancers: bool
-    """On AWS: load balancers for Services. Gives control plane nodes more permissions. Default: false."""
+    """On AWS: create load balancers for Services of type LoadBalancer. This gives control plane nodes more IAM
+    permissions. Default: false."""
     autoscaler: bool
     """On AWS: install cluster-autoscaler, for worker groups with `min` and `max`. Default: false."""
 
@@ -61,29 +63,32 @@ class LoadBalancerSettings(TypedDict, total=False):
     balancers.md). Not allowed in the critical scenario on AWS. Default: kube-ha creates a load balancer, except in the
     development scenario."""
     address: str
-    """IPv4 address of the `endpoint` if it is a DNS name. Needed for F5 and NetScaler configurations."""
+    """IPv4 address of your own load balancer, if `endpoint` is a DNS name. Needed to generate F5 and NetScaler
+    configurations."""
     kind: Literal["haproxy", "nginx", "envoy"]
-    """Local clusters only: the proxy on the load balancer machines. Default: haproxy."""
+    """Local clusters only: the proxy software that runs on the load balancer machines. Default: haproxy."""
     certificate: pulumi.Input[str]
-    """Self-managed AWS only: ARN of an ACM certificate. Adds an Application Load Balancer for clients with tokens."""
+    """Self-managed AWS only: ARN of an ACM certificate. Setting it adds an Application Load Balancer for clients that
+    authenticate with tokens."""
     probe: str
     """Path of a script that must succeed before a control plane node receives traffic."""
     public: bool
     """Make the API reachable from the internet, but only from the ranges in `cidrs`. On self-managed AWS this adds a
     second, public load balancer, and is not allowed in the development scenario. Default: false."""
     cidrs: Sequence[str]
-    """Address ranges that may reach the API, in addition to the cluster's own network. Without `public` they are
-    connected private networks, which AKS does not support. Up to 50 ranges on AWS, but 40 on a public EKS endpoint, 200
-    on AKS and 99 on GKE."""
+    """Address ranges that may reach the API, in addition to the cluster's own network. If `public` is false, list
+    private networks that are connected to the cluster's network. AKS supports this setting only if `public` is true.
+    The limit is 200 ranges on AKS, 99 on GKE, 40 on a public EKS endpoint, and otherwise 50 on AWS."""
 
 
 class MachineSettings(TypedDict, total=False):
     """Instance types and image of the machines."""
 
     master_type: str
-    """Instance type of the control plane nodes, with at least 4 GiB of memory. The first type that you set selects
-    amd64 or arm64 for all machines, so set it before the first update. Default: m7a.large, or t3a.medium in the
-    development scenario. If a zone lacks that type, the next best type that all zones offer is used."""
+    """Instance type of the control plane nodes, with at least 4 GiB of memory. The first instance type that you set in
+    a stack determines whether all machines use amd64 or arm64, so set it before the first update. Default: m7a.large,
+    or t3a.medium in the development scenario. If a zone lacks the default type, the next best type that all zones offer
+    is used."""
     member_type: str
     """Instance type of the etcd machines in the critical scenario, with at least 2 GiB of memory. Default: m7a.medium,
     or the next best type that all zones offer."""
@@ -112,12 +117,14 @@ class AuthenticationSettings(TypedDict, total=False):
 
 
 class AuthoritySettings(TypedDict, total=False):
-    """Generations of keys that rotate together: the four CAs, or the keys for service accounts and Secrets."""
+    """Progress of the rotation of one set of keys: the four CAs, or the keys for service accounts and Secrets."""
 
     signing: int
-    """Number of the key generation that signs and encrypts. Each rotation creates the next generation. Default: 1."""
+    """Number of the generation of keys that machines use to sign and encrypt. Each rotation creates new keys with the
+    next number. Default: 1."""
     trusted: Sequence[int]
-    """Numbers of the key generations that machines accept: one number, or two consecutive numbers during a rotation."""
+    """Numbers of the generations of keys that machines accept. Each rotation creates new keys with the next number. The
+    list has one number, or two consecutive numbers during a rotation."""
 
 
 class WorkerGroup(TypedDict, total=False):
@@ -154,7 +161,7 @@ class MonitoringSettings(TypedDict, total=False):
 
 
 class NodeSettings(TypedDict, total=False):
-    """A managed cluster's default nodes."""
+    """Machine type and number of the nodes in a managed cluster's default node pool."""
 
     type: str
     """Machine type. Default: depends on the scenario (docs/levers.md)."""
@@ -163,7 +170,7 @@ class NodeSettings(TypedDict, total=False):
 
 
 class WatchedTargets(TypedDict, total=False):
-    """The targets of a private load balancer, as CloudWatch dimensions."""
+    """The private load balancer and target group whose health decides a DNS failover, as CloudWatch identifies them."""
 
     load_balancer: Required[pulumi.Input[str]]
     """ARN suffix of the load balancer, such as net/shop/0123456789abcdef."""
@@ -183,9 +190,11 @@ class FailoverSettings(TypedDict, total=False):
     target: Required[pulumi.Input[str]]
     """DNS name of the load balancer in front of this cluster's workloads."""
     health_path: str
-    """Path that Route 53 requests from a public target over HTTPS. Set either this or `watched`."""
+    """URL path of the Route 53 HTTPS health check, if `target` is a public load balancer. Set either this or
+    `watched`."""
     watched: WatchedTargets
-    """Targets of a private load balancer. A CloudWatch alarm monitors them instead of an HTTPS health check."""
+    """Load balancer and target group that a CloudWatch alarm monitors, if `target` is a private load balancer. Set
+    either this or `healthPath`."""
 
 
 class DnsSettings(TypedDict, total=False):
@@ -201,14 +210,15 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     scenario: Required[Literal["development", "production", "critical"]]
     """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     region: str
-    """Cloud region, such as eu-west-1. Default: the provider's region for a component. A stack file must set it."""
+    """Cloud region, such as eu-west-1. A stack file must set it. Default: a component uses the region of its Pulumi
+    provider."""
     zones: Sequence[str]
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2, or a minor version in quotes, such as "1.36", for a managed control plane.
-    `kube-ha upgrade` changes it (docs/upgrades.md). Default: a running cluster keeps its minor version. A new cluster
-    gets the newest version, or the cloud's default if it is managed."""
+    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
+    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
+    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default."""
     allow_end_of_life: bool
     """Allow a Kubernetes version that no longer gets security fixes. Default: false."""
     allow_substitutes: bool
@@ -238,10 +248,11 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     authentication: AuthenticationSettings
     """User authentication, in addition to the administrator's kubeconfig."""
     authorities: AuthoritySettings
-    """Generations of the CAs. `kube-ha rotate-cas` writes this setting (docs/security.md)."""
+    """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
+    this setting (docs/security.md)."""
     keys: AuthoritySettings
-    """Generations of the keys that sign service account tokens and encrypt Secrets. `kube-ha rotate-keys` writes this
-    setting (docs/security.md)."""
+    """Progress of the rotation of the keys that sign service account tokens and encrypt Secrets. `kube-ha rotate-keys`
+    writes this setting (docs/security.md)."""
     workers: Sequence[WorkerGroup]
     """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
     cluster they are node pools."""
@@ -263,14 +274,15 @@ class EksControlPlaneArgs(TypedDict, total=False):
     scenario: Required[Literal["development", "production", "critical"]]
     """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     region: str
-    """Cloud region, such as eu-west-1. Default: the provider's region for a component. A stack file must set it."""
+    """Cloud region, such as eu-west-1. A stack file must set it. Default: a component uses the region of its Pulumi
+    provider."""
     zones: Sequence[str]
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2, or a minor version in quotes, such as "1.36", for a managed control plane.
-    `kube-ha upgrade` changes it (docs/upgrades.md). Default: a running cluster keeps its minor version. A new cluster
-    gets the newest version, or the cloud's default if it is managed."""
+    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
+    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
+    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default."""
     allow_substitutes: bool
     """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
     stacks always allow them (docs/installation.md). Default: false."""
@@ -282,7 +294,7 @@ class EksControlPlaneArgs(TypedDict, total=False):
     load_balancer: LoadBalancerSettings
     """Access to the Kubernetes API."""
     nodes: NodeSettings
-    """The managed cluster's default nodes."""
+    """Machine type and number of the nodes in a managed cluster's default node pool."""
     workers: Sequence[WorkerGroup]
     """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
     cluster they are node pools."""
@@ -307,14 +319,15 @@ class AksControlPlaneArgs(TypedDict, total=False):
     scenario: Required[Literal["development", "production", "critical"]]
     """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     region: str
-    """Cloud region, such as eu-west-1. Default: the provider's region for a component. A stack file must set it."""
+    """Cloud region, such as eu-west-1. A stack file must set it. Default: a component uses the region of its Pulumi
+    provider."""
     zones: Sequence[str]
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2, or a minor version in quotes, such as "1.36", for a managed control plane.
-    `kube-ha upgrade` changes it (docs/upgrades.md). Default: a running cluster keeps its minor version. A new cluster
-    gets the newest version, or the cloud's default if it is managed."""
+    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
+    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
+    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default."""
     allow_substitutes: bool
     """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
     stacks always allow them (docs/installation.md). Default: false."""
@@ -326,7 +339,7 @@ class AksControlPlaneArgs(TypedDict, total=False):
     load_balancer: LoadBalancerSettings
     """Access to the Kubernetes API."""
     nodes: NodeSettings
-    """The managed cluster's default nodes."""
+    """Machine type and number of the nodes in a managed cluster's default node pool."""
     workers: Sequence[WorkerGroup]
     """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
     cluster they are node pools."""
@@ -351,14 +364,15 @@ class GkeControlPlaneArgs(TypedDict, total=False):
     scenario: Required[Literal["development", "production", "critical"]]
     """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     region: str
-    """Cloud region, such as eu-west-1. Default: the provider's region for a component. A stack file must set it."""
+    """Cloud region, such as eu-west-1. A stack file must set it. Default: a component uses the region of its Pulumi
+    provider."""
     zones: Sequence[str]
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2, or a minor version in quotes, such as "1.36", for a managed control plane.
-    `kube-ha upgrade` changes it (docs/upgrades.md). Default: a running cluster keeps its minor version. A new cluster
-    gets the newest version, or the cloud's default if it is managed."""
+    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
+    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
+    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default."""
     allow_substitutes: bool
     """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
     stacks always allow them (docs/installation.md). Default: false."""
@@ -370,7 +384,7 @@ class GkeControlPlaneArgs(TypedDict, total=False):
     load_balancer: LoadBalancerSettings
     """Access to the Kubernetes API."""
     nodes: NodeSettings
-    """The managed cluster's default nodes."""
+    """Machine type and number of the nodes in a managed cluster's default node pool."""
     workers: Sequence[WorkerGroup]
     """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
     cluster they are node pools."""
@@ -402,9 +416,9 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2, or a minor version in quotes, such as "1.36", for a managed control plane.
-    `kube-ha upgrade` changes it (docs/upgrades.md). Default: a running cluster keeps its minor version. A new cluster
-    gets the newest version, or the cloud's default if it is managed."""
+    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
+    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
+    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default."""
     allow_end_of_life: bool
     """Allow a Kubernetes version that no longer gets security fixes. Default: false."""
     deletion_protection: bool
@@ -429,10 +443,11 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     authentication: AuthenticationSettings
     """User authentication, in addition to the administrator's kubeconfig."""
     authorities: AuthoritySettings
-    """Generations of the CAs. `kube-ha rotate-cas` writes this setting (docs/security.md)."""
+    """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
+    this setting (docs/security.md)."""
     keys: AuthoritySettings
-    """Generations of the keys that sign service account tokens and encrypt Secrets. `kube-ha rotate-keys` writes this
-    setting (docs/security.md)."""
+    """Progress of the rotation of the keys that sign service account tokens and encrypt Secrets. `kube-ha rotate-keys`
+    writes this setting (docs/security.md)."""
     workers: Sequence[WorkerGroup]
     """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
     cluster they are node pools."""
