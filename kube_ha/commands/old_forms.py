@@ -114,7 +114,7 @@ def from_make(target: str, environ: Mapping[str, str]) -> list[str]:
     # Names that resemble none of ours are meant for other programs, such as AWS_PROFILE.
     for unknown in typed - variables - FROM_ENVIRONMENT:
         if intended := get_close_matches(unknown.upper(), FROM_ENVIRONMENT, n=1, cutoff=SIMILARITY):
-            raise UsageError(f"there is no make variable {unknown}. Did you mean {intended[0]}? Nothing was changed")
+            raise UsageError(f"unknown variable {unknown}. Did you mean {intended[0]}? Nothing was changed")
     if environ.get("DRY_RUN", "") not in OFF and "DRY_RUN" not in variables:
         raise UsageError(
             f"DRY_RUN={environ['DRY_RUN']} is set, but `kube-ha {name}` has no dry run. Nothing was changed"

@@ -40,7 +40,7 @@ class Platform:
     lists_machines: bool = False
     """Whether the agent can list the cloud's machines. If so, its cloud client implements `InstanceLister`."""
     routes_service_addresses: bool = False
-    """Whether the agents assign addresses to Services of type LoadBalancer."""
+    """Whether kube-ha assigns and routes the external IPs of LoadBalancer Services, because the cloud does not."""
     has_ebs: bool = False
     """Whether pods get EBS volumes. Otherwise their volumes are directories on a node."""
     has_session_manager: bool = False

@@ -67,7 +67,7 @@ class NetworkSettings(Group):
     def validate_cidr_size(cls, value: IPv4Network) -> IPv4Network:
         """Require a /16, because each cloud's subnet layout assumes that size (`addresses.py`)."""
         if value.prefixlen != 16:
-            raise ValueError("expected a /16, such as 10.77.0.0/16; all subnets are taken from this range")
+            raise ValueError("expected a /16, such as 10.77.0.0/16; the subnets are allocated from this range")
         return value
 
     @field_validator("pod_cidr")

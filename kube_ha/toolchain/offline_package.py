@@ -28,7 +28,7 @@ def require(reason: str) -> None:
     origin = json.loads(distribution("kube-ha").read_text("direct_url.json") or "{}")
     command = shlex.join([sys.executable, "-m", "pip", "install", requirement(origin)])
     raise InstallMethodError(
-        f"{reason}. Check your connection and HTTPS_PROXY. To use local builds instead of downloads, install"
+        f"{reason}. Check your connection and HTTPS_PROXY. To build the tools from source instead, install"
         f" {NAME}: {command}"
     )
 

@@ -60,9 +60,8 @@ def etcd_is_not_exposed(firewall: Resource, config: Config) -> Iterator[str]:
     types=(CONTROL_PLANE, *FIREWALLS, *MANAGED),
     severity=Severity.CRITICAL,
     satisfy=(
-        "List the networks of your clients in kube-ha:loadBalancer.cidrs (kube-ha), publicAccessCidrs (EKS),"
-        " authorizedIPRanges (AKS) or masterAuthorizedNetworksConfig (GKE). Alternatively, set"
-        " endpointPublicAccess to false on EKS, or use a private cluster on AKS."
+        "List your clients' networks in kube-ha:loadBalancer.cidrs, publicAccessCidrs (EKS), authorizedIPRanges (AKS)"
+        " or masterAuthorizedNetworksConfig (GKE), or make the endpoint private."
     ),
     levels=ALWAYS,
     identifiers=(
@@ -136,7 +135,9 @@ def clients(path: str, cidrs: object) -> Iterator[str]:
     ),
 )
 def nodes_reach_the_api_in_private(cluster: Resource, config: Config) -> Iterator[str]:
-    """Nodes that reach the API over the internet lose access if a NAT gateway, a route or a CIDR list breaks."""
+    """Nodes must reach the API through a private endpoint. Over the internet, they lose access if a NAT gateway fails
+    or their address is not allowed.
+    """
     path = "vpcConfig.endpointPrivateAccess" if cluster.is_a(EKS) else "privateClusterConfig.enablePrivateNodes"
     if cluster.properties.flag(path) is not True:
         yield f"{path} is not set; set it to true."

@@ -108,10 +108,8 @@ def clusters_know_who_connects(cluster: Resource, config: Config) -> Iterator[st
     levels=ALWAYS,
 )
 def secrets_have_few_readers(secret: Resource, config: Config) -> Iterator[str]:
-    """Let only the machines that need a secret read it.
-
-    Load balancer machines are exposed to every client, so they must not read any secret. etcd's peer CA lets a machine
-    join the etcd cluster, so only machines that run etcd may read it.
+    """Load balancer machines face every client, so they must not read secrets. Only etcd machines may read etcd's peer
+    CA, which lets a machine join etcd.
     """
     readers = secret.properties.texts("readers")
     if "balancer" in readers:

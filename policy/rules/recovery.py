@@ -24,10 +24,8 @@ PAID_TIERS: Final = ("Standard", "Premium")
     " autoHealingPolicies on GCP.",
 )
 def groups_trust_the_machines_own_check(group: Resource, config: Config) -> Iterator[str]:
-    """Scaling groups must not replace control plane nodes that fail an API health check.
-
-    If etcd loses its quorum, all nodes fail that check at once. The scaling groups would then replace every node and
-    delete its data.
+    """Scaling groups must not use the API's health check. If etcd loses its quorum, every node fails that check, and
+    the groups would replace all nodes at once.
     """
     if not group.in_control_plane:
         return
@@ -67,9 +65,8 @@ def what_cannot_be_remade_refuses_deletion(resource: Resource, config: Config) -
     levels=CRITICAL_ONLY,
 )
 def clusters_leave_a_sick_zone(cluster: Resource, config: Config) -> Iterator[str]:
-    """Enable EKS zonal shift, which moves traffic away from an impaired zone.
-
-    Without it, a partly failed zone can keep receiving requests, which does more harm than a complete zone failure.
+    """Enable EKS zonal shift, which moves traffic away from an impaired zone. Otherwise a partly failed zone keeps
+    receiving requests.
     """
     if cluster.properties.flag("zonalShiftConfig.enabled") is not True:
         yield "zonalShiftConfig.enabled is not set; set it to true."
@@ -95,8 +92,8 @@ def clusters_have_an_uptime_agreement(cluster: Resource, config: Config) -> Iter
     identifiers=(*checkov("CKV_AZURE_171", "CKV_GCP_70"), Identifier(Framework.CIS_GKE, "5.5.4")),
 )
 def clusters_follow_a_release_channel(cluster: Resource, config: Config) -> Iterator[str]:
-    """Enable automatic upgrades through a release channel. Otherwise the cluster's version reaches its end of support,
-    and the cloud forces an upgrade at a time that you cannot choose.
+    """Enable automatic upgrades through a release channel. Otherwise the cloud forces an upgrade when support ends, at
+    a time that you cannot choose.
     """
     path, unset = (
         ("autoUpgradeProfile.upgradeChannel", "none")

@@ -73,10 +73,8 @@ def member_volumes_are_fast(volume: Resource, config: Config) -> Iterator[str]:
     " 10 GiB for a quota of 8 GiB.",
 )
 def member_volumes_hold_the_quota(volume: Resource, config: Config) -> Iterator[str]:
-    """Make each etcd volume larger than etcd's storage quota.
-
-    etcd rejects writes when its disk is full. All members store the same data, so their disks fill up at about the same
-    time.
+    """Make each etcd volume larger than etcd's storage quota. All members store the same data, so small disks fill up
+    together and etcd then rejects writes.
     """
     kind = token(volume)
     size = volume.properties.number(SIZE_PATH[kind]) if holds_etcd_data(volume) else None

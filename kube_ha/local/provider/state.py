@@ -1,4 +1,4 @@
-"""The local cloud's state file, which holds everything that the supervisor needs to resume after a stop or a crash."""
+"""The local cloud's state file, which holds its resources, so that they survive a restart of its background process."""
 
 from pathlib import Path
 from typing import Any, Final

@@ -115,7 +115,7 @@ class Progress:
 
     @property
     def running_masters(self) -> tuple[str, ...]:
-        """Control plane nodes that have not confirmed that they stopped."""
+        """Control plane nodes that have not yet reported that their Kubernetes components stopped for the restore."""
         return tuple(sorted(set(self.order.masters) - self.stopped))
 
     @property

@@ -68,10 +68,19 @@ GOOD, STALE, DOWN = "renewed", "not renewed", "no API server answers"
     [
         ([GOOD] * 9, None, None),
         ([GOOD] * 9, REFUSAL, None),  # no dry run is made, so the rejection is not seen
-        ([GOOD] + [STALE] * TRY_AFTER, REFUSAL, f"{MANAGER} is not being renewed because writes to the Kubernetes API fail: {REFUSAL}"),
+        (
+            [GOOD] + [STALE] * TRY_AFTER,
+            REFUSAL,
+            f"{MANAGER} is not being renewed because writes to the Kubernetes API fail: {REFUSAL}",
+        ),
         ([GOOD] + [STALE] * 20 + [GOOD], REFUSAL, None),
         ([GOOD] + [STALE] * (IDLE_AFTER - 1), None, None),  # the leader died and another replica takes over
-        ([GOOD] + [STALE] * IDLE_AFTER, None, f"{MANAGER} is not being renewed, although the Kubernetes API accepts writes. Check the component's pods in namespace kube-system"),
+        (
+            [GOOD] + [STALE] * IDLE_AFTER,
+            None,
+            f"{MANAGER} is not being renewed, although the Kubernetes API accepts writes. Check the component's"
+            " pods in namespace kube-system",
+        ),
         ([GOOD] + [STALE] * 20 + [DOWN], REFUSAL, None),
         ([GOOD] + [DOWN] * 20 + [STALE] * TRY_AFTER, REFUSAL, None),  # the only control plane node restarts
     ],
@@ -89,7 +98,9 @@ def test_only_a_lease_that_is_not_renewed_causes_a_warning(
         api.versions[MANAGER] += look == GOOD
         api.versions[SCHEDULER] += 1
         work.once()
-    assert context.warnings == ({} if warning is None else {"leaders": f"leaders: the leader election Lease of {warning}"})
+    assert context.warnings == (
+        {} if warning is None else {"leaders": f"leaders: the leader election Lease of {warning}"}
+    )
     assert api.writes == 0 or STALE in looks
 
 
@@ -166,7 +177,9 @@ def test_blocking_webhook_is_named_with_a_real_api_server(
         with pytest.raises(StepError) as raised:
             step.look(context)
         assert context.write_rejection is not None
-        assert f"{MANAGER}, {SCHEDULER} is not being renewed because writes to the Kubernetes API fail" in str(raised.value)
+        assert f"{MANAGER}, {SCHEDULER} is not being renewed because writes to the Kubernetes API fail" in str(
+            raised.value
+        )
         assert f"apply to Leases and may be the cause: validatingwebhookconfiguration/{kind}" in str(raised.value)
         assert kind == "silent" or REFUSAL in str(raised.value)
         # The fix that docs/on-call.md recommends.

@@ -14,7 +14,11 @@ from tests.support.api_server import ApiServer
 
 @pytest.mark.parametrize("name", UNRELEASED_LEASES.values())
 @pytest.mark.parametrize(
-    ("holder", "words"), [(f"{socket.gethostname()}_1", "released"), ("another-machine_1", "not released, because this machine does not hold it")]
+    ("holder", "words"),
+    [
+        (f"{socket.gethostname()}_1", "released"),
+        ("another-machine_1", "not released, because this machine does not hold it"),
+    ],
 )
 def test_only_a_lease_held_by_this_machine_is_released(
     api: ApiServer, monkeypatch: pytest.MonkeyPatch, name: str, holder: str, words: str

@@ -40,5 +40,5 @@ def test_make_refuses_a_misspelled_variable(typed: str, meant: str) -> None:
     command = ["make", "env", f"PY={sys.executable}", f"SYNCED={sys.executable}", "AWS_PROFILE=mine"]
     assert subprocess.run(command, cwd=ROOT, capture_output=True, check=False).returncode == 0
     done = subprocess.run([*command, f"{typed}=x"], cwd=ROOT, capture_output=True, text=True, check=False)
-    assert f"there is no make variable {typed}. Did you mean {meant}?" in done.stderr
+    assert f"unknown variable {typed}. Did you mean {meant}?" in done.stderr
     assert not done.stdout.count("export")

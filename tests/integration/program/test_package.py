@@ -167,7 +167,7 @@ def test_source_build_without_the_offline_package_names_the_host_and_the_pip_com
 ) -> None:
     assert run_offline(project, tmp_path, "-m", "kube_ha.toolchain", "tools", "runc") == (
         f"error: cannot download runc {versions.tool('runc').version}: github.com is unreachable: KUBE_HA_OFFLINE is"
-        " set. Check your connection and HTTPS_PROXY. To use local builds instead of downloads, install"
+        " set. Check your connection and HTTPS_PROXY. To build the tools from source instead, install"
         f" kube-ha-offline: {project}/{PYTHON} -m pip install 'kube-ha-offline @ {(dist / OFFLINE_WHEEL).as_uri()}'\n"
     )
     assert not (tmp_path / "kube-ha/tools").exists()

@@ -14,7 +14,7 @@ from tests.support.policy.engine_fixtures import engine, provider
 __all__ = ["engine", "provider"]
 
 pytestmark = [
-    pytest.mark.skipif(shutil.which("pulumi") is None, reason='pulumi is not on PATH: eval "$(make -s env)"'),
+    pytest.mark.skipif(shutil.which("pulumi") is None, reason='pulumi is not on PATH: eval "$(bin/kube-ha env)"'),
 ]
 
 

@@ -15,7 +15,7 @@ REPOSITORY = Path(__file__).parents[3]
 PULUMI = shutil.which("pulumi")
 VIRTUAL_ENVIRONMENT = Path(sys.prefix)
 engine = [
-    pytest.mark.skipif(PULUMI is None, reason='pulumi is not on PATH: eval "$(make -s env)"'),
+    pytest.mark.skipif(PULUMI is None, reason='pulumi is not on PATH: eval "$(bin/kube-ha env)"'),
 ]
 PROJECT = f"""
 name: three-lines

@@ -17,7 +17,11 @@ livez check failed
     ("status", "body", "message"),
     [
         (500, LISTED, "these health checks failed: poststarthook/rbac/bootstrap-roles, etcd"),
-        (403, '{"kind":"Status","reason":"Forbidden"}', "the health check was denied, because the default RBAC roles do not exist yet"),
+        (
+            403,
+            '{"kind":"Status","reason":"Forbidden"}',
+            "the health check was denied, because the default RBAC roles do not exist yet",
+        ),
         (503, "<html>", "HTTP 503"),
     ],
 )

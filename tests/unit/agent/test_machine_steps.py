@@ -48,7 +48,8 @@ def context(world: World) -> Context:
 def test_artifact_with_a_wrong_checksum_is_not_installed(context: Context) -> None:
     context.cloud.put("artifacts/tool", b"something else")
     with pytest.raises(
-        StepError, match=r"artifacts/tool was rejected: its sha256 is [0-9a-f]{64}, but the machine configuration expects ed7002"
+        StepError,
+        match=r"artifacts/tool was rejected: its sha256 is [0-9a-f]{64}, but the machine configuration expects ed7002",
     ):
         Artifacts().run(context)
     assert list((context.paths.root / "opt").glob("*tool*")) == []

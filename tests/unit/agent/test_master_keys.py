@@ -58,7 +58,9 @@ def test_machine_uses_the_keys_of_the_step_it_was_created_in(tmp_path: Path, num
 
 
 def test_missing_key_error_names_the_key_and_leaks_no_other(tmp_path: Path) -> None:
-    with pytest.raises(SecretError, match="does not contain key2") as refused:
+    with pytest.raises(
+        SecretError, match="needs the encryption key key2, but the secret `encryption-at-rest` does not contain it"
+    ) as refused:
         encryption_configuration(master(tmp_path, step(1), key=ONE))
     assert ONE not in str(refused.value)
 

@@ -68,7 +68,9 @@ def test_pod_cidr_claimed_by_two_nodes_is_refused(master: bool) -> None:
     both = [routed("first", cidr, "10.77.1.21", master=master), routed("second", cidr, "10.77.1.66")]
     wanted = changes({cidr: "10.77.1.21"}, both, PODS)
     assert (wanted.to_create, wanted.to_delete) == ({}, {})
-    assert wanted.refused == [f"the route for pod CIDR {cidr} was not updated, because that CIDR is claimed by several Nodes: first, second"]
+    assert wanted.refused == [
+        f"the route for pod CIDR {cidr} was not updated, because that CIDR is claimed by several Nodes: first, second"
+    ]
 
 
 @pytest.mark.parametrize(("cidr", "address"), [(None, "10.77.1.41"), ("10.244.1.0/24", None)])

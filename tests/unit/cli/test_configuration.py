@@ -41,7 +41,7 @@ def test_only_encrypted_values_are_read_through_pulumi(tmp_path: Path) -> None:
 
 
 def test_invalid_settings_error_names_the_stack(tmp_path: Path) -> None:
-    with pytest.raises(EngineError, match=r"^stack s:\nkube-ha:scenario: missing"):
+    with pytest.raises(EngineError, match=r"^stack s:\nkube-ha:scenario: this setting is required"):
         configuration.load_settings(engine(tmp_path, "config:\n  cloud: local\n"))
 
 

@@ -82,7 +82,7 @@ def test_api_error_is_retried(cluster: Cluster, monkeypatch: pytest.MonkeyPatch)
 def test_timeout_names_the_namespace_and_the_controller_manager(cluster: Cluster) -> None:
     cluster.config_maps[1] = config_map("shop", FIRST)
     with pytest.raises(
-        EngineError, match=r"differs from the stack's CA bundle after 300 s: shop\. .* kube-controller-manager`$"
+        EngineError, match=r"differs from the stack's CA bundle after 300 s \(.*: shop\)\. .* kube-controller-manager`$"
     ):
         pod_trust.wait_for_ca_bundle(cluster.engine)
 

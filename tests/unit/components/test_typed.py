@@ -130,7 +130,7 @@ def test_provider_for_a_different_account_than_the_cluster_is_rejected(cloud, ty
         (lambda: {"workers": [{"name": "a", "count": unknown()}]}, r"workers\[0\].count: got an Output"),
         (lambda: {"private_subnet_ids": unknown()}, "private_subnet_ids: got an Output for the whole argument"),
         (lambda: {"vpc_id": pulumi.Output.secret("vpc-1")}, "vpc_id: got a secret"),
-        (lambda: {"vpc_id": "vpc-1"}, "private_subnet_ids: missing"),
+        (lambda: {"vpc_id": "vpc-1"}, "private_subnet_ids: this setting is required"),
         (lambda: {"network": {"pod_cidr": "10.0.0.0/30"}}, "network.pod_cidr: got '10.0.0.0/30'"),
         (lambda: {"region": "us-east-1"}, "region is us-east-1, but the AWS provider .* uses the region eu-west-1"),
     ],

@@ -32,7 +32,13 @@ WAITING = {"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "restartCount":
         ("503", HEALTHY_MEMBERS, {"master-1": "503"}, [NODE], [POD]),
         ("node master-1 is not Ready", HEALTHY_MEMBERS, {"master-1": None}, [not_ready(NODE)], [POD]),
         ("node master-2 is not Ready", HEALTHY_MEMBERS, {"master-1": None, "master-2": None}, [NODE], [POD]),
-        ("crash back-off", HEALTHY_MEMBERS, {"master-1": None}, [NODE], [not_ready(POD, containerStatuses=[WAITING])]),
+        (
+            "CrashLoopBackOff after 7 restarts",
+            HEALTHY_MEMBERS,
+            {"master-1": None},
+            [NODE],
+            [not_ready(POD, containerStatuses=[WAITING])],
+        ),
         ("not ready", HEALTHY_MEMBERS, {"master-1": None}, [NODE], [not_ready(POD, phase="Pending")]),
     ],
 )

@@ -78,8 +78,8 @@ def test_certificate_needs_renewal_in_its_early_renewal_period() -> None:
 @pytest.mark.parametrize(
     ("token", "inputs", "message"),
     [
-        ("PrivateKey", {"algorithm": "ED25519"}, "accepted: ECDSA, RSA"),
-        ("PrivateKey", {"algorithm": "ECDSA", "ecdsaCurve": "P1"}, "accepted: P256, P384, P521"),
+        ("PrivateKey", {"algorithm": "ED25519"}, "Set algorithm to ECDSA or RSA"),
+        ("PrivateKey", {"algorithm": "ECDSA", "ecdsaCurve": "P1"}, "Set ecdsaCurve to one of: P256, P384, P521"),
     ],
 )
 def test_unsupported_input_is_rejected(token: str, inputs: dict[str, Any], message: str) -> None:

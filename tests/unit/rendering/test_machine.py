@@ -33,7 +33,9 @@ def test_oversized_user_data_is_rejected_with_its_size(master: Machine) -> None:
 
 
 def test_cloud_without_a_download_method_is_rejected(master: Machine) -> None:
-    with pytest.raises(ValueError, match="'mars' is not supported, because kube-ha has no command to download the agent"):
+    with pytest.raises(
+        ValueError, match="'mars' is not supported, because kube-ha has no command to download the agent"
+    ):
         cloud_init.render(master.model_copy(update={"cloud": "mars"}), AGENT)
 
 

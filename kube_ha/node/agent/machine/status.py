@@ -67,9 +67,7 @@ class Reporter:
             except OSError as error:
                 context.log.changed("status file", str(error))
             context.metrics.set("ready", ready)
-            context.log.changed(
-                "status", f"{'ready' if ready else 'not ready'}, {phase}: {message}"
-            )
+            context.log.changed("status", f"{'ready' if ready else 'not ready'}, {phase}: {message}")
         if changed or now - self._reported > REPORT_SECONDS:
             try:
                 days = days_left(context.paths.root, context.metrics)

@@ -153,7 +153,7 @@ def test_resources_removed_from_the_state_are_not_adopted(engine: Engine, image:
     engine.up(program(image))
     engine.up()
     engine.restore(empty_state)
-    assert "kube_ha.local.provider purge --stack" in engine.up(fails=True)
+    assert "kube-ha purge --stack" in engine.up(fails=True)
 
 
 def test_resources_of_another_backend_are_not_adopted(engine: Engine, image: Path, tmp_path: Path) -> None:
