@@ -65,7 +65,7 @@ def test_guest_has_cgroup_v2_and_a_modular_kernel(guest):
 def test_up_without_sudo_reports_only_that_it_needs_root(guest):
     output = guest.as_user(f"make up {STACK}", fails=True).output
     assert output.count("fix:") == 1
-    assert "fix: sudo kube-ha up --stack local-development" in output
+    assert "fix: sudo bin/kube-ha up --stack local-development" in output
 
 
 def test_a_slow_disk_is_slow_until_it_is_healed(guest):

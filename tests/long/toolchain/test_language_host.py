@@ -124,7 +124,7 @@ class TestEngine:
     @our_host_only
     def test_missing_virtualenv_error_suggests_pulumi_install(self, project: Project) -> None:
         (project.folder / "Pulumi.yaml").write_text(PROJECT.replace(str(VIRTUAL_ENVIRONMENT), "absent"))
-        assert "run `pulumi install`" in project.run("preview", status=1)
+        assert "Run `pulumi install`" in project.run("preview", status=1)
         project.run("install", "--no-plugins")
         assert (project.folder / "absent/bin/python").exists()
 
