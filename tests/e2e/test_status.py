@@ -55,7 +55,7 @@ def test_status_and_logs_work_while_the_api_is_down(stack):
         result = kube_ha(stack, "status", fails=True)
         assert result.status == 3
         assert "etcd has no quorum" in result.output
-        assert "master-2: cut off from the network" in result.output
+        assert "master-2: the machine is cut off from the network" in result.output
         assert "kube-ha status: ready" in kube_ha(stack, "logs", "master-1", "--lines", "5000").output
     finally:
         stack.injector.heal()
