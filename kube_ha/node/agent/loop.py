@@ -18,8 +18,8 @@ other machines that are booting or restoring at the same time.
 """
 
 FAST_TICK_PERIOD_SECONDS: Final = 60.0
-"""Time after boot, or after the machine stops being ready, during which the agent's main loop uses its short interval.
-A machine that waits longer gains nothing from frequent retries.
+"""Time for which the agent's main loop retries at its short interval. It starts at boot, or when the machine stops
+being ready. After this time, frequent retries no longer help.
 """
 
 

@@ -57,7 +57,7 @@ class Paths:
 
     @property
     def etcd_volume(self) -> Path:
-        """Mount point of the etcd volume. The member gets a new data directory there each time it joins a cluster."""
+        """Mount point of the etcd volume. Each join of an etcd cluster creates a new data directory here."""
         return self.root / "var/lib/etcd"
 
     @property

@@ -42,8 +42,8 @@ class BackendHealth:
 
     @property
     def pause_seconds(self) -> float:
-        """Delay before the control plane node's next health check. The delay is shorter after a result that contradicts
-        the node's current state, so that the change is confirmed quickly.
+        """Delay before the control plane node's next health check. It is shorter while a change between healthy and
+        unhealthy awaits confirmation.
         """
         if self._contrary_results:
             return FRONT.fastinter / 1000

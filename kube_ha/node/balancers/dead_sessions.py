@@ -27,8 +27,8 @@ uses 0.4% of a core if all servers are up.
 """
 
 RETURN_MILLISECONDS: Final = 2 * FRONT.downinter
-"""Time for which HAProxy closes no connections after an outage of all backend servers, counted from the first server's
-recovery. The other servers may only have been busy, and get this time to pass a health check too.
+"""Grace period after an outage of all backend servers, during which HAProxy closes no connections. It starts when the
+first server recovers. The other servers get this time to pass their health checks too.
 """
 
 FINISH_MILLISECONDS: Final = 1000

@@ -13,7 +13,7 @@ from kube_ha.node.health import API_PORT, FRONT
 PROGRAM: Final = "/opt/kube-ha/bin/envoy"
 CONFIGURATION: Final = "/etc/kube-ha/envoy/bootstrap.json"
 ENDPOINTS: Final = "/etc/kube-ha/envoy/endpoints.json"
-"""Path of the file that lists Envoy's backends. Envoy reloads it when another file is renamed to this path."""
+"""Path of the file that lists Envoy's backends. Envoy reloads the file only when it is replaced by a rename."""
 VALIDATE_COMMAND: Final = (PROGRAM, "--mode", "validate", "--log-level", "error", "--config-path")
 
 READY: Final = "/ready"
@@ -55,7 +55,7 @@ def endpoints(addresses: Iterable[str]) -> str:
 
 
 def service(machine: Machine) -> str:
-    """Render Envoy's systemd unit. The unit has the same name whichever proxy the load balancer runs."""
+    """Render Envoy's systemd unit. It is installed under the same unit name as HAProxy or Nginx would be."""
     ready = f'curl -sf -m 1 --noproxy "*" -o /dev/null http://{machine.address}:{METRICS_PORT}{READY}'
     return proxy_service(f"""\
 Type=exec

@@ -24,9 +24,9 @@ NO_BACKEND_FILE: Final = f"/run/{RUNTIME_FOLDER}/reaches-no-master"
 """File in which the agent writes 1 if this load balancer reaches no control plane node, and 0 otherwise."""
 
 IN_FLIGHT_SECONDS: Final = 0.05
-"""Time that HAProxy keeps serving after the virtual IP has moved to the other load balancer, so that most requests in
-flight can finish. The time must be shorter than a client's retry delay. A retry would reach the other load balancer,
-which does not know the connection and resets it.
+"""Time that HAProxy keeps serving after the virtual IP has moved to the other load balancer. Most open requests finish
+in this time. It must be shorter than a client's retry delay, because the other load balancer would reset the
+connection.
 """
 
 STOP_TIMEOUT_SECONDS: Final = 5
@@ -38,15 +38,16 @@ below every load balancer that can reach one.
 """
 
 TAKEOVER_SECONDS: Final = 4 * VRRP_ADVERTISEMENT_SECONDS
-"""Time that a newly started Keepalived needs before it can take over the virtual IP: three VRRP advertisement intervals
-plus the skew time.
+"""Time that a newly started Keepalived needs before it can take over the virtual IP. It equals three VRRP advertisement
+intervals plus the skew time.
 
-The other load balancer must not stop during this time. If it does, the new Keepalived misses the VRRP shutdown
-advertisement, and no machine holds the virtual IP for 0.7 s (measured).
+If the other load balancer stops earlier, no machine holds the virtual IP for 0.7 s (measured).
 """
 
 STANDS_BY: Final = "balancer_stands_by"
-"""Name of the agent metric, without its prefix, that is 1 once this load balancer can take over the virtual IP."""
+"""Name of the agent metric that is 1 once this load balancer can take over the virtual IP. The common metric prefix is
+omitted.
+"""
 
 RAW_SOCKETS: Final = "proc/net/raw"
 """Path of the kernel's list of raw sockets, which shows whether Keepalived listens for VRRP. See proc(5)."""
@@ -152,7 +153,7 @@ def balancer_service() -> str:
 def proxy_service(start: str) -> str:
     """Render the systemd unit for Nginx or Envoy.
 
-    `start` holds the unit directives that start the proxy. They must wait until the proxy listens.
+    `start` holds the unit directives that start the proxy. The start must not complete until the proxy listens.
     """
     directives = "".join(f"{directive}\n" for directive in balancer_directives())
     return f"""\
@@ -187,12 +188,11 @@ def balancer_directives() -> tuple[str, ...]:
 
 
 def service(machine: Machine) -> str:
-    """Render Keepalived's unit.
+    """Render Keepalived's systemd unit.
 
-    When this unit stops, the other load balancer takes the virtual IP within milliseconds, and all connections through
-    this machine are lost. To close them cleanly, the unit first adds the virtual IP to `lo`, where sysctls hide it from
-    ARP. HAProxy stops next, finishes requests in flight and closes every connection. Otherwise clients would discover
-    each dead connection through a failed request or a timeout.
+    When the unit stops, the virtual IP moves to the other load balancer within milliseconds. The unit keeps a copy of
+    the address on `lo`, hidden from ARP. HAProxy can then finish open requests and close its connections. Otherwise,
+    clients would notice the lost connections only through errors or timeouts.
 
     Raises:
         ValueError: `machine.balancing` is not set.
@@ -235,7 +235,10 @@ WantedBy=multi-user.target
 
 
 def _release_commands(address: str) -> str:
-    """Return shell commands that release `address` and wait until it is gone, unless Keepalived has already exited."""
+    """Return shell commands that make Keepalived release the virtual IP `address`, and wait for the release.
+
+    The commands do nothing if Keepalived has already exited.
+    """
     return (
         '[ -n "$MAINPID" ] || exit 0; '
         f"ip address replace {address}/32 dev lo scope host; "

@@ -26,7 +26,10 @@ FAIL_TIMEOUT_SECONDS: Final = 2
 
 
 def proxy_sections(masters: Sequence[Peer], *, port: int, connect_milliseconds: int, more: str = "") -> str:
-    """Render the `events` and `stream` sections that proxy `port` to `masters`. `more` is appended to `stream`."""
+    """Render Nginx's `events` and `stream` sections, which forward `port` to the control plane nodes.
+
+    `more` is extra configuration text for the end of the `stream` section.
+    """
     width = max(len(master.address) for master in masters) + len(f":{API_PORT}")
     servers = "\n".join(
         f"    server {f'{master.address}:{API_PORT}':{width}} max_fails=1 fail_timeout={FAIL_TIMEOUT_SECONDS}s;"
@@ -83,7 +86,7 @@ worker_shutdown_timeout 1h;
 
 
 def service() -> str:
-    """Render Nginx's systemd unit. The unit has the same name whichever proxy the load balancer runs."""
+    """Render Nginx's systemd unit. It is installed under the same unit name as HAProxy or Envoy would be."""
     return proxy_service(f"""\
 # Nginx goes into the background once it listens.
 Type=forking

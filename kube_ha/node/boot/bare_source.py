@@ -104,7 +104,7 @@ def _joined(line: Sequence[Token]) -> str:
 
 
 def _is_value(token: Token) -> bool:
-    """Return whether the token ends a value, so that a following bracket starts a function call or a subscript."""
+    """Return whether the token can end an expression. A bracket after such a token starts a call or a subscript."""
     return token.text in CLOSING or (token.word and not keyword.iskeyword(token.text))
 
 

@@ -28,8 +28,8 @@ therefore does not replace control plane nodes.
 """
 
 BUILT: Final = "built-"
-"""Name prefix of the build cache files. Each file is named after a hash of the agent's source, and holds the hash of
-the archive built from that source.
+"""Name prefix of the cache files for builds of the agent's archive. The rest of the name is a hash of the source code.
+The file's content is the hash of the built archive.
 """
 KEPT_SECONDS: Final = 30 * 86400
 

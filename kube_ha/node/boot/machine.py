@@ -102,10 +102,10 @@ class Oidc(Document):
 
 
 class Authorities(Document):
-    """Version numbers of the CAs or keys that this machine uses: one version to sign with, and the versions to trust.
+    """Versions of the CAs or keys that this machine uses.
 
-    The first version is 1. A rotation changes these numbers, which replaces the machines one at a time. A running
-    machine keeps its CAs until it is replaced.
+    The field `signing` is the version to sign with. The field `trusted` lists the versions to accept. Versions start at
+    1. A rotation changes these numbers, which replaces the machines one at a time.
     """
 
     signing: int = 1
@@ -136,7 +136,9 @@ class Snapshots(Document):
 
 
 class Retention(Document):
-    """Snapshot retention rule: keep one snapshot per `every_seconds` interval until it is `for_seconds` old."""
+    """Retention rule for etcd snapshots. It keeps one snapshot from each period of `every_seconds`. Kept snapshots
+    expire at the age of `for_seconds`.
+    """
 
     every_seconds: int
     for_seconds: int

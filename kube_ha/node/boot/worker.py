@@ -39,8 +39,8 @@ STOPPING_SECONDS: Final = 10
 It replaces systemd's default of 90 s, because kube-proxy ignores SIGTERM and would use the whole time.
 """
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
-"""Path of the kubelet's client certificate, whose existence shows that the worker has joined the cluster. The
-kubeconfig cannot show this, because it is created before the join completes.
+"""Path of the kubelet's client certificate. The worker has joined the cluster once this file exists. The kubeconfig is
+no such sign, because it is created before the join completes.
 """
 HALF_JOINED: Final = tuple(
     f"/etc/kubernetes/{name}" for name in ("kubelet.conf", "bootstrap-kubelet.conf", "pki/ca.crt")
@@ -68,9 +68,7 @@ class Worker:
     endpoint: str
     """API endpoint as host:port."""
     token: str = field(default="", repr=False)
-    """Bootstrap token with which the worker joins the cluster. If empty, the worker reads the token from the cloud
-    secret that the `secret` field names.
-    """
+    """Bootstrap token for joining the cluster. If empty, the worker reads the token from the cloud's secret store."""
     cloud: str = "local"
     secret: str = ""
     """Full name of the cloud secret that holds the bootstrap token."""
@@ -137,8 +135,9 @@ def render(worker: Worker) -> str:
 
 
 def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
-    """Yield cloud-init `write_files` entries for the API failover and Node drain programs, unless the worker downloads
-    them from the bucket.
+    """Yield cloud-init `write_files` entries for the API failover program and the Node drain program.
+
+    A program is omitted if the worker downloads it from the bucket.
     """
     if not fetches(worker, failover.PROGRAM):
         yield packed(failover.PROGRAM, failover.program(), compressed=bool(worker.files))
@@ -147,10 +146,10 @@ def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
 
 
 def drains(worker: Worker) -> bool:
-    """Return whether the worker gets the program that drains its Node before shutdown.
+    """Return whether the worker drains its Node before shutdown.
 
-    The program comes from the user data or from the stack's bucket. It can be missing if an older kube-ha version
-    deployed the stack, because that bucket does not contain the program.
+    This needs the drain program, from the user data or the stack's bucket. Buckets of older kube-ha versions lack the
+    program.
     """
     return bool(worker.drain_program) or fetches(worker, draining.PROGRAM)
 
@@ -171,13 +170,13 @@ def group_units(worker: Worker) -> dict[str, str]:
 
 
 def packed(path: str, source: str, *, compressed: bool = False) -> dict[str, str]:
-    """Return a cloud-init `write_files` entry for a Python program.
+    """Return a cloud-init `write_files` entry for a Python program, with its comments removed.
 
-    The program's comments are removed, so that editing a comment does not change the user data and replace the workers.
+    Editing a comment therefore does not replace the workers.
 
-    `compressed` is only for `kube-ha worker` on an older cloud stack whose bucket lacks the program, so that the
-    program fits in the user data. Never use `compressed` in a Pulumi resource, because the compressed bytes depend on
-    the workstation's Python and zlib.
+    `compressed=True` makes the entry smaller, to fit the user data limit. Only `kube-ha worker` uses this, for older
+    stacks whose bucket lacks the program. Never use it in a Pulumi resource: the bytes depend on the workstation's
+    Python and zlib.
     """
     entry = {"path": path, "permissions": "0755", "content": bare(source)}
     if not compressed:

@@ -21,7 +21,7 @@ from kube_ha.node.etcd.snapshots import stamp, time_of
 _NAME: Final = re.compile(r"(?P<time>[0-9]{8}T[0-9]{6}Z)-(?P<first>[0-9]+)-(?P<last>[0-9]+)\.gz")
 
 LAG_SECONDS: Final = 5.0
-"""Maximum time from an etcd write until its backup in the change log is stored in the bucket."""
+"""Maximum delay between an etcd write and the upload of its backup to the bucket."""
 
 TIME, EVENT = 1, 2
 """Protobuf field numbers of the timestamp and of the etcd watch event in a change log file."""
@@ -86,7 +86,7 @@ class Change:
     """Number of writes to the etcd key since the key was created, or 0 if this change deletes the key."""
     deleted: bool = False
     time: float = 0
-    """Unix time at which the agent that backs up etcd's writes received this change."""
+    """Unix time at which the backup agent received this change from etcd."""
 
 
 def change(event: bytes, time: float = 0) -> Change:
@@ -158,8 +158,8 @@ def last_reachable_revision(segments: Iterable[Segment], revision: int) -> int:
 def retention_seconds(plan: Snapshots) -> float:
     """Return how long to keep the change log files, which back up etcd's writes between snapshots.
 
-    The result is the duration of the first snapshot retention rule plus one snapshot interval. The extra interval is
-    needed because a restore starts from the preceding snapshot and applies all changes since then.
+    The result is the duration of the first snapshot retention rule plus one snapshot interval. The interval is added
+    because a restore replays all writes since the preceding snapshot.
     """
     return float(plan.interval_seconds + (plan.keep[0].for_seconds if plan.keep else 0))
 

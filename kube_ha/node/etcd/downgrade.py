@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 Version = tuple[int, ...]
-"""Minor version, such as (3, 7) for 3.7.3 or 3.7."""
+"""Major and minor number of an etcd version, such as (3, 7) for 3.7.3."""
 
 
 @dataclass(frozen=True)

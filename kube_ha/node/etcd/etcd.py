@@ -16,7 +16,7 @@ METRICS_PORT: Final = 2381
 UNIT: Final = "kube-ha-etcd.service"
 
 USER: Final = "etcd"
-"""User that runs etcd, and group that can read its keys. `agent/machine/host.py` creates both."""
+"""Name of the Linux user that runs etcd. A group with the same name can read etcd's private keys."""
 
 COMPACTION_RETENTION: Final = "30m"
 """Length of history that etcd's own periodic compaction keeps. This compaction is only a fallback, because the API
@@ -65,20 +65,18 @@ class Start:
     token: str
     existing: bool
     compares: bool = True
-    """Whether the etcd member runs the initial corruption check, which compares its data with the other members' data.
+    """Whether etcd runs its initial corruption check, which compares this member's data with the other members' data.
 
-    The check is slow if all members start at the same time, because it waits 6 s for each peer in turn (with an
-    election timeout of 400 ms). After a power loss, this left five members without a leader for 21 s (measured). The
-    agent therefore starts members one after another.
+    The check waits 6 s for each peer that is also starting (with a 400 ms election timeout). After a power loss, this
+    left five members without a leader for 21 s (measured). The agent therefore starts members one after another.
     """
 
     @classmethod
     def with_log(cls, data: Path, *, compares: bool = True) -> Self:
         """Return startup settings with which etcd starts only if its write-ahead log exists.
 
-        etcd reads the initial cluster settings only if the log is missing, so these settings are deliberately invalid.
-        With valid settings, a member whose data directory was emptied just before its start would rejoin under its old
-        ID, without the writes that it had acknowledged.
+        The initial cluster settings are deliberately invalid, and etcd reads them only if the log is missing. This
+        stops a wiped member from rejoining under its old ID without its acknowledged writes.
         """
         return cls(data, "nobody=https://nobody:2380", token="nobody", existing=True, compares=compares)  # noqa: S106
 

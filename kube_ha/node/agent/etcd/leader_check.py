@@ -23,21 +23,20 @@ from kube_ha.node.etcd.etcd import METRICS_PORT
 from kube_ha.node.health import LEADER_PORT
 
 PATH: Final = "/health?exclude=NOSPACE&exclude=CORRUPT"
-"""URL path of the etcd health check that fails immediately if the member has no leader. The request hangs on a member
-that wrongly considers itself the leader.
+"""URL path of etcd's health check. The check fails immediately if the member has no leader. The request hangs if the
+member wrongly considers itself the leader.
 """
 TIMEOUT_SECONDS: Final = 0.25
 ROUND_SECONDS: Final = 0.15
 
 LEADERLESS_SECONDS: Final = 0.75
-"""Time that an etcd member may be without a leader before its node is taken out of the load balancer. The agent first
-queries the other members, which can take another 0.25 s. A normal election takes no node out, because it ends 0.4 to
-0.8 s after the last heartbeat.
+"""Time that an etcd member may have no leader before the load balancer skips its node. Querying the other members can
+add 0.25 s. A normal election does not trigger this: it ends 0.4 to 0.8 s after the last heartbeat.
 """
 
 STALE_SECONDS: Final = 1.0
-"""Maximum age of an etcd member's "no leader" response. The agent ignores an older response, and the node stays in the
-load balancer. This is safe because the local etcd proxy switches to another member if one stops responding.
+"""Time for which an etcd member's "no leader" response stays valid. After this time, the load balancer can use the node
+again. This is safe, because the local etcd proxy avoids a member that stops responding.
 """
 
 
@@ -49,7 +48,7 @@ class LeaderStatus(Enum):
 
 @dataclass
 class LeaderHistory:
-    """The recent health check results of one member. All times are seconds on the same clock."""
+    """Recent results of the check whether one etcd member has a leader. Times are in monotonic seconds."""
 
     led_at: float | None = None
     heard_at: float = 0.0
@@ -96,8 +95,6 @@ class LeaderCheck(Step):
 
 
 class MemberCheck:
-    """A health check of one member over a persistent connection."""
-
     def __init__(self, address: str, port: int = METRICS_PORT) -> None:
         self._connection = HTTPConnection(address, port, timeout=TIMEOUT_SECONDS)
 
@@ -116,10 +113,10 @@ class MemberCheck:
 
 
 class Watch:
-    """Monitor that decides whether load balancers should skip this node because its etcd member has no leader.
+    """Monitor that marks this node as down for load balancers while its etcd member has no leader.
 
-    It queries the other members only when this node's member has no leader. If another member also has no leader, a
-    slow election is in progress, and taking this node out of the load balancer would not help.
+    The node stays up if another member also has no leader. An election is then in progress, and other nodes cannot
+    serve either.
     """
 
     def __init__(self, context: Context, member: MemberCheck, others: Sequence[MemberCheck]) -> None:

@@ -44,10 +44,10 @@ class LocalEtcdProxy(Step):
 
 
 def set_drained(member: str, *, spared: bool) -> None:
-    """Drain an etcd member in the local etcd proxy if `spared` is True, or enable the member again if it is False.
+    """Drain or re-enable an etcd member in the local etcd proxy.
 
-    Draining closes the proxy's connections to the member. The proxy then uses that member only if no other member is
-    available.
+    `spared=True` drains the member and closes the proxy's connections to it. The proxy uses a drained member only if no
+    other member is available.
 
     Raises:
         OSError: The proxy is not running.

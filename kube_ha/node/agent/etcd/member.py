@@ -28,7 +28,7 @@ from kube_ha.node.etcd.membership import Action, Situation, decide
 from kube_ha.node.etcd.record import RestoreOrder, peer_url
 
 RECONSIDER_SECONDS: Final = 10.0
-"""Time after which the agent checks whether its unhealthy etcd member still belongs to the cluster. This is much longer
+"""Time that the local etcd member may be unhealthy before the agent checks its cluster membership. It is much longer
 than an election, which takes a second or two.
 """
 
@@ -36,7 +36,9 @@ RESIZE_SECONDS: Final = 10.0
 """Interval between checks for etcd members that the stack no longer includes, as after a scale-down."""
 
 REVIEW_SECONDS: Final = 30.0
-"""Interval between checks of whether a healthy etcd member was removed from the cluster or is still a learner."""
+"""Interval between membership checks of the local etcd member while it is healthy. A check detects a member that was
+removed or is still a learner.
+"""
 
 
 class Etcd(Step):
@@ -79,9 +81,9 @@ class Etcd(Step):
         context.services.stop(UNIT)
 
     def _release_stale_lock(self, context: Context) -> None:
-        """Release the cluster-wide lock if this machine still holds it because of a crash or a bucket outage.
+        """Release the cluster-wide lock if a crash or a bucket outage left this machine holding it.
 
-        Keep the lock if it was taken for the replacement of this machine.
+        A lock that was taken for this machine's replacement is kept.
         """
         if not self._stale_lock_released or context.lock.left_behind:
             with suppress(CloudError):
@@ -140,14 +142,15 @@ class Etcd(Step):
             self._restore.finish(context, cluster(context).etcdctl, generation)
 
     def _await_generation(self, context: Context) -> None:
-        """Raise `NotYetError` while an etcd restore is in progress, including its final cleanup of stale leases."""
+        """Raise `NotYetError` until a running etcd restore has completely finished."""
         self._handle_restore_order(context)
         if (progress := self._restore.orders.unfinished(context)) is not None:
             raise NotYetError(f"waiting for a restore of etcd to finish. Progress: {progress.stage()}")
 
     def _recheck_membership(self, context: Context) -> None:
-        """Check whether the local etcd data is still valid. Rejoin or restore if the member was removed from the
-        cluster, its disk was wiped, or a restore was requested.
+        """Rejoin the etcd cluster or restore a snapshot if the local etcd data is no longer valid.
+
+        The data becomes invalid after a member removal, a disk wipe or a restore request.
         """
         situation = self._joining(context).observe()
         action = decide(situation).action

@@ -1,7 +1,7 @@
-"""Detects a slow network link from a control plane node to the external etcd member that the node uses by default.
+"""Detects a slow network link from a control plane node to its default member of an external etcd cluster.
 
-This is part of the agent's `slow-link` step. Every API request uses that link, regardless of which member is the
-leader. A node that runs its own member needs no such check: if its link is slow, all other members are slow to reach.
+This is part of the agent's `slow-link` step. All API requests on the node use this link, whichever member is the
+leader. Stacked etcd needs no such check: switching to another member would not avoid the node's slow link.
 """
 
 import socket
@@ -25,8 +25,8 @@ CAUSE: Final = Cause(
     name="slow-link",
     warning_subject="link-speed",
     gauge="etcd_link_slow",
-    message_suffix="'s network link is slow: its round-trip time exceeds the heartbeat interval, and"
-    " another member is faster",
+    message_suffix="'s network link is slow: a round trip from this node takes longer than etcd's heartbeat interval."
+    " Another etcd member responds faster",
     drains_member=True,
 )
 

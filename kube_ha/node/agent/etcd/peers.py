@@ -1,10 +1,10 @@
 """The `peers` step: close stalled connections to other etcd members.
 
-etcd reads each peer's messages from a connection that it opened, with a 5 s read timeout. etcd 3.7 never applies this
-timeout (client/pkg/v3/transport sets `Dial`, which Go ignores if `DialContext` is set). In a network partition, the
-writer closes the connection after a few seconds (`TCP_RETRIES`), but the reader waits 30 s for a TCP keepalive. Until
-then, members send each message as a separate request, which a second partition can leave hanging. A member can then
-have no leader for 6 s after the network recovers (docs/timeouts.md).
+etcd should close a peer connection after 5 s without data, but etcd 3.7 never applies this timeout.
+(client/pkg/v3/transport sets `Dial`, which Go ignores if `DialContext` is set.) After a network partition, the
+receiving member therefore waits 30 s for a TCP keepalive. Meanwhile, members send each message as a separate request. A
+second partition can make these requests hang. A member can then have no leader for 6 s after the network recovers
+(docs/timeouts.md).
 """
 
 from collections.abc import Callable, Iterable
@@ -22,9 +22,10 @@ timeout (rafthttp, `DefaultConnReadTimeout`). Peers send three heartbeats in thi
 """
 
 MAX_REQUEST_BYTES: Final = 16 * 1024
-"""Size limit that distinguishes a stalled etcd peer connection from a snapshot transfer. The agent closes a silent
-connection only if etcd has sent at most this many bytes on it. On a connection for receiving messages, etcd sends only
-a TLS handshake and one GET (2 KiB). A snapshot transfer sends more, and its receiver may be slow to respond.
+"""Maximum bytes that etcd may have sent on a silent peer connection for the agent to close it.
+
+The limit protects snapshot transfers, which send more and may wait long for a response. A connection for receiving Raft
+messages sends only 2 KiB: a TLS handshake and one GET.
 """
 
 ROUND_SECONDS: Final = 1.0
@@ -62,9 +63,9 @@ def close_stalled(context: Context, port: int = PEER_PORT, seconds: float = SILE
 
 
 def drop_unsent(context: Context, address: str, port: int = PEER_PORT) -> None:
-    """Close the connections on which the etcd member at `address` sends to its peers, and discard the unsent data.
+    """Close the connections that carry Raft messages from the etcd member at `address`, and discard unsent data.
 
-    If the kernel cannot close another process's connections, they stay open and the peers receive the queued data.
+    Do nothing if the kernel does not support closing another process's connections.
     """
     _close(context, lambda: [conn for conn in sock_diag.accepted(port) if conn.own == address])
 
@@ -74,8 +75,8 @@ def _close(context: Context, find: Callable[[], Iterable[sock_diag.Connection]])
     if closed is None:
         context.log.changed(
             "peers",
-            "this kernel does not let the agent close etcd's connections, so stalled connections between"
-            " etcd members stay open for 30 s",
+            "this kernel does not let the agent close etcd's connections. After a network outage, etcd can"
+            " take up to 30 s to reconnect its members",
         )
     return closed or 0
 

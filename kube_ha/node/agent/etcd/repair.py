@@ -55,8 +55,8 @@ class Repair:
     def __init__(self, create_joining: Callable[[Context], Joining]) -> None:
         self._joining = create_joining
         self._rebuilt = 0.0
-        """Time at which the etcd member's data was last discarded and rebuilt, on the monotonic clock. The search for
-        corruption errors ignores etcd's log lines from before this time. The systemd journal uses the same clock.
+        """Monotonic time of the last rebuild of the etcd member's data. Corruption errors logged before this time are
+        ignored. The systemd journal uses the same clock.
         """
 
     def handle_alarms(self, context: Context, etcd: EtcdCluster) -> str:
@@ -143,8 +143,8 @@ class Repair:
         corrupt_members = [members[alarm.member_id] for alarm in corrupt if alarm.member_id in members]
         if corrupt_members:
             return (
-                f"etcd rejects writes because the data on {', '.join(corrupt_members)} is corrupt. Writes resume"
-                " after the automatic rebuild of that data"
+                f"etcd rejects writes because the data on {', '.join(corrupt_members)} is corrupt. Writes"
+                " resume after the agent has rebuilt each corrupt member from the healthy members"
             )
         # The corrupt member has already been removed.
         etcd.etcdctl.disarm((endpoint,))

@@ -17,8 +17,8 @@ from kube_ha.node.etcd.record import Keys, State
 class Resizing:
     def __init__(self) -> None:
         self._settled: Mapping[str, str] | None = None
-        """The desired etcd members (name to peer URL) at the last check that found no difference from the actual
-        members. The agent skips further checks until the desired members change.
+        """The desired etcd members (name to peer URL) when they last matched the actual members. The agent skips
+        further checks until the desired members change.
         """
 
     def tick(self, joining: Joining) -> None:
@@ -69,10 +69,10 @@ def remove_next_member(joining: Joining) -> bool:
 
 
 def record_voters(joining: Joining, quorum: Quorum, *, removing: bool = False) -> Mapping[str, str]:
-    """Write etcd's voting members to the cluster's membership record in the bucket, and return their peer URLs by name.
+    """Write etcd's voting members to the cluster's membership record in the bucket. Return their peer URLs by name.
 
-    Joining members and restore requests use this list. If `removing` is set, the record also marks the cluster as fully
-    bootstrapped, so that a machine with an empty disk cannot bootstrap it again with the initial members.
+    Pass `removing=True` before removing a member. The record then also marks the cluster as bootstrapped. This stops a
+    machine with an empty disk from bootstrapping the cluster again.
     """
     voters = {member.name: member.peer_url for member in quorum.members if member.name and not member.learner}
     record, etag = read_record(joining.store, joining.uid)

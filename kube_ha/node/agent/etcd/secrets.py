@@ -56,8 +56,8 @@ class Secrets(Step):
             return
         if not may_use_issuer(issuer, issuer_file):
             event = (
-                f"the CA in secret {AUTHORITIES[leaf]} has changed. This machine keeps using the old CA until the"
-                " machine is replaced"
+                f"the CA in secret `{AUTHORITIES[leaf]}` has changed. This machine keeps using the old CA"
+                " until the machine is replaced"
             )
             context.log.changed(f"{self.name} {leaf}", event)
             return
@@ -78,9 +78,8 @@ class Secrets(Step):
 def may_use_issuer(issuer: KeyPair, trusted: Path) -> bool:
     """Return whether this machine may sign certificates with the CA `issuer`.
 
-    Signing is allowed if the machine's CA file `trusted` holds the same certificate as `issuer`, or does not exist yet.
-    A running machine must not switch to a new CA during a rotation, because machines that started earlier would not
-    trust its certificates. A machine gets the new CA when the machine is replaced.
+    `trusted` is the machine's current CA file. It must hold the same CA or not exist yet. A running machine must not
+    switch CAs, because older machines would not trust its new certificates.
     """
     return not trusted.is_file() or trusted.read_bytes() == issuer.certificate
 

@@ -25,15 +25,16 @@ from kube_ha.node.etcd.sync_times import FAST_BUCKET, SLOW_BUCKET, MetricsSample
 ROUND_SECONDS: Final = 0.5
 
 GAUGE: Final = "etcd_volume_sync_seconds"
-"""Name of the agent metric that holds the duration of the last test sync on the etcd volume. The test sync is a cheap
-first check. The agent reads etcd's own metrics only if that sync was slow, because each read returns 200 kB and costs
-etcd 7 ms of CPU time (measured).
+"""Name of the agent metric for the duration of the last test fsync on the etcd volume.
+
+The agent reads etcd's own metrics only after a slow test fsync. Each such read returns 200 kB and costs etcd 7 ms of
+CPU time (measured).
 """
 
 CONFIRM_SECONDS: Final = 1.5
-"""Time for which the agent measures all etcd members' disks to confirm that one disk is slow. A shorter time reacts to
-brief load. With 0.5 s, another machine's boot loaded the disk for one second and caused a needless leadership transfer
-(failure test `balancer-and-master-kill`).
+"""Time for which the agent measures all etcd members' disks to confirm that one disk is slow. A shorter time would
+react to brief load. For example, 0.5 s caused a needless leadership transfer while another machine booted (failure test
+`balancer-and-master-kill`).
 """
 
 TIMEOUT_SECONDS: Final = 0.5
@@ -96,11 +97,10 @@ class Watch:
         return seconds
 
     def _compare(self) -> tuple[bool, dict[str, MetricsSample]]:
-        """Compare the monitored etcd member's disk with the other members' disks.
+        """Return whether the monitored etcd member is the leader, and the voting members that could take over.
 
-        Return a pair. The first value is whether the monitored member is the leader. The second maps the name of each
-        other voting member to its metrics, with the fast disks first. The mapping is empty unless the monitored disk is
-        slow and another disk is fast.
+        The second value maps member names to their metrics, with fast disks first. It is empty unless the monitored
+        member's disk is slow while another disk is fast.
         """
         before, others = self._sample(), fetch_all_metrics(self._others)
         time.sleep(CONFIRM_SECONDS)

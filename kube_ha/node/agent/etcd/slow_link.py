@@ -27,25 +27,24 @@ from kube_ha.node.etcd.round_trips import Link, near_seconds
 
 ROUND_SECONDS: Final = 0.25
 FOLLOWER_ROUNDS: Final = 4
-"""Factor by which an etcd follower checks its network link less often than the leader does. A check queries only the
-local kernel and takes 1.2 ms of CPU time (measured).
+"""Number of monitoring rounds between two network link checks on an etcd follower. The leader checks in every round. A
+check takes 1.2 ms of CPU time (measured).
 """
 
 FRESH_SECONDS: Final = 2.0
 """Time for which the agent caches the list of other etcd members that have a fast network link."""
 
 MOVABLE_SHARE: Final = 0.25
-"""Round-trip time above which a slow etcd leader is paused instead of asked to transfer its leadership, as a fraction
-of the election timeout.
+"""Longest round-trip time at which the agent tries to transfer etcd leadership, as a fraction of the election timeout.
 
-A transfer must finish within one election timeout, and needs several messages, so it usually fails on a slower link. In
-a test with five members, 1 Mbit/s and a 0.4 s timeout, round trips took 0.1 to 0.2 s and only one of nine transfers
-succeeded.
+On a slower link, the agent pauses the leader to force an election. A transfer would usually fail, because its messages
+must all arrive within one election timeout. In a test, one of nine transfers succeeded (five members, 1 Mbit/s, 0.4 s
+timeout, round trips of 0.1 to 0.2 s).
 """
 
 CAUSE: Final = replace(
     member_link.CAUSE,
-    message_suffix="'s network link is slow: its round-trip time to every other member exceeds the heartbeat interval",
+    message_suffix="'s network link is slow: round trips to all other members exceed etcd's heartbeat interval",
     drains_member=False,
 )
 

@@ -15,7 +15,7 @@ from kube_ha.node.etcd.slowness import SlownessTracker
 
 IN_TRANSIT_SECONDS: Final = 0.5
 """Time allowed for the last messages of a paused etcd leader to reach its followers. The agent pauses a slow leader to
-force an election. The pause lasts this long plus two election timeouts, within which a follower starts the election.
+force an election. The pause lasts this time plus two election timeouts.
 """
 
 START_SECONDS: Final = 0.3
@@ -27,13 +27,13 @@ election timeout. Waiting longer is useless, because Raft aborts a transfer afte
 
 @dataclass(frozen=True, kw_only=True)
 class Cause:
-    """A reason why an etcd member can be slow, such as its disk or its network link, and how to report it."""
+    """One cause of a slow etcd member, such as its disk, with the warning and metric that report it."""
 
     name: str
     """Name of the agent step that detects this kind of slowness, such as `slow-disk`."""
     warning_subject: str
     gauge: str
-    """Name of the gauge that is 1 while the member is slow."""
+    """Name of the agent metric that is 1 while the etcd member is slow."""
     message_suffix: str
     """Text that follows the slow etcd member's name in the warning, such as "'s disk is slow"."""
     drains_member: bool
@@ -73,18 +73,20 @@ class SlowMember:
         self._was_slow = slow
 
     def may_hand_over(self, now: float) -> bool:
-        """Return whether the slow etcd member may transfer its leadership now: it must run on this machine and must not
-        have tried a transfer recently.
+        """Return whether the agent may move leadership away from the slow etcd member now.
+
+        The member must run on this machine. Enough time must have passed since the last attempt.
         """
         return self._member.name == self._context.machine.name and self._judgement.may_move(now)
 
     def hand_over(self, now: float, others: Mapping[str, int], *, movable: bool = True) -> None:
-        """Move etcd's leadership away from this slow member. `others` maps the names of the available voters to their
-        IDs.
+        """Move etcd's leadership away from this slow member.
 
-        Transfer leadership to the first voter. If the transfer fails or `movable` is False, pause etcd so that the
-        other members elect a leader. The transfer is tried first, because an immediate pause is faster only when the
-        transfer would fail (measured: 0.7 s instead of 0.5 to 1.2 s).
+        First try a leadership transfer, which is faster if it succeeds. If it fails, pause etcd to force an election. A
+        pause alone takes 0.7 s, compared with 0.5 to 1.2 s when a transfer is tried first (measured).
+
+        `others` maps the names of the available voting members to their IDs. The first one receives the transfer.
+        `movable=False` skips the transfer if the other members can elect a leader.
 
         Raises:
             ServiceError: etcd could not be paused.

@@ -46,8 +46,7 @@ class Watch:
         request = ALL_KEYS + field(3, revision) + field(8, 1)
         connection.open(WATCH, field(1, request))
         self.within_revision = False
-        """Whether etcd's last watch response held only part of a revision, so that more events of that revision follow.
-        """
+        """Whether more events of the current etcd revision will follow in the next watch response."""
 
     def events(self, timeout: float) -> list[bytes]:
         """Return the next encoded `mvccpb.Event` messages, or an empty list after `timeout` seconds.

@@ -18,8 +18,8 @@ from kube_ha.node.kubernetes import api_failover, cloud_controller, failover, ne
 
 CHECK_SECONDS: Final = 4.0
 FAILURE_THRESHOLD: Final = 2
-"""Number of consecutive failed checks before a warning is raised. One failure is tolerated, because a pod is briefly
-missing while it is replaced.
+"""Number of consecutive cluster health checks that must find a problem before the agent warns. One failure is
+tolerated, because a pod is briefly missing while it is replaced.
 """
 
 HANDSHAKES: Final = 4
@@ -54,9 +54,10 @@ ADD_ONS: Final[Mapping[str, tuple[str, tuple[str, ...]]]] = {
         ),
     ),
 }
-"""The kubeadm add-ons (CoreDNS and kube-proxy) that the agent recreates if they are deleted. Each key is the key of the
-add-on's warning. Each value holds the kubeadm phase that creates the add-on, and the API paths of the objects that must
-exist.
+"""The kubeadm add-ons (CoreDNS and kube-proxy) that the agent recreates if they are deleted.
+
+Each key identifies the add-on's warning. Each value holds the add-on's kubeadm phase and the API paths of its
+Kubernetes objects.
 """
 
 MAX_CAUSE_LENGTH: Final = 200
@@ -64,8 +65,8 @@ MAX_CAUSE_LENGTH: Final = 200
 
 
 class Limit(NamedTuple):
-    """A warning threshold for the number of objects of one kind. The warning is raised if the count is above `most` and
-    still growing.
+    """Warning threshold for the number of Kubernetes objects of one kind. The field `most` holds the threshold. The
+    agent warns only while the count is still growing.
     """
 
     kind: str
@@ -78,12 +79,10 @@ LIMITS: Final[Mapping[str, Limit]] = {
     "many-namespaces": Limit("Namespace", "/api/v1/namespaces", 10_000),
     "many-events": Limit("Event", "/api/v1/events", 150_000),
 }
-"""Limits on the number of CRDs, Namespaces and Events. The agent warns if a count is above its limit and still growing.
-Each key identifies the warning.
+"""Warning thresholds for the number of CRDs, Namespaces and Events. Each key identifies the warning.
 
-The CRD limit is the scale target of KEP 95 (the overload test creates 800 CRDs). The Namespace limit is SIG
-Scalability's threshold. Events use SIG Scalability's threshold for pods, because they are stored in the same etcd as
-other objects.
+The CRD threshold is the scale target of KEP 95. The Namespace threshold comes from SIG Scalability. Events use SIG
+Scalability's threshold for pods, because both are stored in the same etcd.
 """
 
 GROWTH: Final = 1.1
@@ -93,8 +92,8 @@ too many objects only if their count grew by 10% within this time.
 """
 
 COUNT_EVERY: Final = 3
-"""Number of health checks from one count of the cluster's objects to the next. Counting is expensive, because the API
-server does not cache Events and etcd must scan its index.
+"""Number of cluster health checks between two counts of Kubernetes objects. Counting Events is expensive, because the
+API server does not cache them.
 """
 
 
@@ -132,9 +131,8 @@ class ClusterHealth(PeriodicStep):
 def check_object_counts(context: Context, kubectl: Kubectl, counts: Mapping[str, deque[int]]) -> None:
     """Warn about each kind of Kubernetes object whose count is over its limit and still growing.
 
-    A large but stable count raises no warning. A permanent warning would keep the cloud's monitoring alarm active and
-    hide new warnings. If counting fails, the warning stays as it is. The message omits the count, because each new
-    message causes a write to the Node's conditions.
+    A large but stable count raises no warning, because a permanent alarm would hide new problems. The message omits the
+    count, because each changed message causes a write to the Node.
     """
     for subject, (kind, path, maximum) in LIMITS.items():
         with suppress(ReadError):
@@ -200,8 +198,9 @@ def reaches_services(context: Context) -> bool:
 
 
 def manages_pod_network(context: Context) -> bool:
-    """Return whether kube-ha manages the pod network. Only then is a deleted kube-proxy a problem, because a user's own
-    CNI plugin may not need kube-proxy.
+    """Return whether kube-ha manages the pod network.
+
+    If it does not, a missing kube-proxy is acceptable: the user's CNI plugin may replace kube-proxy.
     """
     return context.machine.kubernetes.pod_network
 

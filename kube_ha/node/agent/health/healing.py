@@ -31,8 +31,8 @@ UNITS: Final = {Part.KUBELET: kubelet.UNIT, Part.CONTAINERD: containerd.UNIT}
 """Maps the kubelet and containerd to their systemd units. The other control plane components are static pods."""
 
 FREE_SHARE: Final = 0.1
-"""Fraction of a disk's size that must stay free. The agent warns if less is free. etcd alone cannot cause this warning,
-because its quota is at most 80% of its volume.
+"""Fraction of free disk space below which the agent warns. etcd alone cannot cause this warning, because its quota is
+at most 80% of its volume.
 """
 
 CERTIFICATE_DAYS: Final = 14.0
@@ -131,9 +131,9 @@ def restart(context: Context, part: Part) -> None:
 
 
 def replacement_record(reason: str) -> bytes:
-    """Return the JSON to store in the bucket when this machine requests its replacement because it is unhealthy.
+    """Return the JSON record of this unhealthy machine's replacement request, to store in the bucket.
 
-    The timestamp in the JSON is only informational.
+    The record's timestamp is only informational.
     """
     return json.dumps({"time": time.time(), "reason": reason}).encode()
 
@@ -141,9 +141,8 @@ def replacement_record(reason: str) -> bytes:
 def replacement_blocker(context: Context) -> str | None:
     """Return the reason why this unhealthy machine must not be replaced now, or None. Raises `CloudError`.
 
-    A machine is not replaced soon after an earlier replacement, or while the Kubernetes API rejects writes. The time
-    since earlier replacements is measured with the bucket's clock, because a wrong local clock could cause endless
-    replacements or none.
+    A recent replacement blocks another one. So does a Kubernetes API that rejects writes. Times come from the bucket's
+    clock, because the local clock may be wrong.
     """
     now, prefix = store_time(context), Keys(context.machine.uid).healed("").removesuffix(".json")
     ages = {

@@ -19,9 +19,9 @@ CONDITIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "ClockProblem": ("clock",),
     "DiskProblem": ("disk", "disk-speed"),
 }
-"""Maps each Node condition type to the keys of the agent warnings that it reports.
+"""Maps each Node condition type to the keys of the agent warnings that make the condition True.
 
-`ControlPlaneProblem` reports all warnings that are not listed.
+Any warning without a listed key makes `ControlPlaneProblem` True.
 """
 
 _NAMED: Final = frozenset(subject for subjects in CONDITIONS.values() for subject in subjects)
@@ -49,7 +49,8 @@ class NodeConditions:
     def publish(self, context: Context) -> None:
         """Write the changed Node conditions and the queued Events to the Kubernetes API.
 
-        Send no request if nothing has changed and no heartbeat is due, or if this machine has no kubeconfig yet.
+        Unchanged conditions are written only when their heartbeat is due. Do nothing until this machine has a
+        kubeconfig.
         """
         if not (context.paths.root / KUBECONFIG).is_file():
             return
@@ -81,8 +82,9 @@ class NodeConditions:
 def conditions_to_update(
     present: Iterable[Mapping[str, Any]], warnings: Mapping[str, str], now: datetime
 ) -> list[dict[str, Any]]:
-    """Return the Node conditions to write for the agent's `warnings`: those that differ from the `present` conditions
-    or need a new heartbeat.
+    """Return the Node conditions that must be written to reflect the agent's warnings.
+
+    `present` holds the Node's current conditions. An unchanged condition is included only if its heartbeat is due.
     """
     by_type = {condition["type"]: condition for condition in present}
     due = []

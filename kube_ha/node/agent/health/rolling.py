@@ -38,8 +38,8 @@ any cloud.
 CHECK_SECONDS: Final = 10.0
 
 BOOT_SECONDS: Final = 60.0
-"""Time that a new machine gets to start. A machine that is still not serving after this time counts as broken. If its
-instance template is outdated, it may then be replaced without waiting for the other machines to be healthy.
+"""Time that a new machine gets to start serving before it counts as broken. A broken machine with an outdated instance
+template is replaced even while other machines are unhealthy.
 """
 
 REGISTRATION_SECONDS: Final = 600.0
@@ -72,9 +72,9 @@ class Rolling:
         self._released = self._left = False
 
     def tick(self, *, healthy: bool) -> None:
-        """Check whether this machine must be replaced or is being terminated, unless it was checked recently.
+        """Replace this machine if needed, or shut it down if the cloud is terminating it.
 
-        `healthy` is whether this machine is ready.
+        Frequent calls are skipped. `healthy` is whether this machine is ready.
         """
         if time.monotonic() - self._checked < CHECK_SECONDS and not (healthy and not self._released):
             return
@@ -91,13 +91,17 @@ class Rolling:
             if (reason := self._reason()) is not None:
                 self._replace(reason)
         except LockedError as error:
-            context.log.changed("rolling", f"this machine's replacement ({self._reason()}) must wait: {error}")
+            context.log.changed(
+                "rolling",
+                f"this machine must be replaced because {self._reason()}. It must wait for the cluster-wide lock"
+                f" first: {error}",
+            )
         except (CloudError, NotYetError) as error:
             if self._left:
                 # Stop ticking. The volume is unmounted, and the etcd step would treat that as a wiped disk.
                 raise SystemExit(
-                    "the agent is restarting, because a cloud API request failed after this machine had"
-                    f" stopped serving for its termination: {error}"
+                    "this machine stopped serving in order to be terminated, but a cloud API request failed."
+                    f" The agent is restarting so that the machine serves again. Error: {error}"
                 ) from None
             context.log.changed("rolling", str(error))
 
@@ -131,7 +135,8 @@ class Rolling:
             lock.release()
             self._context.log(
                 "rolling",
-                "this machine is ready after its replacement, so it released the lock that blocked other replacements",
+                "this new machine is ready and has released the cluster-wide lock. The next machine can now"
+                " be replaced",
             )
         self._released = True
 
@@ -226,16 +231,16 @@ class Rolling:
         if others := self._unhealthy_machines() or self._without_network():
             self._context.log.changed(
                 "rolling",
-                f"this machine's replacement ({self._reason()}) is waiting until all other machines are"
-                f" healthy: {others}",
+                f"this machine must be replaced because {self._reason()}. It is waiting until all other"
+                f" machines are healthy: {others}",
             )
         return bool(others)
 
     def _without_network(self) -> str:
-        """Return a message that names the other control plane nodes that still lack the user's CNI plugin, or "".
+        """Return a message that names the other control plane nodes without the user's CNI plugin.
 
-        This node is not replaced while there are such nodes, because its replacement might lack the plugin too. Return
-        "" if this node itself lacks the plugin.
+        A non-empty message delays this node's replacement, because the new machine might lack the plugin too. The
+        message is empty if this node already lacks the plugin.
         """
         machine = self._context.machine
         if machine.role is not Role.MASTER or machine.kubernetes.pod_network or self._context.replacement_reason:

@@ -26,8 +26,8 @@ from kube_ha.node.kubernetes import kubelet as kubelet_unit
 
 CHECK_SECONDS: Final = 60.0
 STARTING_PAUSES: Final = (5.0, 5.0, 10.0, 10.0, 20.0)
-"""Delays in seconds between the agent's first attempts to collect the components' settings after boot. The delays are
-short so that `kube-ha cis`, which waits for a complete report, gets one soon after all components have started.
+"""Delays in seconds between the first reports of component settings after boot. They are short, because `kube-ha cis`
+waits for a report that covers all components.
 """
 REPEAT_SECONDS: Final = 3600.0
 """Interval for uploading an unchanged settings report again. Reports of deleted machines can then be recognized by

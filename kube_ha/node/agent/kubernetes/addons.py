@@ -39,8 +39,8 @@ NODE_SECONDS: Final = 5.0
 `NotYetError` and tries again later.
 """
 ABSENT_ROUNDS: Final = 4
-"""Number of consecutive failed waits for this machine's Node after which the kubelet is restarted. A kubelet normally
-registers its Node within seconds.
+"""Number of consecutive timeouts while waiting for this machine's Node before the agent restarts the kubelet. A kubelet
+normally registers its Node within seconds.
 """
 SUBJECT: Final = "node"
 MANAGED_ADDONS: Final = (
@@ -70,7 +70,7 @@ class Addons(Step):
         self._unhealthy_reason: str | None = None
         self._lock: ClusterLock | None = None
         self._absent = 0
-        """Number of consecutive attempts in which this machine's Node was missing."""
+        """Number of consecutive timeouts while waiting for this machine's Node to register."""
 
     def applies(self, machine: Machine) -> bool:
         return machine.role is Role.MASTER
@@ -167,8 +167,8 @@ class Addons(Step):
 def addons_lock(context: Context) -> ClusterLock:
     """Return the lock that lets only one node install add-ons at a time.
 
-    This lock is separate from the cluster-wide lock. A machine replacement, for example, holds the cluster-wide lock
-    until this node is ready, so waiting for that lock here would deadlock.
+    Using the cluster-wide lock instead could deadlock. A machine replacement holds that lock until the new node has
+    installed its add-ons and is ready.
     """
     return ClusterLock(context.cloud, f"clusters/{context.machine.uid}/addons-lock.json", context.machine.name)
 
@@ -270,7 +270,9 @@ def wait_for_node(kubectl: Kubectl, name: str) -> nodes.Node:
             return node
         if time.monotonic() > deadline:
             raise NotYetError(
-                "this machine's Node has no podCIDR yet" if node else "this machine's Node is not registered yet"
+                "waiting for the controller manager to assign a podCIDR to this machine's Node"
+                if node
+                else "this machine's Node is not registered yet"
             )
         time.sleep(0.5)
 
@@ -305,10 +307,10 @@ def wait_until_ready(kubectl: Kubectl, name: str) -> None:
 
 
 def check_node_ready(context: Context, node: nodes.Node) -> str | None:
-    """Return an error message if the Node is NotReady, or None if it is Ready.
+    """Return an error message if the Node is NotReady, or None.
 
-    If the user provides the network plugin, raise only a warning and return None, because a NotReady machine can still
-    serve the API.
+    With a user-installed CNI plugin, NotReady only causes a warning and the result is None. Such a node can still serve
+    the API.
     """
     context.warnings.pop(SUBJECT, None)
     if nodes.ready(node):

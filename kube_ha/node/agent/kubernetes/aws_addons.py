@@ -8,9 +8,9 @@ from kube_ha.node.kubernetes.workloads import Document
 
 
 def offered(machine: Machine) -> list[tuple[bool, list[Document]]]:
-    """Return a pair for each optional AWS add-on: whether the add-on is enabled, and its Kubernetes objects.
+    """Return a pair for each optional AWS add-on: whether it is enabled, and its Kubernetes objects.
 
-    The order of the objects matters: the agent looks for the first object to find out whether the add-on is installed.
+    An add-on counts as installed if its first object exists in the cluster.
     """
     if machine.cloud != "aws":
         return []

@@ -7,8 +7,8 @@ from kube_ha.node.kubernetes import failover
 
 
 class Failover(Step):
-    """Agent step that installs the systemd service that moves clients away from a failed API server. The service is
-    separate from the agent, because pods also need failover while the agent is down.
+    """Agent step that installs the systemd service for API server failover. The service moves clients away from a
+    failed API server. It runs separately, because pods also need failover while the agent is down.
     """
 
     name = "failover"

@@ -77,10 +77,9 @@ def approve(context: Context) -> None:
 
 
 def reserved_addresses(machine: Machine) -> dict[str, str]:
-    """Return the addresses that a kubelet's certificate must not contain: those of the API endpoint and the etcd
-    members.
+    """Return the addresses that no kubelet certificate may contain.
 
-    Each address is mapped to the name of its owner, for use in error messages.
+    These are the addresses of the API endpoint and the etcd members. Each maps to its owner's name, for error messages.
     """
     endpoint = machine.kubernetes.endpoint.rpartition(":")[0]
     members = {member.address: member.name for member in machine.etcd.members}

@@ -38,16 +38,15 @@ Lease, which is half of the renew deadline (see client-go's `NewFromKubeconfig`)
 """
 
 TRY_AFTER: Final = 1
-"""Number of consecutive checks that must find a leader election Lease unchanged before the agent tests whether the API
-accepts writes. One check is enough, because a healthy leader renews its Lease every 2 s.
+"""Number of checks without a Lease renewal after which the agent tests whether the API accepts writes. One check is
+enough, because a healthy leader renews its Lease every 2 s.
 """
 
 IDLE_AFTER: Final = 15
-"""Number of consecutive checks that must find a leader election Lease unchanged before the agent warns that the
-component is not running. This limit applies only while the API accepts writes.
+"""Number of consecutive checks without a Lease renewal after which the agent warns that the Lease's component is down.
 
-The number is high because electing a new leader takes up to 24 s. A container that crashed repeatedly, as during an API
-outage, must also wait for its restart back-off.
+The number is high, because electing a new leader takes up to 24 s. A crashed container may also be waiting for its
+restart back-off.
 """
 
 
@@ -87,10 +86,10 @@ class Leaders(PeriodicStep):
 def count_unchanged(
     before: Mapping[str, tuple[str, int]], versions: Mapping[str, str]
 ) -> Mapping[str, tuple[str, int]]:
-    """Return each Lease's resource version and the number of consecutive checks in which it was unchanged.
+    """Return a map from each Lease's name to its resource version and its number of checks without a change.
 
-    Counting checks is safer than measuring time, because clocks differ between machines, and time that this machine
-    spent suspended must not count.
+    The agent counts checks instead of seconds, because clocks differ between machines. Time spent suspended must not
+    count either.
     """
     return {
         name: (version, before[name][1] + 1 if name in before and before[name][0] == version else 0)
@@ -121,7 +120,7 @@ def lease_write_error(context: Context) -> str | None:
 
 
 def try_lease_write(kubectl: Kubectl, lease: str) -> str | None:
-    """Return the reason why a write to the lease fails or is too slow for a leader, or None.
+    """Test a write to the Lease. Return the reason if it fails or times out, or None.
 
     The write is a server-side dry run, which calls webhooks but does not change etcd.
     """

@@ -16,7 +16,9 @@ UNRELEASED_LEASES: Final = {
     CONTROLLER_MANAGER: CONTROLLER_MANAGER,
     "aws-cloud-controller-manager": "cloud-controller-manager",
 }
-"""Maps each program that does not release its leader election Lease on exit to the name of that Lease."""
+"""Maps program names to the names of their leader election Leases. These programs do not release their Lease on exit,
+so the agent releases it.
+"""
 LEASES: Final = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
 KUBECONFIG: Final = Path("/etc/kubernetes/controller-manager.conf")
 """Path of the controller manager's kubeconfig, which has permission to write leader election Leases."""

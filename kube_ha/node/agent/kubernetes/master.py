@@ -113,11 +113,10 @@ class Kubernetes(Step):
 
 
 def restart_running(context: Context) -> None:
-    """Restart the kubelet, the scheduler and the controller manager if they are running, so that they load new
-    certificates.
+    """Restart the running kubelet, scheduler and controller manager so that they load new certificates.
 
-    After a reboot they can start before the agent has renewed the certificates. The API server reloads its certificates
-    without a restart.
+    After a reboot, these components can start before the agent has renewed the certificates. The API server needs no
+    restart.
     """
     if context.services.active(kubelet.UNIT):
         context.services.restart(kubelet.UNIT, wait=False)

@@ -45,8 +45,8 @@ def secret(context: Context, name: str, *fields: str) -> dict[str, str]:
         return {**document, **{field: str(document[field]) for field in fields}}
     except (ValueError, KeyError, TypeError) as error:
         raise SecretError(
-            f"secret {name} is invalid ({type(error).__name__}). It must be a JSON object with these fields:"
-            f" {', '.join(fields)}"
+            f"the secret `{name}` is invalid ({type(error).__name__}). It must be a JSON object with these"
+            f" fields: {', '.join(fields)}"
         ) from None
 
 
@@ -70,10 +70,10 @@ def write_cas(context: Context) -> None:
 
 
 def encryption_configuration(context: Context, *, every: bool = False) -> dict[str, Any]:
-    """Return the API server's EncryptionConfiguration, with the write key first and then the read-only keys.
+    """Return the API server's EncryptionConfiguration, with the write key first.
 
-    If `every` is True, also include the old keys from before a key rotation. The old keys are always included if etcd
-    may still hold data that they encrypted, as after the restore of an old snapshot.
+    Keys retired by a rotation are included if etcd may still need them, as after restoring an old snapshot.
+    `every=True` always includes the retired keys.
     """
     known = encryption.keys_by_name(secret(context, "encryption-at-rest", "key"))
     keys = context.machine.keys

@@ -18,9 +18,9 @@ all kubelets twice, 15 s apart.
 
 
 def changes(kubectl: Kubectl, machine: Machine) -> Changes:
-    """Return the Kubernetes objects of metrics-server to apply and those to delete.
+    """Return two lists of metrics-server's Kubernetes objects: those to apply and those to delete.
 
-    kube-ha's metrics-server is deleted if it is disabled or if the user has installed another one.
+    kube-ha deletes its metrics-server when the add-on is disabled, or when the user installs their own.
     """
     api_service = kubectl.get("apiservice", metrics_server.API)
     is_managed = api_service is None or metrics_server.is_managed(api_service)

@@ -62,15 +62,15 @@ def fingerprint(context: Context, contents: Mapping[str, str]) -> str:
 
 
 def fingerprint_file(context: Context) -> Path:
-    """Return the path of the file that stores a hash of the inputs of kubeadm's last successful run on this node."""
+    """Return the path of the file with the input hash of kubeadm's last successful run."""
     return context.paths.state / "kubeadm.sha256"
 
 
 def run_local(context: Context, host: Host) -> bool:
-    """Write kubeadm's configuration files, and run the phases that set up this node if their inputs changed.
+    """Write kubeadm's configuration files and run its node setup phases if needed. Return whether the phases ran.
 
-    Return whether the phases ran. They also run if a certificate is due for renewal, so that the API server can start
-    on a machine whose certificates expired while it was off.
+    The phases run when their inputs change. They also run when a certificate is due for renewal, as after a long
+    shutdown.
 
     Raises:
         KubeadmError: A phase failed.

@@ -17,8 +17,8 @@ scheduler time to regain its leader election Lease.
 """
 
 EXIT_TIMEOUT_SECONDS: Final = 2.0
-"""Time to wait for a stopped controller manager to exit. The agent releases its leader election Lease only if it exits
-within this time.
+"""Time to wait for a stopped controller manager to exit. If the process still runs after this time, the agent does not
+release its leader election Lease.
 """
 
 

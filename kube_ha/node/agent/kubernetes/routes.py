@@ -35,12 +35,10 @@ class Changes:
 
 
 def changes(routes: Mapping[str, str], all_nodes: Iterable[nodes.Node], pod_cidr: str) -> Changes:
-    """Return the routes to Nodes' pod CIDRs that must be created or deleted. Routes outside the pod network are
-    ignored.
+    """Return the routes to worker pods that must be created or deleted.
 
-    No route is created for a control plane node. Each manages its own route, because its address can change before its
-    Node is updated. If several Nodes have the same pod CIDR, the route is left unchanged, because the right Node is
-    unknown.
+    Routes outside the pod network are ignored. Control plane nodes create their own routes, because their Node's
+    address may be outdated. If several Nodes claim one pod CIDR, its route is left unchanged.
     """
     pods, to_create, refused = ipaddress.ip_network(pod_cidr), {}, []
     claims = defaultdict(list)

@@ -18,8 +18,8 @@ from kube_ha.node.boot.machine import Machine
 Service = Mapping[str, Any]
 
 ADDRESSES_ANNOTATION: Final = "kube-ha/addresses"
-"""Service annotation that lists the load balancer addresses that the agent last wrote. If a Service has different
-addresses, another controller such as MetalLB set them, and the agent leaves them unchanged.
+"""Service annotation with the load balancer addresses last written by the agent. Any other addresses come from another
+controller, such as MetalLB. The agent leaves those unchanged.
 """
 RESERVED_PORTS: Final = frozenset({("TCP", port) for port in (22, 10249, 10250, 10256)})
 """Ports that the worker itself uses for SSH, kube-proxy and the kubelet."""

@@ -40,7 +40,7 @@ def changes(kubectl: Kubectl, machine: Machine) -> Changes:
 
 
 def offered(machine: Machine) -> list[Document]:
-    """Return the manifest of this platform's default StorageClass, followed by those of its provisioner."""
+    """Return the manifests of this platform's default StorageClass and its provisioner. The StorageClass is first."""
     if not machine.platform.has_ebs:
         return [local_storage.storage_class(), *local_storage.objects()]
     return [ebs.storage_class(machine), *ebs.objects(machine)]

@@ -22,17 +22,14 @@ UNREADY_TIMEOUT_SECONDS: Final = 600.0
 kubelet upgrade.
 """
 MAX_UNREADY_FRACTION: Final = 0.2
-"""Largest fraction of workers that may be NotReady for automatic replacement to continue. If only one worker is
-NotReady, it is replaced regardless of this limit.
-"""
+"""Fraction of NotReady workers above which automatic replacement stops. A single NotReady worker is always replaced."""
 
 
 def next_to_replace(all_nodes: Sequence[nodes.Node], now: datetime, *, own_plugin: bool = False) -> nodes.Node | None:
-    """Return the next worker Node to replace, or None.
+    """Return the worker Node that has been NotReady for too long and should be replaced next, or None.
 
-    A worker qualifies if it belongs to a worker group, has been NotReady for too long and is not cordoned. `own_plugin`
-    means that the user installs the network plugin. A Node that only waits for that plugin is not replaced, because a
-    new machine would wait too.
+    Only uncordoned Nodes in worker groups qualify. `own_plugin` is True if the user installs the CNI plugin. Nodes
+    waiting for that plugin are then skipped, because a new machine would wait too.
     """
     workers = [node for node in all_nodes if GROUP_LABEL in node["metadata"].get("labels", {})]
     unready = [node for node in workers if not nodes.ready(node)]
@@ -50,7 +47,10 @@ def next_to_replace(all_nodes: Sequence[nodes.Node], now: datetime, *, own_plugi
 
 
 def responsible_node(all_nodes: Sequence[nodes.Node]) -> str | None:
-    """Return the name of the control plane node that handles failed workers: the first Ready node by name, or None."""
+    """Return the name of the control plane node that handles failed workers, or None.
+
+    The Ready control plane node with the alphabetically first name is chosen.
+    """
     return min((nodes.name(node) for node in all_nodes if nodes.has_agent(node) and nodes.ready(node)), default=None)
 
 

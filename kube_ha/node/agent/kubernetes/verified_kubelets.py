@@ -52,7 +52,10 @@ def record_all_verified(context: Context) -> None:
 
 
 def has_nodes(context: Context) -> bool:
-    """Return whether etcd holds any Node, or True if etcd does not respond. This needs no API server."""
+    """Return whether etcd stores any Kubernetes Node object, without using an API server.
+
+    If etcd does not respond, assume that it stores one.
+    """
     pki = context.paths.root / PKI
     etcdctl = Etcdctl(
         context.paths.binaries / "etcdctl",

@@ -41,14 +41,16 @@ class WorkerToken(Step):
 
     def _round(self, context: Context, secret_store: SecretWriter) -> None:
         if renew(secret_store, local_kubectl(context), datetime.now(UTC)):
-            context.log(self.name, f"renewed the bootstrap token, valid for {bootstrap_token.LIFETIME}")
+            context.log(
+                self.name,
+                f"renewed the bootstrap token for workers. The new token expires in {bootstrap_token.LIFETIME}",
+            )
 
 
 def renew(secret_store: SecretWriter, kubectl: Kubectl, now: datetime) -> bool:
-    """Create and store a new bootstrap token for workers, unless the current token is valid for long enough.
+    """Renew the workers' bootstrap token if it expires soon, and return whether it was renewed.
 
-    Return whether a token was stored. The current token is looked up in the cluster, because an etcd restore can remove
-    a token that has not expired.
+    Also renew a token that is missing from the cluster, as after an etcd restore.
     """
     current = stored_token(secret_store)
     if current is not None and bootstrap_token.is_fresh(current, token_secret(kubectl, current), now):

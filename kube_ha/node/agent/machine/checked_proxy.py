@@ -27,9 +27,8 @@ would route clients to every control plane node, including unhealthy nodes.
 LEADER_PAUSE_SECONDS: Final = LEADER_CHECK_MILLISECONDS / 1000
 
 HANDSHAKE_SECONDS: Final = 0.25
-"""TLS handshake timeout of the agent's API server health check. The timeout detects a hung server, which accepts
-connections but never responds. HAProxy's own check allows only 0.1 s to connect and shake hands, but the agent can be
-slower than HAProxy.
+"""TLS handshake timeout of the agent's API server health check. It detects a hung server that still accepts
+connections. It is longer than HAProxy's 0.1 s, because the agent is slower than HAProxy.
 """
 
 READINESS_REQUEST: Final = b"GET /readyz?exclude=etcd HTTP/1.0\r\n\r\n"

@@ -48,10 +48,10 @@ def import_missing(context: Context) -> None:
 
 
 def substitute_missing(context: Context, required: Iterable[str]) -> None:
-    """For each required image that is missing, tag another local version of that image with the required name.
+    """Tag another local version of each missing container image with the required name.
 
-    During an upgrade or downgrade, the add-ons can need a version that this machine does not have, and a registry may
-    be unreachable.
+    During an upgrade or downgrade, add-ons can need a version that this machine lacks. Pulling that version may be
+    impossible, because the registry may be unreachable.
     """
     missing = set(required)
     present = set(_ctr(context, "images", "ls", "--quiet").split()) if missing else set()
@@ -65,7 +65,7 @@ def substitute_missing(context: Context, required: Iterable[str]) -> None:
 
 
 def other_versions(required: Collection[str], present: Collection[str]) -> dict[str, str]:
-    """Return a map from each missing image to another version of the same image that is present."""
+    """Return a map from each missing container image to a locally available version of that image."""
     by_repository = {image.rpartition(":")[0]: image for image in present if "@" not in image}
     return {
         image: by_repository[repository]

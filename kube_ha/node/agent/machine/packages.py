@@ -18,8 +18,8 @@ PACKAGE_LIST: Final = "wanted"
 """Name of the file in a package archive that lists the Debian packages to install, one per line."""
 
 MASKED_SERVICES: Final = ("haproxy.service",)
-"""systemd services that installing the Debian packages would start. They are masked, because the agent runs these
-programs with its own units.
+"""systemd services to mask, so that installing their Debian packages does not start them. The agent runs these programs
+with its own units.
 """
 
 TIMEOUT_SECONDS: Final = 300

@@ -35,9 +35,9 @@ class Volume(Step):
             _run("mkfs.ext4", "-q", "-L", "etcd", str(device))
         elif device_signatures != [FILE_SYSTEM]:
             raise StepError(
-                f"{device} holds {', '.join(device_signatures)}, but an etcd volume must be blank or hold"
-                f" {FILE_SYSTEM}. Nothing was written. Give the etcd member another volume, or erase this"
-                " volume with `wipefs`"
+                f"device {device} cannot be used as the etcd volume, because it contains"
+                f" {', '.join(device_signatures)}. It must be blank or formatted as {FILE_SYSTEM}. Nothing"
+                " was written. Use another volume, or erase this one with `wipefs`"
             )
         target.mkdir(parents=True, exist_ok=True)
         _run("mount", "-t", FILE_SYSTEM, "-o", "noatime", str(device), str(target))
