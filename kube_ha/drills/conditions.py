@@ -17,7 +17,8 @@ from kube_ha.drills.probe import Stream
 from kube_ha.node.boot.machine import MACHINE_FILE
 
 HASH_LENGTH: Final = 12
-"""Length of the truncated SHA-256 in hex digits. This is enough to avoid collisions within one project."""
+"""Number of hex digits to keep from a SHA-256 hash. Collisions among a user's drill runs are unlikely at this length.
+"""
 
 
 @dataclass(frozen=True)

@@ -39,8 +39,9 @@ class ExpectedSymptom(BaseModel):
 
 
 class Control(Declared):
-    """A test of the drills themselves: a deliberate misconfiguration, a fault that exposes it, and the expected
-    symptom.
+    """A test of the drills themselves.
+
+    The test misconfigures the cluster on purpose and injects a fault. The drill must then report an expected symptom.
     """
 
     alteration: Alteration
@@ -53,7 +54,10 @@ def load(folder: Path = DECLARATIONS) -> Mapping[str, Control]:
 
 
 def measure(run: Run, symptom: Symptom) -> float:
-    """Return the number of lost writes, or the seconds of outage after the first fault, depending on `symptom`."""
+    """Return the value of `symptom` in a drill run.
+
+    For lost writes, the value is their number. For an outage, it is the duration in seconds after the first fault.
+    """
     if symptom is Symptom.LOST_WRITES:
         return len(set().union(*run.durability.lost.values()))
     windows = [run.windows("endpoint", "new", operation)[0] for operation in ("create", "read")]
@@ -66,14 +70,14 @@ def detection_failure(control: Control, run: Run, verdict: Verdict) -> str | Non
     """Return why the drill did not detect the misconfiguration, or None if it did."""
     if verdict in {Verdict.PASSED, Verdict.VOID}:
         return (
-            f"{control.name}: the deliberate misconfiguration was not detected. The drill should have reported a"
-            f" problem, but its verdict is '{verdict!s}'"
+            f"{control.name}: this test misconfigured the cluster on purpose, but the drill did not detect"
+            f" it. The drill's verdict is '{verdict!s}'"
         )
     value = measure(run, control.found.what)
     if value < control.found.at_least:
         return (
-            f"{control.name}: the drill's verdict is '{verdict!s}', but not for the expected reason. The"
-            f" misconfiguration should raise the measurement {control.found.what} to at least"
+            f"{control.name}: the drill's verdict is '{verdict!s}', but not for the expected reason. This"
+            f" test misconfigures the cluster on purpose and expects '{control.found.what}' to be at least"
             f" {control.found.at_least:g}, but the drill measured {value:.1f}"
         )
     return None

@@ -1,7 +1,7 @@
-"""A drill fault that creates many CustomResourceDefinitions (CRDs) at once, as installers of Kubernetes operators do.
+"""A drill fault that creates many CustomResourceDefinitions (CRDs) at once, like the installer of an operator.
 
-This loads the control plane. Each API server opens a watch for every CRD, and must list all watched resources again
-whenever its connections to etcd close.
+This puts load on the control plane, because each API server opens a watch for every CRD. When its etcd connections
+close, the API server must list all watched resources again.
 """
 
 import time
@@ -19,18 +19,18 @@ GROUPS: Final = 40
 REQUEST_SECONDS: Final = 60.0
 """Time limit for one request that creates or deletes CRDs. The limit is long, because slow responses are expected."""
 DELETE_SECONDS: Final = 900.0
-"""Time after which the deletion of the drill's CRDs fails if it makes no progress.
+"""Longest time to wait for progress while deleting the drill's CRDs.
 
-The whole deletion can take longer than this on an overloaded cluster.
+The whole deletion can take longer on an overloaded cluster.
 """
 RETRY_SECONDS: Final = 2.0
 
 
 def create_crds(api: Api, count: int) -> None:
-    """Create `count` definitions in sequence, with retries.
+    """Create `count` test CRDs, one at a time, with retries.
 
     Raises:
-        ApiError: A definition was rejected or was not created within a minute.
+        ApiError: A CRD was rejected or was not created within a minute.
     """
     for number in range(count):
         create = partial(api.ensure, COLLECTION, definition(number))
@@ -55,7 +55,7 @@ def definition(number: int) -> dict[str, Any]:
 
 
 def delete_crds(api: Api) -> None:
-    """Delete all definitions that drills created and wait until they are gone.
+    """Delete all CRDs that drills created, and wait until they are gone.
 
     Raises:
         ApiError: The API rejected a request, or deletion made no progress for 15 minutes.

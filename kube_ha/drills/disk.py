@@ -14,7 +14,10 @@ from kube_ha.local.provider.cgroups import PARENT
 SHUTDOWN: Final = 0x8004587D
 """The FS_IOC_SHUTDOWN ioctl, which ext4 and XFS provide for crash tests."""
 WITHOUT_FLUSH: Final = 2
-"""FS_SHUTDOWN_FLAGS_NOLOGFLUSH: flush neither data nor the journal."""
+"""Flag for the ioctl that shuts down a file system (FS_SHUTDOWN_FLAGS_NOLOGFLUSH).
+
+With this flag, the kernel flushes neither data nor the journal.
+"""
 
 THROTTLE: Final = "blkio.throttle.write_iops_device"
 BLKIO_HIERARCHY: Final = Path("/sys/fs/cgroup/blkio")
@@ -23,15 +26,15 @@ SLOW_WRITES: Final = 20
 UNIFIED_HIERARCHY: Final = Path("/sys/fs/cgroup")
 """Mount point of the cgroup v2 hierarchy on a host that does not use cgroup v1."""
 WRITES_PER_SYNC: Final = 4
-"""Number of disk writes that one sync of etcd's write-ahead log needs, as measured on a throttled disk.
+"""Measured number of disk writes in one sync of etcd's write-ahead log.
 
-The slow disk fault uses this number on cgroup v2. Unlike v1, v2 cannot throttle the writes of the file system's
-journal. kube-ha therefore divides the allowed writes per second by this number, so that a sync is as slow as on v1.
+Unlike cgroup v1, cgroup v2 cannot throttle writes to the file system's journal. On v2, the slow disk fault therefore
+divides its write limit by this number. A sync is then equally slow on v1 and v2.
 """
 LOOP_MAJOR: Final = 7
 """Major device number of loop devices, which back the local cloud's volumes."""
 CGROUP_GONE_ERRORS: Final = frozenset({errno.ENODEV, errno.ENOENT})
-"""Error numbers that the kernel returns for a cgroup file after the pod has exited and its cgroup was removed."""
+"""Error numbers from accessing the files of a removed cgroup. A pod's cgroup is removed when the pod exits."""
 
 
 def lose_unsynced(mount: Path) -> None:
@@ -49,7 +52,9 @@ def lose_unsynced(mount: Path) -> None:
 
 
 def throttle(mount: Path, pid: int, writes: int) -> None:
-    """Limit writes per second to the volume at `mount` for all processes of the machine whose init is `pid`.
+    """Throttle all of a machine's processes to `writes` disk writes per second.
+
+    The limit applies to the volume at `mount`. `pid` is the machine's init process.
 
     Raises:
         InjectionError: The kernel cannot limit writes, or no volume is mounted.

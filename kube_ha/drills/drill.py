@@ -51,10 +51,9 @@ BASELINE_SECONDS: Final = 3.2
 TAIL_SECONDS: Final = 2.0
 """Time for which test requests continue after the whole control plane is healthy again."""
 START_SECONDS: Final = 30.0
-"""Time to wait for a child process of the drill, such as the load generator, to create its output file.
+"""Time to wait for a child process, such as the load generator, to create its output file.
 
-If the file does not appear, the drill continues. Any error of the child process is reported when the drill stops that
-process.
+After this time, the drill continues anyway. The drill reports the child's errors later, when it stops the child.
 """
 START_POLL_SECONDS: Final = 0.02
 POLL_SECONDS: Final = 0.5
@@ -70,9 +69,9 @@ STOPPING_SECONDS: Final = 120.0
 The cloud's API call returns before the machine has stopped.
 """
 BACKGROUND_API_PACE: Final = 4.0
-"""Factor by which a drill slows down its Kubernetes API requests while it measures a test application on the workers.
+"""Multiplier for the interval between a drill's Kubernetes API requests when the fault affects workers.
 
-In such drills, the API requests serve only to check that no writes are lost.
+Such a drill measures a test application instead of the API. Its API requests only check for lost writes.
 """
 
 
@@ -141,7 +140,7 @@ class Drill:
         """Run one drill with `fault`, and write the log of its test requests to `folder`.
 
         Raises:
-            UnreadyError: Part of the control plane is unhealthy, or write access is denied. No fault was injected.
+            UnreadyError: The control plane is unhealthy, or the drill may not write ConfigMaps. No fault was injected.
             DrillError, InjectionError: A step of the fault failed. Earlier steps are reverted.
         """
         self._require_redundancy()
@@ -206,7 +205,10 @@ class Drill:
             )
 
     def wait_for_redundancy(self, *, with_application: bool = False) -> list[str]:
-        """Wait until the whole control plane is healthy. Return the problems left at the timeout, or an empty list."""
+        """Wait until the whole control plane is healthy, and return an empty list.
+
+        If the wait times out, return the remaining health problems instead.
+        """
         return wait_until_empty(
             lambda: (
                 self.cluster.redundancy_problems()
@@ -310,9 +312,8 @@ class Drill:
     def _final_problems(self, trace: Trace) -> list[str]:
         """Return the control plane's health problems at the end of the drill.
 
-        If the cluster recovered but is now unhealthy again, first wait for a second recovery. A cluster can relapse in
-        this way when a controller manager lost its lease during the fault, because that process exits a few seconds
-        after the fault is reverted.
+        A recovered cluster can become unhealthy again. In that case, wait for a second recovery first. For example, a
+        controller manager can lose its lease during the fault and exit a few seconds afterwards.
         """
         problems = self.cluster.redundancy_problems()
         if problems and trace.redundancy_seconds is not None:
@@ -362,5 +363,4 @@ class Drill:
 
 
 def _wait_for_file(output: Path) -> None:
-    """Wait until a child process of the drill creates its output file, which shows that the process has started."""
     wait_until(output.exists, START_SECONDS, START_POLL_SECONDS)

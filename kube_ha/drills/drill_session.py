@@ -1,4 +1,4 @@
-"""A session of drills on one cluster. Leftover faults are reverted before and after the session."""
+"""Run a series of drills on one cluster. Any active faults are reverted before the first drill and after the last."""
 
 import random
 import signal
@@ -47,15 +47,16 @@ class DrillSession:
         return result
 
     def repeat(self, selected: Sequence[Fault], times: int, output: Path) -> list[str]:
-        """Run drills until the directory `output` holds `times` conclusive runs of each selected fault.
+        """Run each selected fault until it has `times` conclusive runs in the directory `output`.
 
-        The fault with the fewest runs goes first. Runs that are already in `output` are counted if they used the same
-        stack, configuration and load. An aborted run is logged and retried later. Return the names of the faults that
-        did not get enough conclusive runs.
+        Return the names of the faults that still have too few runs.
+
+        Earlier runs count if they used the same stack, configuration and load. The fault with the fewest runs goes
+        first. An aborted run is logged and retried later.
 
         Raises:
             StoreError: `output` cannot be read or written.
-            UnhealthyError, InjectionError: Part of the control plane stays unhealthy, or write access is denied.
+            UnhealthyError, InjectionError: The control plane stays unhealthy, or the drill may not write ConfigMaps.
         """
         possible = {item.name: item for item in self.supported_faults(selected)}
         valid: Counter[str] = Counter()
@@ -141,7 +142,9 @@ def next_fault(names: Sequence[str], valid: Mapping[str, int], wasted: Mapping[s
 def drill_session(
     kubeconfig: Path, place: ClusterLocation, declaration: Declaration | None, log: Callable[[str], None], pace: int = 1
 ) -> Iterator[DrillSession]:
-    """Yield a session for running drills. Afterwards, also on Ctrl-C, revert all faults and configuration changes.
+    """Yield a session for running drills.
+
+    When the session ends, revert all faults and configuration changes. This also happens after Ctrl-C.
 
     Raises:
         DrillError, InjectionError, ApiError, UnhealthyError: The cluster cannot be used for drills.

@@ -1,4 +1,7 @@
-"""Load the YAML files that define each fault as a list of steps, and select the machines or zones for each step."""
+"""Load fault definitions from YAML files, and select the machines or zones to inject them into.
+
+Each fault is a list of steps.
+"""
 
 import random
 from collections.abc import Callable, Mapping, Sequence
@@ -24,7 +27,7 @@ class TargetSelector(StrEnum):
     FIRST_MASTER = "first-master"
     """Selects the control plane node whose name sorts first.
 
-    The `one-master` drill needs this selector, because that drill configures the load balancer to use only this node.
+    The `one-master` drill sends all traffic to this node, and so must inject its fault there.
     """
     ETCD_LEADER = "etcd-leader"
     ETCD_FOLLOWER = "etcd-follower"
@@ -44,15 +47,15 @@ class TargetSelector(StrEnum):
     ZONE_OF_WORKER = "zone-of-worker"
     """Selects a random zone that has a worker.
 
-    The drill's clients reach the test application through one control plane node. That node's zone is never selected.
+    One zone is excluded: the zone of the control plane node that forwards requests to the test application.
     """
     EVERYTHING = "everything"
 
 
 WORKER_TARGETS: Final = frozenset({TargetSelector.WORKER, TargetSelector.ZONE_OF_WORKER})
-"""Target selectors that inject a fault into workers.
+"""The target selectors that choose workers.
 
-For such a fault, a drill measures the outage of a test application on the workers instead of the Kubernetes API.
+With these selectors, a drill measures the outage of a test application, not of the Kubernetes API.
 """
 
 
@@ -152,9 +155,9 @@ class Heal(Step):
 class Wait(Step):
     """A drill step that waits for a fixed time, for example while a machine is disconnected.
 
-    Most faults keep a machine disconnected for 7 s. This is long enough for the kernel to close unresponsive
-    connections, which takes 6 s. It is too short for an isolated controller manager or scheduler to lose its lease and
-    exit, which takes 8 to 10 s. The fault named `second-fault` waits 20 s, to test the loss of the lease.
+    Most faults wait 7 s. The kernel closes unresponsive connections after 6 s, so that has already happened. An
+    isolated controller manager or scheduler still runs, because it loses its lease only after 8 to 10 s. The fault
+    `second-fault` waits 20 s to test the loss of the lease.
     """
 
     do: Literal["wait"]
@@ -179,7 +182,7 @@ class Needs(BaseModel):
 
 
 class Declared(BaseModel):
-    """Base class for drill definitions, such as faults, that have a name and are loaded from YAML files."""
+    """Base class for named drill definitions, such as faults. Each definition is loaded from a YAML file."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -217,16 +220,16 @@ class Fault(Declared):
     """Whether this fault is expected to cause an outage. If so, the drill checks only for data loss and for recovery.
     """
     named: bool = False
-    """Whether the fault runs only when it is selected by name, because it takes a long time."""
+    """Whether this fault is left out of the default set because it is slow. A user must select it by name."""
     steps: tuple[AnyStep, ...]
     """Steps to run in order. Afterwards, the drill reverts the fault and waits until the control plane is healthy."""
 
     @property
     def clients(self) -> str:
-        """The destination of the requests that a drill measures for this fault.
+        """The service whose outage a drill measures for this fault.
 
-        This is `application` (a test application) if the fault affects workers, and otherwise `endpoint` (the
-        Kubernetes API).
+        For a fault on workers, the value is `application` (a test application). For any other fault, it is `endpoint`
+        (the Kubernetes API).
         """
         targets = {step.target for step in self.steps if isinstance(step, Inject)}
         return APPLICATION if targets & WORKER_TARGETS else ENDPOINT
@@ -270,7 +273,7 @@ def load(folder: Path = DECLARATIONS) -> Mapping[str, Fault]:
 def select_faults(names: Sequence[str], declared: Mapping[str, Fault]) -> list[Fault]:
     """Return the faults with these names.
 
-    If `names` is empty, return all faults except the slow ones that run only when a user names them.
+    If `names` is empty, return the default set, which leaves out the slow faults.
 
     Raises:
         DrillError: A name is unknown.
@@ -294,7 +297,10 @@ def unmet_requirement(fault: Fault, view: View) -> str | None:
 
 
 def entry_node(machines: Sequence[Machine]) -> Machine:
-    """Return the control plane node through which clients reach the test application: the last node by name."""
+    """Return the control plane node that forwards requests to the test application.
+
+    This is the node whose name sorts last.
+    """
     return max((machine for machine in machines if machine.role == "master"), key=lambda machine: machine.name)
 
 
@@ -307,8 +313,8 @@ def resolve_target(target: TargetSelector, view: View, rng: random.Random) -> tu
     names = _RESOLVERS[target](view, rng)
     if not names:
         raise DrillError(
-            f"cannot inject the fault: no machine or zone currently matches its target '{target}'. The etcd"
-            f" leader is {view.leader or 'unknown'}. Check the cluster with `kube-ha status`."
+            f"cannot inject the fault: no machine or zone currently matches its target '{target}' (etcd"
+            f" leader: {view.leader or 'unknown'}). Check the cluster with `kube-ha status`."
         )
     return names
 

@@ -30,7 +30,10 @@ def firing(stack: str) -> set[str]:
 
 
 def alert_delays(fault_time: float, seen: Iterable[FiredAlert]) -> Mapping[str, float]:
-    """Map each alert's name to the seconds from the fault until the alert fired. Omit alerts that fired earlier."""
+    """Map each alert's name to the seconds from the fault until the alert fired.
+
+    Omit alerts that fired before the fault.
+    """
     return {name: at - fault_time for at, name in seen if at > fault_time}
 
 

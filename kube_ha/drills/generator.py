@@ -1,6 +1,7 @@
-"""Generate background load during a drill: send the API requests of a load file at its rate, and record the outcomes.
+"""Send background API requests during a drill, and record their outcomes.
 
-The generator is a separate process (`python -m kube_ha.drills.generator`) that runs until standard input closes.
+A YAML file defines the requests and their rate. The generator is a separate process (`python -m
+kube_ha.drills.generator`). It runs until standard input closes.
 """
 
 import asyncio
@@ -19,15 +20,18 @@ TIMEOUT: Final = 5.0
 
 
 def requests_due(elapsed: float, sent: int, qps: int, burst: int) -> tuple[int, int]:
-    """Return how many requests to send now, and how many to drop because the backlog exceeds `burst`."""
+    """Return two numbers: the requests to send now, and the overdue requests to drop.
+
+    At most `burst` requests are sent at once. Any further overdue requests are dropped.
+    """
     behind = int(elapsed * qps) - sent
     return min(behind, burst), max(0, behind - burst)
 
 
 def acknowledged_share(lines: Iterable[str], until: float) -> float | None:
-    """Return the fraction of requests that were acknowledged, among the requests that ended before `until`.
+    """Return the success rate of the background requests up to the time `until`, from 0 to 1.
 
-    Dropped requests count as failed. Return None if there were no requests.
+    Requests that were dropped instead of sent count as failed. Return None if there were no requests.
     """
     intended = acknowledged = 0
     for line in lines:

@@ -47,9 +47,10 @@ def guarded(place: ClusterLocation, kubeconfig: Path) -> Iterator[None]:
 
 
 def main() -> None:
-    """Wait until the drill process closes this process's standard input, and then revert any remaining faults.
+    """Revert any remaining faults after the drill process ends abnormally.
 
-    A drill that ends normally writes `done` first. In that case, do nothing.
+    This watchdog waits until its standard input closes. If the drill wrote `done` there, it ended normally and nothing
+    is reverted.
     """
     if sys.stdin.read() != DONE:
         kubeconfig, stack, *inventory_args = sys.argv[1:]

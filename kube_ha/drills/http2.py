@@ -19,9 +19,10 @@ from kube_ha.drills.transport import Channel, HttpConnection, Message, Pool, Res
 
 READ_IDLE_SECONDS: Final = 30.0
 PING_SECONDS: Final = 15.0
-"""Time to wait for the reply to an HTTP/2 ping, which is sent after `READ_IDLE_SECONDS` without incoming data.
+"""Time to wait for the reply to an HTTP/2 ping.
 
-The value is the same as in client-go (k8s.io/apimachinery/pkg/util/net).
+The client sends a ping when the connection is idle. The value is the same as in client-go
+(k8s.io/apimachinery/pkg/util/net).
 """
 CHUNK: Final = 64 * 1024
 FRAME_HEADER: Final = 9
@@ -174,7 +175,9 @@ class SharedPool(Pool):
         self._connecting = asyncio.Lock()
 
     async def acquire(self) -> Channel:
-        """Return an HTTP/2 stream, opening a new session if needed, or an HTTP/1.1 connection as a fallback.
+        """Return a stream on the shared HTTP/2 connection, connecting first if necessary.
+
+        If the server does not support HTTP/2, return an HTTP/1.1 connection instead.
 
         Raises:
             ConnectError: The TCP or TLS connection failed.

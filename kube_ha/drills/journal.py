@@ -10,8 +10,7 @@ from kube_ha.drills.record import Operation, Record
 class Durability:
     acknowledged: int
     lost: Mapping[str, tuple[str, ...]]
-    """Maps each etcd member to the successfully created ConfigMaps that it lacks. Members that lack none are omitted.
-    """
+    """Maps each etcd member to the names of the test ConfigMaps that it lost. Members without losses are omitted."""
     hashes: Mapping[str, int]
     """Maps each etcd member to the hash of its key-value store (HashKV), all taken at the same revision."""
 

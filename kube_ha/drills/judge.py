@@ -1,4 +1,7 @@
-"""Evaluate the measurements of drill runs against the SLOs, and against stricter targets that do not fail a run."""
+"""Evaluate drill runs against the SLOs and against stricter targets.
+
+Violating an SLO fails a run. Missing a target is only reported.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -60,8 +63,9 @@ class Run:
     broken_registers: tuple[str, ...]
     """Names of the test ConfigMaps whose reads and writes were not linearizable."""
     redundancy_seconds: float | None
-    """Recovery time: seconds from the last time that a fault was injected or reverted until the whole control plane was
-    healthy. None if it did not recover in time.
+    """Seconds until the whole control plane was healthy again, or None if it did not recover in time.
+
+    The time starts when the drill last injected or reverted a fault.
     """
     missing: tuple[str, ...]
     """Health problems of the control plane that remained at the end of the drill."""
@@ -77,24 +81,27 @@ class Run:
     """Requests that the API servers handled during the drill, by verb."""
 
     def windows(self, via: str, connection: str, operation: str) -> tuple[Window, ...]:
-        """Return the request statistics of one test client, for each period after a fault was injected or reverted."""
+        """Return the request statistics of one test client, with one item per period of the drill.
+
+        A new period starts whenever a fault is injected or reverted.
+        """
         return next(result.windows for result in self.felt if result.stream == f"{via}/{connection}/{operation}")
 
     def windows_after(self, index: int, via: str, *connections: str) -> list[Window]:
-        """Return each matching test client's request statistics for one period of the drill.
+        """Return the request statistics of selected test clients for one period of the drill.
 
-        A period starts each time that a fault is injected or reverted, and `index` selects the period. A client matches
-        if its destination is `via` and its connection type is in `connections`.
+        A new period starts whenever a fault is injected or reverted. `index` is the period's number. `via` selects
+        clients by destination, and `connections` selects them by connection type.
         """
         prefixes = tuple(f"{via}/{connection}" for connection in connections)
         return [result.windows[index] for result in self.felt if result.stream.startswith(prefixes)]
 
 
 def common_label(runs: Sequence[Run], index: int) -> str:
-    """Return a label for one drill event (an injected or reverted fault) that fits all runs.
+    """Return the leading words that one event's label has in common across all runs.
 
-    `index` selects the event. The result is the leading words that the event's labels share. For example, "kill
-    master-0" and "kill master-1" give "kill".
+    For example, "kill master-0" and "kill master-1" give "kill". An event injects or reverts a fault, and `index` is
+    its position in the run.
     """
     words = []
     for variants in zip(*(run.marks[index].label.split() for run in runs), strict=False):
@@ -214,9 +221,10 @@ def _check_latency_slo(run: Run) -> Iterator[Finding]:
 
 
 def _check_drill_latency(runs: Sequence[Run]) -> Iterator[Finding]:
-    """Yield a finding for each request type whose p99 latency after the fault is above the SLO's limit.
+    """Yield a finding for each request type whose p99 latency after the fault is too high.
 
-    The finding does not fail the run, because a drill is shorter than the five minutes over which the SLO is defined.
+    The limit is the same as in the SLO, but the finding does not fail the run. The SLO applies to five minutes, and a
+    drill is shorter.
     """
     for operation in Operation:
         p99s = [run.latency[operation].p99 for run in runs if operation in run.latency]
@@ -231,11 +239,10 @@ def _check_drill_latency(runs: Sequence[Run]) -> Iterator[Finding]:
 
 
 def mark_targets(fault: Fault, marks: int) -> list[Target]:
-    """Return the outage limits for each event of a drill run. An event is the injection or the revert of a fault.
+    """Return the outage limits for each event of a drill run. An event injects or reverts a fault.
 
-    `marks` is the number of events in the run. Each event uses the `expect` limits of its drill step, or else the
-    default limits. A `roll` step, which shuts down machines in turn, produces one event per machine, all with the same
-    limits.
+    `marks` is the number of events. The limits come from the drill step's `expect` field, or else from the defaults. A
+    step that replaces machines one at a time has one event per machine.
     """
     marked_steps = [step for step in fault.steps if isinstance(step, Inject | Heal)]
     kinds = [MarkKind.HEAL if isinstance(step, Heal) else MarkKind.FAULT for step in marked_steps]
@@ -258,12 +265,12 @@ def _check_targets(fault: Fault, runs: Sequence[Run]) -> Iterator[Finding]:
         failed = max(sum(window.failed for window in measured) for measured in windows)
         for metric, measured, limit in (
             (
-                "the median time in seconds until the last failed request on a new connection",
+                "the median outage for new connections (seconds until the last failed request)",
                 median(last),
                 target.last_failure_median,
             ),
             (
-                "the longest time in seconds until the last failed request on a new connection",
+                "the longest outage for new connections (seconds until the last failed request)",
                 max(last),
                 target.last_failure_max,
             ),

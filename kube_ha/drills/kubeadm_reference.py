@@ -71,7 +71,7 @@ backend apiserverbackend
 def keepalived(machine: Machine) -> str:
     """Return keepalived.conf as shown in the kubeadm HA guide.
 
-    The first load balancer is the VRRP master and advertises every second.
+    The first load balancer is the VRRP master. It sends one VRRP advertisement per second.
     """
     balancing = _balancing(machine)
     is_first = machine.name == balancing.balancers[0].name

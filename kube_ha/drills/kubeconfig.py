@@ -59,8 +59,8 @@ def load(path: Path) -> Access:
         raise DrillError(f"invalid kubeconfig: {error}.") from error
     except (KeyError, TypeError, LookupError) as error:
         raise DrillError(
-            f"{path} is not a complete kubeconfig. It needs a current context, and the cluster and user that this"
-            f" context names. Cause: {error!r}."
+            f"{path} is not a complete kubeconfig: {error!r}. Check that it sets `current-context` and"
+            " defines that context's cluster and user."
         ) from error
     if server.scheme != "https" or not server.hostname:
         raise DrillError(

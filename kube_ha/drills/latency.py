@@ -36,16 +36,18 @@ class Latency:
     p99: float
     """p99 latency in seconds of the successful requests, from the first fault to the end of the drill."""
     slow: int
-    """Number of requests that were slower than the SLO or unacknowledged, in the worst five minutes of the drill."""
+    """Number of slow requests in the worst five minutes of the drill.
+
+    A request counts as slow if it failed or exceeded the SLO's latency limit.
+    """
     allowed: float
     """Number of slow requests that the SLO allows in five minutes at the drill's request rate."""
 
     @property
     def budget_used(self) -> float:
-        """Fraction of the SLO's allowance of slow requests that the drill used. A value above 1 violates the SLO.
+        """Number of slow requests divided by the number that the SLO allows. A value above 1 violates the SLO.
 
-        The allowance covers five minutes. If the drill is shorter, the remaining time is assumed to have no slow
-        requests.
+        Both numbers cover five minutes. For a shorter drill, the remaining time counts as free of slow requests.
         """
         return self.slow / self.allowed
 
@@ -63,7 +65,7 @@ def latencies(records: Iterable[Record], first_mark: float) -> Mapping[str, Late
 
 
 def worst_window(times: Sequence[float]) -> int:
-    """Return the largest number of these sorted times that fall within any five minutes."""
+    """Return the largest number of timestamps in any five-minute window. `times` must be sorted."""
     return max((bisect_left(times, begin + WINDOW_SECONDS) - index for index, begin in enumerate(times)), default=0)
 
 

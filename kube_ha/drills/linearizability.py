@@ -1,11 +1,11 @@
 """Check that the reads and writes of a register are linearizable. A register is a ConfigMap that holds one value.
 
-A register starts as `None`, and every write uses a unique value. A write with an unknown outcome may have taken effect
-at any time after it was sent, or never.
+A register starts as `None`, and every write uses a unique value. A write with an unknown outcome may take effect at any
+later time, or never.
 
-The check uses the zone algorithm of Gibbons and Korach ("Testing Shared Memories"). Because values are unique, each
-read identifies the write that it saw, and the check needs only sorting. A search over all orders, such as Wing and
-Gong's, takes exponential time in the number of overlapping operations, and an outage makes hundreds of writes overlap.
+The check uses the zone algorithm of Gibbons and Korach ("Testing Shared Memories"). Unique values show which write each
+read saw, so the algorithm needs only sorting. Trying every possible order, as Wing and Gong do, would be too slow. That
+search is exponential in the number of overlapping operations, and hundreds overlap during an outage.
 """
 
 from bisect import bisect_left
@@ -26,15 +26,17 @@ class Event:
     end: float
     """Time when the response arrived, or `inf` for a write whose outcome is unknown.
 
-    Such a write may never have taken effect. With an end time of `inf`, the linearizability check can place the write
-    after all other operations, where no read sees it.
+    Such a write may never have taken effect. `inf` lets the linearizability check treat it as later than all reads.
     """
     value: int | None
     write: bool
 
 
 def histories(records: Iterable[Record]) -> Mapping[str, Sequence[Event]]:
-    """Map each test ConfigMap to its successful reads, and to the writes that took effect or may have taken effect."""
+    """Map each test ConfigMap to its reads and writes.
+
+    Failed reads and refused writes are left out. Writes with an unknown outcome are included.
+    """
     by_register: dict[str, list[Event]] = defaultdict(list)
     for record in records:
         if record.operation is Operation.CREATE or record.sent is None or record.via == APPLICATION:
@@ -54,22 +56,22 @@ class Zone:
     """A time interval in which a test ConfigMap held one value, derived from the write and the reads of that value."""
 
     first_end: float
-    """Earliest finish time among the operations that wrote or read one ConfigMap value.
+    """Time by which the test ConfigMap must have received its value.
 
-    The ConfigMap must have received the value by this time.
+    This is when the first read or write of that value finished.
     """
     last_start: float
-    """Latest start time among the operations that wrote or read one ConfigMap value.
+    """Time before which the test ConfigMap's value cannot have been overwritten.
 
-    The value cannot have been overwritten before this time.
+    This is when the last read or write of that value started.
     """
 
     @property
     def forward(self) -> bool:
-        """Whether the ConfigMap must have held one value during this whole time interval.
+        """Whether the test ConfigMap must have held its value for this whole time interval.
 
-        This is true if one operation on the value finished before another started. Otherwise all operations on the
-        value overlap, and the ConfigMap needs to have held the value for only one moment.
+        This is true if one read or write of the value finished before another started. If they all overlap, holding the
+        value for a single moment is enough.
         """
         return self.first_end < self.last_start
 
@@ -95,7 +97,10 @@ def is_linearizable(history: Iterable[Event]) -> bool:
 
 
 def _compatible(zones: Iterable[Zone]) -> bool:
-    """Return whether the time intervals in `zones` never require one ConfigMap to hold two values at the same time."""
+    """Return False if a test ConfigMap would have had to hold two values at once, and True otherwise.
+
+    Each item of `zones` is the time interval of one value.
+    """
     all_zones = list(zones)
     forward = sorted((zone for zone in all_zones if zone.forward), key=lambda zone: zone.first_end)
     if any(later.first_end < earlier.last_start for earlier, later in pairwise(forward)):

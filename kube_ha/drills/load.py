@@ -1,7 +1,7 @@
-"""Describe the background load of a drill: API objects that are created and deleted repeatedly at a fixed rate.
+"""Describe the background load of a drill in a YAML file.
 
-The format follows kube-burner. A load file drives the built-in generator (`kube_ha.drills.generator`), and can also be
-exported for kube-burner.
+The load repeatedly creates and deletes Kubernetes objects at a fixed rate. The file format follows kube-burner. kube-ha
+can generate the load itself (`kube_ha.drills.generator`) or export it for kube-burner.
 """
 
 import json
@@ -46,9 +46,9 @@ class Declaration(BaseModel):
     name: str = Field(pattern=r"^[a-z0-9-]+$")
     namespace: str
     iterations: int = Field(ge=1)
-    """Number of iterations of the load. Each iteration creates objects from every template in `objects`.
+    """Number of sets of Kubernetes objects that the background load keeps in the cluster.
 
-    The objects of all iterations exist in the cluster at the same time.
+    Each set is created from all templates in `objects`.
     """
     qps: int = Field(gt=0)
     """Requests per second."""
@@ -80,7 +80,10 @@ def scale(declaration: Declaration, factor: int) -> Declaration:
 
 
 def requests(declaration: Declaration) -> Iterator[Request]:
-    """Yield API requests forever: first create all objects of the load, then delete and recreate them, oldest first."""
+    """Yield the API requests of the background load, forever.
+
+    The first requests create all Kubernetes objects. Later requests delete and recreate the objects, oldest first.
+    """
     for turn in count():
         iteration = turn % declaration.iterations
         for kind in declaration.objects:
@@ -92,9 +95,9 @@ def requests(declaration: Declaration) -> Iterator[Request]:
 
 
 def kube_burner(declaration: Declaration, seconds: float) -> dict[str, str]:
-    """Export the load for kube-burner, as a mapping from file name to content.
+    """Convert the background load to kube-burner files. Return a mapping from file name to content.
 
-    The kube-burner job deletes and recreates objects for `seconds`.
+    `seconds` is how long kube-burner keeps deleting and recreating the Kubernetes objects.
     """
     templates = {
         f"{declaration.name}-{number}.yml": yaml.safe_dump(kind.fill("{{.Iteration}}", "{{.Replica}}"))

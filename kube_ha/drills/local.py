@@ -1,4 +1,7 @@
-"""Inject faults into a local stack, through the local cloud's supervisor and by running commands on machines."""
+"""Inject faults into a local stack.
+
+The local cloud's daemon injects some faults. Others are commands that run on the machines.
+"""
 
 import subprocess
 from collections.abc import Iterator, Sequence
@@ -37,7 +40,10 @@ PROGRAMS: Final = (
     "keepalived",
 )
 PROCESS_PATTERNS: Final = {"haproxy": "haproxy|nginx|envoy"}
-"""Maps a program name in a fault to a pkill pattern. `haproxy` matches any proxy that a load balancer may run."""
+"""Maps program names to the pkill patterns that find their processes.
+
+The pattern for `haproxy` also matches Nginx and Envoy, because a load balancer may run any of the three.
+"""
 CROWDED_PACE: Final = 2.5
 PATH_VARIABLE: Final = f"PATH={Paths().binaries}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -51,10 +57,9 @@ class LocalInjector:
         self._client = Client()
         self._faults = Faults(stack, self._client)
         self._affected: set[str] | None = None
-        """Names of the machines that may have a fault inside them, such as a paused process or a full disk.
+        """Names of the machines to clean up after a fault, such as a paused process or a full disk.
 
-        None means that any machine may have such a fault. None is the initial value, because an earlier drill may have
-        left faults behind.
+        None means all machines. The value starts as None, because an earlier drill may have left faults behind.
         """
 
     def machines(self) -> Sequence[Machine]:

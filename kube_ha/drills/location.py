@@ -66,7 +66,8 @@ class ClusterLocation:
 def resolve_location(stack: str, inventory: Path | None, harm: str | None) -> ClusterLocation:
     """Return the cluster to run drills on: the local `stack`, or the cloud cluster in the `inventory` file.
 
-    For a cloud cluster, the user must confirm by passing the cluster's name as `harm` (the --harm option).
+    `harm` is the value of the --harm option. It must equal a cloud cluster's name, to confirm that drills may disrupt
+    that cluster.
 
     Raises:
         DrillError: `harm` is not the cluster's name, or the inventory file is invalid.

@@ -64,9 +64,10 @@ def _seconds(spread: Spread) -> str:
 
 
 def _heal_cell(heal: Row | None, summary: Summary) -> str:
-    """Return a table cell for the requests on new connections that failed after a fault was reverted.
+    """Return the table cell that describes request failures after a fault was reverted.
 
-    The cell shows how many runs had such a failure, and the seconds from the revert to the latest failure.
+    The cell shows the number of runs with failures. It also shows the seconds from the revert to the last failure. Only
+    requests on new connections count.
     """
     if heal is None:
         return EMPTY_CELL

@@ -38,9 +38,9 @@ EXIT_INCONCLUSIVE: Final = 2
 DEFAULT_REFERENCE_FAULTS: Final = (
     "master-kill", "leader-kill", "balancer-kill", "master-cut", "leader-cut", "balancer-silent", "zone-cut",
 )  # fmt: skip
-"""Faults that the comparison with kubeadm's HA setup runs by default.
+"""Names of the default faults for comparing kube-ha with kubeadm's HA setup.
 
-They kill or disconnect a control plane node, the etcd leader or a load balancer, or disconnect a zone.
+Each fault kills or disconnects one target: a control plane node, the etcd leader, a load balancer or a zone.
 """
 
 
@@ -114,9 +114,9 @@ def controls(
                     measured = control.measure(result.run, declared_control.found.what)
                     message = (
                         problem
-                        or f"{declared_control.name}: detected as expected. The drill's verdict is"
-                        f" '{summary.verdict}', and the measurement {declared_control.found.what} is"
-                        f" {measured:.1f}"
+                        or f"{declared_control.name}: the drill detected the deliberate misconfiguration. Its"
+                        f" verdict is '{summary.verdict}', and it measured {measured:.1f} for"
+                        f" '{declared_control.found.what}'"
                     )
                     console.print(f"[{'red' if problem else 'green'}]{escape(message)}", soft_wrap=True)
         stopped = False
@@ -179,8 +179,8 @@ def _default_output_dir() -> Path:
 def _report_errors(output_dir: Path) -> Iterator[None]:
     """Catch Ctrl-C and expected drill errors in the `with` block, and print them without a traceback.
 
-    If `output_dir` has finished runs, continue so that the caller can report them. Otherwise exit. Always exit if the
-    error was a failure to store or read results.
+    A failure to store or read results always exits the process. Any other error exits only if `output_dir` has no
+    finished runs to report.
     """
     try:
         yield

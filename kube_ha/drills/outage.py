@@ -12,7 +12,7 @@ from typing import Final
 from kube_ha.drills.record import Record
 
 IN_FLIGHT_SECONDS: Final = 1.0
-"""Timeout of most test requests, and so the longest time that such a request can be in flight."""
+"""Timeout of most test requests. Such a request is never in flight for longer than this."""
 
 
 class MarkKind(StrEnum):
@@ -34,7 +34,10 @@ class Mark:
 
 @dataclass(frozen=True)
 class Window:
-    """Request statistics of one test client, from the injection or revert of a fault until the next such event."""
+    """Request statistics of one test client for one period of a drill.
+
+    A new period starts whenever a fault is injected or reverted.
+    """
 
     requests: int
     failed: int
@@ -47,9 +50,15 @@ class Window:
     A gap that only partly overlaps the measured period counts with its full length.
     """
     last_failure: float
-    """Seconds from the start of this window to the scheduled time of the last failed request, or 0 if none failed."""
+    """Seconds from injecting or reverting the fault until the last failed request, or 0 if none failed.
+
+    The request's scheduled send time is used.
+    """
     in_flight: float
-    """Longest duration in seconds of a request that was in flight when this window started, or 0 if there was none."""
+    """Duration in seconds of the slowest request in flight when the fault was injected or reverted.
+
+    The value is 0 if no request was in flight.
+    """
     in_flight_failed: int
     p50: float
     p99: float
@@ -87,11 +96,11 @@ def percentile(values: Sequence[float], share: float) -> float:
 
 
 def longest_gap(acknowledged: Sequence[float], begin: float, end: float, horizon: float) -> float:
-    """Return the longest time in seconds without a successful response, around the period from `begin` to `end`.
+    """Return the longest gap between successful responses, in seconds.
 
-    `acknowledged` holds the sorted times of the successful responses. A gap that only partly overlaps the period counts
-    with its full length. If no response precedes the period, the first gap starts at `begin`. If no response follows
-    the period, the last gap lasts until `horizon`, the time when the last request ended.
+    Every gap that overlaps the period from `begin` to `end` counts with its full length. `acknowledged` holds the
+    sorted times of the responses. Without an earlier response, the first gap starts at `begin`. Without a later
+    response, the last gap ends at `horizon`, when the last request ended.
     """
     inside = acknowledged[bisect_right(acknowledged, begin) : bisect_left(acknowledged, end)]
     before = acknowledged[: bisect_right(acknowledged, begin)][-1:] or [begin]
@@ -110,7 +119,10 @@ def stream_results(records: Iterable[Record], marks: Sequence[Mark], end: float)
         ValueError: `marks` is empty or not in chronological order.
     """
     if not marks or any(later.at < earlier.at for earlier, later in pairwise(marks)):
-        raise ValueError(f"expected one or more marks in chronological order, got {[mark.at for mark in marks]}")
+        raise ValueError(
+            "cannot compute the outage: the fault times must be in chronological order and not empty, but are"
+            f" {[mark.at for mark in marks]}"
+        )
     streams: dict[str, list[Record]] = defaultdict(list)
     for record in records:
         streams[record.stream].append(record)
@@ -125,9 +137,9 @@ def _stream(name: str, records: Sequence[Record], marks: Sequence[Mark], end: fl
 
 
 def _unaffected_by(record: Record, fault: float) -> bool:
-    """Return whether a request's outcome was already decided when a fault was injected at time `fault`.
+    """Return whether a request was too early to be affected by a fault.
 
-    This is true if the request had ended, or was scheduled more than `IN_FLIGHT_SECONDS` before the fault.
+    `fault` is the time of the injection. An unaffected request had ended or reached the usual 1 s timeout by then.
     """
     return record.end < fault or record.intended < fault - IN_FLIGHT_SECONDS
 

@@ -27,26 +27,27 @@ NAMESPACE: Final = "kube-ha-drill"
 REGISTERS: Final = 4
 """Number of ConfigMaps that the test clients read and overwrite for the linearizability check.
 
-With more ConfigMaps, clients would rarely use the same one. With fewer, their patches would often conflict.
+The check needs clients to share ConfigMaps, so the number is small. An even smaller number would cause frequent write
+conflicts.
 """
 LABEL: Final = "kube-ha.dev/drill"
 """Key of the Kubernetes label on the ConfigMaps that a drill creates."""
 HEALTH: Final = "/health"
 """URL path that test clients request from the test application on the workers."""
 JOURNALS: Final = 4
-"""Number of different label values on the ConfigMaps that a drill creates to check for lost writes.
+"""Number of groups into which a drill divides the ConfigMaps of its check for lost writes.
 
-Several values make cleanup faster. An API server deletes the objects of one request one at a time, so cleanup sends one
-delete request per label value, in parallel.
+Each group has its own label value, so that the groups can be deleted in parallel. A single delete request would be
+slow, because the API server deletes its ConfigMaps one at a time.
 """
 
 STAGGER_SECONDS: Final = 0.004
 """Delay between the start times of the test clients, so that clients with the same interval do not send together."""
 
 PRIORITY: Final = -15
-"""Nice value of the process that sends the test requests, applied if permitted.
+"""Nice value of the process that sends the test requests. It is ignored if the process lacks permission.
 
-The priority is high because a real client would not compete with the cluster's processes for CPU.
+The high priority imitates a real client, which has its own CPU and is not slowed down by the cluster.
 """
 
 TIMEOUTS: Final = {Connection.NEW: 1.0, Connection.KEPT: 1.0, Connection.PATIENT: 60.0}
@@ -76,12 +77,12 @@ class Plan:
 def streams(endpoint: tuple[str, int], masters: dict[str, tuple[str, int]], pace: float = 1.0) -> tuple[Stream, ...]:
     """Return the test clients of a drill. Each client repeats one kind of request at a fixed interval.
 
-    Four main clients write or read through the API endpoint every 100 ms. Two of them open a new connection for each
-    request, and two reuse connections. Additional clients send less often, to help with diagnosis. They behave like
-    client-go, or send directly to one control plane node.
+    Four main clients use the API endpoint every 100 ms. Two of them open a new connection for each request, and two
+    reuse connections. Slower clients help with diagnosis. Some of these imitate client-go, and the others bypass the
+    load balancer.
 
-    The rates are low because a two-core host that runs the whole cluster would be saturated at twice these rates.
-    `pace` multiplies all intervals, to lower the rates further for larger clusters.
+    The rates are low, because twice as many requests would saturate a two-core host. `pace` multiplies all intervals,
+    which lowers the rates for larger clusters.
     """
     host, port = endpoint
     endpoint_streams = [
@@ -132,7 +133,7 @@ class Probe:
         """
 
     async def drive(self, stream: Stream, first: float) -> None:
-        """Start one request of `stream` at each scheduled time from `first` onward, until cancelled."""
+        """Send the test requests of `stream` at a fixed interval, until cancelled. `first` is the first send time."""
         pool = self._pool(stream)
         for turn in itertools.count():
             intended = first + turn * stream.interval
@@ -282,10 +283,9 @@ def decode(line: str) -> Plan:
 
 
 def main() -> None:
-    """Send test requests as specified by the JSON line on standard input.
+    """Send a drill's test requests. The settings are one JSON line on standard input.
 
-    At the end, print this process's CPU usage (excluding interpreter startup) and its longest delay in sending a
-    request.
+    At the end, print the CPU usage of this process and the longest delay in sending a request.
     """
     plan = decode(sys.stdin.readline())
     begin, started = time.monotonic(), time.process_time()

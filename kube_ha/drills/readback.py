@@ -30,9 +30,9 @@ CATCH_UP_SECONDS: Final = 20.0
 
 
 def read_back(records: Iterable[Record], cluster: Cluster, injector: Injector) -> Durability:
-    """Check that every etcd member has every ConfigMap that the drill created, and that all members have equal data.
+    """Check that no etcd member lost any of the drill's ConfigMaps. Also compare the members' data hashes.
 
-    If commands cannot run on the machines, query each API server instead.
+    If commands cannot run on the machines, look for the ConfigMaps through each API server instead.
 
     Raises:
         InjectionError, ApiError: An etcd member or API server cannot be queried.
@@ -57,7 +57,10 @@ def _entries_from_api(master: Machine, cluster: Cluster) -> frozenset[str]:
 
 
 def _entries_from_member(injector: Injector, member: Machine) -> frozenset[str]:
-    """Return the names of the drill's created ConfigMaps in one etcd member's local data, using a serializable read."""
+    """Return the names of the drill's ConfigMaps on one etcd member.
+
+    The read is serializable, so it uses only that member's own data.
+    """
     output = _etcdctl(member, injector, "get", PREFIX, "--prefix", "--keys-only", "--consistency=s")
     return frozenset(line.rsplit("/", 1)[1] for line in output.splitlines() if line)
 

@@ -50,7 +50,10 @@ class Record:
     """One request. Times are seconds on the host's monotonic clock, which all processes share."""
 
     via: str
-    """Destination: `endpoint`, `application`, or the name of a control plane node that was queried directly."""
+    """Destination of the request.
+
+    The value is `endpoint` (the API endpoint), `application` (the test application), or a control plane node's name.
+    """
     connection: Connection
     operation: Operation
     key: str

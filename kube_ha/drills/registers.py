@@ -19,7 +19,7 @@ from kube_ha.waiting import retry_call
 
 CONFIGMAPS: Final = f"/api/v1/namespaces/{probe.NAMESPACE}/configmaps"
 REGISTER: Final = "register"
-"""Value of the `kube-ha.dev/drill` label on the ConfigMaps that a drill's test clients read and overwrite."""
+"""Value of the `kube-ha.dev/drill` label on the ConfigMaps for the linearizability check."""
 PARTS: Final = (REGISTER, *map(probe.journal_label, range(probe.JOURNALS)))
 FORBIDDEN: Final = frozenset({http.client.UNAUTHORIZED, http.client.FORBIDDEN})
 RETRY_SECONDS: Final = 0.5
@@ -37,7 +37,9 @@ On a busy host, deleting thousands of ConfigMaps takes several requests.
 
 
 def prepare(api: Api) -> None:
-    """Create the drill's namespace, delete old test ConfigMaps, and create the empty ConfigMaps that clients overwrite.
+    """Prepare the drill's namespace for a new run.
+
+    Create the namespace and delete old test ConfigMaps. Then create empty ConfigMaps for the linearizability check.
 
     Raises:
         UnreadyError: The credentials lack permission.

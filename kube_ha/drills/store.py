@@ -57,10 +57,10 @@ def load(output: Path) -> Mapping[str, Sequence[DrillResult]]:
 
 
 def comparable(results: Mapping[str, Sequence[DrillResult]]) -> Mapping[str, Sequence[DrillResult]]:
-    """Return only the drill runs that can be reported together, as a map from fault name to runs.
+    """Return the drill runs that can be reported together, as a map from fault name to runs.
 
-    For each fault, keep the runs that used the same stack, configuration and load as that fault's newest run. Then drop
-    any fault that was last run on a different stack or machine configuration than the most recent drill.
+    Every returned run has the same stack and machine configuration as the newest run overall. Each fault's runs also
+    have the same steps and load as its own newest run. A fault is omitted if its newest run does not match.
     """
     if not results:
         return {}

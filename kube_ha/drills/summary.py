@@ -37,7 +37,10 @@ def spread(values: Sequence[float]) -> Spread:
 
 @dataclass(frozen=True)
 class Client:
-    """The outage that one type of test client saw after a fault was injected or reverted, over all runs, in seconds."""
+    """Outage statistics of one type of test client, over all runs. Times are in seconds.
+
+    The statistics cover the period after one injection or revert of a fault.
+    """
 
     connection: str
     operation: str
@@ -54,7 +57,10 @@ class Client:
 
 @dataclass(frozen=True)
 class Row:
-    """The outage after one event that injects or reverts a fault, over all runs. Times are in seconds."""
+    """One row of the results table: the outage after a fault was injected or reverted.
+
+    The row combines all runs. Times are in seconds.
+    """
 
     kind: MarkKind
     label: str
@@ -89,20 +95,22 @@ class Summary:
     acknowledged: int
     lost: int
     latency: tuple[tuple[str, Spread, Spread], ...]
-    """One tuple per request type: its name, its p99 latency, and its share of the slow requests that the SLO allows.
+    """One tuple per request type: (name, p99 latency, budget used).
 
-    The p99 latency is in seconds, measured from the fault onward.
+    The p99 latency is in seconds, measured from the fault onward. The budget used is the number of slow requests
+    divided by the number that the SLO allows.
     """
     used: Spread
-    """Fraction of the latency SLO's allowance of slow requests that the runs used. A value above 1 violates the SLO.
+    """Number of slow requests divided by the number that the latency SLO allows. A value above 1 violates the SLO.
 
-    Each run contributes the value of its worst request type (create, write or read).
+    For each run, only the worst request type (create, write or read) counts.
     """
     served: tuple[Served, ...]
     """Requests that the API servers handled in all runs, by verb."""
     redundancy: Spread | None
-    """Recovery time: seconds from the last time that a fault was injected or reverted until the whole control plane was
-    healthy. None if any run did not recover in time.
+    """Seconds until the whole control plane was healthy again, or None if any run did not recover in time.
+
+    The time starts when the drill last injected or reverted a fault.
     """
 
     @property

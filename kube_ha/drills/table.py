@@ -27,10 +27,7 @@ NARROW_COLUMNS: Final = (
     "latency budget used",
     "lost",
 )
-"""Columns of the drill results table in a narrow terminal.
-
-The column that describes each injected or reverted fault is left out. Its text appears in the first column instead.
-"""
+"""Names of the columns that the drill results table keeps in a narrow terminal."""
 MIN_WIDE_WIDTH: Final = 150
 """Minimum terminal width for the full table."""
 STYLES: Final = {Verdict.PASSED: "green", Verdict.MISSED: "yellow", Verdict.VOID: "magenta", Verdict.FAILED: "red"}
@@ -44,7 +41,11 @@ def table(summaries: Sequence[Summary], width: int) -> Table:
     """
     wide = width >= MIN_WIDE_WIDTH
     columns = COLUMNS if wide else NARROW_COLUMNS
-    result = Table(title="Drills: seconds as min / median / p95 / max; full redundancy: median", pad_edge=wide)
+    result = Table(
+        title="Drill results. Outages are in seconds (min / median / p95 / max). The time to full redundancy is the"
+        " median.",
+        pad_edge=wide,
+    )
     result.add_column("fault", no_wrap=True)
     for column in columns:
         result.add_column(column, overflow="fold")
@@ -60,7 +61,7 @@ def table(summaries: Sequence[Summary], width: int) -> Table:
 def _cells(summary: Summary, row: Row, *, first: bool) -> dict[str, str]:
     """Map each column name to its text for one table row.
 
-    Values for the whole drill, such as the verdict, are filled in only if this is the fault's `first` row.
+    `first` is true for a fault's first row. Only that row shows overall results, such as the verdict.
     """
     mark_cells = (
         row.label,

@@ -15,16 +15,16 @@ MIN_BASELINE_SECONDS: Final = 3.0
 """Minimum time for which requests are measured before the fault. A shorter time cannot confirm the request rate."""
 
 MAX_LATE_SECONDS: Final = 0.25
-"""Longest time by which a test request may be sent later than scheduled. A longer delay makes the run inconclusive.
+"""Limit for how late a test request may be sent. A longer delay makes the run inconclusive.
 
-Long delays mean that the host is overloaded, so the drill would measure the host instead of the cluster. The limit is
-one sixth of the failover target of 1.5 s.
+A long delay means that the host is overloaded, which distorts the measurement. The limit is one sixth of the failover
+target of 1.5 s.
 """
 
 MAX_CPU_UTILIZATION: Final = 0.9
-"""Highest CPU utilization of the host before the fault at which a run is still conclusive.
+"""Limit for the host's CPU utilization before the fault. Above this limit, the run is inconclusive.
 
-A saturated host makes outages look longer, because booting a replacement node takes CPU time from the remaining nodes
+On a saturated host, a booting replacement node takes CPU time from the other nodes. Outages then look longer
 (docs/measurements.md).
 """
 
@@ -56,7 +56,7 @@ class Target(BaseModel):
     """
     last_failure_max: float | None = None
     failed: int | None = None
-    """Maximum number of failed requests, summed over the test clients that have a 1 s timeout."""
+    """Maximum total number of failed requests. Only test clients with a 1 s timeout count."""
     in_a_row: int | None = None
     """Maximum number of consecutive failed requests of any test client that has a 1 s timeout.
 

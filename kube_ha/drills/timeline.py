@@ -33,7 +33,10 @@ class Stretch:
 
 @dataclass(frozen=True)
 class Latency:
-    """Latency in seconds of the acknowledged requests that were scheduled within `LATENCY_SECONDS` after `at`."""
+    """Latency percentiles in seconds for one short interval of a drill's chart.
+
+    The interval starts at the time `at`. Only successful requests count.
+    """
 
     at: float
     p50: float
@@ -68,7 +71,10 @@ def availability(records: Sequence[Record], start: float, end: float) -> list[St
 
 
 def latencies(records: Sequence[Record], start: float, end: float) -> list[Latency]:
-    """Return latency percentiles over time. Buckets without an acknowledged request are omitted."""
+    """Return latency percentiles for each short interval from `start` to `end`.
+
+    Intervals without a successful request are omitted.
+    """
     buckets: dict[int, list[float]] = defaultdict(list)
     for record in records:
         if record.acknowledged and start <= record.intended < end:

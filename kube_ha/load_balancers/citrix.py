@@ -18,7 +18,10 @@ PROBES: Final = 2
 
 
 def render(front: Front) -> str:
-    """Return the body to post to /nitro/v1/config/macroapi?idempotent=yes, with objects in dependency order."""
+    """Return the NetScaler configuration as a JSON body to post to /nitro/v1/config/macroapi?idempotent=yes.
+
+    Each NetScaler resource is listed after the resources that it depends on.
+    """
     name = f"kube-ha-{front.stack}"
     group = {"servicegroupname": name}
     content = {

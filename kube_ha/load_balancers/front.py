@@ -1,4 +1,4 @@
-"""Describe the API servers behind a load balancer that the user runs, independently of the load balancer product."""
+"""A product-neutral description of the user's own load balancer and the API servers behind it."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -15,10 +15,10 @@ only about a minute.
 """
 
 TIMINGS: Final = replace(FRONT, timeout_connect=500)
-"""Health check intervals and timeouts for a load balancer that the user runs.
+"""Health check intervals and timeouts for the user's own load balancer.
 
-They are the same as on kube-ha's own load balancers, except for a longer connect timeout. HAProxy counts a check's TLS
-handshake as part of connecting, so the usual 100 ms is too short for a distant or busy node.
+Only the connect timeout differs from kube-ha's load balancers, which use 100 ms. HAProxy includes the TLS handshake in
+that timeout, so a distant or busy node needs longer.
 """
 
 READINESS: Final = "/readyz"

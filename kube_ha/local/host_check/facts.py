@@ -26,7 +26,7 @@ KERNEL_FEATURES: Final = {
     "nf_conntrack": "NF_CONNTRACK",
     "nf_nat": "NF_NAT",
 }
-"""Maps each kernel module that local machines need to its kernel build option, without the `CONFIG_` prefix."""
+"""Maps the name of each required kernel module to its build option, without the `CONFIG_` prefix."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -12,7 +12,10 @@ from kube_ha.toolchain.platforms import ARCHITECTURES
 SUPPORTED: Final = "Debian 12 or newer, or Ubuntu 24.04 or newer"
 
 SCENARIO_MB: Final = {"development": 2048, "production": 6144, "critical": 8704}
-"""Maps each `scenario` setting to the MiB of memory that its control plane nodes and etcd machines need in total."""
+"""Maps each value of the `scenario` setting to the memory that it needs, in MiB.
+
+The amount covers all control plane nodes and etcd machines.
+"""
 BALANCERS_MB: Final = 512
 WORKER_MB: Final = 1024
 FIRST_RUN_DISK_MB: Final = 6 * 1024
@@ -28,9 +31,9 @@ INSTALLERS: Final[Mapping[str, tuple[str, Mapping[str, str]]]] = {
     "arch": ("pacman -S", {"systemd-container": "systemd", "procps": "procps-ng"}),
     "suse": ("zypper install", {}),
 }
-"""Maps each Linux distribution family to (package install command, package name translations).
+"""Maps each Linux distribution family to its install command and its package names.
 
-The translations map a Debian package name to that family's name for the package, where the names differ.
+The package names are a mapping from Debian's name to the family's name. Identical names are left out.
 """
 
 
@@ -85,7 +88,7 @@ def kernel_problems(facts: Facts) -> Iterator[Problem]:
         )
     if not facts.cgroups_writable:
         yield Problem(
-            "/sys/fs/cgroup is read-only, so kube-ha cannot create machines. This usually means that it runs in"
+            "/sys/fs/cgroup is read-only, so kube-ha cannot create machines. kube-ha is probably running in"
             " a container",
             "run kube-ha directly on the host or in a virtual machine",
         )

@@ -8,7 +8,7 @@ from pathlib import Path
 
 
 def main() -> None:
-    """Run the Pulumi plugin if Pulumi passed an engine address. Otherwise run the local cloud's daemon or the CLI."""
+    """Run the local cloud's Pulumi plugin, its daemon, or the kube-ha CLI, depending on the arguments."""
     # When Python runs this directory, it puts the directory on sys.path, where its modules would shadow the standard
     # library.
     if not __package__:

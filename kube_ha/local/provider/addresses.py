@@ -26,7 +26,7 @@ class Segment:
     cidr: IPv4Network
     namespace: str
     router_interface: str
-    """Name of the router's end of the veth pair that leads to this subnet. The subnet's end is always named `wan`."""
+    """Name of the router's network interface that connects to this subnet."""
 
     @property
     def gateway(self) -> IPv4Address:
@@ -77,8 +77,8 @@ def router(network: str) -> str:
 
 
 def prefix(network: str) -> str:
-    """Return the name prefix of all Linux network namespaces that belong to a local cloud network.
+    """Return the common name prefix of a local cloud network's Linux namespaces.
 
-    The prefix ends in a dot. Network names contain no dot, so the prefix never matches another network.
+    The prefix ends in a dot, which network names cannot contain. It therefore never matches another network.
     """
     return f"kha-{network}."

@@ -1,6 +1,7 @@
-"""Rules for which bucket objects the kube-ha agent on a load balancer machine may access.
+"""Access rules for the kube-ha agent on a load balancer machine to the stack's bucket.
 
-The agent may read its boot files, and use the objects that coordinate rolling updates (`node/agent/health/rolling.py`).
+The agent may read its boot files. It may also use the files that coordinate rolling updates
+(`node/agent/health/rolling.py`).
 """
 
 import re
@@ -12,7 +13,10 @@ CLUSTER: Final = "clusters/[^/]+"
 
 
 def is_balancer_allowed(machine: str, action: Action, key: str) -> bool:
-    """Return whether the load balancer `machine` may perform `action` on `key`. For `list`, the key is the prefix."""
+    """Return whether the load balancer `machine` may perform `action` on a bucket object.
+
+    `key` is the object's key. For the `list` action, it is the prefix to list.
+    """
     allowed = {
         "list": rf"{CLUSTER}/machines/",
         "read": rf"(agent|artifacts)/.+|{CLUSTER}/(record|lock|machines/[^/]+)\.json",

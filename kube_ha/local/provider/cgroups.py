@@ -1,7 +1,7 @@
-"""Manage one cgroup per local machine, in every hierarchy that the host has mounted (v1, v2 or both).
+"""Manage one cgroup per local machine, on cgroup v1, v2 or both.
 
-Machines cannot simply inherit the cgroup of the daemon that starts them. systemd-nspawn with --keep-unit would then put
-all machines into the same subgroup, `payload`.
+Without their own cgroups, machines would inherit the cgroup of the local cloud's daemon. `systemd-nspawn --keep-unit`
+would then put all machines into one shared subgroup.
 """
 
 import contextlib
@@ -14,13 +14,12 @@ from pathlib import Path
 PARENT = "kube-ha"
 
 HEAVY, DEFAULT = 800, 100
-"""The two CPU weights (cgroup v2 `cpu.weight`) that the parent cgroup of all local machines can have.
+"""The high and the default CPU weight (`cpu.weight`) for the parent cgroup of all local machines.
 
-The weight is normally `HEAVY`, so that other processes on the host cannot starve the machines.
+The high weight normally applies, so that other processes on the host cannot starve the machines.
 
-While any machine runs at idle CPU priority, the weight is `DEFAULT`. With a high weight, even that idle-priority
-machine would take CPU time from the kernel threads that write to the machines' disks. Disk flushes would be delayed by
-up to 220 ms (docs/timeouts.md).
+The default weight applies while any machine has idle CPU priority. Otherwise, that machine would still take CPU time
+from the kernel's disk threads. This delays disk flushes by up to 220 ms (docs/timeouts.md).
 """
 
 REQUIRED = ("cpu", "cpuset", "memory", "pids")
@@ -28,7 +27,10 @@ REQUIRED = ("cpu", "cpuset", "memory", "pids")
 MOUNTS = Path("/proc/self/mounts")
 
 JOIN = 'while [ "$1" != -- ]; do echo $$ > "$1" || exit; shift; done; shift; exec "$@"'
-"""Shell script that joins the cgroups listed before `--`, then executes the command after it."""
+"""Shell script that runs a command inside given cgroups.
+
+Its arguments are the `cgroup.procs` files, then `--`, then the command.
+"""
 
 _weight_lock = threading.Lock()
 _create_lock = threading.Lock()
@@ -120,8 +122,8 @@ def _delegate(group: Path) -> None:
 def set_idle_priority(name: str, *, only_idle: bool) -> None:
     """Set a machine's CPU priority to idle (`cpu.idle`) or to normal. Do nothing if the machine is not running.
 
-    A task with idle priority gives up the CPU as soon as another task needs it. A task with only a low `cpu.weight`
-    would first finish its time slice. That delay would repeat for each process that handles a client's request
+    An idle-priority task gives up the CPU as soon as another task needs it. A low `cpu.weight` is not enough, because
+    the task would first finish its time slice. A client's request would wait for this at every process on its path
     (docs/timeouts.md).
     """
     with _weight_lock:

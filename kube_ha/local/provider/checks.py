@@ -1,4 +1,7 @@
-"""Validate a resource against the existing resources. These checks run before a deployment and again at creation."""
+"""Check that a local cloud resource does not conflict with the existing resources.
+
+The checks run before a deployment, and again when the resource is created.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -13,12 +16,12 @@ Failure = tuple[str, str]
 """A property name and the reason why its value is invalid."""
 
 RESERVED_HOSTS = frozenset({0, 1, 255})
-"""Values of the last byte of an IPv4 address that machines cannot use: the network, router and broadcast addresses."""
+"""Last bytes of the IPv4 addresses that are reserved in each subnet: the network, router and broadcast addresses."""
 
 WRITTEN_MB = 2 * 1024
 """Free disk space in MiB that a new volume needs on the host.
 
-The volume's sparse file grows to this size only when etcd nears its storage quota.
+A volume is a sparse file. It uses this much space only when etcd is almost full.
 """
 
 
@@ -73,7 +76,10 @@ def new_memory_mb(groups: Iterable[Resource], existing: Iterable[Resource]) -> i
 
 
 def new_disk_mb(volumes: Iterable[Resource], existing: Iterable[Resource]) -> int:
-    """Return the host disk space in MiB to allow for new or enlarged volumes, at most `WRITTEN_MB` for each volume."""
+    """Return the MiB of host disk space that new or enlarged volumes need.
+
+    Volumes are sparse files, so each counts for at most 2 GiB.
+    """
     current_sizes = {o.identity: o.spec.size_mb for o in existing if isinstance(o.spec, specs.Volume)}
     return sum(
         min(WRITTEN_MB, max(0, volume.spec.size_mb - current_sizes.get(volume.identity, 0)))
@@ -134,7 +140,10 @@ def _check_slots(spec: MachineGroup, network: specs.Network, others: Sequence[Re
                 f" {network.name!r}. Choose another name",
             )
         if addresses[slot.address] > 1:
-            yield f"{path}.address", f"{slot.address} is already used by another machine"
+            yield (
+                f"{path}.address",
+                f"the address {slot.address} is already used by another machine. Choose another address",
+            )
         if slot.volume:
             yield from _check_volume(f"{path}.volume", slot, volumes.get(slot.volume), attached[slot.volume])
         zone_failures = list(_check_zone(f"{path}.zone", slot.zone, network))
@@ -151,7 +160,7 @@ def _check_volume(path: str, slot: Slot, volume: specs.Volume | None, machines: 
             " volume must be in the same zone",
         )
     if machines > 1:
-        yield path, f"volume {slot.volume!r} is already used by another machine"
+        yield path, f"volume {slot.volume!r} is already used by another machine. Give each machine its own volume"
 
 
 def _check_address(path: str, slot: Slot, network: specs.Network) -> Iterator[Failure]:
@@ -159,6 +168,6 @@ def _check_address(path: str, slot: Slot, network: specs.Network) -> Iterator[Fa
     if slot.address not in segment.cidr or int(slot.address) & 0xFF in RESERVED_HOSTS:
         yield (
             path,
-            f"{slot.address} is not a valid machine address in the subnet {segment.name}. Use an address in"
+            f"{slot.address} is not a valid machine address in the subnet {segment.name!r}. Use an address in"
             f" {segment.cidr} that does not end in .0, .1 or .255",
         )

@@ -20,20 +20,20 @@ from kube_ha.places import PACKAGE
 
 SOURCE: Final = PACKAGE.resolve().parent
 START_TIMEOUT: Final = 60.0
-"""Seconds to wait for the supervisor, the daemon that runs the local cloud, to start.
+"""Seconds to wait for the local cloud's daemon to start.
 
-After a reboot of the host, the supervisor must first recreate the machines' networks.
+After a reboot of the host, the daemon must first recreate the machines' networks.
 """
 REQUEST_TIMEOUT: Final = 180.0
-"""Seconds to wait for a response from the supervisor, the daemon that runs the local cloud.
+"""Seconds to wait for a response from the local cloud's daemon.
 
-Some requests are slow. Deleting a machine group waits until its machines have stopped. Creating a resource waits until
-an old resource with the same name is deleted.
+The timeout is long because some requests are slow. For example, deleting a machine group waits until its machines have
+stopped.
 """
 
 
 class CloudRefusalError(Exception):
-    """The supervisor, the daemon that runs the local cloud, returned an error response."""
+    """The local cloud's daemon returned an error response."""
 
     def __init__(self, status: int, message: str) -> None:
         super().__init__(message)
@@ -41,7 +41,7 @@ class CloudRefusalError(Exception):
 
 
 class UnreachableError(Exception):
-    """The supervisor, the daemon that runs the local cloud, is not running or does not respond."""
+    """The local cloud's daemon is not running or does not respond."""
 
 
 def root() -> Path:
@@ -75,9 +75,9 @@ class Client:
         return dict(self._call("PUT", f"/v1/resources/{resource_id}", body))
 
     def confirm(self, resource_id: str) -> None:
-        """Confirm that the provider plugin received the result of creating a resource.
+        """Confirm to the local cloud that the Pulumi provider plugin knows about a newly created resource.
 
-        The local cloud deletes an unconfirmed resource after the plugin that requested it exits.
+        Without this confirmation, the local cloud deletes the resource when the plugin exits.
         """
         self._call("POST", f"/v1/resources/{resource_id}/confirm")
 
@@ -108,7 +108,10 @@ class Client:
         return [MachineView.model_validate(view) for view in self._call("GET", f"/v1/machines?{query}")]
 
     def console(self, network: str, machine: str, lines: int = 20) -> dict[str, Any]:
-        """Return the last lines of a machine's console (`lines`) and the path of the full log (`file`)."""
+        """Return the end of a machine's console log.
+
+        The result has two keys: `lines` holds the last lines, and `file` holds the path of the full log.
+        """
         return dict(self._call("GET", f"/v1/networks/{network}/machines/{machine}/console?lines={lines}"))
 
     # -- faults --------------------------------------------------------------------------------------------------
@@ -121,9 +124,7 @@ class Client:
         self._call("POST", f"/v1/stacks/{stack}/cut", {"target": target, "kind": kind})
 
     def heal(self, stack: str) -> list[str]:
-        """Reconnect all machines and zones of the stack that were disconnected from the network, and return their
-        names.
-        """
+        """Undo all network faults in the stack. Return the names of the reconnected machines and zones."""
         return list(self._call("POST", f"/v1/stacks/{stack}/heal"))
 
     def wipe(self, stack: str, volume: str) -> None:
@@ -137,10 +138,10 @@ class Client:
     # -- the connection ------------------------------------------------------------------------------------------
 
     def ensure_running(self) -> None:
-        """Start the supervisor unless it is already running.
+        """Start the local cloud's daemon unless it is already running.
 
         Raises:
-            UnreachableError: The supervisor did not start. The message includes the end of its log.
+            UnreachableError: The daemon did not start. The message includes the end of its log.
         """
         if self._is_responding():
             return
@@ -205,11 +206,13 @@ class Client:
     def exchange(
         self, method: str, path: str, body: bytes | IO[bytes] | None = None, headers: Mapping[str, str] | None = None
     ) -> Iterator[http.client.HTTPResponse]:
-        """Send a request and yield the raw response, which must be read inside the context.
+        """Send a request to the local cloud's daemon, and yield the raw response.
+
+        Read the response inside the `with` block.
 
         Raises:
-            CloudRefusalError: The supervisor returned an error.
-            UnreachableError: The supervisor does not respond.
+            CloudRefusalError: The daemon returned an error.
+            UnreachableError: The daemon does not respond.
         """
         if not self._is_current:
             self.resources()

@@ -23,7 +23,7 @@ from kube_ha.local.provider.view import MachineView
 from kube_ha.local.provider.volumes import wipe
 
 REMOVAL_TIMEOUT = 60.0
-"""Seconds to wait, before creating a resource, until an old resource with the same name is deleted."""
+"""Seconds to wait for an old resource to be deleted before its name is reused."""
 
 
 class ConflictError(Exception):
@@ -44,9 +44,9 @@ class Cloud:
         self._removing: set[str] = set()
 
     def adopt(self) -> None:
-        """Resume managing the saved resources after a restart. Keep running machines, and recreate missing ones.
+        """Resume managing the saved resources after the local cloud's daemon restarts.
 
-        Missing networks are recreated too.
+        Running machines are not restarted. Missing machines and networks are recreated.
         """
         for resource in reversed(self.state.removal_order()):
             self.hardware.adopt(resource.spec)
@@ -95,9 +95,9 @@ class Cloud:
             self.save()
 
     def confirm(self, resource_id: str) -> None:
-        """Record that the provider plugin received the result of creating a resource.
+        """Record that the Pulumi provider plugin knows about a newly created resource.
 
-        An unconfirmed resource is deleted after the plugin that requested it exits.
+        Without this confirmation, the resource is deleted when the plugin exits.
         """
         with self.lock:
             resource = self._resource(resource_id)
@@ -138,7 +138,8 @@ class Cloud:
             using = dependents(resource, self.state.resources.values())
             if using:
                 raise ConflictError(
-                    f"cannot delete {resource.owner.urn}: it is used by {', '.join(user.owner.urn for user in using)}"
+                    f"cannot delete {resource.owner.urn}: it is used by"
+                    f" {', '.join(user.owner.urn for user in using)}. Delete those resources first"
                 )
             self._removing.add(resource_id)
         try:
@@ -223,9 +224,10 @@ class Cloud:
         )
 
     def replace_next_outdated(self) -> None:
-        """In each network, replace the next machine whose image or configuration is outdated.
+        """Replace at most one outdated machine in each network.
 
-        This applies only to machines without a kube-ha agent, such as workers.
+        A machine is outdated if its image or configuration has changed. Only machines without a kube-ha agent, such as
+        workers, are replaced here.
         """
         views = self.machines() if any(keeper.rolling for keeper in list(self.hardware.keepers.values())) else []
         for name in {view.network for view in views}:
@@ -249,9 +251,7 @@ class Cloud:
         self.hardware.cut(cut)
 
     def heal(self, stack: str) -> list[str]:
-        """Reconnect all machines and zones of the stack that were disconnected from the network, and return their
-        names.
-        """
+        """Undo all network faults in the stack. Return the names of the reconnected machines and zones."""
         names = self.networks_of(stack)
         with self.lock:
             cuts = [cut for cut in self.state.cuts if cut.network in names]
@@ -301,10 +301,10 @@ class Cloud:
 
 
 def is_unrecorded(old: Resource, new: Resource) -> bool:
-    """Return whether `new` is a second request to create the resource `old`.
+    """Return whether `new` is a repeated request to create the existing resource `old`.
 
-    This happens when a Pulumi run is interrupted after it created `old`, but before it saved `old` in its state. Both
-    requests must come from the same stack and Pulumi backend.
+    Pulumi repeats a request if it was interrupted before saving the resource in its state. Both requests must come from
+    the same stack and Pulumi backend.
     """
     return (
         old.id != new.id

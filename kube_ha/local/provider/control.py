@@ -144,7 +144,10 @@ def _without_secrets(resource: Resource) -> dict[str, Any]:
 
 
 def source_fingerprint() -> str:
-    """Return a hash of this directory's modules on disk, or an empty string if the directory no longer exists."""
+    """Return a hash of the local cloud's Python source files, to detect code changes.
+
+    Return an empty string if the files no longer exist.
+    """
     digest = hashlib.sha256()
     files = sorted(Path(__file__).parent.glob("*.py"))
     for file in files:

@@ -47,18 +47,18 @@ class Cable:
     namespace: str
     interface: str
     peers: tuple[IPv4Address, ...] = ()
-    """IP addresses of the etcd peers of the machine on this network link. Empty if that machine runs no etcd member."""
+    """IP addresses of the other etcd members, if this link leads to an etcd member. Otherwise empty."""
 
 
 class UnknownTargetError(Exception):
-    """A network fault names a target that is not a zone or a machine, or that does not support this kind of fault."""
+    """The target of a network fault does not exist, or does not support this kind of fault."""
 
 
 def cables(addresses: Addresses, slots: Sequence[Slot], target: str) -> list[Cable]:
-    """Return the network links to disconnect in order to isolate a machine or a zone.
+    """Return the network links that connect a machine or a zone to the rest of the network.
 
-    A machine has one link. For a zone, return the link between the zone's subnet and the router. Also return the links
-    of the zone's machines that are in the `edge` subnet, which all zones share.
+    A machine has one link. A zone has one link from its subnet to the router. Some of a zone's machines may be in the
+    shared `edge` subnet, and their links are included too.
 
     Raises:
         UnknownTargetError: The network has no such zone or machine.

@@ -111,7 +111,7 @@ def mounts_below(folder: Path) -> list[Path]:
 
 
 def sweep(folder: Path) -> None:
-    """Unmount and remove everything under a directory, including mounts that the local cloud has no record of."""
+    """Unmount all file systems under a directory, and then delete the directory."""
     for point in mounts_below(folder):
         with contextlib.suppress(CommandError):
             run("umount", "--lazy", str(point))

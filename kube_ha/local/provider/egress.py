@@ -1,8 +1,8 @@
-"""Outbound access from a network to the internet and to anything else that the host can reach.
+"""Give local machines outbound access to the internet and to other networks that the host can reach.
 
 A slirp4netns process on the host opens the machines' connections, as for rootless containers. The host does not forward
-packets, and its firewall, including Docker's rules, is unchanged. Names resolve as on the host, and nothing remains
-after the process exits. Only the network's router does NAT.
+packets, so its firewall and Docker's rules stay unchanged. NAT happens only on the local network's router. DNS names
+resolve as on the host. When slirp4netns exits, it leaves nothing behind.
 """
 
 import contextlib

@@ -91,8 +91,9 @@ class Hardware:
                 pass
 
     def adopt(self, spec: AnySpec) -> None:
-        """Resume managing a resource after the local cloud restarts. Missing volumes, buckets and objects are not
-        recreated.
+        """Resume managing a resource after the local cloud's daemon restarts.
+
+        Missing networks and machines are recreated. Missing volumes, buckets and bucket objects are not.
         """
         match spec:
             case specs.Bucket():
@@ -231,7 +232,10 @@ class Hardware:
             self._save()
 
     def _stop_machine(self, name: str, keeper: Keeper) -> None:
-        """Stop a machine without replacing it. A worker shuts down gracefully, unless no control plane node is left."""
+        """Stop a machine without replacing it.
+
+        A worker may shut down gracefully while a control plane node still exists. All other machines are killed.
+        """
         if keeper.rolling:
             keeper.order(Order.LEAVE)
             until = time.monotonic() + POWER_OFF_TIMEOUT

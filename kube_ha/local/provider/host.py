@@ -47,9 +47,9 @@ def inspect_host(root: Path) -> Host:
 def unmet_requirements(
     resource: Resource, planned: Sequence[Resource], existing: Sequence[Resource], host: Host
 ) -> Iterator[Failure]:
-    """Yield each requirement of `resource`, such as memory or root access, that the host does not meet.
+    """Yield the reasons why the host cannot create `resource`, such as too little memory.
 
-    The memory and disk checks include the needs of the other `planned` resources.
+    `planned` holds the other resources to be created. Their memory and disk needs are counted too.
     """
     spec = resource.spec
     if isinstance(spec, specs.Network):
@@ -63,7 +63,11 @@ def unmet_requirements(
             )
         for route in host.routes:
             if IPv4Network(spec.cidr).overlaps(route):
-                yield "cidr", f"{spec.cidr} overlaps this host's route to {route}. Choose another /16"
+                yield (
+                    "cidr",
+                    f"the network range {spec.cidr} overlaps this host's route to {route}. Choose a /16 range"
+                    " that the host does not use",
+                )
     elif isinstance(spec, specs.MachineGroup):
         if not (Path(spec.image) / "root").is_dir():
             yield "image", f"{spec.image} is not a machine image: it has no `root` directory. Run `kube-ha tools`"

@@ -40,7 +40,10 @@ class KernelError(OSError):
 
 
 def prepare() -> None:
-    """Load the modules that pods need, and save the settings that a kubelet will change. Safe to call repeatedly."""
+    """Load the kernel modules that pods need, and save the host's sysctl values before a kubelet changes them.
+
+    This is safe to call repeatedly.
+    """
     with _lock:
         load_modules()
         if not SAVED.exists():

@@ -15,11 +15,10 @@ def exit_on_signal() -> None:
 
 
 class Interrupts:
-    """A queue of received SIGINT and SIGTERM signals, which a process can wait on in order to shut down gracefully.
+    """Lets a process wait for SIGINT or SIGTERM, so that it can shut down gracefully.
 
-    This class uses a queue because a threading.Event could deadlock. If a signal arrives while the main thread holds
-    the Event's internal lock, the signal handler waits forever for that lock. This can happen when Ctrl-C and a signal
-    from the Pulumi engine arrive together.
+    The signals go into a queue, because a threading.Event could deadlock. The signal handler could wait forever for the
+    Event's lock, which the interrupted thread already holds. This can happen when two signals arrive together.
     """
 
     def __init__(self) -> None:

@@ -21,21 +21,19 @@ from kube_ha.local.provider.processes import POWER_OFF_SIGNAL
 from kube_ha.local.provider.specs import MachineGroup
 
 POWER_OFF_TIMEOUT = 120.0
-"""Seconds allowed for a graceful shutdown. The drain hook of a control plane node may take about 70 seconds."""
+"""Seconds allowed for a graceful shutdown. A control plane node may need about 70 seconds to drain."""
 POWERING_OFF = "powering off"
 QUICK_DEATH = 10.0
-"""Minimum uptime in seconds for a successful boot. If a machine stops unexpectedly sooner, the boot counts as failed.
-"""
+"""Seconds that a machine must run for its boot to count as successful. A requested stop never counts as a failure."""
 MAX_BACK_OFF = 30.0
 BOOT_IDLE_SECONDS = 60.0
-"""Longest time for which a booting machine runs at idle CPU priority. After this time, it gets normal priority.
+"""Longest time for which a booting machine runs at idle CPU priority.
 
-Without a limit, the machine would never become ready on a busy host. The limit is well above a control plane node's
-usual boot time of 10 to 30 seconds. Otherwise, a slow node would get normal priority just as its API server starts, and
-would take CPU time from the nodes that serve clients.
+Without this limit, the machine would never become ready on a busy host. The limit is well above the usual boot time of
+10 to 30 seconds. With a shorter limit, a starting API server could take CPU time from the nodes that serve clients.
 
-On an overloaded host, a booting machine gets normal priority immediately. There, a node that has started but gets no
-CPU time would delay the clients that are sent to it (docs/timeouts.md).
+An overloaded host does not use idle priority for booting. A starved node would delay its own clients there
+(docs/timeouts.md).
 """
 HEAL_IDLE_SECONDS = 2.0
 """Time for which a machine stays at idle CPU priority after it is reconnected to the network.
@@ -82,7 +80,10 @@ class Hooks:
 
 
 def back_off(quick_deaths: int) -> float:
-    """Return the seconds to wait after consecutive failed boots: 0 after the first, then 1, doubling up to 30."""
+    """Return the seconds to wait before the next attempt to boot a machine.
+
+    `quick_deaths` is the number of consecutive failed boots. The waits are 0, 1, 2, 4 and so on, up to 30.
+    """
     return 0.0 if quick_deaths <= 1 else min(MAX_BACK_OFF, 2.0 ** (quick_deaths - 2))
 
 
@@ -114,8 +115,8 @@ class Keeper(threading.Thread):
         self.rolling = rolling
         """Whether the local cloud itself replaces this machine when its configuration is outdated.
 
-        This is true for machines that have no kube-ha agent, such as workers. The local cloud also shuts down such a
-        machine gracefully when it is removed.
+        This is true for machines without a kube-ha agent, such as workers. Such machines also shut down gracefully when
+        they are removed from the stack.
         """
         self.volume = volume
         self.incarnation = last
@@ -129,7 +130,9 @@ class Keeper(threading.Thread):
         self._order = Order.NONE
         self._stopping = False
         self.quick_deaths = 0
-        """Number of consecutive boots that failed or ended within `QUICK_DEATH` seconds."""
+        """Number of consecutive failed boots. A boot also counts as failed if the machine stops unexpectedly within 10
+        s.
+        """
         self._wake = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
 
     @property

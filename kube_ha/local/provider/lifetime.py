@@ -13,7 +13,11 @@ CONNECT_TIMEOUT: Final = 1.0
 
 
 def wait_for_engine_exit(engine: str, wait_for_stop: Callable[[float], bool | None]) -> None:
-    """Block until the engine (host:port) stops listening or `wait_for_stop(seconds)` returns true."""
+    """Block until the Pulumi engine exits or a stop is requested.
+
+    `engine` is the engine's host:port. `wait_for_stop` waits for the given seconds, and returns true if a stop was
+    requested.
+    """
     while not wait_for_stop(POLL_SECONDS) and is_listening(engine):
         pass
 

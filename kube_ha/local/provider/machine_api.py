@@ -264,7 +264,9 @@ class MachineApi:
     def _permit(self, request: Request, action: Action, key: str) -> None:
         group, slot, _ = self._caller(request)
         if group.role == BALANCER and not is_balancer_allowed(slot.machine, action, key):
-            raise HttpError(403, f"{slot.machine} is a load balancer and is not allowed to {action} {key!r}")
+            raise HttpError(
+                403, f"{slot.machine} is a load balancer and is not allowed to {action} {key!r} in the bucket"
+            )
 
     def _bucket(self, request: Request, name: str) -> Bucket:
         self._reject_worker(request)
@@ -285,4 +287,4 @@ def _listen() -> socket.socket:
 def _string_field(body: object, name: str) -> str:
     if isinstance(body, dict) and isinstance(body.get(name), str):
         return str(body[name])
-    raise HttpError(400, f'the request body has no "{name}": expected {{"{name}": "…"}}')
+    raise HttpError(400, f'the request body has no "{name}" field. Send a JSON object such as {{"{name}": "…"}}')

@@ -26,7 +26,7 @@ NSPAWN_RUN = Path("/run/systemd/nspawn")
 INIT_TIMEOUT = 20.0
 """Seconds to wait for nspawn to start the machine's init. This takes 0.1 s on an idle host."""
 INIT_IDLE_SECONDS = 4.0
-"""Seconds after which a booting machine gets normal CPU priority if its init process has not started yet.
+"""Seconds to wait for a machine's init process to start before raising the machine's CPU priority.
 
 Machines boot at idle CPU priority. On a busy host, init might never start at that priority.
 """
@@ -173,7 +173,7 @@ def remove_runtime_files(place: MachineLocation) -> None:
 
 
 def sweep(label: str) -> None:
-    """Kill every machine whose container name starts with `label`, including machines missing from the state."""
+    """Kill every machine whose container name starts with `label`, even if the local cloud has no record of it."""
     for pid in [int(folder.name) for folder in Path("/proc").iterdir() if folder.name.isdigit()]:
         argv = arguments(pid)
         if argv and argv[0].endswith("systemd-nspawn") and any(w.startswith(f"--machine={label}") for w in argv):

@@ -12,10 +12,10 @@ from kube_ha.local.provider.commands import run
 FOLDER = Path("/run/netns")
 CLONE_NEWNET = 0x40000000
 CONNECTIONS = 16384
-"""Number of buckets in a local machine's TCP connection hash table, as on a real machine with 2 GiB of memory.
+"""Number of buckets in a local machine's own TCP connection hash table.
 
-The kube-ha agent scans the whole table several times a second. Sharing the host's table, which is sixteen times larger,
-would make these scans slow.
+A real machine with 2 GiB of memory has the same number. The kube-ha agent scans the whole table several times a second.
+Scanning the host's table instead would be slow, because it is sixteen times larger.
 """
 
 T = TypeVar("T")

@@ -160,7 +160,7 @@ def blackhole(addresses: Addresses, cidr: IPv4Network) -> None:
 
 
 def routes(addresses: Addresses) -> dict[IPv4Network, IPv4Address]:
-    """Map the CIDR of each route on the network's router to the address of the machine that is its next hop."""
+    """Return the routes of the network's router, as a mapping from destination CIDR to next hop."""
     entries = json.loads(run("ip", "-n", addresses.router_namespace, "-json", "-4", "route", "show"))
     return {
         IPv4Network(entry["dst"]): IPv4Address(entry["gateway"])

@@ -10,7 +10,9 @@ from kube_ha.local.provider.web import AnyResponse, Download, HttpError, Request
 FindBucket = Callable[..., Bucket]
 """Function that returns the bucket named in a request's path, or raises an error if the caller cannot access it."""
 Permit = Callable[[Request, Action, str], None]
-"""Function that raises if the caller may not perform the action on a key or prefix."""
+"""Function that checks a request's permission for an action on a bucket key or prefix. It raises an error to deny
+access.
+"""
 
 
 class ObjectApi:

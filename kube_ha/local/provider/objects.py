@@ -1,7 +1,7 @@
 """Buckets with conditional writes and retention, like the object stores of public clouds.
 
-An object consists of two files: the content, under a random name, and an entry that refers to the content. The entry is
-replaced atomically, so a reader sees either the old or the new object. A crash leaves at most an unreferenced content
+Each object is stored as two files. The data file has a random name, and the metadata file points to it. The metadata
+file is replaced atomically, so a reader sees either the old or the new object. At worst, a crash leaves an unused data
 file.
 """
 
@@ -144,7 +144,9 @@ class Bucket:
         return entry
 
     def delete(self, key: str, *, force: bool = False) -> None:
-        """Delete an object. A missing object is not an error. `force` ignores retention, for deleting the whole bucket.
+        """Delete an object from the bucket. A missing object is not an error.
+
+        If `force` is true, delete the object even if it is locked.
 
         Raises:
             RetainedError: The object is locked.
@@ -198,7 +200,8 @@ def sha256(file: Path) -> str:
 def write_atomically(file: Path, text: str, scratch: Path) -> None:
     """Replace a file atomically and make it readable only by its owner.
 
-    After a crash, the file has the old or the new content, and a temporary file may remain in `scratch`.
+    After a crash, the file has either the old or the new content. `scratch` is the directory for a temporary file,
+    which a crash may leave behind.
     """
     temporary = scratch / f"new-{secrets.token_hex(8)}"
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)

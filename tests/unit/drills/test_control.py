@@ -33,7 +33,7 @@ def test_control_with_the_expected_symptom_is_detected(name: str, bad: Run) -> N
 
 def test_control_with_another_symptom_is_not_detected() -> None:
     reason = detection_failure(CONTROLS["no-fsync"], LONG, Verdict.FAILED) or ""
-    assert "lost-writes to at least" in reason
+    assert "'lost-writes' to be at least" in reason
     assert reason.endswith("the drill measured 0.0")
 
 

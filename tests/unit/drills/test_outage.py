@@ -102,5 +102,5 @@ def test_baseline_is_the_rate_before_the_first_mark() -> None:
 
 @pytest.mark.parametrize("marks", [[], [HEAL, FAULT]])
 def test_missing_or_unordered_marks_are_refused(marks: list[Mark]) -> None:
-    with pytest.raises(ValueError, match="marks in chronological order"):
+    with pytest.raises(ValueError, match="fault times must be in chronological order"):
         stream_results(steady(0, 1), marks, 30.0)
