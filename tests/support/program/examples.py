@@ -53,7 +53,8 @@ class UserProgram:
         shutil.copytree(ROOT / "examples" / example, self.folder, ignore=IGNORED_FILES)
         for part in ("package", "kube_ha", "policy", "tests/emulation"):
             shutil.copytree(ROOT / part, top / part, ignore=IGNORED_FILES)
-        shutil.copy(ROOT / "requirements.lock", top)
+        for file in ("requirements.lock", "tests/__init__.py"):
+            shutil.copy(ROOT / file, top / file)
         for place in (top, self.folder):
             (place / ".venv").symlink_to(sys.prefix)
         environment.install_mock_providers(top / "home", top / "tests/emulation/providers")
