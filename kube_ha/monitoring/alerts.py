@@ -1,6 +1,6 @@
 """Prometheus alerts. Each alert describes the problem and links to a section of the on-call page.
 
-Unhealthy machines are replaced within minutes, so alerts for them fire only after that repair is overdue.
+An unhealthy machine is normally replaced within minutes. Alerts about machines fire only if that takes too long.
 """
 
 from collections.abc import Iterable, Sequence
@@ -78,8 +78,8 @@ NOTICE: Final = Alert(
 )
 """Informational alert that fires as soon as an agent reports a problem inside the cluster, such as a DNS failure.
 
-The alerts `ControllersDnsOrServicesDown` and `ClusterDegraded` report the same problems only after a delay. This alert
-also fires when an add-on is rescheduled during a machine replacement.
+It has no delay, so even a brief problem fires it. An example is an add-on that moves to another machine. The alerts
+`ControllersDnsOrServicesDown` and `ClusterDegraded` fire only if the problem lasts.
 """
 
 SELF_MANAGED: Final = (
@@ -158,7 +158,10 @@ SELF_MANAGED: Final = (
 
 
 def redundancy_lost(topology: Topology) -> Alert:
-    """Return the alert for a control plane component that is down, or an API server whose Node was deleted."""
+    """Return the `RedundancyLost` alert, which fires when a control plane component is down.
+
+    It also fires when a control plane Node was deleted.
+    """
     too_few_servers = f'count by (job) (up{{job="apiserver"}}) < {len(topology.masters)}'
     return Alert(
         name="RedundancyLost",

@@ -38,7 +38,7 @@ class Dashboard:
 
 
 def rate(metric: str, labels: str = "") -> str:
-    """Return a query for the per-second rate over two minutes, which covers four scrapes at a 30 s interval."""
+    """Return the PromQL query for a metric's per-second rate. The window is two minutes, or four scrapes 30 s apart."""
     return f"rate({metric}{f'{{{labels}}}' if labels else ''}[2m])"
 
 

@@ -6,7 +6,7 @@ from typing import Any, Final
 from kube_ha.monitoring.dashboards import Dashboard, Panel
 
 SCHEMA: Final = 39
-"""Schema version of Grafana 10.4. Newer versions migrate a dashboard when they load it."""
+"""Version of the dashboard JSON schema, as used by Grafana 10.4. A newer Grafana migrates the dashboard on load."""
 WIDTH: Final = 24
 HEIGHT: Final = 8
 SOURCE: Final = {"type": "prometheus", "uid": "${source}"}
@@ -14,7 +14,7 @@ SOURCE: Final = {"type": "prometheus", "uid": "${source}"}
 
 
 def dashboard(definition: Dashboard) -> dict[str, Any]:
-    """Return Grafana's JSON model, for import or for a ConfigMap that Grafana's sidecar reads."""
+    """Convert a dashboard definition to Grafana's JSON format, for manual import or for a dashboard ConfigMap."""
     return {
         "uid": f"kube-ha-{definition.name}",
         "title": f"kube-ha / {definition.title}",

@@ -25,7 +25,10 @@ def metadata(name: str, **labels: str) -> Document:
 
 
 def identity() -> list[Document]:
-    """Return a ServiceAccount, with roles and token, that may only read metrics and discover targets."""
+    """Return the ServiceAccount for Prometheus, with its RBAC objects and token Secret.
+
+    The account may only read metrics and discover scrape targets.
+    """
     read_verbs = {"verbs": ["get", "list", "watch"]}
     rules = [
         {"nonResourceURLs": ["/metrics"], "verbs": ["get"]},

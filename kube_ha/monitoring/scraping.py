@@ -15,7 +15,7 @@ INTERVAL: Final = "15s"
 TIMEOUT: Final = "5s"
 """Scrape timeout. It is short so that an unresponsive target is marked down before its next scrape."""
 FAST_INTERVAL: Final = "2s"
-"""Scrape interval for the agents' status. The agents update their status at the same interval."""
+"""Prometheus scrape interval for the kube-ha agents. It equals the interval at which an agent updates its status."""
 KUBELET_PORT: Final = 10250
 
 Document = dict[str, Any]

@@ -1,7 +1,7 @@
 """Determine which Git clone of this repository owns a local stack.
 
-Two clones on one host use the same stack names. The owner is therefore identified by its Pulumi backend URL, which for
-a clone is a directory inside the clone.
+Two clones on one host use the same stack names, so the Pulumi backend URL identifies the owner. Each clone keeps its
+Pulumi state in its own directory.
 """
 
 import os
@@ -23,17 +23,19 @@ def current_backend(environ: Mapping[str, str] = os.environ) -> str:
 
 
 def check_ownership(root: Path, stack: str, own_backend: str, *, known: bool = True) -> None:
-    """Check that no resource of a stack was created with another Pulumi backend, such as that of another Git clone.
+    """Check that the caller's Pulumi backend owns all local resources of a stack.
+
+    Older kube-ha versions did not record a resource's backend. Such a resource belongs to the caller only if `known` is
+    true.
 
     Args:
         root: The local cloud's directory.
         stack: The stack's name.
         own_backend: The caller's Pulumi backend URL.
-        known: Whether the caller's Pulumi state has the stack. Older kube-ha versions did not record a resource's
-            backend. Such a resource belongs to the caller only if `known` is true.
+        known: Whether the caller's Pulumi state has the stack.
 
     Raises:
-        OwnershipError: A resource belongs to another backend.
+        OwnershipError: A resource belongs to another backend, such as that of another Git clone.
     """
     resources = [
         resource for resource in state.load(root / "state.json").resources.values() if resource.owner.stack == stack
@@ -60,7 +62,7 @@ def other_owners(resources: Iterable[Resource], own_backend: str) -> list[str]:
 
 
 def backend_exists(backend: str) -> bool:
-    """Return False if the Pulumi backend is a local directory that was deleted. Such a backend owns no resources."""
+    """Return whether a Pulumi backend still exists. A remote backend always counts as existing."""
     path = backend_directory(backend)
     return path is None or path.exists()
 

@@ -1,4 +1,7 @@
-"""Validate a resource before deployment against its schema, the existing and planned resources, and the host."""
+"""Validate a local cloud resource before it is deployed.
+
+The checks cover the resource's schema, conflicts with other resources, and the requirements on the host.
+"""
 
 import os
 from collections.abc import Iterator

@@ -8,9 +8,9 @@ from typing import Self
 
 STAT = Path("/proc/stat")
 MAX_MACHINES_PER_CORE = 4
-"""Number of machines per CPU core above which the host counts as overloaded.
+"""Maximum number of local machines per CPU core. With more machines, the host counts as overloaded.
 
-For comparison, a stack with the `critical` scenario has ten machines, which together use one full core when idle.
+For comparison, the ten idle machines of the `critical` scenario together use one full core.
 """
 TIMEOUT_FACTOR = "KUBE_HA_TIMEOUT_FACTOR"
 """Environment variable that multiplies the time limits for booting machines, for a slow or emulated host."""

@@ -7,7 +7,10 @@ from kube_ha.local.provider.view import MachineView
 CONSOLE_LINES = 20
 """Number of console log lines that a timeout error shows for each machine that is not ready."""
 HIGH_CPU_USAGE = 0.9
-"""Host CPU usage, from 0 to 1, at or above which a timeout error names high load as a possible cause."""
+"""Threshold for high CPU usage on the host, from 0 to 1.
+
+At this usage or more, a timeout error mentions the CPU load as a possible cause.
+"""
 
 
 def not_ready_reason(view: MachineView, templates: Mapping[str, str]) -> str | None:

@@ -76,7 +76,7 @@ def merge_properties(
 ) -> struct_pb2.Struct:
     """Return a copy of `properties` with the values in `extra` added.
 
-    Secrets in `properties` stay secret. The values in `extra` whose names are in `secrets` are marked as secret.
+    `secrets` lists the keys of `extra` to mark as Pulumi secrets. Secret values in `properties` stay secret.
     """
     merged = struct_pb2.Struct()
     merged.CopyFrom(properties)

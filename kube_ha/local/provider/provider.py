@@ -231,7 +231,7 @@ def _outputs_only(kind: Kind) -> list[str]:
 
 
 def _mark_secrets(kind: Kind, properties: struct_pb2.Struct) -> struct_pb2.Struct:
-    """Return the properties with a Secret's value marked as secret, even if the program did not mark it."""
+    """Return a resource's properties. For a `Secret` resource, mark the `value` property as a Pulumi secret."""
     if kind is not Kind.SECRET or not isinstance(value := to_dict(properties).get("value"), str):
         return properties
     return merge_properties(properties, {"value": value}, frozenset({"value"}))

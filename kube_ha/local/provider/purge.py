@@ -22,10 +22,10 @@ NAMES = (b"kube_ha.local.provider", b"providers.local")
 
 
 def purge(client: Client, stack: str) -> list[str]:
-    """Delete all resources of a stack, and return their URNs.
+    """Delete all local resources of a stack, and return their URNs.
 
-    The supervisor daemon first deletes the resources gracefully. Anything that the daemon cannot delete, and any
-    network that it has no record of, is then removed directly from the host.
+    First ask the supervisor daemon to delete them. If that fails, remove them directly from the host. Also remove
+    networks that are missing from the local cloud's state file.
     """
     resources = [r for r in state.load(client.root / "state.json").resources.values() if r.owner.stack == stack]
     names = {resource.spec.name for resource in resources if isinstance(resource.spec, Network)}

@@ -51,9 +51,9 @@ class SlotArgs:
     """Name of the machine, unique in its network."""
     zone: pulumi.Input[str]
     address: pulumi.Input[str]
-    """IPv4 address without prefix length.
+    """The machine's IPv4 address, without prefix length.
 
-    It must be in the zone's subnet or, if `edge` is set, in the edge subnet, which all zones share.
+    It must be in the subnet of the machine's zone. With `edge=True`, it must be in the subnet that all zones share.
     """
     volume: pulumi.Input[str] | None = None
     """Name of the volume that the machine may attach."""
@@ -76,10 +76,9 @@ class MachineGroupArgs:
     data in `containerd/`.
     """
     user_data: pulumi.Input[str]
-    """cloud-init user data.
+    """cloud-init user data. A change takes effect when a machine is replaced.
 
-    A change takes effect when a machine is replaced. Unless `rolling` is set, each machine requests its own
-    replacement.
+    By default, each machine asks to be replaced. With `rolling=True`, the local cloud replaces the machines itself.
     """
     memory_mb: pulumi.Input[int]
     """Memory limit of each machine, in MiB."""
@@ -101,8 +100,9 @@ class SecretArgs:
     readers: pulumi.Input[Sequence[pulumi.Input[str]]]
     """Machine roles that may read the value."""
     writers: pulumi.Input[Sequence[pulumi.Input[str]]] | None = None
-    """Machine roles that may overwrite the secret's value. While the value is empty, a read of the secret fails with
-    404.
+    """Machine roles that may overwrite the secret's value.
+
+    A secret can start with an empty value. Reads then fail with HTTP 404 until a machine writes a value.
     """
 
 
@@ -132,9 +132,7 @@ class ReadinessArgs:
     network: pulumi.Input[str]
     machines: pulumi.Input[Sequence[pulumi.Input[str]]]
     templates: pulumi.Input[Mapping[str, pulumi.Input[str]]]
-    """Maps each machine group's name to its `template` output: the hash of the configuration that its machines must
-    run.
-    """
+    """Maps each machine group's name to the hash of its desired boot configuration (the group's `template` output)."""
     timeout_seconds: pulumi.Input[int]
 
 
@@ -166,8 +164,8 @@ class LocalResource(pulumi.CustomResource):
     def translate_input_property(self, prop: str) -> str:
         """Convert a property name to camelCase.
 
-        Pulumi also calls this method for the keys of maps. Those keys stay the same, because they are resource or zone
-        names, which contain no underscores.
+        Pulumi also calls this method for the keys of maps. Those keys are resource or zone names without underscores,
+        so they do not change.
         """
         return camel(prop)
 

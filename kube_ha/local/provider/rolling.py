@@ -13,9 +13,9 @@ from kube_ha.local.provider.view import MachineView
 def next_outdated(machines: Sequence[MachineView]) -> str | None:
     """Return the name of the next outdated worker to replace, or None if no worker can be replaced now.
 
-    All machines other than workers are updated first, because a kubelet must not be newer than the API server and a
-    drain needs an API server. Each replaced worker must be ready before the next is replaced, so a broken configuration
-    affects only one worker.
+    Workers are updated after all other machines. A kubelet must not be newer than the API server, and a drain needs an
+    API server. Each new worker must be ready before the next one is replaced. A broken configuration therefore affects
+    only one worker.
     """
     workers = [view for view in machines if view.rolling]
     if any(view.up_since is None or view.phase == POWERING_OFF for view in workers):

@@ -12,17 +12,17 @@ from pydantic.alias_generators import to_camel
 
 NAME: Final = re.compile(r"[a-z][a-z0-9-]{0,38}[a-z0-9]|[a-z]")
 MASTER: Final = "master"
-"""Role of control plane nodes, which manage the network's pod routes."""
+"""Role name of control plane nodes. Machines with this role manage the network's pod routes."""
 WORKER: Final = "worker"
 """Role name of worker machines.
 
-This role has no access to buckets, because machines are identified by IP address and any pod can send requests from its
-worker's address.
+This role has no access to buckets. The local cloud identifies a machine by its IP address, so every pod would share its
+worker's access.
 """
 BALANCER: Final = "balancer"
 """Role name of load balancer machines.
 
-This role may access only a few bucket objects, because every client can reach these machines.
+These machines are exposed to all clients of the cluster. For safety, the role may access only a few bucket objects.
 """
 MAX_ZONES: Final = 200
 """Maximum number of zones in a network.
@@ -121,15 +121,12 @@ class MachineGroup(Spec):
     rolling: bool | None = None
     """Whether the local cloud replaces the machines one at a time when their user data, image or memory changes.
 
-    If not set, each machine requests its own replacement.
+    By default, each machine must ask to be replaced.
     """
 
     @property
     def template(self) -> str:
-        """Hash of the group's boot configuration: the user data, the image path and the memory size.
-
-        The image path is enough to identify the image's content.
-        """
+        """Hash of the group's boot configuration: the user data, the image path and the memory size."""
         return hashlib.sha256(json.dumps([self.user_data, self.image, self.memory_mb]).encode()).hexdigest()
 
 

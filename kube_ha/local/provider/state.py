@@ -1,4 +1,4 @@
-"""The local cloud's state file, which holds its resources, so that they survive a restart of its background process."""
+"""The local cloud's state file. It records all resources, so that they survive a restart of the supervisor daemon."""
 
 from pathlib import Path
 from typing import Any, Final
@@ -54,10 +54,10 @@ class Resource(BaseModel):
     backend: str | None = None
     """Pulumi backend URL of the stack that owns the resource. None if an older kube-ha version created the resource."""
     unseen_by: str | None = None
-    """Marker for a resource that may be missing from Pulumi's state, because an interrupted run may not have saved it.
+    """Pulumi backend URL of the run that created the resource, or None once Pulumi's state has the resource.
 
-    The value is the backend URL of the run that created the resource. It becomes None once the resource is known to be
-    in Pulumi's state. Until then, the resource is reused if the same stack and backend request it again.
+    An interrupted run can create a resource without saving it in Pulumi's state. This field lets the next run of the
+    same stack and backend reuse that resource.
     """
 
     @field_validator("spec", mode="plain")
@@ -110,8 +110,9 @@ class State(BaseModel):
     """Maps `<network>/<secret>` to the secret's current value, for secrets that a machine has overwritten."""
     cuts: list[Cut] = Field(default_factory=list)
     inotify_instances: int | None = None
-    """The host's original `fs.inotify.max_user_instances`, which the supervisor daemon restores when no resources
-    remain.
+    """Value of the host's sysctl `fs.inotify.max_user_instances` before the supervisor daemon raised it.
+
+    The daemon restores this value when no resources remain.
     """
 
     def of_kind(self, kind: Kind) -> list[Resource]:
@@ -130,9 +131,7 @@ class State(BaseModel):
 
 
 def is_rolling(spec: AnySpec) -> bool:
-    """Return whether `spec` is a machine group whose outdated machines the local cloud replaces, such as a worker
-    group.
-    """
+    """Return whether `spec` is a machine group with automatic rolling updates, such as a worker group."""
     return isinstance(spec, MachineGroup) and spec.rolling is True
 
 

@@ -17,7 +17,7 @@ from kube_ha.local.provider.view import MachineView
 BOOT_TIMEOUT = 120.0
 """Seconds to wait for cloud-init to start on a group's machines. This takes 2 s on an idle host."""
 MAX_QUICK_DEATHS = 3
-"""Number of consecutive failed boots of one machine after which the provider stops waiting and reports an error."""
+"""Limit on failed boots of one machine in a row. At this limit, the provider stops waiting and reports an error."""
 POLL = 0.25
 
 
@@ -37,7 +37,7 @@ class Goal:
     seconds: float
     pending_reason: Callable[[MachineView], str | None]
     has_failed: Callable[[MachineView], bool]
-    """Function that returns whether a machine has failed, so that the wait ends with an error before its timeout."""
+    """Function that returns whether a machine has failed. A failed machine ends the wait early, with an error."""
 
 
 class MachineWaiter:

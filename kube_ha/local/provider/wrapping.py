@@ -1,6 +1,7 @@
-"""The local cloud's equivalent of a KMS. Machines can encrypt (wrap) data, and only the host can decrypt it.
+"""The local cloud's key management service (KMS). Machines can encrypt (wrap) data, and only the host can decrypt it.
 
-The key is a file that only root on the host can read and that machines cannot see. That file is enough to decrypt.
+The key is in a file on the host. Only root can read the file, and machines cannot see it. Anyone with a copy of the
+file can decrypt the data.
 """
 
 import secrets

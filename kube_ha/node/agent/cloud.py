@@ -5,9 +5,10 @@ from dataclasses import dataclass
 from typing import Final, Protocol, runtime_checkable
 
 OUTAGES: Final = frozenset({"leaders", "dns", "kube-proxy"})
-"""Names of the agent warnings that mean an outage for users even though every machine is ready.
+"""Names of the agent warnings that indicate an outage inside the cluster.
 
-They report that the leader-elected controllers, cluster DNS or kube-proxy do not work.
+They cover failures of the leader-elected controllers, cluster DNS and kube-proxy. These can fail even while every
+machine is ready.
 """
 
 
@@ -119,12 +120,15 @@ class Network(Protocol):
         """Return the network's routes as a mapping from CIDR to machine address."""
 
     def unroute(self, cidr: str, via: str) -> None:
-        """Delete the route for `cidr` if it still points to the machine that has, or had, the address `via`."""
+        """Delete the route for the pod range `cidr`, but only if it still points to the machine at the address `via`.
+
+        That machine may no longer exist.
+        """
 
     def blackhole(self, cidr: str) -> None:
-        """Make the network drop traffic to the parts of the pod range `cidr` that are not routed to a node.
+        """Add a blackhole route for the cluster's pod range `cidr`.
 
-        Such traffic could otherwise leave the network.
+        Traffic to pod addresses without a node route is then dropped. It could otherwise leave the network.
         """
 
 
@@ -139,20 +143,18 @@ class Lifecycle(Protocol):
         """Publish the machine's status to the cloud.
 
         Args:
-            certificate_days: Days until the first certificate expires, or None if the machine has no certificates yet.
-            concerns: Names of the active warnings that do not affect readiness, such as for a failed restore test.
+            certificate_days: Days until the next certificate expiry, or None if the machine has no certificates yet.
+            concerns: Names of the active warnings, such as a failed restore test. Warnings do not affect readiness.
         """
 
     def replace_me(self, reason: str) -> None:
         """Ask the cloud to replace this machine. Call this after the machine has left the cluster."""
 
     def ending(self) -> bool:
-        """Return whether the cloud is waiting for this machine to leave the cluster before terminating it."""
+        """Return whether the cloud is about to terminate this machine and is waiting for it to leave the cluster."""
 
     def stay(self) -> None:
-        """Ask the cloud for more time to leave the cluster, by restarting the timeout before it terminates this
-        machine.
-        """
+        """Ask the cloud to delay the termination of this machine, which needs more time to leave the cluster."""
 
     def let_go(self) -> None:
         """Notify the cloud that this machine has left the cluster and can be terminated now."""
@@ -178,7 +180,7 @@ class SecretWriter(Protocol):
 class WorkerGroups(Protocol):
     """Optional cloud interface for replacing a worker that is unhealthy but still running.
 
-    It is needed if the cloud's worker groups replace a machine automatically only after it has stopped.
+    Some clouds need it, because they automatically replace only stopped machines.
     """
 
     def replace_worker(self, instance: str) -> None:
@@ -197,7 +199,8 @@ class TerminationLookup(Protocol):
 class InstanceLister(Protocol):
     """Optional cloud interface for listing instances.
 
-    Control plane nodes use it to check which instances still exist if the cloud has no cloud controller manager.
+    Control plane nodes use it to check which instances still exist. It is needed only on clouds without a cloud
+    controller manager.
     """
 
     def instances(self) -> set[str]:

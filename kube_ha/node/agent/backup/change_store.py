@@ -11,7 +11,7 @@ from kube_ha.node.agent.cloud import NotFoundError
 from kube_ha.node.etcd.changes import Change, ChangeKeys, Segment, read_segment
 
 PARALLEL_DOWNLOADS: Final = 16
-"""Number of change log files to download in parallel. One day produces thousands, and each needs its own request."""
+"""Number of etcd change log files to download in parallel. A cluster writes thousands of these files per day."""
 
 
 class BrokenSegmentError(Exception):
@@ -33,8 +33,9 @@ class ChangeStore:
         return self._keys.segments(entry.key for entry in self._objects.list(self._keys.prefix))
 
     def read(self, segments: Iterable[Segment], after: int = 0) -> Iterator[Change]:
-        """Yield each etcd write in the given change log files whose revision is greater than `after`, without
-        duplicates.
+        """Yield the etcd writes in the change log files `segments`, without duplicates.
+
+        Writes up to and including the revision `after` are skipped.
 
         Raises:
             BrokenSegmentError: A file is corrupt. All writes before that file have been yielded.

@@ -26,22 +26,22 @@ UPLOADED_REVISION_GAUGE: Final = "changes_revision"
 """Name of the gauge that holds the last etcd revision that this member has uploaded to the change log."""
 
 SEGMENT_SECONDS: Final = 4.2
-"""Seconds that an etcd member collects writes before it uploads them to the change log.
+"""Seconds for which an etcd member collects writes before it uploads them to the change log in the bucket.
 
-Each member uses a slightly different delay. More than half of the members wait this long or less, so every quorum
-includes such a member. The value is a little below the allowed lag of the change log (`LAG_SECONDS`), which leaves time
-to query the other members and to upload.
+Each member uses a slightly different delay. A majority waits this long or less, so every quorum has such a member. A
+write must reach the bucket within `LAG_SECONDS`. This value is a little lower, to leave time for the upload.
 """
 SEGMENT_BYTES: Final = 8 * 1024**2
-"""Size of the collected etcd writes at which a member uploads them without waiting any longer.
+"""Size limit for the etcd writes that a member collects for one change log file.
 
-This limits the memory needed to write and read one change log file. A single large revision can exceed it.
+At this size, the member uploads the writes at once. This limits the memory needed to write and read a file. A single
+large revision can exceed the limit.
 """
 STAGGER_FRACTION: Final = 0.1
-"""Fraction by which the upload delay and the file size limit differ from one etcd member to the next.
+"""Relative difference between the change log upload delays of two etcd members, where 0.1 means 10%.
 
-This gives each member time to upload before the next member starts. If an upload takes longer, the next member uploads
-the same writes again.
+The file size limits differ by the same fraction. One member can therefore finish its upload before the next member
+starts. If it does not, both members upload the same writes.
 """
 PEER_TIMEOUT_SECONDS: Final = 0.2
 CLOCK_SECONDS: Final = 3600.0

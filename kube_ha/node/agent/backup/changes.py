@@ -29,9 +29,9 @@ ROUND_SECONDS: Final = 10.0
 
 CLEANUP_SECONDS: Final = 3600.0
 ACTIVE_SECONDS: Final = 60.0
-"""Seconds for which an etcd member counts as the active uploader of the change log after its last upload.
+"""Seconds after its last change log upload for which an etcd member still counts as the active uploader.
 
-Only an active uploader deletes old change log files.
+Only an active uploader deletes expired change log files from the bucket.
 """
 
 
@@ -129,9 +129,10 @@ def close_gap(context: Context, begin: int, oldest: int) -> None:
 
 
 def delete_old(context: Context) -> None:
-    """Delete the change log files that are older than the change log's retention period.
+    """Delete the expired files of the etcd change log from the bucket.
 
-    Also delete temporary snapshots of that age that were uploaded for a restore, unless a restore still needs them.
+    Snapshots that were uploaded only for a restore expire after the same time. Delete them too, except the snapshot of
+    an unfinished restore.
     """
     keys, imported_prefix = ChangeKeys(context.machine.uid), SnapshotKeys(context.machine.uid).all_brought
     oldest = store_time(context) - retention_seconds(context.machine.snapshots)

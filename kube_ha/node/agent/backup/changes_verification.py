@@ -13,9 +13,8 @@ from kube_ha.node.etcd.changes import last_reachable_revision
 def verify_change_log(context: Context, name: str) -> str | None:
     """Check that replaying the etcd change log on an earlier snapshot reproduces the snapshot `name`.
 
-    Returns:
-        An empty string if the check passed, or an error message if it failed. None if the check timed out, or if the
-            change log does not connect any earlier snapshot to this one.
+    Return an empty string if the check passed, or an error message if it failed. Return None if there is no result.
+    That happens after a timeout, or when the change log has a gap before this snapshot.
     """
     snapshot_store = store(context)
     target = snapshot_store.metadata(name)
@@ -40,5 +39,6 @@ def verify_change_log(context: Context, name: str) -> str | None:
     return (
         ""
         if actual == expected
-        else f"replaying the change log on snapshot {earlier[-1]} does not reproduce the data in snapshot {name}"
+        else f"the etcd change log may be damaged. Replaying it on snapshot {earlier[-1]} does not reproduce the"
+        f" data in snapshot {name}"
     )

@@ -17,9 +17,9 @@ PATHS: Final = (
     "/apis/rbac.authorization.k8s.io/v1/clusterroles",
     "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
 )
-"""API paths of the resources that a restore test compares between a snapshot and the live cluster.
+"""API paths of the resource types that a restore test compares between a snapshot and the live cluster.
 
-The API server stores objects in several formats. The list has the most important resources of each format.
+The list covers each storage format in etcd, such as protobuf, JSON and encrypted data.
 """
 
 LIMIT: Final = 500
@@ -71,10 +71,10 @@ class Comparison:
 
 
 def compare(restored: Iterable[Object], live: Iterable[Object], revision: int) -> Comparison:
-    """Compare the objects restored from a snapshot with the objects in the live cluster.
+    """Compare the Kubernetes objects restored from a snapshot with those in the live cluster.
 
-    `revision` is the snapshot's etcd revision. An object with a later revision was written by the temporary API server
-    that reads the snapshot, and counts as changed after the snapshot.
+    `revision` is the snapshot's etcd revision. The temporary API server that reads the snapshot writes some objects
+    itself. These have a later revision, and count as changed.
     """
     live_by_identity = {identity(obj): obj for obj in live}
     equal, later, different, foreign = 0, 0, [], True

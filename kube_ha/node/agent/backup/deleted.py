@@ -16,7 +16,7 @@ from kube_ha.node.kubernetes.object_recovery import DEFINITION, VOLUME, Object, 
 OBJECTS_PER_COMMAND: Final = 100
 KINDS_PER_COMMAND: Final = 20
 DELETION_TIMEOUT_SECONDS: Final = 60.0
-"""Maximum time to wait for a running deletion to finish, before the deleted object is recovered from a snapshot.
+"""Seconds to wait for Kubernetes to finish deleting an object. Only then can the object be recovered from a snapshot.
 
 The value is twice a pod's default grace period.
 """
@@ -24,10 +24,10 @@ IGNORED_ERRORS: Final = ("(AlreadyExists)", "Warning: ")
 
 
 def read(kubectl: Kubectl, request: Request) -> tuple[list[Object], list[Object]]:
-    """Read the objects to recover, and return two lists.
+    """Read the Kubernetes objects that the user wants to recover, and return two lists.
 
-    The first list has the requested object and, for a Namespace or a CRD, all objects that belong to it. The second has
-    the CRDs and retained PersistentVolumes that those objects need.
+    The first list has the requested object. For a Namespace or a CRD, it also has all objects that belong to it. The
+    second list has their dependencies: CRDs and retained PersistentVolumes.
     """
     crds = definitions(kubectl)
     scope = [f"--namespace={request.namespace}"] if request.namespace else []
@@ -53,7 +53,7 @@ def read(kubectl: Kubectl, request: Request) -> tuple[list[Object], list[Object]
 
 
 def namespace_objects(kubectl: Kubectl, namespace: str, crds: Sequence[Object]) -> Iterator[Object]:
-    """Yield the objects in a namespace that can be recreated."""
+    """Yield the Kubernetes objects in a namespace, except Events and resource types that clients cannot create."""
     stored = {obj["metadata"]["name"]: storage_resource_name(obj) for obj in crds}
     resource_names = resources(kubectl, "--namespaced", "--verbs=list,create", "--output=name")
     kinds = [stored.get(name, name) for name in resource_names if name not in ("events", "events.events.k8s.io")]
@@ -84,9 +84,9 @@ def live_object(kubectl: Kubectl, obj: Object) -> Object | None:
 
 
 def live_objects(kubectl: Kubectl, old: Sequence[Object]) -> Iterator[Object]:
-    """Yield the live cluster's objects that may correspond to the earlier objects in `old`.
+    """Yield the live Kubernetes objects to compare with `old`, the objects from a snapshot.
 
-    These are the objects with the same kinds and namespaces, the CRDs with the same names, and all PersistentVolumes.
+    Objects are selected by kind and namespace, and CRDs by name. All PersistentVolumes are included.
     """
     namespaces_by_type: dict[str, set[str]] = {resource({"apiVersion": "v1", "kind": VOLUME}): {""}}
     for obj in old:
@@ -102,9 +102,9 @@ def live_objects(kubectl: Kubectl, old: Sequence[Object]) -> Iterator[Object]:
 
 
 def wait_for_deletion(kubectl: Kubectl, obj: Object) -> None:
-    """Wait until the live cluster has finished deleting `obj`, if it is being deleted.
+    """If `obj` is terminating in the live cluster, wait until it is gone.
 
-    Otherwise the running deletion, such as that of a Namespace, would also remove the recovered objects.
+    Call this before recovering objects from a snapshot. A terminating Namespace, for example, would delete them again.
 
     Raises:
         NotYetError: The deletion did not finish in time.

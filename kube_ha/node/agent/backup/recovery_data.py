@@ -1,10 +1,10 @@
-"""The agent step that stores disaster recovery data next to the etcd snapshots. The step's name is `keepsakes`.
+"""The agent step `keepsakes`, which stores disaster recovery data next to the etcd snapshots.
 
 The data is an encrypted copy of the cluster's keys, and an inventory of its resource types and settings. Every control
 plane node checks once an hour that both are stored.
 
-Retention times are computed with the object store's clock, because a machine's clock may be wrong. A clock that is far
-ahead would make the agent delete every inventory, and lock the key copies against deletion for years.
+Retention times use the object store's clock, because a machine's clock may be wrong. A clock that is far ahead would
+delete every inventory. It would also lock the key copies for years.
 """
 
 from typing import Final

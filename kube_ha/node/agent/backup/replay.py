@@ -38,9 +38,10 @@ one revision.
 REQUEST_BYTES: Final = 64 * 1024**2
 
 LEASE_SECONDS: Final = 3600
-"""TTL of the etcd leases that a replay recreates. The change log does not record the original TTL.
+"""TTL of the etcd leases that are recreated when the change log is replayed on a snapshot.
 
-One hour is the TTL that Kubernetes uses for Events. Kubernetes renews its other leases.
+The change log does not record the original TTL. One hour matches the TTL of Kubernetes Events. For other leases the
+value matters little, because Kubernetes renews them.
 """
 RENEWAL_SECONDS: Final = 3.0
 """Interval at which etcd leases are renewed while the change log is replayed.
@@ -126,7 +127,8 @@ class Replayer:
         )
         if (actual := _revision(response)) != revision:
             raise ReplayError(
-                f"replaying the change log failed: the writes of revision {revision} were stored as revision {actual}"
+                f"replaying the change log failed. The temporary etcd assigned revision {actual} to writes"
+                f" that originally had revision {revision}"
             )
         self.revision = revision
 
@@ -166,7 +168,10 @@ def _revision(response: bytes) -> int:
 
 @contextmanager
 def _data_directory(result: Path) -> Iterator[Path]:
-    """Yield a temporary etcd data directory on the same disk as `result`, so that the database moves without a copy."""
+    """Yield a temporary etcd data directory on the same disk as the file `result`.
+
+    The database can then be renamed to `result` instead of being copied.
+    """
     with tempfile.TemporaryDirectory(dir=result.parent) as folder:
         yield Path(folder) / "data"
 
@@ -224,7 +229,10 @@ def _wait_for_connection(etcd: "subprocess.Popen[bytes]", work_dir: Path, log: P
 
 
 def hash_of(tools: Tools, snapshot: Path, revision: int) -> tuple[int, int]:
-    """Return etcd's hash of a snapshot up to `revision`, and the compaction revision, which affects the hash."""
+    """Return two values: etcd's hash of the snapshot's data up to `revision`, and the snapshot's compaction revision.
+
+    Two hashes are comparable only if their compaction revisions are equal.
+    """
     command = [*tools.prefix, str(tools.etcdutl), "hashkv", str(snapshot), f"--rev={revision}", "--write-out=json"]
     result = subprocess.run(
         command, capture_output=True, text=True, check=False, timeout=timeout_for_size(snapshot.stat().st_size)

@@ -36,10 +36,9 @@ These keys are deleted after a restore, because the leases in a snapshot are sta
 """
 
 QUIET_SECONDS: Final = 1.0
-"""Seconds for which no API server process must be seen before the API server counts as stopped.
+"""Seconds that must pass without any API server process before the API server counts as stopped.
 
-The wait is needed because the kubelet may restart the API server before it notices that the static pod manifest is
-gone.
+The kubelet may restart the API server just after its static pod manifest is removed.
 """
 
 STOP_TIMEOUT_SECONDS: Final = 20.0
@@ -81,15 +80,18 @@ class MemberRestore:
         self._prepared_since: dict[int, float] = {}
 
     def consent(self, context: Context, etcdctl: Etcdctl) -> Callable[[RestoreOrder], None]:
-        """Return a callback that decides whether this etcd member may switch to the restored data.
+        """Return a callback that decides whether this etcd member may switch to the data from a restored snapshot.
 
-        The callback records that this member has restored the snapshot. It raises `NotYetError` while the member must
-        wait for other members to do the same, or for the API servers to stop.
+        The callback first records in the bucket that this member is prepared. It raises `NotYetError` until enough
+        members are prepared. It also waits a limited time for the API servers to stop.
         """
         return lambda order: self._consent(context, etcdctl, order)
 
     def record_failure(self, context: Context, order: RestoreOrder, reason: str) -> None:
-        """Record that this etcd member cannot restore the snapshot. Cancel the restore request if a majority cannot."""
+        """Record in the bucket that this etcd member cannot restore the snapshot.
+
+        If too few members remain to form a quorum, cancel the restore request.
+        """
         put_if_absent(context.cloud, RestoreKeys(context.machine.uid, order.generation).prepared(context.machine.name),
             Preparation(error=reason))  # fmt: skip
         if read_progress(context.cloud, context.machine.uid, order).is_impossible:
@@ -101,10 +103,10 @@ class MemberRestore:
             )
 
     def finish(self, context: Context, etcdctl: Etcdctl, generation: int) -> None:
-        """Mark the restore as finished once the restored etcd cluster has quorum, so that the API servers start again.
+        """Mark an etcd restore as finished once the restored cluster has quorum. The API servers then start again.
 
-        `generation` is the version number of this member's data, which grows with each restore. Do nothing unless it
-        matches the restore request.
+        `generation` is the ID of the restore that produced this member's data. Do nothing if the current restore
+        request has another ID.
         """
         order = self.orders.current(context)
         if order is None or order.finished or order.generation != generation:
@@ -182,8 +184,8 @@ class Restore(Step):
     def _resume(self, context: Context, generation: int) -> None:
         """Start the control plane components again after an etcd restore.
 
-        If this node could not reach the bucket during the restore, its components never stopped. Restart them in that
-        case.
+        A node that was cut off from the bucket may have missed the restore. Its components are still running, so
+        restart them.
         """
         marker = context.paths.state / "restored-generation"
         served = int(marker.read_text()) if marker.is_file() else 0
@@ -224,8 +226,8 @@ def stop(context: Context) -> None:
             _kill(process)
         if time.monotonic() - started > STOP_TIMEOUT_SECONDS:
             raise NotYetError(
-                f"the etcd restore is waiting for {API_SERVER} to stop, but it keeps restarting although its"
-                " static pod manifest was removed. Check the kubelet's log on this node"
+                f"the etcd restore is waiting for {API_SERVER} to stop. Its static pod manifest was removed,"
+                " but the process keeps restarting. Check the kubelet's log on this node"
             )
         time.sleep(0.1)
 
@@ -263,8 +265,8 @@ def withdraw(cloud: Cloud, uid: str, order: RestoreOrder, reason: str) -> None:
 def mark_finished(cloud: Cloud, uid: str, order: RestoreOrder, restored: dict[str, str]) -> None:
     """Mark a restore request as finished, and record which etcd members restored the snapshot.
 
-    The mark is stored in the request itself, because the bucket's other progress objects may be deleted. Without the
-    mark, a node that boots later could stop its control plane for a restore that has already finished.
+    The mark is stored in the request itself, because other bucket objects may be deleted. It keeps a node that boots
+    later from stopping its control plane again.
     """
     _update_order(cloud, uid, order, {"finished": True}, restored)
 

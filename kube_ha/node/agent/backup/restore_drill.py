@@ -36,7 +36,9 @@ SCHEDULE_CHECK_SECONDS: Final = 600.0
 
 DRILL_SECONDS: Final = 86400.0
 FIRST_SECONDS: Final = 3600.0
-"""Delay from a cluster's first snapshot to its first restore test, and from a failed test to the next test."""
+"""Seconds between a cluster's first snapshot and its first restore test. A failed test is repeated after the same
+delay.
+"""
 
 LOCK_SECONDS: Final = 60.0
 """Duration of the restore test lock. If a node dies during a test, another node takes over after this time.
@@ -98,9 +100,9 @@ class RestoreDrill(Step):
 
 
 def drill(context: Context, name: str | None) -> str:
-    """Test that the snapshot `name`, or else the newest snapshot, can be restored, and return the snapshot's name.
+    """Test that a snapshot can be restored, store the result in the bucket, and return the snapshot's name.
 
-    The test result is stored next to the snapshot.
+    If `name` is None, test the newest snapshot.
 
     Raises:
         NotYetError: There is no snapshot or no live API server, or the test timed out.
@@ -143,8 +145,8 @@ def check_etcd_version(context: Context, metadata: Metadata) -> None:
     desired = size.read(context.cloud)
     if desired is not None and desired.etcd is not None and minor(metadata.etcd) > minor(desired.etcd):
         raise NotYetError(
-            f"the snapshot was written by etcd {metadata.etcd}, but the stack now uses {desired.etcd}. Take a new"
-            " snapshot"
+            f"cannot test the snapshot. It was written by etcd {metadata.etcd}, but the stack now uses the"
+            f" older etcd {desired.etcd}. Take a new snapshot"
         )
 
 

@@ -16,10 +16,10 @@ from kube_ha.node.agent.base.files import sha256_of
 CHUNK: Final = 1024 * 1024
 DIGEST_BYTES: Final = 32
 BLOCK_BYTES: Final = 512
-"""Block size of an etcd database file. The file's size is always a multiple of this value.
+"""Block size of an etcd database file, used to detect whether a file ends with a checksum.
 
-A snapshot has a checksum appended, so its size is not a multiple. etcdutl tells the two apart in the same way
-(`hasChecksum`).
+The size of a plain database file is a multiple of this value. A snapshot has 32 more bytes for its checksum. etcdutl
+uses the same test (`hasChecksum`).
 """
 
 BASE_TIMEOUT_SECONDS: Final = 600.0
@@ -53,7 +53,9 @@ class Contents:
 
 
 def inspect(etcdutl: Path, path: Path, *, bare: bool = False) -> Contents:
-    """Read and verify a snapshot. With `bare`, also accept a member's database file, which has no checksum.
+    """Verify an etcd snapshot file, and return its checksum, size, revision, key count and etcd version.
+
+    With `bare=True`, also accept a copy of a member's database file, which has no checksum.
 
     Raises:
         DamagedError: The file is corrupt.

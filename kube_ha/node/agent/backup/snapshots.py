@@ -32,7 +32,7 @@ ROUND_SECONDS: Final = 10.0
 """Interval between checks for a due or requested snapshot. Each check is one small read."""
 
 FIRST_ROUNDS: Final = 1
-"""Number of times that the agent skips its periodic snapshot check before a new cluster's first snapshot.
+"""Number of extra check intervals that the agent waits before it takes a new cluster's first snapshot.
 
 The delay avoids an empty snapshot, because etcd has no data until the API server starts.
 """
@@ -44,10 +44,13 @@ It is much longer than a normal leader election, which takes a second or two.
 """
 
 LEADER_ROUNDS: Final = 2
-"""Number of periodic checks that the etcd leader skips when a snapshot is due, so that a follower can take it."""
+"""Number of extra check intervals that the etcd leader waits when a snapshot is due.
+
+The delay lets a follower take the snapshot instead.
+"""
 
 MAX_CLOCK_OFFSET_SECONDS: Final = 60.0
-"""Largest difference between the machine's clock and the object store's clock that causes no warning.
+"""Allowed difference between the machine's clock and the object store's clock. A larger difference causes a warning.
 
 Certificates and leases need an accurate clock.
 """

@@ -48,12 +48,12 @@ def downloaded_snapshot(context: Context, name: str, metadata: Metadata) -> Iter
 def snapshot_at_revision(context: Context, name: str, revision: int, *, compact: int = 0) -> Iterator[Path]:
     """Yield a temporary snapshot file with etcd's data at `revision`.
 
-    Download the snapshot `name`. If `revision` is later than that snapshot, replay the recorded writes up to
-    `revision`, and then compact the history to the revision `compact`, unless it is 0.
+    Start from the stored snapshot `name`. If it is older than `revision`, replay the later writes from the change log.
+    After a replay, etcd's history is compacted to the revision in `compact`, where 0 means no compaction.
 
     Raises:
         DamagedError: The snapshot is corrupt.
-        ReplayError: The recorded writes do not reach `revision`.
+        ReplayError: The change log ends before `revision`.
     """
     metadata = store(context).metadata(name)
     with downloaded_snapshot(context, name, metadata) as path:

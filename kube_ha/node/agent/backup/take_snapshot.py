@@ -30,9 +30,10 @@ from kube_ha.node.etcd.snapshots import retention_seconds as life_seconds
 
 PURPOSE: Final = "snapshot"
 FRESH_SECONDS: Final = 600.0
-"""Maximum age of a snapshot that makes another snapshot before an etcd membership change unnecessary.
+"""Age in seconds below which a snapshot counts as recent.
 
-Without this limit, each retry of a membership change would add a snapshot to the bucket.
+The agent takes a snapshot before an etcd membership change, unless a recent one exists. Otherwise, each retry of the
+change would add a snapshot.
 """
 
 MAX_BYTES_BEFORE_CHANGE: Final = 1024**3
@@ -58,10 +59,9 @@ def etcdctl(context: Context) -> Etcdctl:
 
 
 def snapshot_lock(context: Context) -> ClusterLock:
-    """Return the lock that a machine holds while it takes a snapshot.
+    """Return the lock that a machine holds while it takes an etcd snapshot.
 
-    It is separate from the lock for etcd membership changes, because the holder of that lock may be waiting for a
-    snapshot.
+    Membership changes use a different lock, because a membership change may have to wait for a snapshot.
     """
     return ClusterLock(context.cloud, store(context).keys.lock, context.machine.name)
 
@@ -102,8 +102,8 @@ def take(context: Context, lock: ClusterLock, address: str, reason: Reason) -> S
 def take_from_disk(context: Context, lock: ClusterLock, database: Path) -> Snapshot:
     """Take a snapshot by copying an etcd member's database file, and return the stored snapshot.
 
-    This works for a member that restarted without quorum and so serves no requests. If the bucket already has a
-    snapshot that is at least as recent, return that snapshot instead.
+    This works even if the member serves no requests, as after a restart without quorum. If the bucket's newest snapshot
+    already has this data, return that snapshot instead.
 
     Raises:
         NotYetError: etcd wrote to the database during the copy.
@@ -159,10 +159,10 @@ def verify_and_upload(context: Context, lock: ClusterLock, path: Path, reason: R
 
 
 def snapshot_before_change(context: Context, addresses: list[str]) -> None:
-    """Take a safety snapshot before an etcd membership change, from the first member in `addresses` that has quorum.
+    """Take a snapshot as a precaution before an etcd membership change.
 
-    Skip it if a recent snapshot exists or the database is large. Errors are only logged, because the membership change
-    may repair the cluster and must not wait for an unavailable object store.
+    The snapshot comes from the first member in `addresses` that has quorum. It is skipped if a recent snapshot exists
+    or the database is large. Errors are only logged, because a failed snapshot must not block a repair of the cluster.
     """
     address = next((address for address in addresses if is_serving(address)), None)
     if address is None:
@@ -175,8 +175,9 @@ def snapshot_before_change(context: Context, addresses: list[str]) -> None:
         if database_size(address).file_bytes > MAX_BYTES_BEFORE_CHANGE:
             context.log(
                 "snapshots",
-                "skipped the snapshot before an etcd membership change, because a snapshot of this large"
-                f" database would delay the change. The newest snapshot is {newest and newest.name}",
+                "skipped the snapshot before an etcd membership change. The database is so large that a"
+                " snapshot would delay the change. The newest snapshot is"
+                f" {newest and newest.name}",
             )
             return
         lock = snapshot_lock(context)

@@ -55,10 +55,9 @@ class Undelete(PeriodicStep):
 
 
 def handle_request(context: Context, request: Request, kind: RequestKind = RequestKind.UNDELETE) -> Response:
-    """Handle a user's request to recover deleted objects or to show an object's history.
+    """Handle a user's request to recover deleted Kubernetes objects or to show an object's history.
 
-    An error is returned in the response instead of being raised, because it does not mean that this machine is
-    unhealthy.
+    Errors are returned in the response and never raised. A failed request does not mean that this machine is unhealthy.
     """
     try:
         return HANDLERS[kind](context, request)
@@ -67,7 +66,9 @@ def handle_request(context: Context, request: Request, kind: RequestKind = Reque
 
 
 def undelete(context: Context, request: Request) -> Response:
-    """Report which objects would be recovered, or recover them if `request.carry_out` is set.
+    """Recover deleted Kubernetes objects from a snapshot, and return a report.
+
+    If `request.carry_out` is false, this is a dry run.
 
     Raises:
         NotYetError: No snapshot contains the object, or a snapshot cannot be opened on this machine.

@@ -14,9 +14,10 @@ from kube_ha.node.kubernetes.differences import differences
 
 
 def versions(context: Context, request: Request, kit: ControlPlaneInputs) -> Response:
-    """Return a response that shows how the requested object changed from each requested etcd revision to the next.
+    """Return the history of one Kubernetes object as text diffs.
 
-    Each change is a text diff. Secret values are never included.
+    The request names the object and a list of etcd revisions. Each diff compares two neighboring revisions. Secret
+    values are never included.
     """
     kind, _, name = request.object.partition("/")
     snapshot = str(request.snapshot)

@@ -43,9 +43,10 @@ def read_order(store: Store, uid: str) -> RestoreOrder | None:
 
 
 def read_encrypted(store: Store, uid: str) -> Encrypted | None:
-    """Return the bucket object that records which key all Kubernetes Secrets are encrypted with.
+    """Read from the bucket which encryption key protects all Kubernetes Secrets in etcd.
 
-    Return None if the object is missing, or if it is outdated because etcd was restored after it was written.
+    Return None if the bucket has no such record. A record from before the last etcd restore is outdated, and also gives
+    None.
     """
     order = read_order(store, uid)
     try:

@@ -57,10 +57,10 @@ TIMEOUT_ERRORS: Final = (
 
 
 class Kubectl:
-    """A client for one API server.
+    """A client for one Kubernetes API server.
 
-    Each run of kubectl costs 0.1 s of CPU time. Frequent checks therefore use `read`, `read_items` and `count`, which
-    send the request from this process with the TLS context that `tls` creates.
+    Most methods run kubectl, which costs 0.1 s of CPU time per call. For frequent checks, use `read`, `read_items` and
+    `count`, which send HTTPS requests directly. The `tls` argument is a function that creates their TLS context.
     """
 
     def __init__(

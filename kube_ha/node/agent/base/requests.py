@@ -18,8 +18,8 @@ def pending(context: Context, kind: RequestKind) -> Request | None:
 def serve(context: Context, kind: RequestKind, request: Request, work: Callable[[], str]) -> None:
     """Handle a user's request by calling `work`, and write the response to the bucket.
 
-    The response contains the snapshot name that `work` returns. If `work` raises an exception, the response contains
-    the error, and the exception is raised again so that the machine's status also shows it.
+    `work` returns the snapshot name for the response. An exception from `work` is written to the response and then
+    raised again. The machine's status therefore shows the error too.
     """
     try:
         response = Response(id=request.id, snapshot=work())

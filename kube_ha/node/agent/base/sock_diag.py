@@ -16,13 +16,10 @@ NLMSG_ERROR, NLMSG_DONE = 2, 3
 NLM_F_REQUEST, NLM_F_ACK, NLM_F_DUMP = 0x1, 0x4, 0x300
 ESTABLISHED: Final = 1
 INET_DIAG_INFO: Final = 2
-"""Type of the netlink attribute that holds a socket's `struct tcp_info`.
-
-This constant and those above it come from the kernel headers linux/netlink.h, sock_diag.h, inet_diag.h and tcp.h.
-"""
+"""Type of the netlink attribute that holds a socket's `struct tcp_info`, from the kernel header linux/inet_diag.h."""
 
 UNSUPPORTED_ERRORS: Final = (errno.EOPNOTSUPP, errno.ENOENT)
-"""Error numbers that mean that the kernel cannot list or close sockets through sock_diag.
+"""The errno values from a kernel that cannot list or close sockets through sock_diag.
 
 Such a kernel was built without CONFIG_INET_DIAG_DESTROY or without tcp_diag.
 """

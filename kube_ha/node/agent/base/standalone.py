@@ -1,6 +1,6 @@
-"""Builds command lines with which systemd units run one of the agent's modules as a separate process.
+"""Builds the command line for a systemd unit that runs one agent module as a separate process.
 
-Such modules need only the agent's source code and the Python standard library.
+Such a module may import only the agent's source code and the Python standard library.
 """
 
 import sys

@@ -18,8 +18,7 @@ content to any user.
 OUTPUT_LINES: Final = 60
 """Number of journal lines to read from the end of a systemd unit's log.
 
-The number is large enough to hold a Go panic. It is kept small to leave out most output from before the unit's last
-restart.
+This is enough for a Go panic. More lines would mostly add output from before the unit's last restart.
 """
 
 

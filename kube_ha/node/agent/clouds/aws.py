@@ -43,8 +43,8 @@ READ_TIMEOUT_SECONDS: Final = 3
 OBJECT_SECONDS: Final = 2
 """Read timeout for small S3 objects.
 
-It is short, as AWS recommends for latency-sensitive applications, because the agent's main loop reads the bucket before
-each etcd health check.
+It is short because a slow read delays the agent's next etcd health check. AWS recommends short timeouts for
+latency-sensitive applications.
 """
 
 TRANSFER_SECONDS: Final = 60
@@ -57,10 +57,10 @@ If a terminating instance still holds the volume, the agent tries to attach it a
 """
 
 LEAVE_SECONDS: Final = 240
-"""Timeout for each of two waits when this instance is replaced.
+"""Seconds to wait for each phase of this instance's termination.
 
-The first is for the Auto Scaling group to start the termination. The second is for the load balancer to drain the
-instance, which takes two minutes or more regardless of the deregistration delay.
+First, the Auto Scaling group starts the termination. Then the load balancer drains the instance. Draining takes two
+minutes or more, even with a short deregistration delay.
 """
 
 NO_HOOK_YET: Final = "No active Lifecycle Action"
@@ -270,10 +270,7 @@ class Aws(Objects):
                 time.sleep(1)
 
     def _hooks(self) -> list[dict[str, str]]:
-        """Return one set of Auto Scaling API arguments for each lifecycle hook of this instance's Auto Scaling group.
-
-        Each set names the group, the hook and this instance.
-        """
+        """Return the lifecycle hooks of this instance's Auto Scaling group, each as keyword arguments for boto3."""
         identity = self._metadata("instance-id")
         group = self._group(identity)["AutoScalingGroupName"]
         with translate_errors(group):
@@ -284,9 +281,9 @@ class Aws(Objects):
         ]
 
     def _complete_lifecycle_action(self, hook: Mapping[str, str], *, last: bool) -> bool:
-        """Complete an Auto Scaling lifecycle action, and return whether that succeeded.
+        """Complete an Auto Scaling lifecycle action. Return False if the action is not active yet.
 
-        If the action is not active yet, return False, or raise `CloudError` if this is the `last` attempt.
+        With `last=True`, raise `CloudError` instead of returning False.
         """
         try:
             with translate_errors(hook["LifecycleHookName"]):
@@ -321,7 +318,9 @@ class Aws(Objects):
         return self._slot
 
     def _is_held_by_cluster(self, address: str, own_interface: str) -> bool:
-        """Return whether an instance of this cluster holds the IP address, such as the one that this instance replaces.
+        """Return whether an instance of this cluster holds the IP address `address`.
+
+        The holder is typically this machine's previous instance.
 
         Raises:
             CloudError: A network interface outside this cluster holds the address.
@@ -349,8 +348,8 @@ class Aws(Objects):
         volumes = [volume for volume in response if tag(volume, UID_TAG) in (None, self._uid)]
         if len(volumes) != 1:
             raise CloudError(
-                f"cannot attach the etcd volume. Exactly one EBS volume must match {criteria}, but the agent"
-                f" found {len(volumes)}. Check the volumes' tags"
+                f"cannot attach the etcd volume. The agent found {len(volumes)} EBS volumes for this machine,"
+                f" but needs exactly one. Check that one volume matches these EC2 filters: {criteria}"
             )
         return volumes[0]
 

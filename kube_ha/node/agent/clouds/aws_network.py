@@ -9,10 +9,10 @@ from typing import Final
 from kube_ha.node.agent.cloud import CloudError
 
 METRIC: Final = "50"
-"""Metric of the routes that make the machine's fixed IP address the source address of outgoing traffic.
+"""Route metric (priority) of the routes that use the machine's fixed IP address as the source address.
 
-It is below the metric of DHCP routes (100 and higher), so these routes win. This matters because etcd verifies a peer's
-source address.
+These routes win over DHCP routes, whose metric is 100 or higher. etcd needs the fixed address, because it verifies a
+peer's source address.
 """
 
 Run = Callable[[Sequence[str]], None]

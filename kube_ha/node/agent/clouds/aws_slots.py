@@ -42,16 +42,16 @@ def claim(objects: Objects, folder: str, instance: str, living: Collection[str],
             continue
         return name
     raise NoSlotError(
-        f"no machine name is free for this instance, because active instances hold all {count} names of its"
-        " Auto Scaling group. A name becomes free when one of them terminates. The names are recorded in the"
-        f" bucket under {folder}"
+        f"no machine name is free for this instance. Other instances hold all {count} names of its Auto"
+        " Scaling group. A name becomes free when its instance terminates. To see which instance holds each"
+        f" name, look in the bucket under {folder}"
     )
 
 
 def holder(objects: Objects, key: str) -> tuple[str | None, str | None]:
-    """Return the ID of the instance that claimed a machine name, and the ETag of the claim's bucket object `key`.
+    """Return the ID of the instance that holds a machine name, and the ETag of the claim.
 
-    Return (None, None) if the name was never claimed.
+    `key` is the bucket object that stores the claim. Return (None, None) if the name was never claimed.
     """
     try:
         content, etag = objects.get(key)

@@ -45,10 +45,10 @@ LIVENESS_PATH: Final = "/livez"
 """Health path that checks whether a member is running and has passed its corruption check, with or without quorum."""
 
 TURN_SECONDS: Final = 3.0
-"""Time allowed for one etcd member to start when the members of a cluster without quorum start one after another.
+"""Seconds allowed for one etcd member to start, when the whole cluster starts after a loss of quorum.
 
-The members start in the order of their names. Each member waits up to this long for every member before it. One start
-takes about a second.
+The members start one after another, sorted by name. For example, the third member waits up to twice this time. One
+start takes about a second.
 """
 
 HEALTH_SECONDS: Final = 1.5
@@ -227,8 +227,8 @@ class EtcdCluster:
         if free < needed:
             raise SnapshotError(
                 order,
-                f"{self.volume} has {free >> 20} MiB free, but the restore needs {needed >> 20} MiB. Delete"
-                f" old data in {self.volume / SET_ASIDE}",
+                f"cannot restore the snapshot: {self.volume} has {free >> 20} MiB free, but the restore needs"
+                f" {needed >> 20} MiB. Delete old data in {self.volume / SET_ASIDE}",
             )
         command = [
             str(self.binaries / "etcdutl"), "snapshot", "restore", str(snapshot),
@@ -251,10 +251,9 @@ class EtcdCluster:
             )
 
     def _first_list(self, endpoints: Sequence[str], cluster_id: int) -> tuple[ListedMember, ...] | None:
-        """Query all `endpoints` in parallel, and return the first etcd member list that has the given cluster ID, or
-        None.
+        """Query all `endpoints` in parallel, and return the first etcd member list from the cluster `cluster_id`.
 
-        One response is enough, because a member returns the list only after a quorum has confirmed it.
+        Return None if no such list arrives. One response is enough, because a quorum confirms each list.
         """
         if not endpoints:
             return None
@@ -277,10 +276,10 @@ class EtcdCluster:
             return None
 
     def _await_turn(self) -> None:
-        """If etcd has no quorum, wait for the members whose names sort before this member's name to start.
+        """Delay this etcd member's start, so that the members start one after another, sorted by name.
 
-        A starting member compares its data with its peers to detect corruption, so those peers should already be
-        running.
+        A starting member compares its data with its running peers to detect corruption. There is no delay if etcd
+        already has quorum.
         """
         others = sorted(
             (member for member in self.etcd.members if member.name != self.me.name), key=lambda member: member.name

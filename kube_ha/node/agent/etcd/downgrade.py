@@ -20,12 +20,10 @@ TOO_NEW: Final = re.compile(r"invalid downgrade; server version is lower|version
 
 
 def prepare(context: Context, *, joins: bool = False) -> None:
-    """Prepare etcd's data for the etcd version that the stack is configured to run.
+    """Enable or cancel an etcd downgrade, so that the stack's configured etcd version can read the data.
 
-    Enable or cancel an etcd downgrade as needed. The caller must hold the cluster-wide lock.
-
-    Set `joins` if this member is about to join and is not in the member list. Otherwise, all other members must be
-    healthy.
+    The caller must hold the cluster-wide lock. Pass `joins=True` if this member is not in etcd's member list yet. With
+    `joins=False`, all other members must be healthy.
 
     Raises:
         NotYetError: The configured etcd version cannot read the data yet.
@@ -57,10 +55,10 @@ def prepare(context: Context, *, joins: bool = False) -> None:
 
 
 def was_downgraded_too_early(context: Context, output: str) -> bool:
-    """Return whether this machine got an older etcd version before the cluster converted its data to the older format.
+    """Return whether this machine runs an older etcd version that cannot read the cluster's data yet.
 
-    That happens if a machine fails and is replaced at the start of a downgrade. This member must then leave the cluster
-    and join again, because the other members do not convert their data while a listed member is down.
+    This happens when a failed machine is replaced at the start of a downgrade. The other members do not convert their
+    data while a member is down. This member must therefore leave the cluster and join again.
 
     `output` is the end of the local etcd's log.
 

@@ -132,7 +132,7 @@ class Etcdctl:
         self._run((endpoint,), "defrag", timeout=120)
 
     def save_snapshot(self, endpoint: str, path: Path, timeout: float) -> None:
-        """Save a snapshot of one member to a file, at the member's revision when the call starts."""
+        """Save a snapshot of one etcd member to a file. The snapshot has the data from the start of the call."""
         self._run((endpoint,), "snapshot", "save", str(path), timeout=timeout)
 
     def has_prefix(self, endpoint: str, prefix: str) -> bool:

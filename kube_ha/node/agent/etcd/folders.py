@@ -32,12 +32,10 @@ class Folders:
         self._volume = volume
 
     def data(self, uid: str) -> Data | None:
-        """Return the cluster, restore number and member ID of this volume's etcd data, or None if the volume has no
-        data.
+        """Find the etcd data directory on this volume, and return the IDs in its name. Return None if there is none.
 
-        If there are several data directories, prefer those of the cluster `uid`, and among them the most recently
-        restored. Directories without a write-ahead log are ignored, because etcd does not vote or acknowledge writes
-        before it has a log.
+        A directory of the cluster `uid` is preferred. Among several, the one from the latest restore wins. Directories
+        without a write-ahead log are ignored, because they hold no votes or acknowledged writes.
         """
         candidates = [data for path in self._volume.iterdir() if (data := _parse(path)) and _has_log(path)]
         return max(candidates, key=lambda data: (data.uid == uid, data.generation), default=None)
@@ -62,9 +60,10 @@ class Folders:
         return self._volume / f"{self.path(data).name}{RESTORING}"
 
     def set_aside(self, data: Data) -> Path:
-        """Move an old etcd data directory into `set-aside/`, where it is kept but never used, and return its new path.
+        """Move an old etcd data directory into `set-aside/`, and return its new path.
 
-        Also delete the marker file that lets etcd start on that directory without a write-ahead log.
+        The data is kept but never used again. The marker file that allows etcd's first start on the directory is
+        deleted.
         """
         self.spend(data)
         source = self.path(data)

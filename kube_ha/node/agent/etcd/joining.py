@@ -36,10 +36,10 @@ The holder must renew the lock within this time, and does so repeatedly while a 
 
 
 MAX_DECISIONS: Final = 8
-"""Maximum number of actions that the agent takes in one attempt to start its etcd member.
+"""Maximum number of actions in one attempt to start the local etcd member. The limit prevents an endless loop.
 
-The limit prevents an endless loop. A valid attempt needs fewer actions, even if it has to move two old data directories
-away, create the membership record in the bucket, and retry after a conflict with another member.
+An action is, for example, moving an old data directory away or creating the membership record in the bucket. A valid
+attempt needs fewer actions, even after a conflict with another member.
 """
 
 Change = TypeVar("Change")
@@ -69,9 +69,9 @@ class Cluster(Protocol):
         """
 
     def own_quorum(self, static: Static) -> Quorum | None:
-        """Ask the local etcd member for the member list, or return None if it has no quorum.
+        """Ask the local etcd member for the member list. Return None if the member has no quorum.
 
-        After a successful call, requests to change the membership are also sent to the local member.
+        After a successful call, this object sends its membership changes to the local member.
         """
 
     def start(self, data: Data, static: Static, initial_cluster: str, *, existing: bool) -> None:
@@ -141,13 +141,16 @@ class Joining:
     """
     sleep: Callable[[float], None] = time.sleep
     patience: float = 120.0
-    """Seconds to wait for etcd to accept a change, such as a learner's promotion, before releasing the lock."""
+    """Seconds for which the agent retries an etcd membership change, such as a learner's promotion.
+
+    After this time, the agent gives up and releases the membership lock.
+    """
 
     def settle(self, known: Situation | None = None) -> Decision:
-        """Start the local etcd member by repeatedly choosing and carrying out the next action. Return the last
-        decision.
+        """Start the local etcd member, after any preparation such as joining the cluster or restoring a snapshot.
 
-        `known` is the result of `observe`, if the caller has just called it.
+        Each pass reads the current state and decides on one action. Return the decision that started etcd. `known` is
+        an optional result of `observe`, which saves the first read.
 
         Raises:
             NotYetError: The member must wait for another machine.
@@ -160,15 +163,15 @@ class Joining:
             if self._act(situation, decision):
                 return decision
         raise NotYetError(
-            f"the agent has not started etcd after {MAX_DECISIONS} preparation actions, and will try again."
-            f" The last action was: {decision.action.value} (rule {decision.row} in"
-            " kube_ha/node/etcd/membership.py)"
+            f"etcd has not started yet, because the agent reached its limit of {MAX_DECISIONS} preparation"
+            f' actions per attempt. The agent will try again. The last action was "{decision.action.value}"'
+            f" (rule {decision.row} in kube_ha/node/etcd/membership.py)"
         )
 
     def observe(self) -> Situation:
-        """Read the state of the disk, the bucket and the etcd cluster, from which this member's next action is chosen.
+        """Return the current state of the disk, the bucket and the etcd cluster.
 
-        The other members are queried only if their response could change that choice.
+        The agent chooses this member's next action from that state. Other members are queried only when needed.
         """
         data = self.disk.data(self.uid)
         record = self._record()
@@ -201,8 +204,9 @@ class Joining:
         return situation
 
     def promote_if_learner(self) -> bool:
-        """Promote this etcd member if it is still a learner, as after a crash while joining. Return whether it is a
-        voter.
+        """Promote this etcd member if it is still a learner. Return whether it is now a voting member.
+
+        A member stays a learner if the agent crashes while the member joins.
         """
         record = self._record()
         quorum = self.cluster.quorum(record) if isinstance(record, Record) else None
@@ -214,10 +218,10 @@ class Joining:
         return True
 
     def finish_forming(self) -> bool:
-        """Record in the bucket that a new etcd cluster is complete, once all its members are healthy.
+        """Mark a new etcd cluster as formed in the bucket, once all its members are healthy.
 
-        Return whether this is now recorded. From then on, a member with an empty disk can no longer bootstrap the
-        cluster. Call this only while etcd has quorum.
+        Return whether the mark is set. The mark keeps a member with an empty disk from bootstrapping the cluster again.
+        Call this only while etcd has quorum.
         """
         record, etag = read_record(self.store, self.uid)
         if record is None or record.state is State.FORMED:
@@ -235,17 +239,13 @@ class Joining:
         return True
 
     def repair_record(self, *, serves: bool) -> bool:
-        """Rewrite the cluster's membership record in the bucket if it is missing or contradicts this member's etcd
-        data.
+        """Rewrite a missing or wrong etcd membership record in the bucket, and return whether it was written.
 
-        The new record lists both the initial members and the members that the stack now has.
+        The record is wrong if it contradicts this member's etcd data. The new record lists the initial members and the
+        stack's current members.
 
-        Args:
-            serves: Whether this member is part of a quorum. Only such a member may overwrite the record of a cluster
-                that has already started. Even then, a record from a later restore is kept.
-
-        Returns:
-            Whether the record was written.
+        `serves` is true if this member is part of a quorum. Only such a member may overwrite the record of a started
+        cluster. Even that member keeps a record from a later restore.
         """
         data = self.disk.data(self.uid)
         if data is None or data.uid != self.uid:
@@ -361,7 +361,8 @@ class Joining:
     def _record_restored(self, order: RestoreOrder, data: Data) -> bool:
         """Record in the restore request that this member has restored the snapshot on its current disk.
 
-        Return False if the request was replaced, or if it already records a different disk for this member.
+        Return whether this is recorded. It fails if a newer request exists, or if the member already registered another
+        disk.
         """
         nonce = self.disk.prepare(data)
 
@@ -406,10 +407,10 @@ class Joining:
             self.retry_change(lambda: self.cluster.promote(member_id))
 
     def retry_change(self, operation: Callable[[], Change]) -> Change:
-        """Retry an etcd membership change until etcd accepts it or `patience` seconds pass, renewing the lock
-        meanwhile.
+        """Retry an etcd membership change until etcd accepts it, for up to `self.patience` seconds.
 
-        etcd rejects a change until it is safe, which usually takes a few seconds.
+        etcd rejects a change until it is safe, which usually takes a few seconds. The membership lock is renewed before
+        each attempt.
         """
         waited = 0.0
         while True:
