@@ -21,6 +21,8 @@ AGENT_LINE: Final = re.compile(r"kube-ha [\w -]+: .*")
 
 A match can start in the middle of a line, after the output of another program such as a login prompt.
 """
+JOURNAL_COPY: Final = re.compile(r"\[ *[\d.]+\] [\w-]+\[\d+\]: kube-ha .*")
+"""A second copy of an agent's line, which journald forwards to the console of a local machine."""
 CONTROL_CODES: Final = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|[\x00-\x08\x0b-\x1f\x7f]")
 
 
@@ -44,7 +46,7 @@ def print_log(engine: Engine, machine: str, lines: int) -> int:
         names = ", ".join(entry.machine or f"{entry.id} ({entry.role})" for entry in instances[:20]) or "none"
         raise RefusedError(f"stack {engine.stack} has no instance for {machine}. Its instances are: {names}")
     console = CONTROL_CODES.sub("", cloud.console(engine, instance))
-    if not (log := AGENT_LINE.findall(console)):
+    if not (log := AGENT_LINE.findall(JOURNAL_COPY.sub("", console))):
         print_info(
             f"the console of {machine} has no agent output, so the unfiltered console output is shown. This is"
             " normal for workers, which run no kube-ha agent"

@@ -19,6 +19,7 @@ from tests.support.cli.engines import DeployedEngine, resource
 CONSOLE = (
     "[  OK  ] Started \x1b[0;1;39mkube-ha agent\x1b[0m.\r\n"
     "kube-ha kernel: done in 0.1 s\r\n"
+    "[   12.345678] env[37]: kube-ha kernel: done in 0.1 s\r\n"
     "ip-10-0-0-1 login: kube-ha etcd: waiting for a quorum\r\n"
     "kube-ha status: not ready, etcd: waiting\r\n"
 )
