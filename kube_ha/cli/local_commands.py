@@ -62,6 +62,8 @@ def to_instance(view: MachineView) -> Instance:
         problem = "the machine is cut off from the network until you run `kube-ha heal`"
     elif view.init_pid is None:
         problem = "not running"
+    elif not view.ready and view.phase == "running":
+        problem = "booting, and the agent has not reported yet"
     else:
         problem = "" if view.ready else describe_status(view)
     outdated = view.template not in ("", view.desired_template) and (view.role != WORKER or view.rolling)
