@@ -20,9 +20,9 @@ from kube_ha.settings.stack import Settings, SettingsError
 T = TypeVar("T")
 
 NETWORK_TIMEOUT_SECONDS: Final = 60
-"""Time for which kube-ha retries the lookup of a user's network if a part of the network is missing.
+"""Time limit for retrying the lookup of a user's incomplete network.
 
-The same Pulumi update may still be creating that part, such as a route table.
+The same Pulumi update may still be creating the missing part, such as a route table.
 """
 
 
@@ -40,10 +40,9 @@ class ControlPlaneArgs:
     """ID of the cloud account in which the control plane is already deployed, or empty for a new control plane."""
     network: NetworkSource = NetworkSource.LITERAL
     parent: pulumi.Resource | None = None
-    """Public component, such as `EksControlPlane`, that is the parent of this control plane in a user's own Pulumi
-    program.
+    """Parent component of this control plane in a user's Pulumi program, such as an `EksControlPlane`.
 
-    None if kube-ha itself is the Pulumi program, and reads its settings from the stack's configuration file.
+    None if the stack uses kube-ha's own Pulumi program.
     """
 
 
@@ -64,10 +63,10 @@ def report_settings_errors(stack: str) -> Iterator[None]:
 
 
 def provider_options(args: ControlPlaneArgs) -> pulumi.ResourceOptions:
-    """Return the Pulumi resource options for a provider resource (such as `aws.Provider`) that kube-ha creates.
+    """Return the Pulumi resource options for a cloud provider that kube-ha creates, such as `aws.Provider`.
 
-    In kube-ha 0.2.0 and earlier, the provider had no parent resource. The options include an alias, so that Pulumi does
-    not replace the provider of such an older stack.
+    Up to kube-ha 0.2.0, the provider had no parent resource. The options include an alias, so that Pulumi does not
+    replace the provider in those stacks.
     """
     if args.parent is None:
         return pulumi.ResourceOptions()
@@ -80,25 +79,26 @@ def check_account(name: str, args: ControlPlaneArgs, account: str | None) -> Non
     noun = source.noun if source else "account"
     if not account and not downloads.is_mocked():
         raise pulumi.RunError(
-            f"stack {name}:\nthe provider's {noun} is not known yet, so kube-ha cannot look up cloud"
-            " resources. The provider's configuration depends on resources that do not exist yet. Create"
+            f"stack {name}:\nkube-ha cannot look up cloud resources, because the Pulumi provider's {noun} is"
+            " not known yet. The provider's configuration depends on resources that do not exist yet. Create"
             " those resources first with `pulumi up --target`."
         )
     if account and args.account and args.account.lower() != account.lower():
         raise pulumi.RunError(
-            f"stack {name}:\nthe cluster is in {noun} {args.account}, but its provider is for {account}."
-            f" Nothing was changed, because a cluster cannot move to another {noun}. Use a provider or"
-            f" credentials for {args.account}. If you just upgraded kube-ha, see docs/upgrades.md: versions"
-            " before 0.3.0 ignored a provider in the component's options."
+            f"stack {name}:\nthe cluster is in {noun} {args.account}, but its provider is for {account}. A"
+            f" cluster cannot move to another {noun}, so nothing was changed. Use a Pulumi provider or"
+            f" credentials for {args.account}. If an upgrade to kube-ha 0.3.0 or later caused this error, see"
+            " docs/upgrades.md."
         )
 
 
 class ControlPlane(pulumi.ComponentResource):
     """Base Pulumi component for the control plane of every platform, such as EKS or AKS.
 
-    This class registers a summary of the cluster as the component's inputs, so that the Pulumi policy pack can check
-    the cluster. It also sets the outputs that list zones and machines. A subclass creates the resources, sets
-    `endpoint`, `kubeconfig` and `backups`, and then calls `complete()`.
+    The component's inputs are a summary of the cluster, which the Pulumi policy pack checks. This class sets the
+    outputs that list zones and machines.
+
+    A subclass creates the cloud resources. It then sets `endpoint`, `kubeconfig` and `backups`, and calls `complete()`.
     """
 
     endpoint: pulumi.Output[str]
@@ -132,9 +132,12 @@ class ControlPlane(pulumi.ComponentResource):
         self.application = pulumi.Output.from_input("")
 
     def look_up_network(self, look_up: Callable[[], T], assume: Callable[[], T]) -> T:
-        """Call `look_up` to read a user's existing network, and return the result.
+        """Look up a user's existing network, and return it.
 
-        If a Pulumi preview cannot read the network yet, return the placeholder network from `assume` instead.
+        Args:
+            look_up: Function that reads the network from the cloud.
+            assume: Function that returns a placeholder network. It is used when a Pulumi preview cannot read the
+                network.
         """
         if self.args.network is NetworkSource.UNKNOWN:
             pulumi.info(
@@ -164,9 +167,9 @@ class ControlPlane(pulumi.ComponentResource):
                 wait(asyncio.sleep(1))
 
     def attachments(self) -> Mapping[str, Any]:
-        """Return this platform's own outputs, such as VPC and IAM role IDs, to which users attach their resources.
+        """Return the outputs that only this platform has, such as VPC and IAM role IDs.
 
-        The outputs that all platforms share, such as `endpoint`, are not included.
+        Users need these outputs to connect their own resources to the cluster.
         """
         return {}
 

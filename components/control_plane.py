@@ -37,8 +37,9 @@ class Component(pulumi.ComponentResource):
     backups: pulumi.Output[str]
     """Location of the etcd snapshots, or of the cloud's backups."""
     issuer: pulumi.Output[dict[str, str]]
-    """Details of the OIDC issuer of service account tokens: its `url`, and the values needed to give pods a cloud
-    identity. Empty if the cluster publishes no issuer.
+    """Details of the cluster's OIDC issuer for service account tokens. Empty if the cluster publishes no issuer.
+
+    The key `url` holds the issuer's URL. Any other keys hold values for giving pods a cloud identity.
     """
     application: pulumi.Output[str]
     """DNS name of the Application Load Balancer on AWS; empty if there is none."""
@@ -106,7 +107,7 @@ class ControlPlane(Component):
 
 
 def with_region(settings: Mapping[str, Any], opts: pulumi.ResourceOptions) -> Mapping[str, Any]:
-    """Return the settings, with the region of the Pulumi cloud provider added if they specify no region."""
+    """Return the settings with a region. If they specify none, use the region of the Pulumi cloud provider."""
     cloud = CLOUDS.get(settings["cloud"]) if isinstance(settings.get("cloud"), str) else None
     if cloud is None or settings.get("region") is not None:
         return settings

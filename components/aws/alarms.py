@@ -89,7 +89,9 @@ def create_alarm(name: str, alarm: Alarm, topic_arn: pulumi.Input[str], opts: pu
 def create_ratio_alarm(
     name: str, share: RatioAlarm, topic_arn: pulumi.Input[str], opts: pulumi.ResourceOptions
 ) -> MetricAlarm:
-    """Create a CloudWatch alarm on the ratio of two metrics, each summed over the last `share.seconds` seconds."""
+    """Create a CloudWatch alarm on the ratio of two metrics. `share` names the metrics, the threshold and the time
+    window.
+    """
 
     def sum_query(name: str, metric: str) -> cloudwatch.MetricAlarmMetricQueryArgs:
         sums = cloudwatch.MetricAlarmMetricQueryMetricArgs(

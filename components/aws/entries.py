@@ -11,9 +11,10 @@ import pulumi
 
 
 def with_aliases(prefix: str, entries: Iterable[str]) -> Iterator[tuple[str, pulumi.Alias]]:
-    """Yield each distinct list entry with a Pulumi alias for its resource's former name, `<prefix>-<position>`.
+    """Yield (entry, Pulumi alias) for each distinct entry of a list setting.
 
-    The state of an older stack may still use that name.
+    Older stacks named each entry's resource `<prefix>-<position>`. The alias lets Pulumi find the resource under that
+    name.
     """
     for number, entry in enumerate(dict.fromkeys(entries), 1):
         yield entry, pulumi.Alias(name=f"{prefix}-{number}")

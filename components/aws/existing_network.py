@@ -41,10 +41,10 @@ class NetworkInfo:
 
 
 def look_up_network(settings: Settings, existing: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> NetworkInfo:
-    """Look up the existing network in AWS.
+    """Look up the user's existing VPC and its private subnets in AWS.
 
     Raises:
-        SettingsError: A subnet is in the wrong zone or VPC or is too small, or address ranges overlap.
+        SettingsError: A subnet is unsuitable, or the VPC overlaps the pod or Service range.
     """
     ranges = {"podCidr": settings.network.pod_cidr, "serviceCidr": settings.network.service_cidr}
     vpc = vpc_range(existing, ranges, opts)
@@ -85,7 +85,9 @@ def vpc_range(
 def describe_subnet(
     zone: str, existing: ExistingNetworkSettings, opts: pulumi.InvokeOptions
 ) -> tuple[str, ec2.GetSubnetResult]:
-    """Look up a zone's private subnet in AWS. Return (name of the setting that lists the subnet, lookup result).
+    """Look up a zone's private subnet in AWS.
+
+    Return the name of the subnet's kube-ha setting, for error messages, and the subnet's details.
 
     Raises:
         SettingsError: The subnet is in another zone or VPC.

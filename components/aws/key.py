@@ -21,8 +21,7 @@ class KeyArgs:
     region: str
     account: str
     outlives_the_stack: bool
-    """Whether to keep the KMS key when the stack is destroyed. Snapshots that are kept cannot be read without the key.
-    """
+    """Whether to keep the KMS key when the stack is destroyed. Backups need the key to stay readable."""
 
 
 class Key(pulumi.ComponentResource):

@@ -19,8 +19,9 @@ class LaunchArgs:
     subnets: Sequence[pulumi.Input[str]]
     image: pulumi.Input[str]
     image_is_chosen: bool
-    """Whether the user's settings specify a machine image. If false, the Auto Scaling group keeps the image that it was
-    created with, even when a newer default image exists.
+    """Whether the user's settings specify a machine image.
+
+    If false, the Auto Scaling group keeps its original image, even when a newer default image exists.
     """
     user_data: pulumi.Output[str]
     instance_profile_arn: pulumi.Input[str]
@@ -84,9 +85,11 @@ def tag_specifications(
 
 
 def metadata(*, tags: bool) -> ec2.LaunchTemplateMetadataOptionsArgs:
-    """Return instance metadata (IMDSv2) options that allow access from the host but not from pods.
+    """Return the instance metadata (IMDSv2) options of a launch template. The host can read the metadata, but pods
+    cannot.
 
-    If `tags` is true, the metadata includes the instance's tags.
+    Args:
+        tags: Whether the metadata includes the instance's tags.
     """
     return ec2.LaunchTemplateMetadataOptionsArgs(
         http_endpoint="enabled",

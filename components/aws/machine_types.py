@@ -74,7 +74,7 @@ def types_for_roles(
         raise SettingsError(
             f"kube-ha:machines.{SETTING[others[0]]}: instance type {mismatched.name} is"
             f" {mismatched.architecture}, but the stack's other machines are {architecture}. All machines"
-            f" must have the same architecture. Choose an {architecture} type."
+            f" must have the same CPU architecture. Choose an {architecture} instance type."
         )
     return chosen
 
@@ -106,8 +106,9 @@ def look_up_type(name: str, role: Role, opts: pulumi.InvokeOptions, *, has_volum
         )
     if has_volume and info.ebs_nvme_support == "unsupported":
         raise SettingsError(
-            f"kube-ha:machines.{SETTING[role]}: {name} does not attach EBS volumes as NVMe devices, so the"
-            " machine could not find its etcd volume. Choose a Nitro instance type, such as t3, m5 or newer."
+            f"kube-ha:machines.{SETTING[role]}: {name} does not attach EBS volumes as NVMe devices, but"
+            " kube-ha needs NVMe to find the etcd volume. Choose a Nitro instance type, such as t3, m5 or"
+            " newer."
         )
     aws_architecture = next((item for item in ARCHITECTURES if item in info.supported_architectures), None)
     if aws_architecture is None:
@@ -184,9 +185,12 @@ def types_for_node_pool(pool: NodePool, default: Sequence[str], opts: pulumi.Inv
 def types_for_workers(
     setting: str, names: Sequence[str], architecture: str, zones: Sequence[str], opts: pulumi.InvokeOptions
 ) -> Sequence[str]:
-    """Validate a worker group's instance types, and return the types that at least one of the group's zones offers.
+    """Validate a worker group's instance types, and return the available types.
 
-    Workers run the same binaries as the control plane nodes, so they need the same CPU architecture.
+    A type is available if at least one of the group's zones offers it.
+
+    Args:
+        architecture: CPU architecture of the control plane. Workers must match it, because they run the same binaries.
 
     Raises:
         SettingsError: A zone offers none of the types, or a type has too little memory or the wrong architecture.
@@ -195,7 +199,7 @@ def types_for_workers(
     if uncovered := zones_without_types(names, zones, offers):
         raise SettingsError(
             f"{setting}: {', '.join(uncovered)} does not offer {' or '.join(names)}. Add an instance type"
-            " that is offered there, or choose other zones for this worker group."
+            " that AWS offers in each named zone, or choose other zones for this worker group."
         )
     # Looking up a type that the region does not offer would raise an error.
     available = [name for name in names if offers[name]]

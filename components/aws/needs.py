@@ -39,7 +39,7 @@ class Requirements:
     gateways: int
     """Number of NAT gateways. Each gateway has a public address and is in a different zone."""
     endpoints: int
-    """Number of interface VPC endpoints: the number of AWS services times the number of zones."""
+    """Number of interface VPC endpoints. The endpoint of each AWS service counts once per zone."""
     balancers: int
     public_zones: int
     """Number of zones in which a public load balancer has an IP address.
@@ -75,7 +75,8 @@ def candidate_types(settings: Settings) -> Mapping[str, Sequence[str]]:
 def pool_types(settings: Settings) -> Iterator[tuple[str, Sequence[str], Sequence[str]]]:
     """Yield (setting name, candidate instance types, zones) for each EKS worker group.
 
-    A group that lists several types uses all of them, so each of its types is yielded separately.
+    If the user lists instance types for a group, yield a separate tuple for each type. Otherwise, yield one tuple with
+    the default types.
     """
     for pool in node_pools(settings) if settings.control_plane is Management.MANAGED else ():
         configured: list[Sequence[str]] = [(name,) for name in pool.types]
@@ -164,7 +165,11 @@ def eks_tier(settings: Settings) -> str | None:
 
 
 def monthly_cost(needs: Requirements, region: str, *, extended: bool = False) -> Bill:
-    """Return the monthly cost, most expensive item first. Set `extended` if the EKS version is in extended support."""
+    """Return the estimated monthly cost of the resources in `needs`, most expensive item first.
+
+    Args:
+        extended: Whether to add the surcharge for EKS extended support.
+    """
     price_region, price = prices.for_region(region)
     hours = prices.HOURS
     items = [

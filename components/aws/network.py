@@ -36,8 +36,8 @@ class NetworkArgs:
 class Network(pulumi.ComponentResource):
     """VPC with a public and a private subnet in each zone. The cluster's machines get no public IP address.
 
-    The routes are direct children of this component, because Pulumi's `depends_on` waits only for a component's direct
-    children. A resource that depends on this component therefore also waits for the routes.
+    A Pulumi dependency on a component waits only for its direct children. The routes are direct children, so dependent
+    resources wait for them too.
     """
 
     vpc_id: pulumi.Output[str]
@@ -51,8 +51,8 @@ class Network(pulumi.ComponentResource):
     groundwork: Sequence[pulumi.Resource]
     """Resources that must exist before a load balancer or a VPC endpoint is created in the subnets.
 
-    The list has the internet gateway, which a public load balancer requires. It also has the CIDR reservations for etcd
-    members. Without the reservations, AWS could give an etcd member's IP address to another resource.
+    These are the internet gateway and the IP address reservations for etcd members. A public load balancer needs the
+    gateway. The reservations stop AWS from giving an etcd member's address to another resource.
     """
 
     def __init__(self, name: str, args: NetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:
@@ -113,9 +113,10 @@ class Network(pulumi.ComponentResource):
     def create_private_routes(
         self, public: Mapping[str, ec2.Subnet], private: Mapping[str, ec2.Subnet]
     ) -> list[ec2.RouteTable]:
-        """Create a route table per zone, and a NAT gateway per zone unless `single_nat_gateway` is set.
+        """Create and return a route table for each private subnet, with a route to a NAT gateway.
 
-        With a gateway per zone, a zone outage does not cut off the other zones' internet access.
+        Normally each zone gets its own gateway, so a zone outage does not affect the other zones. If the argument
+        `single_nat_gateway` is true, all zones share one gateway.
         """
         zones_with_gateway = list(public)[:1] if self.args.single_nat_gateway else list(public)
         gateways = [self.create_nat_gateway(zone, public[zone]) for zone in zones_with_gateway]

@@ -54,7 +54,7 @@ SCALING: Final = (
     "ec2:DescribeLaunchTemplateVersions",
     "ec2:GetInstanceTypesFromInstanceRequirements",
 )
-"""Read-only IAM actions that cluster-autoscaler needs, in addition to those that every control plane node has."""
+"""Additional read-only IAM actions that control plane nodes need to run cluster-autoscaler."""
 LOG_GROUPS: Final = ("logs:DescribeLogGroups",)
 READ_ONLY: Final = tuple(
     dict.fromkeys((*OWN_GROUP, *OWN_VOLUME, *ROUTES, *INSTANCES, *VOLUMES, *BALANCERS, *SCALING, *LOG_GROUPS))
@@ -74,16 +74,16 @@ METRICS_NAMESPACE: Final = "kube-ha"
 CLUSTER_TAG: Final = "kube-ha:cluster"
 MACHINE_TAG: Final = "kube-ha:machine"
 VOLUME_TAG: Final = "ebs.csi.aws.com/cluster-name"
-"""Tag that the EBS CSI driver sets on the volumes that it creates."""
+"""Key of the tag that the EBS CSI driver sets on its volumes. The tag's value is the cluster's name."""
 PODS_TAG: Final = "kube-ha:pods"
-"""Tag on the route tables to which machines add pod routes."""
+"""Key of the tag that marks the cluster's private route tables. Machines add routes for pod traffic to these tables."""
 ROLE_TAG: Final = "kube-ha:role"
 UID_TAG: Final = "kube-ha:uid"
 WORKER: Final = "worker"
 """Value of the `kube-ha:role` tag on the workers' Auto Scaling groups.
 
-The worker instances themselves have no `kube-ha:role` tag, because kube-ha finds the control plane's instances by
-searching for that tag.
+Worker instances must not have this tag. kube-ha treats every instance with a `kube-ha:role` tag as part of the control
+plane.
 """
 
 
@@ -107,8 +107,7 @@ class MachineAccess:
     creates_load_balancers: bool
     scales_workers: bool
     route_table_arns: Sequence[Text]
-    """ARNs of the VPC route tables to which the machine adds routes to pod address ranges. Empty if it adds no routes.
-    """
+    """ARNs of the VPC route tables in which the machine manages routes for pod traffic. May be empty."""
     worker_token_arn: Text | None
     """ARN of the secret to which the machine writes the workers' join token, or None."""
 
@@ -201,9 +200,8 @@ def secret_statements(access: MachineAccess) -> list[Statement]:
 def key_statements(access: MachineAccess) -> list[Statement]:
     """Return IAM statements for a machine's use of the stack's KMS key.
 
-    The machine may encrypt data, but may decrypt only through S3 and Secrets Manager. This prevents a machine from
-    reading the backup of the cluster's private keys. That backup has an extra layer of encryption, which needs a direct
-    KMS call to decrypt.
+    The machine may encrypt data. It may decrypt only through S3 and Secrets Manager, never by calling KMS directly. The
+    backup of the cluster's private keys needs a direct call, so machines cannot read that backup.
     """
     return [
         allow(["kms:GenerateDataKey"], access.key_arn),
@@ -306,9 +304,10 @@ def persistent_volume_statements(access: MachineAccess) -> list[Statement]:
 
 
 def kubernetes_tag(cluster: str) -> str:
-    """Return the key of the tag that marks the AWS resources that Kubernetes creates. The tag's value is `owned`.
+    """Return the tag key `kubernetes.io/cluster/<cluster>`.
 
-    Load balancers of Services send traffic to instances that have this tag.
+    Kubernetes sets this tag to `owned` on the AWS resources that it creates. An instance needs the tag to receive
+    traffic from the load balancers of Services.
     """
     return f"kubernetes.io/cluster/{cluster}"
 

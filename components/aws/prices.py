@@ -119,16 +119,16 @@ PRICES: Final[Mapping[str, Prices]] = {
 }
 
 NEAREST: Final = {"us": "us-east-1", "ca": "us-east-1"}
-"""Maps a region prefix, such as `us`, to a nearby region for which this module has prices.
+"""Maps a region prefix, such as `us`, to the region whose prices serve as a fallback.
 
-A region without its own prices uses the prices of that nearby region, or of eu-west-1 if its prefix is not in this map.
+This module has prices for only a few regions. For a prefix that is not listed here, the fallback is eu-west-1.
 """
 
 
 def for_region(region: str) -> tuple[str, Prices]:
-    """Return the AWS prices for a region, as (region that the prices come from, prices).
+    """Return (name of a region, AWS prices in that region).
 
-    If this module has no prices for `region`, return the prices of the nearest region that has them.
+    The returned region is `region` if this module has prices for it. Otherwise, it is a fallback region.
     """
     price_region = region if region in PRICES else NEAREST.get(region.split("-", maxsplit=1)[0], "eu-west-1")
     return price_region, PRICES[price_region]

@@ -20,10 +20,11 @@ DEFAULT_TYPES: Final[Mapping[str, Mapping[tuple[Scenario, Role], tuple[str, ...]
         (Scenario.CRITICAL, Role.MEMBER): ("m7g.medium", "m6g.medium"),
     },
 }
-"""Default EC2 instance types for control plane and etcd machines, for each CPU architecture, scenario and role.
+"""Default EC2 instance types of control plane nodes and etcd machines, in order of preference.
 
-The stack uses the first listed type that all of its zones offer. Only the development scenario uses burstable types,
-because etcd loses its leader when CPU credits run out.
+The outer key is the CPU architecture. The inner key is (scenario, machine role). The stack uses the first listed type
+that all of its zones offer. Only development stacks use burstable types, because etcd loses its leader when CPU credits
+run out.
 """
 
 DEFAULT_WORKER_TYPES: Final[Mapping[str, Mapping[Scenario, tuple[str, ...]]]] = {
@@ -77,7 +78,11 @@ etcd recommends 500 sequential IOPS for a busy cluster.
 
 
 def first_available(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> str | None:
-    """Return the first instance type that all zones offer, or None. `offers` maps each type to its zones."""
+    """Return the first instance type in `names` that all zones offer, or None.
+
+    Args:
+        offers: Maps each instance type to the zones that offer it.
+    """
     return next((name for name in names if set(offers[name]) >= set(zones)), None)
 
 

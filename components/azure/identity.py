@@ -27,8 +27,8 @@ class Identity(pulumi.ComponentResource):
     id: pulumi.Output[str]
     """Resource ID of the control plane's managed identity.
 
-    The output resolves only after the identity's role assignments take effect, because AKS checks the roles when it
-    creates the cluster.
+    The output resolves only after the identity's role assignments take effect. AKS checks these roles when it creates
+    the cluster.
     """
     principal_id: pulumi.Output[str]
     kubelet: managedidentity.UserAssignedIdentity

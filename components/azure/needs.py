@@ -18,10 +18,10 @@ CLUSTER_TAG: Final = "kube-ha:cluster"
 """Tag on all resources of a stack, including the scale sets that AKS creates."""
 
 DISKLESS_CORES: Final = 2
-"""Number of vCPUs of the VM sizes that need a managed OS disk, which adds to the cost.
+"""VM sizes with this number of vCPUs need a managed OS disk, which costs extra.
 
-These sizes have less than 128 GiB of local storage, which is too little for the OS disk (Microsoft Learn, "Storage
-options for applications in AKS").
+Their local storage is under 128 GiB, which is too small for the OS disk. Source: Microsoft Learn, "Storage options for
+applications in AKS".
 """
 
 
@@ -84,9 +84,10 @@ def namespaces(availability: AvailabilitySettings) -> tuple[str, ...]:
 
 
 def monthly_cost(needs: Requirements, region: str, *, has_load_balancer: bool = True) -> Bill:
-    """Return the monthly cost, most expensive item first.
+    """Return the estimated monthly cost of the resources in `needs`, most expensive item first.
 
-    Set `has_load_balancer` if AKS creates a load balancer for outbound traffic.
+    Args:
+        has_load_balancer: Whether AKS creates a load balancer for outbound traffic.
     """
     machines: Counter[tuple[str, bool]] = Counter()
     for pool in needs.pools:

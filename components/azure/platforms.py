@@ -66,7 +66,9 @@ AKS: Final = Platform(
         "virtual_network_id": NetworkArgument(
             "vpc", "ID of an existing virtual network. Default: the component creates a network."
         ),
-        "node_subnet_name": NetworkArgument("privateSubnets.nodes", "Name of the nodes' subnet in that network."),
+        "node_subnet_name": NetworkArgument(
+            "privateSubnets.nodes", "Name of the nodes' subnet in the existing virtual network."
+        ),
         "api_server_subnet_name": NetworkArgument(
             "privateSubnets.controlPlane", "Name of the API server's subnet: a /28 or larger, delegated to AKS."
         ),

@@ -55,9 +55,10 @@ CORE_HOUR: Final[Mapping[str, tuple[float, ...]]] = {
     "westus2": (0.0565, 0.06225, 0.057),
     "westus3": (0.0565, 0.06225, 0.057),
 }
-"""Maps each region to the hourly price of one Linux vCPU in each VM series, in the order of `SERIES`.
+"""Maps each Azure region to the hourly prices of one Linux vCPU.
 
-A VM's price is proportional to its number of vCPUs.
+Each tuple has one price per VM series, in the same order as the `SERIES` constant. A VM's price is proportional to its
+number of vCPUs.
 """
 
 SIZE: Final = re.compile(r"Standard_(D)(\d+)(a?ds_v\d+)")

@@ -61,9 +61,10 @@ def assign(
 
 
 def after_propagation(value: pulumi.Input[str], grants: Sequence[authorization.RoleAssignment]) -> pulumi.Output[str]:
-    """Return `value` as a Pulumi output that resolves only after the role assignments in `grants` take effect.
+    """Return `value` as a Pulumi output that resolves only after new Azure role assignments take effect.
 
-    The wait is counted from the creation of the assignments, so later Pulumi updates do not wait.
+    Args:
+        grants: Role assignments to wait for. The wait counts from their creation, so later Pulumi updates do not wait.
     """
 
     async def wait(values: Sequence[str]) -> str:
@@ -78,8 +79,7 @@ def after_propagation(value: pulumi.Input[str], grants: Sequence[authorization.R
 def principal_of(resource: pulumi.CustomResource, identity: pulumi.Output[Any]) -> pulumi.Output[str]:
     """Return the principal ID of a resource's system-assigned identity.
 
-    In a preview, a new resource has no principal ID yet. The returned output also depends on the resource's ID, so that
-    Pulumi treats the principal ID as unknown instead of as None.
+    In a Pulumi preview, a new resource has no principal ID yet. The returned output is then unknown, not None.
     """
     principal = identity.apply(lambda resolved: resolved.principal_id if resolved else None)
     return pulumi.Output.all(resource.id, principal).apply(lambda values: str(values[1]))

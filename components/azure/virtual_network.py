@@ -58,9 +58,9 @@ class ResourceId:
 
 
 def flatten(data: Any) -> Any:
-    """Return an Azure REST API response with the fields of each `properties` object copied into its parent.
+    """Return an Azure REST API response in the same layout as the Pulumi provider's data.
 
-    The result has the same layout as the data from the Pulumi provider.
+    The fields inside each `properties` object are copied one level up.
     """
     if isinstance(data, list):
         return [flatten(item) for item in data]
@@ -90,10 +90,10 @@ def next_hop(routes: Sequence[Properties]) -> str | None:
 
 
 def outbound_type(nodes: Properties | None, routes: Sequence[Properties]) -> Outbound:
-    """Return the AKS outbound type (load balancer, NAT gateway or user-defined route) that suits the nodes' subnet.
+    """Return the AKS outbound type for the nodes' subnet: user-defined route, NAT gateway or load balancer.
 
-    A default route to a virtual appliance or a virtual network gateway takes precedence over a NAT gateway (Microsoft
-    Learn, "What is Azure NAT Gateway?").
+    The first type that applies is used, as in Azure's own routing. A user-defined route is a default route to a virtual
+    appliance or a virtual network gateway. Source: Microsoft Learn, "What is Azure NAT Gateway?".
     """
     if next_hop(routes) in ("VirtualAppliance", "VirtualNetworkGateway"):
         return Outbound.ROUTE
@@ -110,11 +110,14 @@ def find_problems(
     """
     name = network["name"]
     if network["location"] != settings.region:
-        yield f"{KEY}.vpc: {name} is in {network['location']}. Use a network in the stack's region, {settings.region}"
+        yield (
+            f"{KEY}.vpc: virtual network {name!r} is in {network['location']}. Use a network in the stack's"
+            f" region, {settings.region}"
+        )
     if (network.get("encryption") or {}).get("enabled"):
         yield (
-            f"{KEY}.vpc: {name} uses virtual network encryption, which AKS does not support for its API server."
-            " Use another network"
+            f"{KEY}.vpc: the network {name!r} uses virtual network encryption. AKS does not support this"
+            " encryption for its API server. Use another network"
         )
     yield from overlaps(settings, network)
     checks = {NODES: node_subnet_problems, CONTROL_PLANE: api_server_subnet_problems}
@@ -124,16 +127,16 @@ def find_problems(
         if (resource := find_subnet(network, subnet_name)) is None:
             available = ", ".join(item["name"] for item in network.get("subnets", [])) or "none"
             yield (
-                f"{key}: virtual network {name} has no subnet named {subnet_name}. Use one of its subnets, or"
-                f" create the subnet. Available subnets: {available}"
+                f"{key}: virtual network {name!r} has no subnet named {subnet_name!r}. Use one of its"
+                f" subnets, or create the subnet. Available subnets: {available}"
             )
         else:
-            yield from (f"{key}: {subnet_name} {problem}" for problem in check(settings, resource))
+            yield from (f"{key}: subnet {subnet_name!r} {problem}" for problem in check(settings, resource))
     if next_hop(routes) == "None":
         yield (
             f"{KEY}.privateSubnets.{NODES}: the subnet's route table drops traffic to {EVERYWHERE}, but nodes"
-            " need internet access. Route the traffic to a firewall, or delete the route to use a NAT"
-            " gateway or a load balancer"
+            " need internet access. Point that route to a firewall, or delete the route. Without the route,"
+            " AKS uses a NAT gateway or a load balancer"
         )
 
 
@@ -159,8 +162,8 @@ def overlaps(settings: Settings, network: Properties) -> Iterator[str]:
         for reserved in RESERVED_RANGES[Cloud.AZURE]:
             if block.overlaps(reserved):
                 yield (
-                    f"{KEY}.vpc: the range {block} of {network['name']} overlaps {reserved}, which AKS reserves."
-                    " Use another network"
+                    f"{KEY}.vpc: the range {block} of virtual network {network['name']!r} overlaps"
+                    f" {reserved}, which AKS reserves. Use another network"
                 )
 
 
@@ -175,14 +178,14 @@ def node_subnet_problems(settings: Settings, resource: Properties) -> Iterator[s
     capacity = sum(block.num_addresses - RESERVED_ADDRESSES for block in ranges(resource))
     if capacity < required:
         yield (
-            f"has {capacity} addresses, but the stack needs up to {required} for its nodes, including the"
-            " temporary nodes that an upgrade adds. Use a larger subnet"
+            f"has {capacity} addresses, but the stack needs up to {required} for its nodes. That number"
+            " includes the temporary nodes of an upgrade. Use a larger subnet"
         )
     services = {item["service"] for item in resource.get("serviceEndpoints") or []}
     if AVAILABILITY_SETTINGS[settings.scenario].backup and not services & {STORAGE, f"{STORAGE}.Global"}:
         yield (
-            f"has no service endpoint for {STORAGE}, which backups need to reach their storage account. Add the"
-            " endpoint"
+            f"has no service endpoint for {STORAGE}. Backups need this endpoint to reach their storage"
+            " account. Add the endpoint to the subnet"
         )
 
 

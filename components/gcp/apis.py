@@ -3,7 +3,10 @@
 from typing import Final
 
 PREREQUISITE_APIS: Final = ("cloudresourcemanager", "serviceusage")
-"""APIs that must already be enabled. The provider uses them to read the project and to enable other APIs."""
+"""Google Cloud APIs that the user must enable before deploying.
+
+The Pulumi provider needs them to read the Google Cloud project and to enable the remaining APIs.
+"""
 
 APIS: Final = ("cloudkms", "compute", "container", "gkebackup", "iam", "logging", "monitoring", "pubsub")
-"""Google Cloud APIs that kube-ha enables in the project."""
+"""Google Cloud APIs that kube-ha enables in the user's Google Cloud project."""

@@ -19,7 +19,7 @@ NODE_ROLES: Final = {
 ADMINISTRATOR: Final = "roles/container.admin"
 """IAM role that kube-ha grants to the cluster's administrators.
 
-The role gives cluster-admin access to every GKE cluster in the project, because IAM has no such role for a single
+The role gives cluster-admin access to every GKE cluster in the Google Cloud project. IAM has no such role for a single
 cluster.
 """
 

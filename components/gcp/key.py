@@ -20,9 +20,9 @@ DAY: Final = 86_400
 class KeyArgs:
     region: str
     users: Mapping[str, pulumi.Input[str]]
-    """IAM members that may encrypt and decrypt with the KMS key, as a map from a short label to the member.
+    """Maps a short label to each IAM member that may use the KMS key.
 
-    The label becomes part of the Pulumi resource name of that member's IAM binding.
+    The label becomes part of the Pulumi name of the member's IAM binding.
     """
     outlives_the_stack: bool
     """Whether to keep the key when the stack is destroyed, because retained backups need it."""

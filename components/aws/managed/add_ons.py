@@ -87,9 +87,10 @@ class AddOns(pulumi.ComponentResource):
         )
 
     def default_version(self, add_on: str) -> pulumi.Output[str] | None:
-        """Return the add-on's default version for the cluster's Kubernetes version, or None if no version is set.
+        """Return the add-on version that EKS uses by default for the cluster's Kubernetes version.
 
-        kube-ha sets the version explicitly, because EKS does not update add-ons when it upgrades a cluster.
+        Return None if the stack sets no Kubernetes version. EKS does not update add-ons during a cluster upgrade, so
+        kube-ha sets their versions explicitly.
         """
         if self.args.version is None:
             return None

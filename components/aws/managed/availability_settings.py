@@ -28,7 +28,7 @@ class AvailabilitySettings:
     """
     deletion_protection: bool
     private_endpoints: bool
-    """Whether each zone has its own NAT gateway, and VPC interface endpoints for the AWS services that nodes call."""
+    """Whether each zone gets its own NAT gateway and its own VPC interface endpoints for AWS services."""
     container_insights: bool
     log_days: int
     backups: tuple[Tier, ...]
@@ -86,8 +86,8 @@ AVAILABILITY_SETTINGS: Final[Mapping[Scenario, AvailabilitySettings]] = {
 
 TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
     "zonal_shift": AvailabilitySetting(
-        benefit="AWS shifts traffic away from an impaired zone, and you can do the same with one command. A weekly"
-        " practice run shows that the other zones can carry the load.",
+        benefit="AWS moves traffic away from an impaired zone. You can also move the traffic yourself with one"
+        " command. A weekly test shows that the other zones can carry the load.",
         cost="No charge. The other zones need spare capacity for the pods.",
     ),
     "support": AvailabilitySetting(
@@ -95,7 +95,7 @@ TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
         cost="An hourly surcharge after standard support ends.",
     ),
     "deletion_protection": AvailabilitySetting(
-        benefit="A single command cannot delete the cluster and its objects.", cost="No charge."
+        benefit="A single command cannot delete the cluster and its Kubernetes objects.", cost="No charge."
     ),
     "private_endpoints": AvailabilitySetting(
         benefit="Nodes can start and pull AWS images without internet access. A zone outage does not cut off the"
@@ -103,15 +103,15 @@ TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
         cost="12 interface endpoints and one NAT gateway per zone, billed per hour and per gigabyte.",
     ),
     "container_insights": AvailabilitySetting(
-        benefit="Failed nodes raise an alarm. Pods and nodes have graphs.",
+        benefit="An alarm reports missing nodes. CloudWatch shows graphs for pods and nodes.",
         cost="CloudWatch metrics, billed per observation.",
     ),
     "log_days": AvailabilitySetting(
         benefit="Control plane logs are available for this number of days.", cost="Log ingestion and storage."
     ),
     "backups": AvailabilitySetting(
-        benefit="You can restore objects and volumes after a deletion or a bad change. You lose at most one backup"
-        " interval.",
+        benefit="You can restore Kubernetes objects and volumes after a deletion or a bad change. You lose only the"
+        " changes since the last backup.",
         cost="AWS Backup storage per gigabyte-month, and volume snapshots.",
     ),
     "backups_locked": AvailabilitySetting(
@@ -119,8 +119,8 @@ TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
         cost="No charge. You cannot delete a backup before its retention period ends.",
     ),
     "node_types": AvailabilitySetting(
-        benefit="The stack uses the first type that all zones offer. M types have constant CPU performance. T types"
-        " slow down when their CPU credits run out.",
+        benefit="The stack uses the first listed instance type that all of its zones offer. M instances have"
+        " constant CPU performance. T instances slow down when their CPU credits run out.",
         cost="m7a costs about 50% more than t3a of the same size.",
     ),
 }
@@ -131,8 +131,8 @@ ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
         benefit="Nodes reach the API in their own zone, or in another zone during a zone outage.", cost="No charge."
     ),
     "private endpoint": AvailabilitySetting(
-        benefit="The API has no public address, unless `kube-ha:loadBalancer.public` enables one for the listed CIDR"
-        " ranges.",
+        benefit="By default, the API has no public address. To allow access from the internet, set"
+        " `kube-ha:loadBalancer.public` and list the allowed CIDR ranges.",
         cost="Clients need access to the network through a VPN, Direct Connect or VPC peering.",
     ),
     "all five control plane log types": AvailabilitySetting(
@@ -144,13 +144,15 @@ ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
         cost="One KMS key and its requests. If you lose the key, you lose the cluster.",
     ),
     "access entries": AvailabilitySetting(
-        benefit="IAM and the EKS API control access, so a bad edit of a ConfigMap cannot lock you out.",
+        benefit="IAM and the EKS API control access to the cluster. A bad edit of the aws-auth ConfigMap cannot lock"
+        " you out.",
         cost="No charge.",
     ),
     "managed nodes across zones, with auto repair": AvailabilitySetting(
         benefit="EKS replaces an unhealthy node, even for faults that the kubelet does not detect. Updates replace"
         " one node at a time.",
-        cost="`nodes.perZone` instances per zone (one by default), and traffic between zones.",
+        cost="You pay for the nodes and for traffic between zones. `nodes.perZone` sets the number of nodes per"
+        " zone (default: 1).",
     ),
     "add-ons spread across zones": AvailabilitySetting(
         benefit="CoreDNS has a pod in each zone and a disruption budget, so DNS survives node drains and zone outages.",
@@ -163,8 +165,9 @@ ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
     ),
     "DNS failover": AvailabilitySetting(
         benefit="If `dns.failover` is set, a workload's DNS name moves to another cluster when this cluster stops"
-        " responding. A public target fails over after 60 s (3 checks of 10 s, TTL 30 s). A private target"
-        " fails over after 90 s (alarm of 60 s, TTL 30 s), plus the delay of CloudWatch metrics.",
+        " responding. The move takes 60 s for a public workload: three health checks, 10 s apart, and a DNS"
+        " TTL of 30 s. It takes 90 s for a private workload: a 60 s alarm and the same TTL. CloudWatch can"
+        " add a further delay for a private workload.",
         cost="A second cluster and a health check.",
     ),
 }

@@ -77,10 +77,10 @@ class ClusterBackups(pulumi.ComponentResource):
         )
 
     def lock(self) -> None:
-        """Lock the vault, so that no backup can be deleted before the shortest retention period ends.
+        """Lock the AWS Backup vault, so that backups cannot be deleted early.
 
-        The lock uses governance mode, so a privileged user can remove it. Setting `changeableForDays` would make it
-        permanent.
+        Each backup is protected for at least the shortest configured retention period. The lock uses governance mode,
+        so a privileged user can remove it. The AWS option `changeableForDays` would make the lock permanent.
         """
         backup.VaultLockConfiguration(
             self.name,

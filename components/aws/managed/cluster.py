@@ -182,7 +182,7 @@ def check_administrators(principals: Sequence[str]) -> None:
 
 
 def key_access_policy(key_arn: policies.Text) -> dict[str, object]:
-    """Return the policy that lets EKS use the KMS key that encrypts Secrets."""
+    """Return the IAM policy that lets EKS encrypt and decrypt Secrets with the KMS key."""
     return policies.document(
         policies.allow(["kms:Decrypt", "kms:DescribeKey", "kms:Encrypt", "kms:ListGrants"], key_arn)
     )

@@ -25,10 +25,9 @@ from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.node_pools import node_pools
 
 PRACTICE_OUTCOME_ALARM: Final = "unschedulable"
-"""Name suffix of the CloudWatch alarm that stops a running zonal shift practice run.
+"""Name suffix of the CloudWatch alarm that stops a practice run of an AWS zonal shift.
 
-In a practice run, AWS moves traffic away from one zone as a test. AWS's CloudFormation schema allows only one alarm for
-stopping the run.
+In a practice run, AWS moves traffic away from one zone as a test. AWS allows only one such alarm.
 """
 PRACTICE_BLOCKING_ALARM: Final = "nodes"
 """Name suffix of the CloudWatch alarm that prevents a practice run of an AWS zonal shift from starting."""
@@ -269,8 +268,9 @@ def aws_cli_kubeconfig(
 ) -> str:
     """Return a kubeconfig that authenticates as the cluster's creator through the AWS CLI.
 
-    The kubeconfig uses the AWS profile in `provider_config`, and the last role in its `assume_roles` list. If neither
-    is set, the AWS CLI uses its default credentials.
+    Args:
+        provider_config: Arguments of the AWS provider. The kubeconfig uses their `profile` and the last role in
+            `assume_roles`. If neither is set, the AWS CLI uses its default credentials.
     """
     roles = [role["roleArn"] for role in provider_config.get("assume_roles", ())][-1:]
     token = {

@@ -18,16 +18,16 @@ TTL_SECONDS: Final = 30
 INTERVAL_SECONDS: Final = 10
 """Interval between Route 53 health checks. This is the shortest that Route 53 allows; its default is 30 seconds."""
 THRESHOLD: Final = 3
-"""Number of consecutive failed checks after which the target is unhealthy."""
+"""Number of consecutive failed health checks after which Route 53 treats the workload as unhealthy."""
 
 ALARM_MINUTES: Final = 1
 
 
 def failover_seconds(settings: FailoverSettings) -> int:
-    """Return the longest time for which clients keep using a failed target: the detection time plus the DNS TTL.
+    """Return the longest time that a DNS failover takes: the time to detect the failure, plus the DNS TTL.
 
-    If the health check follows a CloudWatch alarm, the real time is longer by the delay of CloudWatch metrics. That
-    delay is usually under a minute.
+    A health check that follows a CloudWatch alarm takes longer, because metrics arrive late. This extra delay is
+    usually under a minute, and is not included.
     """
     detection_seconds = ALARM_MINUTES * MINUTE if settings.watched else INTERVAL_SECONDS * THRESHOLD
     return detection_seconds + TTL_SECONDS

@@ -31,11 +31,10 @@ class ClusterNetwork:
 def look_up(
     settings: Settings, network_settings: ExistingNetworkSettings, opts: pulumi.InvokeOptions
 ) -> ClusterNetwork:
-    """Look up and validate the existing network.
+    """Look up and validate the user's existing VPC and its private subnets.
 
     Raises:
-        SettingsError: A subnet is in the wrong zone or VPC or has too few free addresses, or the Service CIDR overlaps
-            the VPC.
+        SettingsError: A subnet is unsuitable, or the Service CIDR overlaps the VPC.
     """
     vpc = existing_network.vpc_range(network_settings, {"serviceCidr": settings.network.service_cidr}, opts)
     subnets = {}
@@ -44,8 +43,8 @@ def look_up(
         if subnet.available_ip_address_count < FREE_ADDRESSES:
             free = f"{subnet.id} has {subnet.available_ip_address_count} free addresses"
             raise SettingsError(
-                f"{setting}: {free}. EKS needs {FREE_ADDRESSES} free addresses, plus one for each node and"
-                " each pod. Use a subnet with more free addresses."
+                f"{setting}: {free}. EKS needs {FREE_ADDRESSES} free IP addresses for its control plane. Each"
+                " node and each pod needs one more. Use a subnet with more free addresses."
             )
         subnets[zone] = pulumi.Output.from_input(subnet.id)
     return ClusterNetwork(vpc_id=network_settings.vpc, cidr=str(vpc), subnets=subnets)

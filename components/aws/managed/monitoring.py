@@ -33,10 +33,10 @@ higher limit.
 """
 
 MAX_ALARM_PERIOD_SECONDS: Final = 24 * 3600
-"""Longest time window that the CloudWatch alarm for missing backups may use.
+"""Longest time window of the CloudWatch alarm for missing backups.
 
-The window is two backup intervals long. If that exceeds this limit, kube-ha does not create the alarm. Such an alarm
-would fire on a new cluster that is still waiting for its first backup.
+The alarm needs a window of two backup intervals. If the window would exceed this limit, kube-ha creates no alarm. With
+rare backups, the alarm would fire on a new cluster before its first backup.
 """
 
 
@@ -122,9 +122,10 @@ def no_requests_alarm(cluster: dict[str, Any]) -> Alarm:
 
 
 def burn_rate_alarms(cluster: dict[str, Any], objective: float) -> Iterator[tuple[str, RatioAlarm]]:
-    """Yield alarms that fire when API errors use up the SLO's error budget too quickly, each with its name suffix.
+    """Yield (name suffix, alarm) for each burn rate alarm of the Kubernetes API.
 
-    The alarms count failed requests, including failed watches. They do not count slow requests.
+    Such an alarm fires when failed requests use up the SLO's error budget too quickly. Failed watches count, but slow
+    requests do not.
     """
     for burn in objectives.BURNS:
         yield (

@@ -103,9 +103,8 @@ def desired_size(pool: NodePool, deployed: Sequence[DeployedGroup]) -> int:
 def autoscaler_owns_size(pool: NodePool, deployed: Sequence[DeployedGroup]) -> bool:
     """Return whether this Pulumi update should leave the node group's size to the cluster autoscaler.
 
-    Return true if the group already exists, uses autoscaling, and keeps its minimum and maximum size. When the minimum
-    or maximum changes, the AWS provider also sends a desired size to EKS. In that case, kube-ha must choose the desired
-    size.
+    This is true for an existing autoscaled group with unchanged size limits. When a limit changes, the AWS provider
+    also sends a desired size to EKS. kube-ha must then choose that size.
     """
     unchanged = (
         (group.name, group.min_size, group.max_size) == (pool.name, pool.min_size, pool.max_size) for group in deployed

@@ -35,9 +35,9 @@ class BackupsArgs:
     key_arn: pulumi.Input[str]
     snapshots: SnapshotPlan
     changes_prefix: pulumi.Input[str]
-    """S3 key prefix of the change log, which records the writes to etcd between two snapshots.
+    """S3 key prefix of the etcd change log. The log records the writes to etcd between two snapshots.
 
-    This prefix gets its own S3 lifecycle rule, because thousands of change log objects are deleted each day.
+    This prefix gets its own S3 lifecycle rule, because thousands of the log's files are deleted each day.
     """
     outlives_the_stack: bool
 

@@ -405,10 +405,9 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
 
 def snapshot_only_prefix(uid: str) -> str:
-    """Return an S3 key prefix that matches the cluster's etcd snapshots, but not the lock objects in the same folder.
+    """Return an S3 key prefix that matches only the cluster's etcd snapshots.
 
-    The prefix ends in `2` because snapshot names start with the year, such as 2026. The alarm for missing snapshots
-    counts uploads under this prefix. Lock objects must not count, because even a failed snapshot attempt writes a lock
-    object.
+    The alarm for missing snapshots counts uploads under this prefix. The same folder also holds lock files, which even
+    a failed snapshot writes. To exclude them, the prefix ends in `2`: snapshot names start with the year, such as 2026.
     """
     return f"{SnapshotKeys(uid).prefix}2"

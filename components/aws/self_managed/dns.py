@@ -24,8 +24,10 @@ class DnsArgs:
     domain: str
     vpc_id: pulumi.Input[str]
     api: Alias | str
-    """Target of the `api` DNS record: kube-ha's load balancer, the user's own load balancer, or the control plane node
-    of a single-node cluster.
+    """Target of the `api` DNS record.
+
+    An `Alias` points to kube-ha's load balancer. A string is the address of the user's own load balancer, or of the
+    only control plane node.
     """
     members: Mapping[str, str]
     """Map from etcd member name to IP address."""

@@ -29,9 +29,9 @@ METRICS: Final = (autoscaling.Metric.GROUP_DESIRED_CAPACITY, autoscaling.Metric.
 
 @dataclass(frozen=True, kw_only=True)
 class Durable:
-    """Name and zone of a machine that has an etcd data volume, which is kept when the machine is replaced.
+    """Name and zone of a machine with an etcd data volume.
 
-    Such a machine is the only one in its Auto Scaling group.
+    The volume is kept when the machine is replaced. Each such machine has its own Auto Scaling group.
     """
 
     machine: str
@@ -45,8 +45,9 @@ class MachineGroupArgs(launching.LaunchArgs):
     count: int
     machine_type: str
     machine_type_is_chosen: bool
-    """Whether the user's settings specify an instance type. If false, the Auto Scaling group keeps the type that it was
-    created with, even when kube-ha's default type changes.
+    """Whether the user's settings specify an instance type.
+
+    If false, the Auto Scaling group keeps its original type, even when kube-ha's default type changes.
     """
     target_groups: Sequence[pulumi.Input[str]] = ()
     durable: Durable | None = None
@@ -164,9 +165,9 @@ class MachineGroup(pulumi.ComponentResource):
 
 
 def is_metadata_tag_key(key: str) -> bool:
-    """Return whether EC2 allows this tag key on an instance that exposes its tags in instance metadata.
+    """Return whether EC2 allows this tag key in instance metadata.
 
-    Control plane instances expose their tags so that the kube-ha agent can read them. Volumes and network interfaces
-    have no such restriction.
+    The kube-ha agent reads its instance's tags from the metadata. A control plane instance can therefore have only such
+    tag keys. Volumes and network interfaces have no such restriction.
     """
     return METADATA_TAG_KEY.fullmatch(key) is not None

@@ -15,17 +15,17 @@ from kube_ha.components.aws.self_managed.worker_group import JOIN_SECONDS, Worke
 from kube_ha.control_plane.topology import Topology
 
 CERTIFICATE_DAYS: Final = 30
-"""Alarm threshold for certificate expiry: the alarm fires when a certificate expires in fewer than this many days.
+"""The certificate alarm fires when a certificate expires in fewer than this many days.
 
-Leaf certificates last one year and are renewed four months before they expire. If only 30 days remain, renewal has been
-failing for three months.
+kube-ha renews certificates four months before they expire. If only 30 days remain, renewal has been failing for three
+months.
 """
 
 WARNING_MINUTES: Final = 30
-"""Number of minutes for which a kube-ha agent must report a warning before the CloudWatch alarm fires.
+"""The CloudWatch alarm for kube-ha agent warnings fires after a warning lasts this many minutes.
 
-The agent retries failed tasks every minute, so brief failures raise no alarm. A failed test restore of a snapshot does
-raise the alarm, because its warning stays until the next test, an hour later.
+The agent retries most failed tasks every minute, so brief failures raise no alarm. The test restore of a snapshot runs
+only hourly, so one failed test does raise the alarm.
 """
 
 
@@ -189,9 +189,12 @@ def stalled_volume_alarm(machine: str, volume: pulumi.Input[str]) -> Alarm:
 def agent_metric_alarm(
     cluster: str, metric: str, minutes: int, description: str, *, missing: str = "notBreaching"
 ) -> Alarm:
-    """Return an alarm that fires when a metric of the kube-ha agents stays above zero for `minutes`.
+    """Return an alarm that fires when a metric of the kube-ha agents stays above zero.
 
-    By default, missing data does not fire the alarm, because a separate alarm reports agents that send no metrics.
+    Args:
+        minutes: How long the metric must stay above zero.
+        missing: How CloudWatch treats missing data. The default ignores it, because a separate alarm reports missing
+            metrics.
     """
     return NonZeroAlarm(
         namespace=METRICS_NAMESPACE,
@@ -234,10 +237,10 @@ def agent_warning_alarm(cluster: str) -> Alarm:
 
 
 def outage_alarm(cluster: str) -> Alarm:
-    """Return an alarm that fires when cluster DNS or Services do not work, or the Kubernetes controllers have no
-    leader.
+    """Return an alarm for outages inside the cluster.
 
-    These outages can be caused by changes that a user makes inside the cluster.
+    The alarm fires when cluster DNS or Services do not work. It also fires when the Kubernetes controllers have no
+    leader. A user's changes inside the cluster can cause these outages.
     """
     description = "controllers, cluster DNS or Services are not working: run kube-ha status"
     return agent_metric_alarm(cluster, "Outages", 2, description)

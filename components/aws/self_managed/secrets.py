@@ -29,9 +29,7 @@ class Secrets(pulumi.ComponentResource):
     """
 
     readable: Mapping[Role, Sequence[pulumi.Output[str]]]
-    """Maps each machine role (control plane node or etcd member) to the ARNs of the secrets that such machines may
-    read.
-    """
+    """Maps each machine role (control plane node or etcd member) to the ARNs of the secrets it may read."""
 
     def __init__(self, name: str, args: SecretsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:Secrets", name, None, opts)

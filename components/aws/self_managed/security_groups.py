@@ -146,8 +146,8 @@ class SecurityGroups(pulumi.ComponentResource):
     def allow_external_endpoint(self, endpoint: str, masters: ec2.SecurityGroup) -> None:
         """Allow control plane nodes to reach the user's own load balancer at `endpoint` (`host:port`).
 
-        Security group rules cannot contain DNS names. If the host is a DNS name, the rule therefore allows the port to
-        all destinations. Port 443 needs no rule, because it is already allowed.
+        A security group rule cannot contain a DNS name. For a DNS name, the rule opens the port to all destinations.
+        Port 443 is always open, so it needs no rule.
         """
         host, _, port = endpoint.partition(":")
         ports = (int(port), int(port))

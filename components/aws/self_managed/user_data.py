@@ -22,14 +22,14 @@ A machine downloads this archive at boot. The running agent then downloads the o
 AUTOSCALER: Final = "image-cluster-autoscaler"
 """Name of the archive with the cluster-autoscaler container image.
 
-The archive is uploaded to S3 only if the autoscaler is enabled. The EBS CSI driver's images are always uploaded,
-because that driver keeps running after it is disabled, as long as persistent volumes exist.
+The archive is uploaded to S3 only if the autoscaler is enabled. In contrast, the EBS CSI driver's images are always
+uploaded. Existing volumes still need that driver after the user disables it.
 """
 
 CHECKSUMS: Final = "checksums"
-"""Key in the stack's saved state that holds the checksums of the files that machines download.
+"""Key under which the stack's saved state stores the checksums of the machines' downloads.
 
-A Pulumi update saves the checksums, so that later previews do not need to download the files.
+With the saved checksums, a Pulumi preview does not need to download the files.
 """
 Checksums = Mapping[str, Mapping[str, str]]
 """Checksums of the files that machines download, for each set of software versions.
@@ -75,12 +75,13 @@ def provisions(
     substitutes: bool = False,
     checksums: Checksums | None = None,
 ) -> Provisions:
-    """Return the files that EC2 machines need, and download those that are not in the local cache.
+    """Return the binaries, images and libraries that EC2 machines need.
 
-    A Pulumi preview downloads nothing. For missing files it uses `checksums`, which the last update saved.
+    Files that are missing from the local cache are downloaded, except in a Pulumi preview.
 
     Args:
         architecture: CPU architecture of the machines. Default: this host's architecture.
+        checksums: Checksums that the last update saved. A preview uses them in place of missing files.
 
     Raises:
         RunError: A download failed.
@@ -106,7 +107,7 @@ def provisions(
 
 
 def worker_script(name: str) -> artifacts.Artifact:
-    """Write the named Python script, which runs on worker nodes, to the local cache. Return it as a file to upload."""
+    """Write a Python script for worker nodes to the local cache, and return it as a file to upload."""
     content = bare(PROGRAMS[name].program()).encode()
     sha256 = hashlib.sha256(content).hexdigest()
     source = cache.root() / "agent" / f"{name}-{sha256}.py"

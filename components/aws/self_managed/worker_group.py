@@ -31,10 +31,10 @@ least one machine.
 """
 
 JOIN_SECONDS: Final = 600
-"""Time that a new worker instance has to become a Ready Node. After this time, Auto Scaling terminates the instance.
+"""Time limit for a new worker instance to become a Ready Node. Auto Scaling terminates an instance that takes longer.
 
-Keep the value under 15 minutes. Rolling back a change cancels the running instance refresh, and the cancellation may
-have to wait this long for a new instance. The Pulumi AWS provider waits only 15 minutes for the cancellation.
+Keep the value under 15 minutes. Cancelling an instance refresh, as in a rollback, can take as long as this limit. The
+Pulumi AWS provider waits only 15 minutes for the cancellation.
 """
 
 WARMUP_SECONDS: Final = 180
@@ -44,9 +44,9 @@ During this time, DaemonSet pods start on the new Node, and load balancers regis
 """
 
 HOOK_SECONDS: Final = int(NOTICE_SECONDS + LEAVE_SECONDS)
-"""Timeout of the Auto Scaling lifecycle hook that lets a terminating worker drain its pods.
+"""Longest time that a terminating worker gets to drain its pods, as the timeout of an Auto Scaling lifecycle hook.
 
-The replacement of a failed worker does not wait for this timeout.
+AWS launches a new worker for a failed worker without waiting for this timeout.
 """
 
 DELETE_TIMEOUT: Final = "30m"

@@ -90,8 +90,8 @@ AVAILABILITY_SETTINGS: Final[Mapping[Scenario, AvailabilitySettings]] = {
 
 TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
     "own_system_pool": AvailabilitySetting(
-        benefit="A workload that exhausts its node's memory cannot stop DNS or metrics. One workload pool per zone"
-        " keeps nodes in the same zones as their volumes.",
+        benefit="DNS and metrics pods run on their own nodes, so a workload cannot use up their memory. Each zone"
+        " has its own workload pool, so volumes in that zone always have a node.",
         cost="One more node per zone.",
     ),
     "node_type": AvailabilitySetting(
@@ -100,12 +100,12 @@ TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
     ),
     "etcd_key": AvailabilitySetting(
         benefit="Secrets in a copy of etcd are unreadable without a key that you can revoke.",
-        cost="A key vault and its requests. If you lose the key, you lose the cluster, so deleted keys cannot be"
-        " purged for 90 days.",
+        cost="You pay for a key vault and its requests. If you lose the key, you lose the cluster. A deleted key"
+        " therefore stays recoverable for 90 days.",
     ),
     "disk_key": AvailabilitySetting(
         benefit="Node disks and volumes are unreadable without a key that you can revoke.",
-        cost="A second key and its requests.",
+        cost="You pay for a second Key Vault key and its requests.",
     ),
     "control_plane_logs": AvailabilitySetting(
         benefit="You can investigate past control plane activity. The critical scenario logs every request,"
@@ -116,11 +116,12 @@ TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
         benefit="Logs are available for this number of days.", cost="Billed per gigabyte after the first 31 days."
     ),
     "insights": AvailabilitySetting(
-        benefit="Alerts report a zone without a ready node, and system pods that do not start.",
-        cost="Managed Prometheus, billed per sample, and Container insights, billed per gigabyte.",
+        benefit="An alert fires when a zone has no ready node. Another alert fires when system pods do not start.",
+        cost="Managed Prometheus is billed per sample. Container insights is billed per gigabyte.",
     ),
     "backup": AvailabilitySetting(
-        benefit="AKS gives no access to its etcd snapshots, so only these backups can restore deleted objects.",
+        benefit="AKS gives no access to its etcd snapshots, so only these backups can restore deleted Kubernetes"
+        " objects.",
         cost="Azure Backup, billed per namespace, and volume snapshots.",
     ),
 }
@@ -142,28 +143,28 @@ ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
         cost="A delegated subnet.",
     ),
     "private endpoint": AvailabilitySetting(
-        benefit="The API has no public address, unless `kube-ha:loadBalancer.public` enables one for the listed CIDR"
-        " ranges.",
+        benefit="By default, the API has no public address. To allow access from the internet, set"
+        " `kube-ha:loadBalancer.public` and list the allowed CIDR ranges.",
         cost="For tasks that `az aks command invoke` cannot do, clients need a VPN, ExpressRoute or a bastion host.",
     ),
     "`az aks command invoke`": AvailabilitySetting(
-        benefit="Users with the required Azure roles can run kubectl without network access to the cluster. It is"
-        " disabled if the API is public.",
+        benefit="Users with the required Azure roles can run kubectl without network access to the cluster. The"
+        " command is disabled if the API is public.",
         cost="No charge. Azure Policy can forbid the command.",
     ),
     "Entra ID with Azure RBAC, local accounts off": AvailabilitySetting(
-        benefit="There is no shared administrator certificate, which would identify no user and could not be revoked"
-        " for one person.",
+        benefit="Each administrator signs in with a personal identity, which you can revoke. There is no shared"
+        " administrator certificate.",
         cost="Users need kubelogin in addition to kubectl.",
     ),
     "upgrade channel and node images": AvailabilitySetting(
-        benefit="AKS automatically installs patches and upgrades to the second-newest minor version. If the stack"
-        " sets a version, AKS installs only patches.",
+        benefit="AKS installs Kubernetes patches automatically. It also upgrades the cluster to the second-newest"
+        " minor version, unless the stack sets a version.",
         cost="No charge.",
     ),
     "maintenance windows": AvailabilitySetting(
-        benefit="Upgrades run on Tuesday and node image updates on Wednesday, from 02:00 to 06:00 UTC, so problems"
-        " appear on a working day.",
+        benefit="Kubernetes upgrades run on Tuesday, and node image updates run on Wednesday. Both run from 02:00 to"
+        " 06:00 UTC, so any problems appear on a working day.",
         cost="No charge.",
     ),
     "surge upgrades": AvailabilitySetting(
@@ -171,12 +172,13 @@ ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
         cost="One extra node per pool for a few minutes.",
     ),
     "auto-repair": AvailabilitySetting(
-        benefit="AKS reboots and then reimages a node that is not ready for ten minutes. An alert fires if the"
-        " repair fails.",
-        cost="No charge. It cannot be disabled.",
+        benefit="If a node is not ready for ten minutes, AKS reboots it. If that does not help, AKS reimages the"
+        " node. An alert fires if the repair fails.",
+        cost="No charge. Automatic repair cannot be disabled.",
     ),
     "workload identity": AvailabilitySetting(
-        benefit="Pods have their own permissions instead of their node's.", cost="No charge."
+        benefit="Pods get their own Azure permissions, and do not share the permissions of their node.",
+        cost="No charge.",
     ),
     "alerts": AvailabilitySetting(
         benefit="The subscription's owners get alerts on API server CPU and memory, etcd size and node health.",

@@ -149,7 +149,9 @@ class Backups(pulumi.ComponentResource):
         )
 
     def install_extension(self) -> authorization.RoleAssignment:
-        """Install the backup extension, and return the role assignment that lets it write to the storage account."""
+        """Install the AKS backup extension, and give it write access to the storage account. Return that role
+        assignment.
+        """
         extension = kubernetesconfiguration.Extension(
             self.name,
             extension_name=EXTENSION,
@@ -184,10 +186,11 @@ class Backups(pulumi.ComponentResource):
         )
 
     def protect_cluster(self, assignments: list[authorization.RoleAssignment], trusted_access: pulumi.Resource) -> None:
-        """Create the Azure Backup policy and backup instance, which start the cluster's scheduled backups.
+        """Start the cluster's scheduled backups by creating the Azure Backup policy and backup instance.
 
-        First wait until the role assignments in `assignments` take effect, because Azure checks these roles when it
-        creates the backup instance.
+        Args:
+            assignments: Role assignments that must take effect first. Azure checks them when it creates the backup
+                instance.
         """
         plan = backup.BackupPolicy(
             self.name,

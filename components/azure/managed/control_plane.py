@@ -104,8 +104,9 @@ class ControlPlane(control_plane.ControlPlane):
     def look_up_existing_network(self, provider_config: Mapping[str, Any]) -> ExistingNetwork | None:
         """Look up the user's existing virtual network. Return None if the stack creates its own network.
 
-        An Azure provider reads only one subscription. If the network is in another subscription, create a second
-        provider for that subscription from `provider_config`.
+        Args:
+            provider_config: Arguments of the stack's Azure provider. They are reused for a second provider if the
+                network is in another subscription.
         """
         network_settings, invoke_options = self.settings.network.existing, self.invoke_options
         if network_settings is None:
@@ -187,9 +188,8 @@ class ControlPlane(control_plane.ControlPlane):
     def grant_deployer_access(self) -> None:
         """Give the AKS cluster admin role to the Azure principal that creates the cluster.
 
-        EKS and GKE give the creator this access automatically, but AKS does not, and kube-ha disables AKS local
-        accounts. Other people who later run `pulumi up` do not get the role. They need an entry in the `administrators`
-        setting.
+        AKS does not do this automatically, and kube-ha disables the AKS local accounts. People who run `pulumi up`
+        later do not get the role. They need an entry in the `administrators` setting.
         """
         assign(
             f"{self.name}-deployer",

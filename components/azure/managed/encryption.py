@@ -32,7 +32,7 @@ class Encryption(pulumi.ComponentResource):
     """Key vault with a key for Secrets in etcd and, optionally, a key for disks.
 
     Only Azure services and the cluster's network can reach the vault. The vault and its keys are kept when the stack is
-    destroyed, because etcd, disks and disk snapshots are unreadable without them.
+    destroyed. Without the keys, encrypted data such as disk snapshots would be unreadable.
     """
 
     vault_id: pulumi.Output[str]

@@ -42,7 +42,11 @@ class Logs(pulumi.ComponentResource):
         self.register_outputs({"workspaceId": self.workspace_id})
 
     def collect(self, cluster: pulumi.Input[str], categories: Sequence[str]) -> None:
-        """Send a cluster's control plane logs (`categories`) and its Container insights data to the workspace."""
+        """Send an AKS cluster's control plane logs and Container insights data to this Log Analytics workspace.
+
+        Args:
+            categories: Control plane log categories to send, such as `kube-apiserver`.
+        """
         monitor.DiagnosticSetting(
             f"{self.name}-control-plane",
             resource_uri=cluster,

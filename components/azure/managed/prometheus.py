@@ -58,10 +58,10 @@ SEVERITIES: Final = {"critical": 0, "warning": 2}
 
 
 def burn_rate_rules(objective: float) -> Iterator[Rule]:
-    """Yield alert rules that fire when the Kubernetes API uses up the error budget of its SLO (`objective`) too
-    quickly.
+    """Yield alert rules that fire when the Kubernetes API uses up its error budget too quickly.
 
-    kube-ha provides the same rules for users who run their own Prometheus server.
+    Args:
+        objective: The API's SLO, as a fraction of requests.
     """
     for burn in objectives.BURNS:
         yield Rule(

@@ -74,9 +74,11 @@ def cluster_alarms(location: str, nodes: int, metrics: Sequence[str], scenario: 
 
 
 def burn_rate_alarms(selector: str, objective: float) -> Iterator[Alarm]:
-    """Yield alerts that fire when the Kubernetes API uses up the error budget of its SLO (`objective`) too quickly.
+    """Yield alerts that fire when the Kubernetes API uses up its error budget too quickly.
 
-    kube-ha provides the same alert rules for users who run their own Prometheus server.
+    Args:
+        selector: PromQL label matchers that select the cluster.
+        objective: The API's SLO, as a fraction of requests.
     """
     share = partial(objectives.bad_ratio_query, selector=selector, latency=objectives.GKE_LATENCY)
     for burn in objectives.BURNS:

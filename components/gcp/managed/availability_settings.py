@@ -115,12 +115,13 @@ AVAILABILITY_SETTINGS: Final[Mapping[Scenario, AvailabilitySettings]] = {
 
 TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
     "release_channel": AvailabilitySetting(
-        benefit="You get versions that other users have already run for weeks. STABLE is two to three months behind"
-        " REGULAR.",
-        cost="No charge. Fixes also arrive later.",
+        benefit="You get Kubernetes versions that other users have already run for weeks. The STABLE release channel"
+        " is two to three months behind the REGULAR channel.",
+        cost="No charge. A slower release channel also delays bug fixes.",
     ),
     "minor_upgrades_by_hand": AvailabilitySetting(
-        benefit="You choose when a minor upgrade, which can remove APIs, takes place. Patches are still automatic.",
+        benefit="You choose when to upgrade to a new minor version, which can remove Kubernetes APIs. Patches are"
+        " still automatic.",
         cost="You must upgrade before support for the version ends.",
     ),
     "upgrade_interval": AvailabilitySetting(
@@ -132,17 +133,17 @@ TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
         cost="Cloud Logging, billed by volume. The API server's logs are the largest.",
     ),
     "control_plane_metrics": AvailabilitySetting(
-        benefit="These metrics drive the alerts on errors, latency and unschedulable pods. Without them, only"
-        " missing data raises an alert.",
+        benefit="The alerts on errors, latency and unschedulable pods need these control plane metrics. Without the"
+        " metrics, only missing data raises an alert.",
         cost="Cloud Monitoring, billed per sample.",
     ),
     "global_access": AvailabilitySetting(
-        benefit="Clients can still reach the private API endpoint after they move to another region.",
+        benefit="Clients in other regions can reach the private API endpoint.",
         cost="Traffic between regions.",
     ),
     "cluster_dns": AvailabilitySetting(
-        benefit="Cloud DNS and a cache on each node resolve names, so DNS does not depend on pods that a zone outage"
-        " can stop.",
+        benefit="Cloud DNS and a cache on each node resolve names. Cluster DNS therefore does not depend on DNS pods"
+        " in a failed zone.",
         cost="Cloud DNS, billed per query.",
     ),
     "disks_under_own_key": AvailabilitySetting(
@@ -155,23 +156,24 @@ TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
     ),
     "machine_type": AvailabilitySetting(
         benefit="n2d machines have dedicated CPUs. e2 machines share CPUs, which adds latency under load.",
-        cost="n2d costs about 25% more per hour than e2 of the same size, but almost the same for a full month.",
+        cost="An n2d machine costs about 25% more per hour than an e2 machine of the same size. Over a full"
+        " month, the two cost almost the same.",
     ),
     "spot": AvailabilitySetting(
         benefit="Spot VMs lower the cost of development clusters. They do not improve availability.",
-        cost="60 to 91% less than on-demand VMs. Google can stop a node at any time.",
+        cost="Spot VMs cost 60 to 91% less than on-demand VMs. Google can stop a Spot node at any time.",
     ),
     "flow_logs": AvailabilitySetting(
         benefit="You can investigate network connections after an incident.",
         cost="Cloud Logging, billed by volume. The sampling rate is 50%.",
     ),
     "deletion_protection": AvailabilitySetting(
-        benefit="A destroy or a replacement cannot delete the cluster by mistake.",
+        benefit="Pulumi cannot delete or replace the cluster by mistake.",
         cost="No charge. `kube-ha down` removes the protection after you confirm.",
     ),
     "backups": AvailabilitySetting(
-        benefit="You can restore objects and volumes after a mistake or an attack. Cross-region backups also survive"
-        " the loss of the region.",
+        benefit="You can restore Kubernetes objects and volumes after a mistake or an attack. Cross-region backups"
+        " also survive the loss of the region.",
         cost="Backup for GKE, billed per pod and by stored volume. You cannot delete locked backups early to save"
         " money.",
     ),
@@ -185,15 +187,17 @@ ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
     "private endpoint": AvailabilitySetting(
         benefit="The API has an address in the stack's network (Private Service Connect). It has no public address,"
         " unless `kube-ha:loadBalancer.public` enables one.",
-        cost="No charge. Users connect through the DNS endpoint.",
+        cost="No charge. Users connect through the cluster's GKE DNS endpoint.",
     ),
     "DNS endpoint": AvailabilitySetting(
-        benefit="If the API has no public address, principals with the `container.clusters.connect` permission can"
-        " connect from anywhere, without a VPN or a bastion host.",
+        benefit="Users can reach a private API from anywhere, without a VPN or a bastion host. They need the IAM"
+        " permission `container.clusters.connect`.",
         cost="No charge. VPC Service Controls can restrict where clients connect from.",
     ),
     "authorized networks": AvailabilitySetting(
-        benefit="Only the listed CIDR ranges can connect, even to the private endpoint.", cost="No charge."
+        benefit="Only clients in the authorized CIDR ranges can connect to the API. This also applies to the private"
+        " endpoint.",
+        cost="No charge.",
     ),
     "Secrets encrypted with your own key": AvailabilitySetting(
         benefit="Secrets in a copy of the cluster's database are unreadable without a key that you can revoke.",
@@ -213,7 +217,8 @@ ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
         benefit="Automatic upgrades run on Saturday and Sunday, from 00:00 to 06:00 UTC.", cost="No charge."
     ),
     "workload identity": AvailabilitySetting(
-        benefit="Pods have their own permissions instead of their node's.", cost="No charge."
+        benefit="Pods get their own Google Cloud permissions, and do not share the permissions of their node.",
+        cost="No charge.",
     ),
     "Dataplane V2": AvailabilitySetting(
         benefit="Network policies are enforced without another add-on.", cost="No charge."

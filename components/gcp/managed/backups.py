@@ -49,16 +49,13 @@ class BackupsArgs:
     cluster_id: pulumi.Input[str]
     tiers: Sequence[BackupTier]
     stores: Mapping[str, Store]
-    """Maps the name of each backup tier (a schedule and a retention period) to the region and KMS key of its backups.
-    """
+    """Maps each backup schedule's name to the region and KMS key for its backups."""
     outlives_the_stack: bool
 
 
 class Backups(pulumi.ComponentResource):
     plans: Mapping[str, pulumi.Output[str]]
-    """Maps the name of each backup tier (a schedule and a retention period) to the full resource name of its backup
-    plan.
-    """
+    """Maps each backup schedule's name to the full resource name of its GKE backup plan."""
 
     def __init__(self, name: str, args: BackupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Backups", name, None, opts)
@@ -96,8 +93,10 @@ class Backups(pulumi.ComponentResource):
 
 
 def cron(every: timedelta) -> str:
-    """Return a cron expression for the interval `every`, which must be one day or a whole number of hours that divides
-    a day.
+    """Return a cron expression for a backup interval.
+
+    Args:
+        every: Time between backups. It must be 1, 2, 3, 4, 6, 8, 12 or 24 hours.
     """
     hours = every // HOUR
     if hours == 1:

@@ -106,34 +106,37 @@ def test_outbound_type_follows_the_subnet_configuration(nodes: dict[str, Any], h
     [
         (
             {**network(), "location": "northeurope"},
-            r"existing.vpc: hub is in northeurope\. Use a network in the stack's region, westeurope",
+            r"existing.vpc: virtual network 'hub' is in northeurope\. Use a network in the stack's region, westeurope",
         ),
-        (network(encryption={"enabled": True}), r"existing.vpc: hub uses virtual network encryption"),
+        (network(encryption={"enabled": True}), r"existing.vpc: the network 'hub' uses virtual network encryption"),
         (
             network(addressSpace={"addressPrefixes": ["10.0.0.0/8"]}),
             r"network.podCidr: 10.244.0.0/16 overlaps 10.0.0.0/8, an address range of hub\. Choose another range",
         ),
         (
             network(addressSpace={"addressPrefixes": ["172.16.0.0/12"]}),
-            r"the range 172.16.0.0/12 of hub overlaps 172\S+, which AKS reserves",
+            r"the range 172.16.0.0/12 of virtual network 'hub' overlaps 172\S+, which AKS reserves",
         ),
         (
             network(subnets=[]),
-            r"privateSubnets.nodes: virtual network hub has no subnet named aks\. .* Available subnets: none",
+            r"privateSubnets.nodes: virtual network 'hub' has no subnet named 'aks'\. .* Available subnets: none",
         ),
         (
             network({"addressPrefix": "172.20.0.0/29"}),
-            r"nodes: aks has 3 addresses, but the stack needs up to 10",
+            r"nodes: subnet 'aks' has 3 addresses, but the stack needs up to 10",
         ),
-        (network({"serviceEndpoints": []}), r"nodes: aks has no service endpoint for Microsoft.Storage"),
+        (network({"serviceEndpoints": []}), r"nodes: subnet 'aks' has no service endpoint for Microsoft.Storage"),
         (
             network({"delegations": [{"name": "x", "properties": {"serviceName": "Microsoft.Web/serverFarms"}}]}),
-            r"nodes: aks is delegated to Microsoft.Web/serverFarms",
+            r"nodes: subnet 'aks' is delegated to Microsoft.Web/serverFarms",
         ),
-        (network(api={"delegations": []}), r"controlPlane: aks-api is delegated to no service\. Delegate it to"),
+        (
+            network(api={"delegations": []}),
+            r"controlPlane: subnet 'aks-api' is delegated to no service\. Delegate it to",
+        ),
         (
             network(api={"addressPrefixes": ["172.20.1.0/29"]}),
-            r"aks-api has the range 172.20.1.0/29, but AKS needs a /28 or larger",
+            r"subnet 'aks-api' has the range 172.20.1.0/29, but AKS needs a /28 or larger",
         ),
     ],
 )

@@ -220,7 +220,9 @@ def test_suitable_existing_network_has_no_problems(hub: Subscription) -> None:
     findings = run_checks(network=EXISTING)
     assert not finding_texts(findings, Kind.PROBLEM)
     assert not finding_texts(findings, Kind.NOTE)
-    assert "AKS will use the outbound type userDefinedRouting in network hub" in finding_texts(findings, Kind.FACT)
+    assert "AKS will send outbound traffic from network hub with outboundType=userDefinedRouting" in finding_texts(
+        findings, Kind.FACT
+    )
     assert not outbound_cost_lines(findings), "AKS creates no load balancer with this outbound type"
     hub.answers[TABLE]["properties"]["routes"] = []
     assert outbound_cost_lines(run_checks(network=EXISTING))
@@ -235,7 +237,7 @@ def test_missing_subnet_delegation_and_permission_are_problems(hub: Subscription
     hub.answers[HUB_PATH]["properties"]["subnets"][1]["properties"]["delegations"] = []
     hub.answers[f"{HUB_PATH}/subnets/aks{PERMISSIONS}"] = {"value": [{"actions": ["Microsoft.Network/*"]}]}
     delegated, granted = finding_texts(run_checks(network=EXISTING), Kind.PROBLEM)
-    assert "privateSubnets.controlPlane: aks-api is delegated to no service" in delegated
+    assert "privateSubnets.controlPlane: subnet 'aks-api' is delegated to no service" in delegated
     assert f"--role 'Role Based Access Control Administrator' --scope {HUB}/subnets/aks " in granted
 
 
