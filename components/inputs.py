@@ -42,20 +42,20 @@ PLACEHOLDERS: Final[Mapping[str, str]] = {
     "network.existing.vpc": UNKNOWN,
     "tags.*": UNKNOWN,
 }
-"""Maps each setting that accepts an Output to the placeholder that a preview uses while the Output is unknown.
+"""Maps setting names to dummy values. Only these settings accept a Pulumi Output.
 
-In a setting's name, `*` matches any key or index.
+A preview uses the dummy value while the Output is unknown. In a setting's name, `*` matches any key or index.
 """
 
 ASSUMED_RANGE: Final = IPv4Network("10.255.0.0/16")
-"""Dummy address range that a preview assumes for a user-supplied network that has not been created yet."""
+"""Dummy address range for a user-supplied network. A preview uses this range if the network does not exist yet."""
 
 NETWORK: Final = ("network", "existing")
 IMMUTABLE: Final = (NETWORK, ("loadBalancer", "endpoint"))
-"""Paths of the settings that cannot change on a running stack but may be Outputs.
+"""Paths of the immutable settings that accept a Pulumi Output.
 
-If such an Output is unknown in a preview, the preview uses the value from the last update. The update then checks the
-real value.
+If the Output is unknown, a preview uses the setting's previous value. `pulumi up` later checks that the real value has
+not changed.
 """
 
 
@@ -85,7 +85,7 @@ def unknown() -> pulumi.Output[Any]:
 
 @dataclass
 class Resolved:
-    """A component's settings after each Output was replaced by its value, or by a placeholder if it is unknown."""
+    """A component's settings as plain values, without Pulumi Outputs. Dummy values stand for unknown Outputs."""
 
     settings: dict[str, Any] = field(default_factory=dict)
     dependencies: set[pulumi.Resource] = field(default_factory=set)
@@ -93,9 +93,10 @@ class Resolved:
     network: NetworkSource = NetworkSource.LITERAL
 
     def hide(self, value: Any) -> Any:
-        """Return a copy of `value` in which every string that contains a placeholder is replaced by an unknown Output.
+        """Return a copy of `value` with unknown Pulumi Outputs in place of dummy values.
 
-        Placeholders are the dummy values that let unknown settings pass validation in a preview.
+        A preview uses dummy values so that unknown settings pass validation. A string that contains a dummy value is
+        replaced as a whole.
         """
         if not self.placeholders:
             return value
@@ -156,8 +157,8 @@ class Resolver:
         if wait(output.is_secret()):
             raise setting_error(
                 path,
-                "got a secret, but kube-ha would store this setting unencrypted. If the value does not have"
-                " to stay secret, pass pulumi.Output.unsecret(value)",
+                "got a secret, but kube-ha stores this setting unencrypted. If that is acceptable, pass"
+                " pulumi.Output.unsecret(value)",
             )
         self.result.dependencies |= wait(output.resources())
         is_network_setting = path[:2] == NETWORK

@@ -1,7 +1,9 @@
-"""Create a control plane's CAs and keys. The CAs are independent, and their keys are secrets in Pulumi's state.
+"""Create a control plane's CAs and keys.
 
-Machines issue their own leaf certificates, so those private keys never leave the machines. Only the administrator's
-certificate is created here.
+Each CA is self-signed. The keys are stored as secrets in the Pulumi state.
+
+The only leaf certificate created here is the administrator's. Machines issue their own leaf certificates, so their
+private keys never leave the machines.
 """
 
 from base64 import b64encode
@@ -30,7 +32,7 @@ CA_NAMES: Final = {
     "etcd-client-ca": "etcd-client-ca",
     "etcd-peer-ca": "etcd-peer-ca",
 }
-"""Maps the name of the secret that stores each CA to the common name in the CA's certificate."""
+"""Maps each CA's secret name to the common name (CN) in its certificate."""
 
 
 @dataclass(frozen=True)
@@ -49,9 +51,9 @@ class CertificateAuthority:
 class PkiArgs:
     authorities: AuthoritySettings = field(default_factory=AuthoritySettings)
     keys: AuthoritySettings = field(default_factory=AuthoritySettings)
-    """Selects which versions of two keys are in use and which are still trusted. Each key rotation adds a version.
+    """Rotation state of the service account signing key and of the encryption key for Secrets.
 
-    The two keys are the service account signing key and the key that encrypts Secrets at rest.
+    Each rotation adds a key version. This field selects the active version and the trusted versions.
     """
 
 
@@ -61,7 +63,7 @@ class Pki(pulumi.ComponentResource):
     secrets: dict[str, pulumi.Output[str]]
     """Maps the name of each secret, such as `kubernetes-ca`, to its JSON content.
 
-    The secrets are saved in the cloud's secret store, from which the kube-ha agent on each machine reads them.
+    The secrets are saved in the cloud's secret store. The kube-ha agent on each machine reads them from there.
     """
     account_keys: pulumi.Output[str]
     """PEM public keys that verify service account tokens. During a key rotation, both the old and the new key are
@@ -104,9 +106,10 @@ class Pki(pulumi.ComponentResource):
         return CertificateAuthority(certificate, key, pulumi.Output.concat(certificate, *others))
 
     def generation(self, name: str, common_name: str, number: int) -> tuple[pulumi.Output[str], pulumi.Output[str]]:
-        """Return the certificate and private key of version `number` of a CA. Each CA rotation adds a version.
+        """Return the certificate and private key of one version of a CA.
 
-        A stack that restores another cluster imports that cluster's CA as version 1.
+        `number` is the version. Each CA rotation adds a version. If the stack restores another cluster, version 1 is
+        that cluster's CA.
         """
         if number == FIRST and (recovered_keys := self.recovered.get(name)) is not None:
             return pulumi.Output.from_input(recovered_keys["certificate"]), pulumi.Output.secret(recovered_keys["key"])
@@ -128,9 +131,9 @@ class Pki(pulumi.ComponentResource):
         return pulumi.Output.secret(pulumi.Output.json_dumps({"certificate": ca.trusted, "key": ca.key}))
 
     def service_accounts(self) -> pulumi.Output[str]:
-        """Return the JSON secret with the keys for service account tokens.
+        """Return the keys for service account tokens as a JSON secret.
 
-        The secret holds the private key that signs tokens, and all trusted public keys with the signing key first.
+        The secret holds the private signing key and all trusted public keys. The signing key's public key comes first.
         """
         by_generation = {number: self.service_account(number) for number in self.keys.trusted}
         public, key = by_generation.pop(self.keys.signing)
@@ -140,10 +143,10 @@ class Pki(pulumi.ComponentResource):
         return pulumi.Output.secret(pulumi.Output.json_dumps(document))
 
     def service_account(self, number: int) -> tuple[pulumi.Input[str], pulumi.Input[str]]:
-        """Return version `number` of the key pair that signs service account tokens, as (public key, private key).
+        """Return the public and the private key for service account tokens.
 
-        Each key rotation adds a version. A stack that restores another cluster imports that cluster's key pair under
-        the same version number.
+        `number` is the version of the key pair. Each key rotation adds a version. If the stack restores another
+        cluster, that cluster's key pair is reused and keeps its version.
         """
         recovered_keys = self.recovered.get("service-account")
         if recovered_keys is not None and number == recovery.generation(self.recovered):
@@ -220,9 +223,9 @@ def generation_name(name: str, number: int) -> str:
 
 
 def load_recovery_keys() -> Mapping[str, Mapping[str, str]]:
-    """Return the CAs and keys of the cluster that this stack restores, from the stack configuration.
+    """Read the recovery keys from the stack configuration. Return an empty mapping if there are none.
 
-    Return an empty mapping if no recovery keys are configured.
+    Recovery keys are the CAs and keys of another cluster. A stack needs them to restore that cluster.
     """
     try:
         return recovery.parse(pulumi.Config(recovery.NAMESPACE).get(recovery.NAME))

@@ -28,9 +28,7 @@ class Tagging:
 
 @dataclass(frozen=True)
 class AccountSource:
-    """Describes where to find a control plane's cloud account ID in the Pulumi state: in which output of which
-    resource.
-    """
+    """Location of a control plane's cloud account ID in the Pulumi state: a resource and one of its outputs."""
 
     noun: str
     """The cloud's term for an account, such as "subscription"."""
@@ -45,7 +43,10 @@ class AccountSource:
 
 @dataclass(frozen=True)
 class NetworkArgument:
-    """An argument of a public component, such as `network_id`, that sets one key of the setting `network.existing`."""
+    """A component argument that describes the user's existing network, such as `network_id`.
+
+    Each such argument sets one key of the setting `network.existing`.
+    """
 
     key: str
     description: str

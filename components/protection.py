@@ -6,13 +6,14 @@ from typing import Final
 import pulumi
 
 PROTECTION_INPUTS: Final = ("deletion_protection", "enable_deletion_protection")
-"""Resource inputs that make a cloud or its provider refuse to delete a cluster or a load balancer."""
+"""Names of the resource inputs that turn on deletion protection for a cluster or a load balancer."""
 
 
 def unprotect(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
-    """Turn off the `protect` option and the cloud deletion protection that kube-ha sets on a resource.
+    """Turn off kube-ha's deletion protection for one resource.
 
-    The resource still inherits a `protect` option that the user set on the whole component.
+    This covers Pulumi's `protect` option and the cloud's own protection. If the user set `protect` on the whole
+    component, the resource stays protected.
     """
     opts = copy(args.opts)
     if opts.protect and args.type_.rpartition(":")[2] != "ControlPlane":

@@ -1,4 +1,4 @@
-"""Support for a cloud provider that the caller passes in a component's options."""
+"""Helpers for a Pulumi provider that the user passes to a kube-ha component."""
 
 import re
 from collections.abc import Callable, Mapping
@@ -13,10 +13,9 @@ from kube_ha.settings.provider import ProviderConfig
 
 
 def callers_provider(opts: pulumi.ResourceOptions | None, package: str) -> pulumi.ProviderResource | None:
-    """Return the provider for `package` that is set in `opts` or inherited from `opts.parent`, or None if there is
-    none.
+    """Return the user's Pulumi provider for `package`, or None if there is none.
 
-    The order of precedence is the same as in Pulumi.
+    The provider comes from `opts` or from `opts.parent`, with the same precedence as in Pulumi.
     """
     if opts is None:
         return None
@@ -53,10 +52,10 @@ def account_in(state: Mapping[str, Any], name: str, source: AccountSource | None
 def default_tags(
     tags: Mapping[str, str], property_name: str, takes_defaults: Callable[[pulumi.ResourceTransformationArgs], bool]
 ) -> pulumi.ResourceTransformation:
-    """Return a Pulumi transformation that adds `tags` to each resource that accepts tags.
+    """Return a Pulumi transformation that adds `tags` to each taggable resource.
 
-    Use it when the user supplies the cloud provider, because only a provider that kube-ha creates adds these tags
-    automatically. kube-ha's IAM policies depend on the tags.
+    kube-ha's IAM policies depend on these tags. kube-ha's own Pulumi provider adds them automatically. Use this
+    transformation when the user supplies the provider.
     """
 
     def add(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:

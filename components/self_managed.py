@@ -31,9 +31,10 @@ class SelfManaged(ControlPlane):
             return probe.artifacts(self.settings.load_balancer.probe)
 
     def size_file(self) -> Path:
-        """Write a file that lists the cluster's desired machine count, etcd members and etcd version. Return its path.
+        """Write the desired cluster size to a file, and return the file's path.
 
-        The caller uploads the file to the stack's bucket, from which the machines read it.
+        The file holds the machine count, the etcd members and the etcd version. The caller uploads the file to the
+        stack's bucket, where the machines read it.
         """
         return machine_document.size(self.settings, self.topology, self.member_addresses).write(cache.root() / "agent")
 

@@ -17,7 +17,7 @@ from kube_ha.settings.stack import Settings
 
 @dataclass(frozen=True)
 class Machine:
-    """A kind of VM: its machine type, and whether it is a Spot VM. Both affect its price and the quota that it uses."""
+    """A kind of VM, defined by its machine type and by whether it is a Spot VM."""
 
     kind: str
     spot: bool

@@ -1,4 +1,4 @@
-"""Google Cloud prices of the resources that are billed by time, whether or not they are used.
+"""Prices of the Google Cloud resources that have a fixed hourly or monthly cost.
 
 Prices are on-demand, in US dollars, without tax. They come from the Cloud Billing catalog, as published by
 https://github.com/Cyclenerd/google-cloud-pricing-cost-calculator.
@@ -32,9 +32,9 @@ VCPU_MONTH: Final[Mapping[str, float]] = {
 The prices of n2 and n2d include the sustained use discount for a full month.
 """
 OLDER_FAMILIES: Final = ("e2", "n2", "n2d")
-"""Older machine families, whose prices vary between regions by one common factor (`Region.older`).
+"""Older machine families, which share one price factor per region.
 
-The factor overestimates the price of n2d in asia-south1.
+The factor converts the price in us-central1 to the region's price. It is too high for n2d in asia-south1.
 """
 
 

@@ -24,7 +24,10 @@ Google's IAM documentation.
 """
 
 AGENT_CREATED_WITH_API: Final = ("compute",)
-"""APIs whose service agent is created when the API is enabled. The other agents must be requested explicitly."""
+"""Google Cloud APIs that get their service agent (a Google-managed service account) automatically.
+
+For every other API, kube-ha must request the service agent.
+"""
 
 
 PROPAGATION_SECONDS: Final = 60

@@ -63,8 +63,8 @@ def node_subnetwork_problems(settings: Settings, nodes: Properties) -> Iterator[
     key, name = f"{KEY}.privateSubnets.{NODES}", nodes["name"]
     if not nodes.get("privateIpGoogleAccess"):
         yield (
-            f"{key}: Private Google Access is disabled on {name}. Enable it, so that nodes without public"
-            " addresses can reach Google APIs"
+            f"{key}: Private Google Access is disabled on {name}. Enable it on that subnetwork. The nodes"
+            " have no public addresses and need it to reach Google APIs"
         )
     required = sum(pool.max_size + 1 for pool in pools(settings))
     capacity = IPv4Network(nodes["ipCidrRange"]).num_addresses - RESERVED_ADDRESSES
@@ -82,7 +82,10 @@ def secondary_range_problems(
     for key, name in {"podRange": network_settings.pod_range, "serviceRange": network_settings.service_range}.items():
         if name not in ranges:
             available = ", ".join(ranges) or "none"
-            yield f"{KEY}.{key}: {nodes['name']} has no secondary range {name}. Available ranges: {available}"
+            yield (
+                f"{KEY}.{key}: subnetwork {nodes['name']} has no secondary range named '{name}'. Create that"
+                f" range, or choose an existing one. Available ranges: {available}"
+            )
     if network_settings.pod_range == network_settings.service_range:
         yield (
             f"{KEY}.serviceRange and {KEY}.podRange are both set to {network_settings.service_range}. Use"

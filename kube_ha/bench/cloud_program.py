@@ -1,7 +1,7 @@
 """Measure `pulumi preview` of a new cloud stack on mock providers.
 
-The result is compared with a baseline program that makes the same AWS lookups and registers the same resources with the
-same inputs.
+The time is compared with a minimal baseline program. Both programs make the same AWS lookups and register identical
+resources.
 """
 
 import json
@@ -38,9 +38,9 @@ for number, (kind, name, custom, inputs) in enumerate(json.load(open("resources.
 """
 ENGINE_TYPES: Final = ("pulumi:pulumi:Stack", "pulumi:providers:")
 MORE_MEMBERS: Final = 7
-"""Number of etcd members in the benchmark's extra preview of a larger stack.
+"""Number of etcd members in an extra benchmark run with a larger stack.
 
-Comparing it with the stack prod-aws (5 members) shows how the preview time grows with the number of machines.
+The stack prod-aws has 5 members. Comparing the two runs shows how preview time grows with the number of machines.
 """
 
 
@@ -107,9 +107,10 @@ def ratios(numerators: Sequence[float], denominators: Sequence[float]) -> list[f
 
 
 def baseline_program(folder: Path, env: Mapping[str, str], steps: Sequence[Mapping[str, Any]]) -> Program:
-    """Write a minimal Pulumi program that registers the resources in the preview `steps`, for comparing preview times.
+    """Write and return a minimal Pulumi program, as a baseline for preview times.
 
-    The program has the same imports as the real program, but no logic and no dependencies between values.
+    `steps` are the steps of the real program's preview. The baseline registers the same resources and imports the same
+    modules. It has no logic and no dependencies between values.
     """
     folder.mkdir()
     all_resources = [describe_resource(step["newState"]) for step in steps]
@@ -127,7 +128,7 @@ def baseline_program(folder: Path, env: Mapping[str, str], steps: Sequence[Mappi
 
 
 def lookups(resources: Sequence[ResourceDescription]) -> list[tuple[str, dict[str, Any]]]:
-    """Return the Pulumi function token and the arguments of each AWS lookup that kube-ha's Pulumi program makes."""
+    """Return the AWS lookups of kube-ha's Pulumi program, each as (function token, arguments)."""
     types = sorted({inputs["instanceType"] for _, _, _, inputs in resources if "instanceType" in inputs})
     return [
         ("aws:index/getCallerIdentity:getCallerIdentity", {}),
@@ -146,12 +147,11 @@ def describe_resource(state: Mapping[str, Any]) -> ResourceDescription:
 
 
 def sdk_class(kind: str) -> tuple[str, str] | None:
-    """Return the Python module and class for a Pulumi type token, or None if the token is not a cloud resource type.
+    """Return the Python module and class for a Pulumi type token, or None if it is not a cloud resource.
 
     For example, `aws:ec2/vpc:Vpc` gives `pulumi_aws.ec2` and `Vpc`. Azure's tokens have no part like `/vpc`.
 
-    Importing SDK modules takes most of a preview's time. For a fair comparison, the benchmark's baseline program
-    therefore imports the same classes as the real program.
+    The benchmark's baseline program imports these classes, because imports take most of a preview's time.
     """
     match = re.fullmatch(r"(aws|azure-native|gcp):(\w+)(?:/\w+)?:(\w+)", kind)
     return (f"pulumi_{match[1].replace('-', '_')}.{match[2]}", match[3]) if match else None

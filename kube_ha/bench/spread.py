@@ -13,10 +13,12 @@ def row(label: str, values: Sequence[float], unit: str) -> Row:
 
 
 def rows_by_name(label: str, samples: Sequence[Counter[str]], top: int, unit: str, divisor: float = 1) -> Iterator[Row]:
-    """Yield table rows for the `top` process names with the highest usage, one row for all others, and one for the
-    total.
+    """Yield table rows that show resource usage by process name.
 
-    Each sample maps process names to their usage. Values are divided by `divisor` to convert them to `unit`.
+    `top` is the number of names that get their own row, highest usage first. Two more rows show the remaining processes
+    and the total.
+
+    Each sample maps process names to their usage. Dividing a value by `divisor` converts it to `unit`.
     """
     names = [name for name, _ in sum(samples, Counter()).most_common()]
     for name in names[:top]:

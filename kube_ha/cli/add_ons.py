@@ -50,8 +50,8 @@ def print_manifests(engine: Engine) -> int:
 def storage_classes(resources: Sequence[Resource]) -> list[dict[str, Any]]:
     """Return the StorageClasses that kube-ha must create in a managed cluster.
 
-    EKS always needs one. AKS and GKE create their own encrypted default StorageClass. But if a GKE cluster's node disks
-    use the stack's KMS key, its volumes need a StorageClass with that key too.
+    EKS always needs one, and AKS never does. GKE needs one only if its node disks use the stack's KMS key. Volumes then
+    use that key too. Otherwise, the cloud's own encrypted default StorageClass is enough.
     """
     if any(resource["type"] == EKS for resource in resources):
         return [

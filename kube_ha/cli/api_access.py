@@ -42,7 +42,7 @@ class Forwarding(Protocol):
     def open(self, port: int, *, avoid: str) -> ForwardingSession:
         """Start forwarding the local `port` to the API server.
 
-        `avoid` is the ID of a machine that is used for forwarding only if no other machine is available.
+        `avoid` is a machine ID. That machine is chosen only if no other machine is available.
         """
 
 
@@ -95,7 +95,7 @@ def explain_remote_kubectl(engine: Engine, text: str) -> bool:
 
 
 def describe_nodes(engine: Engine) -> str:
-    """Return a text that says how many control plane nodes the cloud reports as healthy, to start an error message.
+    """Return how many control plane nodes the cloud reports as healthy, as the first words of an error message.
 
     Return "" if the cloud does not provide this information.
     """

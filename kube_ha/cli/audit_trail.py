@@ -25,7 +25,7 @@ DELETIONS: Final = frozenset({"delete", "deletecollection"})
 READS: Final = (b'"verb":"get"', b'"verb":"list"', b'"verb":"watch"')
 """Byte strings that identify read requests in an audit log. Most lines are reads, so they are skipped unparsed."""
 MAX_SKEW_SECONDS: Final = 10.0
-"""Maximum time between an audit event and a change in etcd for both to be treated as the same write.
+"""Maximum time difference when an audit event is matched to a change in etcd.
 
 The margin covers slow responses and clock skew.
 """
@@ -61,9 +61,10 @@ class AuditTrail:
             self._requests[resource, namespace, object_ref.get("name", "")].append(request)
 
     def author(self, name: Name, at: float, effect: str) -> str:
-        """Return the user who `created`, `changed` or `deleted` an object at Unix time `at`, or "" if unknown.
+        """Return the user who modified a Kubernetes object at Unix time `at`, or "" if unknown.
 
-        A delete request can be much older than the deletion, because finalizers and graceful termination run first.
+        `effect` is `created`, `changed` or `deleted`. A delete request can be much older than the deletion, because
+        finalizers and graceful termination run first.
         """
         requests = self._requests.get((name.resource, name.namespace, name.name), ())
         if effect == "deleted":

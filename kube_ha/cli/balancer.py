@@ -24,9 +24,9 @@ KINDS: Final[Mapping[str, Callable[[Front], str]]] = {
     "citrix": citrix.render,
 }
 KINDS_WITH_ADDRESS: Final = ("f5", "citrix")
-"""Load balancer products whose generated configuration must name the IP address to listen on.
+"""Load balancer products that need an explicit IP address to listen on.
 
-One such appliance usually serves many addresses.
+These appliances usually have many addresses, so the generated configuration must name one.
 """
 
 
@@ -48,7 +48,7 @@ def print_setup_reminder(engine: Engine) -> None:
 
 
 def build_frontend(stack: str, settings: Settings, kind: str, address: str = "") -> Front:
-    """Return the address and port that the user's load balancer listens on, as a `Front` with no backend nodes yet.
+    """Return a `Front` with the address and port of the user's load balancer. Its list of nodes is empty.
 
     Args:
         address: IP address of the load balancer, for stacks whose endpoint is a DNS name.

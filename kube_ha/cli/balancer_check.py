@@ -22,7 +22,10 @@ from kube_ha.node.health import API_PORT
 
 TIMEOUT_SECONDS: Final = 5.0
 TRIES: Final = 3
-"""Number of attempts to connect through the load balancer. One attempt may fail on a node that has just stopped."""
+"""Number of attempts to connect through the load balancer.
+
+One attempt is not enough, because it may reach a node that has just stopped.
+"""
 IDLE_SECONDS: Final = 65.0
 """Time for which a test connection stays idle, to check the load balancer's idle timeout.
 
@@ -31,9 +34,9 @@ It is longer than the usual default timeouts of 50 or 60 s, and shorter than the
 CONNECTIONS: Final = 10
 """Number of test connections to open through the load balancer for each control plane node."""
 DETECTION_SECONDS: Final = 7.0
-"""Time within which the load balancer must stop sending connections to a node that is not ready.
+"""Time allowed for the load balancer to stop using a node after the node becomes unready.
 
-The value matches how long a stopping API server keeps serving after it reports that it is not ready.
+During shutdown, an API server reports unready and then keeps serving for this long.
 """
 
 
@@ -72,9 +75,9 @@ class Endpoint:
 def findings(
     text: str, nodes: Sequence[Peer], *, port: int = API_PORT, idle: float = IDLE_SECONDS
 ) -> Iterator[Finding]:
-    """Test the load balancer that the kubeconfig `text` points to, and yield the results.
+    """Test the user's load balancer, and yield the results.
 
-    `port` is the API server port on the nodes.
+    `text` is a kubeconfig that points to the load balancer. `port` is the API server port on the nodes.
     """
     host, endpoint_port = kubeconfig.endpoint(text)
     document = yaml.safe_load(text)
@@ -100,7 +103,9 @@ def check_handshake(endpoint: Endpoint) -> Finding | None:
         try:
             endpoint.connect().close()
         except socket.gaierror:
-            return problem(f"{endpoint.host} does not resolve. Add a DNS record for it")
+            return problem(
+                f"the load balancer's DNS name {endpoint.host} does not resolve. Add a DNS record for this name"
+            )
         except ssl.SSLCertVerificationError as error:
             return problem(
                 f"{endpoint} does not present the API server's certificate ({error.verify_message}). The load"
@@ -164,8 +169,9 @@ def check_distribution(endpoint: Endpoint, nodes: dict[str, Endpoint]) -> Iterat
         )
     if missed := [name for name in nodes if not counts[name] and name not in not_ready]:
         yield note(
-            f"{', '.join(missed)} received no connections. Either the node is missing from the load balancer"
-            " (compare with `kube-ha balancer`), or the load balancer uses session affinity"
+            f"these nodes received no connections from the load balancer: {', '.join(missed)}. Compare the"
+            " load balancer's backends with the output of `kube-ha balancer`. Session affinity can also"
+            " cause this result"
         )
     if no_direct_access:
         yield note(
@@ -213,9 +219,9 @@ def check_idle_timeout(endpoint: Endpoint, seconds: float) -> Finding:
             time.sleep(pause)
     except (OSError, http.client.HTTPException):
         return problem(
-            f"a connection was closed after {seconds:g} s of idle time. Raise the load balancer's idle"
-            " timeout to one hour. Otherwise, idle sessions of `kubectl exec` and `kubectl logs --follow`"
-            " will be disconnected"
+            f"a test connection through the load balancer was closed after {seconds:g} s of idle time. Raise"
+            " the load balancer's idle timeout to one hour. Otherwise, idle sessions of `kubectl exec` and"
+            " `kubectl logs --follow` will be disconnected"
         )
     finally:
         connection.close()

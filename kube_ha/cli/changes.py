@@ -74,7 +74,8 @@ def print_changes(storage: ClusterStorage, options: ChangesOptions) -> int:
     history = History(storage)
     if not history.segments:
         raise RefusedError(
-            "no changes have been recorded yet. Check that the setting kube-ha:etcd.changes is not false"
+            "no changes to Kubernetes objects have been recorded yet. If kube-ha:etcd.changes is set to"
+            " false, set it to true to start recording"
         )
     if (oldest := min(segment.time for segment in history.segments)) > begin:
         console.print(f"the change history starts at {format_time(oldest)}")
@@ -145,7 +146,7 @@ def print_diffs(storage: ClusterStorage, history: History, options: ChangesOptio
     """Print a diff for each change of one Kubernetes object since the Unix time `begin`.
 
     Raises:
-        RefusedError: `--object` is invalid, or there is no earlier snapshot from which to rebuild the old versions.
+        RefusedError: `--object` is invalid, or no snapshot is old enough to rebuild the object's earlier versions.
     """
     kind, namespace, name = parse_object(options)
     matching = [
@@ -162,9 +163,8 @@ def print_diffs(storage: ClusterStorage, history: History, options: ChangesOptio
     snapshot = history.base_snapshot(revisions[0])
     if snapshot is None:
         raise RefusedError(
-            f"cannot show how {options.object} changed at {format_time(shown[0].time)}. That needs an older"
-            " snapshot and all changes recorded since that snapshot, and they are not available. Pass a"
-            " later time to --since"
+            f"cannot show how {options.object} changed at {format_time(shown[0].time)}. No snapshot from"
+            " before that time has a complete change history. Pass a later time to --since"
         )
     stored_name = parse_key(shown[0].key)
     resource = ".".join(filter(None, (stored_name.resource, stored_name.group))) if stored_name else kind
@@ -200,8 +200,8 @@ def parse_object(options: ChangesOptions) -> tuple[str, str, str]:
         case [kind, namespace, name] if kind and name and options.namespace in ("", namespace):
             return kind, namespace, name
     raise RefusedError(
-        f"--object {options.object}: expected kind/namespace/name, such as deployment/shop/web. You can use"
-        " kind/name if you also pass --namespace, or if the object is cluster-scoped, such as"
+        f"--object {options.object}: expected kind/namespace/name, such as deployment/shop/web. With"
+        " --namespace, use kind/name. Also use kind/name for a cluster-scoped object, such as"
         " clusterrole/view"
     )
 

@@ -15,9 +15,9 @@ from kube_ha.toolchain.progress import print_json, print_table, step
 from kube_ha.waiting import wait_until
 
 STALE_SECONDS: Final = 7200.0
-"""Maximum time by which a machine's settings report may be older than the newest report of any machine.
+"""Maximum age of a machine's settings report, measured from the newest report in the cluster.
 
-An older report is ignored, because it comes from a machine that no longer exists.
+An older report is ignored, because its machine no longer exists.
 """
 WAIT_SECONDS: Final = 180.0
 """Maximum time to wait for all machines to report their settings. Each machine's agent collects them once a minute."""
@@ -34,9 +34,11 @@ def machine_names(resources: Sequence[Resource]) -> set[str]:
 
 
 def print_results(storage: ClusterStorage, expected: Collection[str] = (), *, as_json: bool = False) -> int:
-    """Print the result of every CIS check. Return 1 if a check fails, otherwise 0. Documented exceptions do not fail.
+    """Print the result of every CIS check. Return 1 if a check fails, otherwise 0.
 
-    First wait until the `expected` machines have reported their settings, which takes some time after an update.
+    A check that kube-ha deliberately does not follow is not a failure.
+
+    `expected` names the machines that must report their settings. This function first waits for their reports.
     """
     machines = read_reports(storage)
     if not is_complete(machines, expected):
@@ -46,8 +48,8 @@ def print_results(storage: ClusterStorage, expected: Collection[str] = (), *, as
     if missing := unreported(machines, expected):
         raise RefusedError(
             f"cannot run the CIS checks: received no settings report from {', '.join(missing)} within"
-            f" {WAIT_SECONDS:.0f} s. Check that `kubectl get nodes` shows every control plane node as Ready,"
-            " and that the machines can reach the stack's bucket"
+            f" {WAIT_SECONDS:.0f} s. Check that `kubectl get nodes` shows every control plane node as Ready."
+            " Also check that the machines can upload their reports to the stack's bucket"
         )
     rows = []
     failures = 0
@@ -70,7 +72,10 @@ def print_results(storage: ClusterStorage, expected: Collection[str] = (), *, as
 
 
 def unreported(machines: Mapping[str, Facts], expected: Collection[str]) -> list[str]:
-    """Return the machines that have not reported their settings, or whose report lacks the kubelet's settings."""
+    """Return the names of the machines whose settings report is missing or incomplete.
+
+    A control plane node's report is incomplete without the kubelet's settings.
+    """
     if not machines and not expected:
         return ["any machine"]
     missing = [name for name, facts in machines.items() if facts["role"] == Role.MASTER and not facts["kubelet"]]
@@ -98,7 +103,7 @@ def read_reports(storage: ClusterStorage) -> Mapping[str, Facts]:
 
 
 def describe_failures(check: Check, machines: Mapping[str, Facts]) -> str:
-    """Return a text that says why a CIS check fails on each failing machine, or "" if it passes on all machines."""
+    """Return the reasons why a CIS check fails, one per machine. Return "" if the check passes everywhere."""
     if check.rule is None:
         return ""
     results = {name: check.rule.violation(facts) for name, facts in machines.items() if check.applies_to(facts)}

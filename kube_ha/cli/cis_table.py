@@ -1,4 +1,4 @@
-"""The checks of the CIS Kubernetes Benchmark 1.12, with the reason for each one that kube-ha does not follow.
+"""The checks of the CIS Kubernetes Benchmark 1.12. If kube-ha does not follow a check, its entry gives the reason.
 
 Sections 1 to 4 keep the benchmark's order and numbers. Section 5 is omitted because it covers users' workloads.
 """
@@ -49,7 +49,7 @@ UNSET: Final = Requirement("is not set", lambda actual: actual is None)
 ON, OFF = equals("true"), equals("false")
 """Requirements that a command-line flag is the string "true" (`ON`) or "false" (`OFF`)."""
 YES, NO, NOT_YES = equals(True), equals(False), differs_from(True)
-"""Requirements that a boolean field of a configuration file is true, is false, or is anything but true."""
+"""Requirements for a boolean field of a configuration file. `NOT_YES` accepts false or a missing field."""
 
 STRONG: Final = {
     f"TLS_ECDHE_{kind}_WITH_{cipher}"
@@ -78,9 +78,7 @@ class SettingRule:
         return f"{self.source}: {shown} {self.requirement.description}"
 
     def violation(self, facts: Facts) -> str | None:
-        """Return a description of how a machine's reported setting violates this rule, or None if the setting is
-        correct.
-        """
+        """Return how a machine's setting violates this CIS rule, or None if the setting is correct."""
         actual: Any = facts
         for name in self.path:
             actual = actual.get(name) if isinstance(actual, Mapping) else None

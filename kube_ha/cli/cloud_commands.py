@@ -65,7 +65,7 @@ class CloudCommands:
         )
 
     def describe_nodes(self, engine: Engine) -> str:
-        """Return the start of an error message, saying how many control plane nodes the cloud reports as healthy."""
+        """Return how many control plane nodes the cloud reports as healthy, as the first words of an error message."""
         return ""
 
     def explain_remote_kubectl(self, engine: Engine, kubeconfig: str) -> bool:
@@ -76,10 +76,10 @@ class CloudCommands:
         return False
 
     def remote_kubectl(self, engine: Engine) -> AbstractContextManager[Kubectl] | None:
-        """Return a context manager that yields a `Kubectl` which also works if the API server is private.
+        """Return a context manager that yields a `Kubectl` for a possibly private cluster.
 
-        It then runs commands through the cloud's API, such as `az aks command invoke`. Return None if the cloud has no
-        such feature.
+        For a private cluster, commands run through the cloud's API, such as `az aks command invoke`. Return None if the
+        cloud has no such feature.
         """
         return None
 
@@ -98,7 +98,7 @@ class CloudCommands:
         return []
 
     def pod_volumes(self, engine: Engine) -> list[str]:
-        """Return a message for each disk that backed a PersistentVolume of a deleted self-managed cluster."""
+        """Return a message for each PersistentVolume disk that remains after a self-managed cluster is deleted."""
         return []
 
 

@@ -21,7 +21,7 @@ STACK_FILES: Final = re.compile(rb"kube-ha:(cloud|scenario)|name:\W*kube-ha\b")
 def is_own_program(project: Path) -> bool:
     """Return whether a Pulumi project is the user's own program, which creates kube-ha components in code.
 
-    Return False for a clone of the kube-ha repository, and for a project whose stack files hold kube-ha settings.
+    Return False if the project's stack files hold kube-ha settings, as in a clone of the kube-ha repository.
     """
     if not (project / FILE).is_file():
         return False

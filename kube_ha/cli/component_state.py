@@ -1,4 +1,7 @@
-"""Finds a control plane component, its settings and its provider in the state of a user's own program. Does no I/O."""
+"""Finds a control plane component, its settings and its provider in a Pulumi state.
+
+The state belongs to the user's own Pulumi program. This module does no I/O.
+"""
 
 import json
 from collections.abc import Sequence

@@ -13,9 +13,9 @@ from kube_ha.toolchain.progress import print_info
 
 
 def run(engine: Engine, to: str) -> int:
-    """Check that the cluster can be upgraded to version `to`, or wait for an upgrade that is already in progress.
+    """Check an upgrade of the cluster, and print what the user must do next.
 
-    Then print what the user must do next.
+    `to` is the target Kubernetes version. If that upgrade is already in progress, wait for it instead of checking it.
     """
     if not to:
         return upgrade.upgrade(engine, to)
@@ -45,12 +45,12 @@ def upgrade_self_managed(engine: Engine, desired: DesiredVersions, target: str, 
         elif target not in involved_versions(desired, actual):
             raise RefusedError(f"--to {target}: {upgrade.describe_unfinished(engine, desired, actual)}")
         print_info(
-            f"{next_step} The update starts by taking and verifying an etcd snapshot. After the update, run"
-            " this `kube-ha upgrade` command again to wait until the machines are upgraded."
+            f"{next_step} The update starts by taking and verifying an etcd snapshot. Afterwards, run this"
+            " `kube-ha upgrade` command again. It will wait until the machines are upgraded."
         )
     elif desired.control_plane != desired.workers:
         await_first_step(engine, desired, target)
-        print_info(f"{next_step} That update upgrades the remaining machines to {target}.")
+        print_info(f"{next_step} This upgrades the remaining machines to {target}.")
     else:
         await_machines(engine, desired, lambda actual, desired: not actual.remaining(desired))
         print_info(f"all machines of {engine.cluster} run Kubernetes {target}")

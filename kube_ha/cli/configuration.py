@@ -32,7 +32,10 @@ def provider_config(engine: Engine, cloud: Cloud) -> dict[str, str]:
 
 
 def encode_value(engine: Engine, key: str, value: Any) -> str:
-    """Return a stack configuration value as a string, with any secrets decrypted. Other types are encoded as JSON."""
+    """Return a stack configuration value as a string, with any secrets decrypted.
+
+    Numbers, booleans, lists and mappings are encoded as JSON.
+    """
     if isinstance(value, str):
         return value
     encoded = json.dumps(value, ensure_ascii=False)

@@ -26,13 +26,15 @@ IS_BRANCH, IS_LEAF, IS_BUCKET = 0x01, 0x02, 0x01
 
 SMALLEST_PAGE: Final = 1024
 MAX_DEPTH: Final = 20
-"""Depth of the B+ tree above which the file is treated as damaged. The largest etcd database needs only a few levels.
+"""Maximum depth of the B+ tree in a snapshot file. A deeper tree means that the file is damaged.
+
+Even the largest etcd database needs only a few levels.
 """
 
 TOMBSTONE_BYTES: Final = 18
-"""Length of a revision's key in etcd's bbolt database if the revision is a deletion (a tombstone).
+"""Length of the bbolt key of a deletion record (a tombstone) in etcd's database.
 
-The keys of all other revisions are 17 bytes long.
+The keys of all other records are 17 bytes long.
 """
 
 Buffer = mmap.mmap | bytes
@@ -72,9 +74,9 @@ KINDS: Final[Mapping[bytes, str]] = {
     b"/registry/persistentvolumes/": "PersistentVolumes",
     b"/registry/daemonsets/": "DaemonSets",
 }
-"""Maps etcd key prefixes to the kinds of object that may cause problems when restored into another cluster.
+"""Maps etcd key prefixes to the kinds of Kubernetes object that depend on their cluster's environment.
 
-These objects depend on the original cluster's environment.
+These objects may cause problems after a restore into another cluster.
 """
 
 
@@ -142,7 +144,7 @@ class _Tree:
                 f"the file is truncated: it has {len(content)} bytes, but should have {pages * self._page_bytes}"
             )
         self._pages_left = pages
-        """Number of pages that may still be read. Stops the endless loop that a cycle in a damaged tree would cause."""
+        """Number of database pages that may still be read. This limit prevents an endless loop in a damaged file."""
 
     def bucket(self, name: bytes) -> Iterator[tuple[int, bytes, bytes]]:
         for flags, key, value in self._entries(self._content, self._root * self._page_bytes):
@@ -151,7 +153,9 @@ class _Tree:
                 # A small bucket is stored inline, as a page inside its own entry.
                 yield from self._entries(*((self._content, root * self._page_bytes) if root else (value, 16)))
                 return
-        raise DatabaseError(f"the file is not an etcd snapshot, because it has no bbolt bucket named {name.decode()!r}")
+        raise DatabaseError(
+            f"the file is not an etcd snapshot: its database has no section (bbolt bucket) named {name.decode()!r}"
+        )
 
     def _meta(self, offset: int) -> tuple[int, int, int, int] | None:
         """Return the transaction ID, page size, root page and page count from a meta page, or None if it is invalid."""

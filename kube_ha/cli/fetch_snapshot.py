@@ -29,8 +29,8 @@ def fetch(storage: ClusterStorage, name: str | None, file: Path) -> int:
         storage.store.download(object_key := snapshot_store.keys.database(snapshot.name), str(partial_file))
         if (digest := verify_checksum(partial_file)) != snapshot_store.metadata(snapshot.name).sha256:
             raise RefusedError(
-                f"{object_key} is damaged: its sha256 ({digest}) differs from the recorded value. Choose another"
-                " snapshot with --snapshot"
+                f"snapshot {object_key} is damaged: its checksum ({digest}) has changed since the snapshot"
+                " was taken. Choose another snapshot with --snapshot"
             )
         partial_file.rename(file)
     except (OSError, DamagedError) as error:

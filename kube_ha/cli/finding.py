@@ -45,9 +45,10 @@ def run_checks(
 
 
 def capacity_findings(initial: Iterable[Finding], grown: Iterable[Finding]) -> Iterator[Finding]:
-    """Yield the results of the quota checks for the cluster's initial size and for its maximum size (`grown`).
+    """Yield the results of the quota checks for two cluster sizes.
 
-    A quota that is too low only at the maximum size is reported as a note, which does not block the update.
+    `initial` holds the results for the initial size, and `grown` for the maximum size. A problem at the maximum size is
+    only a note and does not block the update.
     """
     findings = list(initial)
     yield from findings

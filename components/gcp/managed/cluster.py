@@ -22,11 +22,16 @@ GKE requires at least 48 hours of maintenance time in any 32 days, in blocks of 
 """
 
 EXCLUSION_START: Final = "2026-01-01T00:00:00Z"
-"""Start time of the GKE maintenance exclusion that blocks automatic minor upgrades until the version's end of support.
+"""Start time of a GKE maintenance exclusion.
+
+The exclusion blocks automatic minor upgrades until support for the cluster's Kubernetes version ends.
 """
 
 PATCHES_PER_INTERVAL: Final = 4
-"""Number of automatic patch upgrades that GKE may run during the minimum interval between two minor upgrades."""
+"""Number of patch upgrades that GKE may run per upgrade interval.
+
+The upgrade interval is the minimum time between two automatic minor upgrades.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -131,10 +136,10 @@ def private_cluster_config(args: ClusterArgs) -> container.ClusterPrivateCluster
 
 
 def dns_endpoint_config(*, allowed: bool) -> container.ClusterControlPlaneEndpointsConfigArgs:
-    """Return the configuration of GKE's DNS endpoint, through which clients reach a cluster that has no public address.
+    """Return the configuration of GKE's DNS endpoint. Clients use this endpoint if the cluster has no public address.
 
-    The DNS name resolves publicly to a Google front end. The front end accepts only Google tokens of principals that
-    have the `container.clusters.connect` permission.
+    The DNS name points to a public Google server, which accepts only Google tokens. Clients need the
+    `container.clusters.connect` permission.
     """
     return container.ClusterControlPlaneEndpointsConfigArgs(
         dns_endpoint_config=container.ClusterControlPlaneEndpointsConfigDnsEndpointConfigArgs(

@@ -229,9 +229,7 @@ def project_of(provider: pulumi.ProviderResource) -> str:
 
 
 def takes_labels(args: pulumi.ResourceTransformationArgs) -> bool:
-    """Return whether a resource type accepts labels, and would therefore get the Google Cloud provider's default
-    labels.
-    """
+    """Return whether a resource type accepts Google Cloud labels."""
     return all(hasattr(type(args.resource), name) for name in ("labels", "pulumi_labels"))
 
 

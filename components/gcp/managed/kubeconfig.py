@@ -1,4 +1,4 @@
-"""Render a kubeconfig for a GKE cluster that authenticates with the user's Google credentials."""
+"""Render the kubeconfig of a GKE cluster. The kubeconfig uses the user's Google credentials."""
 
 from typing import Any, Final
 

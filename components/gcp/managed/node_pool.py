@@ -10,8 +10,9 @@ from pulumi_gcp import container
 from kube_ha.components.gcp.managed.pools import Pool
 
 SCOPES: Final = ("https://www.googleapis.com/auth/cloud-platform",)
-"""OAuth scopes of the nodes. This scope allows every API, so only the IAM roles of the nodes' service account limit
-their access.
+"""OAuth scope of the nodes, which allows every Google API.
+
+The IAM roles of the nodes' service account limit their access instead.
 """
 
 

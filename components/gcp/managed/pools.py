@@ -10,15 +10,18 @@ from kube_ha.settings.stack import Settings
 
 DISK_GB: Final = 50
 SYSTEM_DISK_GB: Final = 30
-"""Disk size of each node in the pool that runs GKE's system pods.
+"""Disk size of each node in the node pool for GKE's system pods.
 
-The disks are small so that three system nodes and three ordinary nodes fit into a new project's regional SSD quota of
-250 GB. Balanced disks count against this quota (SSD_TOTAL_GB on Google's page "Allocation quotas").
+A new project has a regional quota of 250 GB for SSD and balanced disks (SSD_TOTAL_GB). With this small size, three
+system nodes and three ordinary nodes fit into the quota.
 """
 
 SYSTEM_MACHINE_TYPE: Final = "e2-standard-2"
 SYSTEM_LABEL: Final = "components.gke.io/gke-managed-components"
-"""Label and taint that move GKE's system pods to a dedicated pool (GKE documentation on isolating system pods)."""
+"""Key of a node label and a taint. Together they move GKE's system pods to a dedicated node pool.
+
+Source: the GKE documentation on isolating system pods.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -20,18 +20,16 @@ FIRST_BALANCER: Final = 11
 FIRST_MEMBER: Final = 11
 FIRST_MASTER: Final = 21
 FIRST_WORKER: Final = 101
-"""Last octet of the first IP address that is reserved for workers in each zone's /24 subnet.
+"""Last octet of the first worker IP address in each zone's /24 subnet.
 
-The reserved block has `LOCAL_WORKERS` addresses. Users can give lower addresses to machines that they add by hand.
+Workers use a block of `LOCAL_WORKERS` addresses. Users can give lower addresses to machines that they add by hand.
 """
 BALANCERS: Final = 2
 
 
 @dataclass(frozen=True)
 class Balancer:
-    """A load balancer machine. It runs in one zone, but its address is in a separate subnet that all load balancers
-    share.
-    """
+    """A load balancer machine. All load balancers have their addresses in one shared subnet, whatever their zone."""
 
     name: str
     zone: str
@@ -74,10 +72,10 @@ def plan(cidr: IPv4Network, topology: Topology) -> Addresses:
 
 
 def workers(cidr: IPv4Network, zones: tuple[str, ...], groups: Iterable[WorkerGroup]) -> Mapping[str, list[Worker]]:
-    """Return the machines of each worker group, assigned to the group's zones round-robin.
+    """Return the machines of each worker group. The machines are spread evenly across the group's zones.
 
-    Each IP address is derived from a hash of the machine's name, so adding or removing a group does not change the
-    addresses of other machines. If the address is already taken, the machine gets the next free address.
+    A hash of the machine's name selects its IP address. Addresses therefore stay stable when a group is added or
+    removed. If an address is taken, the machine gets the next free address.
     """
     networks = dict(zip(zones, islice(cidr.subnets(new_prefix=24), 1, None), strict=False))
     taken: set[str] = set()

@@ -30,8 +30,8 @@ class Backups(pulumi.ComponentResource):
     uploads: Sequence[local.BucketObject]
     """Bucket objects that machines need to boot.
 
-    List these objects in `depends_on` directly. They are children of the bucket, so a dependency on this component does
-    not include them.
+    A machine must list these objects in its `depends_on`. Depending on the `Backups` component is not enough, because
+    the objects are children of the bucket.
     """
 
     def __init__(self, name: str, args: BackupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:

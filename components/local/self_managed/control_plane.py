@@ -129,7 +129,7 @@ class ControlPlane(SelfManaged):
     def balancer_groups(self) -> Iterable[MachineGroup]:
         """Create and yield the group of load balancer machines.
 
-        Yield nothing if the stack has a single control plane node or uses the user's own load balancer.
+        Yield nothing if the user supplies the load balancer. Also yield nothing for a single control plane node.
         """
         if self.addresses.virtual is None:
             return
@@ -192,12 +192,12 @@ class ControlPlane(SelfManaged):
 
 
 def load_balancer_files(proxy: Proxy) -> Sequence[artifacts.Artifact]:
-    """Return the extra files that the load balancer machines need to run `proxy`, such as the Envoy binary.
+    """Return the extra files needed to run `proxy` on a load balancer machine, such as the Envoy binary.
 
-    HAProxy needs no extra files, because the machine image contains it.
+    HAProxy needs no extra files, because the machine image contains HAProxy.
 
     Raises:
-        RunError: The files could not be obtained. The message lists the attempts.
+        RunError: The files could not be obtained. The message says what was tried.
     """
     if proxy is Proxy.HAPROXY:
         return ()

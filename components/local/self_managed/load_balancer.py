@@ -29,7 +29,7 @@ class LoadBalancerArgs:
     metadata.
     """
     needs: Sequence[pulumi.Resource] = ()
-    """Resources that are created before the load balancer machines boot, and deleted after these machines are deleted.
+    """Resources that the load balancer machines depend on. Pulumi creates these resources first and deletes them last.
     """
 
 

@@ -40,7 +40,7 @@ class Slot:
 class MachineGroupArgs:
     network: pulumi.Input[str]
     role: str
-    """Role of the group's machines: a `Role` value, or `WORKER` for workers, which do not run the kube-ha agent."""
+    """Role of the group's machines: a `Role` value or `WORKER`. Workers do not run the kube-ha agent."""
     image: Path
     user_data: pulumi.Input[str]
     slots: Sequence[Slot]
@@ -48,9 +48,9 @@ class MachineGroupArgs:
     durable: bool = False
     """Whether each machine has a persistent volume. Machines that run an etcd member need a volume."""
     needs: Sequence[pulumi.Resource] = ()
-    """Resources that are created before the first machine boots and deleted after the last machine is deleted.
+    """Resources that the machines depend on. Pulumi creates these resources first and deletes them last.
 
-    This field is needed because Pulumi does not pass a component's `depends_on` to its children.
+    This field exists because Pulumi does not pass a component's `depends_on` to its children.
     """
 
 

@@ -33,9 +33,8 @@ class WorkersArgs:
     control_plane: Sequence[MachineGroup]
     """Machine groups of the control plane. Pulumi must update these groups before the worker groups.
 
-    The local cloud replaces outdated workers once all control plane machines are up to date. If a worker group were
-    updated first, the old control plane machines would still count as up to date, and the workers would be replaced too
-    early.
+    Otherwise, the old control plane machines would still look up to date. Workers would then be replaced before the
+    control plane.
     """
 
 

@@ -64,8 +64,8 @@ def findings(stack: str, settings: Settings, provider: Mapping[str, str]) -> Ite
 def check_instance_types(aws: Aws, settings: Settings, chosen: dict[str, str]) -> Iterator[Finding]:
     """Report zones that do not offer the stack's instance types.
 
-    `chosen` maps each instance type setting to its preferred type. If the zones offer only an alternative type, this
-    function writes that alternative into `chosen`.
+    `chosen` maps each setting's name to its preferred instance type. If the zones lack that type, this function
+    replaces it in `chosen` with an available alternative.
     """
     control_plane_types = (
         (setting, names, settings.topology.zones) for setting, names in needs.candidate_types(settings).items()
@@ -85,8 +85,8 @@ def check_instance_types(aws: Aws, settings: Settings, chosen: dict[str, str]) -
     for setting, (names, worker_zones) in workers.items():
         if unavailable := zones_without_types(names, worker_zones, offers):
             yield problem(
-                f"instance type {' or '.join(names)} is not available in {', '.join(unavailable)}. Add a type"
-                f" that is available there to {NAMESPACE}:{setting}"
+                f"instance type {' or '.join(names)} is not available in {', '.join(unavailable)}. In"
+                f" {NAMESPACE}:{setting}, add an instance type that these zones offer"
             )
         else:
             chosen[setting] = next(name for name in names if offers[name])
@@ -151,7 +151,7 @@ def describe_api_access(stack: str, settings: Settings) -> Finding:
 
 
 def check_public_access_block(aws: Aws, account: str, settings: Settings) -> Iterator[Finding]:
-    """Report a problem if pod identity is enabled and the account blocks public access to all S3 buckets.
+    """Report a problem if the account's S3 Block Public Access settings would break pod identity.
 
     Pod identity needs a publicly readable bucket as the OIDC issuer of service account tokens.
     """
@@ -166,6 +166,6 @@ def check_public_access_block(aws: Aws, account: str, settings: Settings) -> Ite
     if blocking := [name for name in ("BlockPublicPolicy", "RestrictPublicBuckets") if block.get(name)]:
         yield problem(
             f"{NAMESPACE}:{POD_IDENTITY} needs a publicly readable bucket, but account {account} enforces"
-            f" {' and '.join(blocking)} on all buckets. Turn this off in the account's S3 Block Public Access"
-            f" settings, or remove {NAMESPACE}:{POD_IDENTITY}"
+            f" {' and '.join(blocking)} on all buckets. Allow public bucket policies in the account's S3"
+            f" Block Public Access settings, or remove {NAMESPACE}:{POD_IDENTITY}"
         )

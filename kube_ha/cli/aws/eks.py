@@ -35,8 +35,8 @@ def check_zones(aws: Aws, settings: Settings) -> Iterator[Finding]:
     supported = [entry["ZoneName"] for entry in all_zones if entry["ZoneId"] not in WITHOUT_EKS]
     if unsupported := [zone for zone in settings.topology.zones if zone not in supported]:
         yield problem(
-            f"EKS is not available in {', '.join(unsupported)} for this account. Choose {NAMESPACE}:zones from"
-            f" {', '.join(supported)}"
+            f"EKS is not available in {', '.join(unsupported)} for this account. In {NAMESPACE}:zones, use"
+            f" only these zones: {', '.join(supported)}"
         )
 
 

@@ -92,8 +92,9 @@ class SessionManager:
         online = [machine for machine in running if ping_status.get(machine) == "Online"]
         if not online:
             raise RefusedError(
-                f"none of these instances is online in Session Manager: {', '.join(running)}. A new machine"
-                " needs a minute or two to connect. For other causes, see"
+                "cannot open a tunnel, because none of these instances is online in Session Manager:"
+                f" {', '.join(running)}. A new machine needs a minute or two to connect, so wait and try"
+                " again. For other causes, see"
                 " https://docs.aws.amazon.com/systems-manager/latest/userguide/session-manager-troubleshooting.html"
             )
         return online

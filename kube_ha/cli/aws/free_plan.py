@@ -1,4 +1,4 @@
-"""Checks for the AWS free plan of new accounts, which allows only a few instance types regardless of quotas."""
+"""Checks the stack against the AWS free plan. This plan for new accounts allows only a few instance types."""
 
 from collections.abc import Iterator, Mapping
 

@@ -1,6 +1,6 @@
-"""Finds and deletes AWS resources that a cluster leaves behind and that are not in the Pulumi state.
+"""Finds and deletes a cluster's leftover AWS resources, which the Pulumi state does not track.
 
-These are EKS log groups, and the volumes, load balancers and security groups that were created for workloads.
+These are EKS log groups, and the volumes, load balancers and security groups of workloads.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -59,7 +59,7 @@ def remove_logs(client: Callable[[str], Any], stack: str) -> None:
 
 
 def describe_volumes(aws: Aws, stack: str) -> Iterator[str]:
-    """Yield a message with a delete command for each EBS volume that the cluster created for a PersistentVolume.
+    """Yield a message for each EBS volume of the cluster's PersistentVolumes. Each message shows a delete command.
 
     Deleting a cluster does not delete these volumes.
     """
@@ -85,17 +85,18 @@ def check_balancers(aws: Aws, stack: str) -> None:
     ]
     if arns:
         raise RefusedError(
-            f"nothing was deleted: workloads of {stack} still have load balancers in its VPC"
+            f"nothing was deleted, because cluster {stack} still has load balancers in its VPC"
             f" ({', '.join(arns)}). Delete their Services and Ingresses first. If the cluster no longer"
-            " exists, delete the load balancers directly"
+            " exists, delete the load balancers in AWS"
         )
 
 
 def remove_security_groups(aws: Aws, stack: str) -> None:
-    """Delete the security groups that remain after a user deletes a Service's load balancer by hand.
+    """Delete the leftover security groups of Service load balancers, which block the deletion of the VPC.
 
-    These groups block the deletion of the VPC. Do not call this function for an EKS cluster. It finds the groups by a
-    tag, and would also delete the EKS cluster's own security group, which has the same tag.
+    The groups remain when a user deletes such a load balancer by hand.
+
+    Do not call this function for EKS. The EKS cluster's own security group has the same tag and would be deleted too.
     """
     ec2 = aws.client("ec2")
     filters = [{"Name": f"tag:{kubernetes_tag(stack)}", "Values": [OWNED]}]

@@ -78,7 +78,7 @@ KEPT: Final = {
     ),
     "aws:kms/key:Key": (
         "KMS key {keyId}: delete it with `aws kms schedule-key-deletion --region {region} --key-id {keyId}`."
-        " Without this key, the snapshots cannot be read"
+        " Deleting the key makes the cluster's snapshots unreadable"
     ),
     "aws:backup/vault:Vault": (
         "backup vault {name}: after its backups have expired, delete it with `aws backup delete-backup-vault"

@@ -1,4 +1,4 @@
-"""Checks that the AWS service quotas cover what a stack needs plus what the rest of the account already uses."""
+"""Checks whether the AWS service quotas have room for a stack, given the account's other resources."""
 
 import re
 from collections import Counter
@@ -92,9 +92,10 @@ def networks(account: Account, needs: Requirements) -> Amount:
 
 
 def gateways(account: Account, needs: Requirements) -> Amount:
-    """Return two counts for the quota "NAT gateways per zone": what the stack needs, and what other resources use.
+    """Return the needed and the used amount of the quota "NAT gateways per zone".
 
-    The second count is the highest number of other gateways in any one of the stack's zones.
+    The used amount counts only gateways outside the stack. It is taken from the stack's zone with the most such
+    gateways.
     """
     states = [{"Name": "state", "Values": ["pending", "available"]}]
     others = account.other_resources("ec2", "describe_nat_gateways", "NatGateways", Filters=states)

@@ -15,8 +15,8 @@ GROUP: Final = "aws:ec2/securityGroup:SecurityGroup"
 RESERVATION: Final = "aws:ec2/subnetCidrReservation:SubnetCidrReservation"
 """Pulumi resource type of a subnet CIDR reservation.
 
-The stack creates one in every private subnet, even in an existing VPC. The CLI therefore reads each zone's subnet ID
-from these resources in the Pulumi state.
+The CLI reads each zone's subnet ID from these resources. Every private subnet has a reservation, even in an existing
+VPC.
 """
 
 

@@ -25,7 +25,7 @@ SPOT_QUOTA: Final = "lowprioritycores"
 PLAN: Final = "KubernetesOfficial"
 """Azure's name for the standard AKS support plan, which every stack uses.
 
-Kubernetes versions that only the long-term support plan offers are treated as unavailable.
+A stack can use only the Kubernetes versions of this plan, not those of the long-term support plan.
 """
 ALTERNATIVES: Final = 3
 GENERAL: Final = re.compile(r"Standard_D\d+a?ds_v\d+")
@@ -123,9 +123,9 @@ def quota_names(size: Size, *, spot: bool) -> tuple[str, ...]:
 
 
 def current_usage(azure: Azure, stack: str, offered: Mapping[str, Size]) -> Counter[str]:
-    """Return a mapping from each quota's name to the number of vCPUs that the stack's existing VMs use.
+    """Return the number of vCPUs of the stack's existing VMs, keyed by quota name.
 
-    The quota check subtracts these vCPUs from the subscription's usage, so that it does not count them twice.
+    The quota check subtracts these vCPUs from the subscription's usage to avoid counting them twice.
     """
     used: Counter[str] = Counter()
     for entry in azure.list_all(f"{COMPUTE}/virtualMachineScaleSets", COMPUTE_VERSION):

@@ -23,7 +23,7 @@ from kube_ha.toolchain.progress import print_info, step
 
 INSTALL_URL: Final = "https://learn.microsoft.com/cli/azure/install-azure-cli"
 METRICS_FILTER: Final = "grep -e process_start_time_seconds -e apiserver_requested_deprecated_apis"
-"""Shell filter that keeps only the API server metrics that the upgrade checks read.
+"""Shell filter for the API server's metrics. It keeps only the metrics needed by the upgrade checks.
 
 The full output is several megabytes, and Azure truncates long output.
 """
@@ -41,9 +41,9 @@ class Cluster:
         return ["az", "aks", "command", "invoke", *options, "--command", kubectl]
 
     def run(self, kubectl: str, *options: str) -> str:
-        """Run the command line `kubectl` in the cluster through `az aks command invoke`, and return its output.
+        """Run a kubectl command in the cluster through `az aks command invoke`, and return its output.
 
-        `options` are extra arguments for `az`. Raise `RefusedError` on failure.
+        `kubectl` is the whole command line. `options` are extra arguments for `az`. Raise `RefusedError` on failure.
         """
         if shutil.which("az") is None:
             raise RefusedError(f"the Azure CLI is not installed. See {INSTALL_URL}")

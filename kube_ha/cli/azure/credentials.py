@@ -27,7 +27,7 @@ GITHUB: Final = {
     "oidcRequestToken": "ACTIONS_ID_TOKEN_REQUEST_TOKEN",
     "oidcRequestUrl": "ACTIONS_ID_TOKEN_REQUEST_URL",
 }
-"""Maps the azure-native provider's OIDC settings to the GitHub Actions environment variables that hold their values.
+"""Maps OIDC settings of the azure-native provider to GitHub Actions environment variables.
 
 All other provider settings are read from variables named ARM_*.
 """

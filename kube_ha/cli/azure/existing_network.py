@@ -32,10 +32,10 @@ REQUIRED_ACTIONS: Final[Mapping[str, str]] = {
     "Microsoft.Network/virtualNetworks/subnets/join/action": "Network Contributor",
     "Microsoft.Authorization/roleAssignments/write": "Role Based Access Control Administrator",
 }
-"""Maps each Azure permission that the user needs on the existing subnets to a role that grants the permission.
+"""Maps each required Azure permission to a role that grants it.
 
-The first permission lets Pulumi place the cluster in a subnet. The second lets Pulumi give the cluster's managed
-identity access to the subnet.
+The user needs these permissions on the existing subnets. `join/action` lets Pulumi place the cluster in a subnet.
+`roleAssignments/write` lets Pulumi give the cluster's managed identity access to the subnet.
 """
 
 
@@ -55,7 +55,7 @@ def findings(azure: Azure, settings: Settings, look_up: LookUp) -> Iterator[Find
         if properties := find_subnet(network, name):
             yield from check_permissions(azure, properties["id"])
     outbound_type = outbound(find_subnet(network, existing.private_subnets[NODES]), routes)
-    yield fact(f"AKS will use the outbound type {outbound_type} in network {network['name']}")
+    yield fact(f"AKS will send outbound traffic from network {network['name']} with outboundType={outbound_type}")
 
 
 def network_lookup(azure: Azure, settings: Settings) -> LookUp:

@@ -36,9 +36,9 @@ POLICY: Final = {
 
 
 def block_metadata_access(engine: Engine, before: Sequence[Resource]) -> None:
-    """Apply the network policy that blocks pods from the instance metadata service, if the AKS cluster is new.
+    """Block the pods of a new AKS cluster from the instance metadata service, with a network policy.
 
-    `before` lists the stack's resources before the update. A cluster is new if no earlier update completed.
+    `before` lists the stack's resources before this update. Do nothing if an earlier update has completed.
     """
     if any(resource["type"] == STACK and resource.get("outputs", {}).get("endpoint") for resource in before):
         return

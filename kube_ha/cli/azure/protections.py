@@ -13,7 +13,7 @@ from kube_ha.toolchain.progress import print_info
 GROUP: Final = "azure-native:resources:ResourceGroup"
 INSTANCE: Final = "azure-native:dataprotection:BackupInstance"
 NODES: Final = "-nodes"
-"""Text that is appended to the name of the cluster's resource group to name the AKS node resource group."""
+"""Name suffix of the AKS node resource group. The rest of the name is the name of the cluster's resource group."""
 
 LOCKS: Final = "/providers/Microsoft.Authorization/locks"
 LOCKS_VERSION: Final = "2020-05-01"
@@ -35,8 +35,8 @@ def disable(azure: Azure, resources: Sequence[Resource]) -> None:
 def delete_lock(azure: Azure, lock: dict[str, Any]) -> None:
     """Delete an Azure management lock.
 
-    Locks on resources that outlive the stack are deleted too. Such a lock would prevent Pulumi from deleting the role
-    assignments on that resource.
+    This is needed even for a resource that is kept after the stack is destroyed. The lock would stop Pulumi from
+    deleting the resource's role assignments.
     """
     lock_id, level = lock["id"], lock["properties"]["level"]
     try:
@@ -60,7 +60,8 @@ def suspend_backups(azure: Azure, instance: str) -> None:
     except HttpResponseError as error:
         print_info(
             f"could not suspend the scheduled backups of {instance.rsplit('/', 1)[1]} ({error_code(error)})."
-            " After the cluster is deleted, they will fail until you suspend them in the Azure portal"
+            " Suspend them in the Azure portal. Otherwise, every scheduled backup will fail once the cluster"
+            " is deleted"
         )
 
 
@@ -73,13 +74,12 @@ DELETE_GROUP_HINT: Final = "resource group {name}: delete it and its contents wi
 
 
 def describe_retained(region: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """Yield a message with a delete command for each backup instance and resource group that outlives the stack.
+    """Yield a delete command for each backup instance and resource group that is kept after `kube-ha down`.
 
-    The user must run the commands in the order of the messages. Deleting the resource groups also deletes all other
-    retained resources.
+    The user must run the commands in the order given. Deleting the resource groups also deletes all other kept
+    resources.
 
-    Retained resources have names with a random suffix, so they do not conflict with a new stack of the same name. This
-    is also true of a deleted key vault that cannot be purged yet.
+    Kept resources and deleted key vaults do not conflict with a new stack, because their names have a random suffix.
     """
     retained = [entry for entry in resources if entry.get("retainOnDelete")]
     for instance in (entry["id"].split("/") for entry in retained if entry["type"] == INSTANCE):

@@ -79,8 +79,7 @@ def check_billing(google: Google) -> Iterator[Finding]:
 def check_apis(google: Google) -> Iterator[Finding]:
     """Report the required Google Cloud APIs that are disabled.
 
-    The Pulumi program enables most of them itself. The user must enable `PREREQUISITE_APIS`, which the program needs in
-    order to enable the others.
+    The user must enable the APIs in `PREREQUISITE_APIS`. The Pulumi program then enables all other APIs.
     """
     names = [("names", f"{google.project_path}/services/{name}.googleapis.com") for name in (*PREREQUISITE_APIS, *APIS)]
     response = google.request("serviceusage", f"{google.project_path}/services:batchGet", params=names)["services"]
@@ -107,8 +106,9 @@ def check_permissions(google: Google, settings: Settings) -> Iterator[Finding]:
     for role, permissions in required.items():
         if lacking := [permission for permission in permissions if permission not in granted]:
             yield problem(
-                f"{google.principal} lacks {', '.join(lacking)}. Ask a project owner to run `gcloud projects"
-                f" add-iam-policy-binding {google.project} --role {role} --member {google.principal}`"
+                f"{google.principal} lacks these IAM permissions: {', '.join(lacking)}. Ask a project owner"
+                f" to run `gcloud projects add-iam-policy-binding {google.project} --role {role} --member"
+                f" {google.principal}`"
             )
 
 

@@ -18,9 +18,9 @@ TAKEN: Final[Mapping[str, frozenset[str]]] = {
     "podRange": frozenset({"IN_USE_SERVICE", "IN_USE_MANAGED_POD"}),
     "serviceRange": frozenset({"IN_USE_SHAREABLE_POD", "IN_USE_MANAGED_POD"}),
 }
-"""Maps the settings `podRange` and `serviceRange` to the statuses that make a secondary IP range unusable for them.
+"""Maps the settings `podRange` and `serviceRange` to the GKE statuses of an unusable IP range.
 
-GKE reports these statuses when another cluster already uses the range.
+Each status means that another cluster already uses the secondary IP range.
 """
 
 
@@ -77,8 +77,8 @@ def check_usable_by_gke(google: Google, existing: ExistingNetworkSettings, node_
         if not (error.is_api_disabled and shared):
             raise
         yield problem(
-            f"the GKE API is disabled in project {google.project}, so the Shared VPC host project {project}"
-            " cannot give GKE access to its network. Run `gcloud services enable container.googleapis.com"
+            f"cannot check GKE's access to the Shared VPC in project {project}, because the GKE API is"
+            f" disabled in project {google.project}. Run `gcloud services enable container.googleapis.com"
             f" --project {google.project}`, then run `kube-ha check` again"
         )
         return
@@ -96,7 +96,10 @@ def check_usable_by_gke(google: Google, existing: ExistingNetworkSettings, node_
     states = {entry["rangeName"]: entry.get("status") for entry in subnet.get("secondaryIpRanges", [])}
     for key, name in {"podRange": existing.pod_range, "serviceRange": existing.service_range}.items():
         if states.get(name) in TAKEN[key]:
-            yield problem(f"{KEY}.{key}: {name} is in use by another cluster ({states[name]}). Choose another range")
+            yield problem(
+                f"{KEY}.{key}: the secondary range '{name}' is in use by another cluster (status {states[name]})."
+                " Choose another range"
+            )
 
 
 def check_cloud_nat(google: Google, existing: ExistingNetworkSettings, node_subnetwork: str) -> Iterator[Finding]:
@@ -112,6 +115,6 @@ def check_cloud_nat(google: Google, existing: ExistingNetworkSettings, node_subn
                 if not listed or any(entry.endswith(f"/{node_subnetwork}") for entry in listed):
                     return
     yield note(
-        f"{node_subnetwork} has no Cloud NAT. Unless another route provides internet access, pods can reach only Google"
-        " APIs, and images can be pulled only from Artifact Registry"
+        f"{node_subnetwork} has no Cloud NAT. Without internet access, pods can reach only Google APIs and"
+        " images in Artifact Registry. Add Cloud NAT, unless the network has another route to the internet"
     )

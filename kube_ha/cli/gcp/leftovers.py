@@ -1,4 +1,4 @@
-"""Google Cloud resources that a deleted GKE cluster leaves behind and that no stack's state tracks."""
+"""Cleans up the Google Cloud resources that remain after a GKE cluster is deleted. No Pulumi state tracks them."""
 
 from collections.abc import Iterator, Sequence
 
@@ -29,9 +29,9 @@ def sweep(google: Google, stack: str, resources: Sequence[Resource]) -> Iterator
 
 
 def deactivate_backup_plans(google: Google, stack: str) -> None:
-    """Deactivate the GKE backup plans that outlive the stack, so that they stop trying to back up the deleted cluster.
+    """Deactivate the stack's remaining GKE backup plans.
 
-    A deactivated plan cannot be activated again.
+    Otherwise they would keep trying to back up the deleted cluster. A deactivated plan cannot be activated again.
     """
     plans = google.request("gkebackup", f"{google.project_path}/locations/-/backupPlans").get("backupPlans", [])
     for plan in plans:
@@ -41,7 +41,7 @@ def deactivate_backup_plans(google: Google, stack: str) -> None:
 
 
 def describe_disks(google: Google, stack: str) -> Iterator[str]:
-    """Yield a message with a delete command for each disk that the cluster created for a PersistentVolume.
+    """Yield a message for each disk of the cluster's PersistentVolumes. Each message shows a delete command.
 
     GKE does not always delete these disks with the cluster.
     """

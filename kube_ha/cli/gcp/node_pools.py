@@ -1,7 +1,7 @@
 """Upgrades GKE node pools after their control plane has been upgraded.
 
-GKE would upgrade the pools only in a later maintenance window, and never if a maintenance exclusion blocks minor
-upgrades. The Pulumi program cannot set the pools' version, because each update would undo GKE's patch upgrades.
+By itself, GKE would wait for a later maintenance window. A maintenance exclusion can even block the upgrade entirely.
+The Pulumi program cannot set the pools' version, because each update would undo GKE's patch upgrades.
 """
 
 import time

@@ -35,7 +35,7 @@ def disable(google: Google, resources: Sequence[Resource]) -> None:
 
 
 def delete_backups(google: Google, plan: str) -> None:
-    """Delete a plan's backups. A plan that has backups cannot be deleted."""
+    """Delete all backups of a GKE backup plan. Google Cloud refuses to delete a plan that still has backups."""
     if not list_backups(google, plan):
         return
     with step(f"deleting the backups of {plan.rpartition('/')[2]}"):
@@ -75,8 +75,8 @@ KEPT: Final = {
     ),
     "gcp:kms/cryptoKey:CryptoKey": (
         "KMS key {name}: list its versions with `gcloud kms keys versions list --key={id}`. Destroy each"
-        " version with `gcloud kms keys versions destroy <version> --key={id}`. Without this key, the"
-        " backups cannot be read"
+        " version with `gcloud kms keys versions destroy <version> --key={id}`. Destroying the key makes the"
+        " cluster's backups unreadable"
     ),
 }
 

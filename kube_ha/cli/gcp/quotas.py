@@ -15,9 +15,9 @@ SPOT: Final = "PREEMPTIBLE_CPUS"
 DISKS: Final = "SSD_TOTAL_GB"
 NETWORKS: Final = "NETWORKS"
 LABELS: Final = {DISKS: "GB of SSD and balanced disks", NETWORKS: "networks"}
-"""Maps Compute Engine quota metrics to the labels shown in messages. All other checked metrics count vCPUs.
+"""Maps Compute Engine quota metrics to their labels in messages. A metric without an entry counts vCPUs.
 
-The IP address quota is not checked, because the addresses that Cloud NAT allocates automatically use no quota.
+There is no entry for IP addresses, because Cloud NAT's automatic addresses use no quota.
 """
 
 
@@ -73,8 +73,8 @@ def findings(google: Google, stack: str, needs: Requirements, processors: Mappin
         if (quota := region.quotas.get(metric)) is None:
             if metric != GLOBAL_CPUS:
                 yield note(
-                    f"the stack needs {amount} vCPUs of the quota {metric}, but Google's API does not report"
-                    f" this quota. Check it yourself at {page}"
+                    f"could not check the vCPU quota {metric}, because Google's API does not report it. The"
+                    f" stack needs {amount} vCPUs. Check the quota yourself at {page}"
                 )
             continue
         others = quota.usage - current[metric]

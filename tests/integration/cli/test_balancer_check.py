@@ -156,4 +156,7 @@ def test_unreachable_load_balancer_and_short_idle_timeout_are_problems(nodes: No
     assert "no API server responds through" in problem
     port = start_balancer("haproxy", nodes, stack, "timeout client 1h", "timeout client 500ms")
     (problem,) = problems(port, nodes, idle=1.0)
-    assert problem.startswith("a connection was closed after 1 s of idle time. Raise the load balancer's idle timeout")
+    assert problem.startswith(
+        "a test connection through the load balancer was closed after 1 s of idle time."
+        " Raise the load balancer's idle timeout"
+    )

@@ -89,8 +89,16 @@ def test_node_range_is_authorised_to_reach_the_api() -> None:
         ),
         ({"privateIpGoogleAccess": False}, r"nodes: Private Google Access is disabled on gke"),
         ({"ipCidrRange": "172.20.0.0/29"}, r"nodes: gke has 4 addresses, but the stack needs up to 8"),
-        ({"secondaryIpRanges": [PODS]}, r"serviceRange: gke has no secondary range services\. Available ranges: pods"),
-        ({"secondaryIpRanges": []}, r"podRange: gke has no secondary range pods\. Available ranges: none"),
+        (
+            {"secondaryIpRanges": [PODS]},
+            r"serviceRange: subnetwork gke has no secondary range named 'services'\. Create that range, or choose an"
+            r" existing one\. Available ranges: pods",
+        ),
+        (
+            {"secondaryIpRanges": []},
+            r"podRange: subnetwork gke has no secondary range named 'pods'\. Create that range, or choose an"
+            r" existing one\. Available ranges: none",
+        ),
         (
             {"secondaryIpRanges": [{**PODS, "ipCidrRange": "172.21.0.0/22"}, SERVICES]},
             r"podRange: the range pods \(172.21.0.0/22\) has enough pod addresses for only 4 nodes,"

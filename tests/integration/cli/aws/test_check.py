@@ -146,7 +146,7 @@ def test_worker_groups_are_checked_and_counted_against_quotas(account: Any) -> N
     odd, on_demand, spot = finding_texts(findings, Kind.PROBLEM)
     assert odd.startswith(
         "instance type m0.tiny is not available in eu-west-1a, eu-west-1b, eu-west-1c."
-        " Add a type that is available there to kube-ha:workers[2]"
+        " In kube-ha:workers[2].types, add an instance type that these zones offer"
     )
     assert on_demand.startswith("vCPUs of running on-demand instances: the stack needs 17, other resources use 0")
     assert spot.startswith(

@@ -71,7 +71,7 @@ def test_eks_findings_are_part_of_the_account_check(region: Aws, monkeypatch: py
         "the AWS CLI (`aws`) is not installed. kubectl needs it to log in to EKS. Install it from http"
     )
     assert problems[1].startswith(
-        "EKS is not available in eu-west-1b, eu-west-1c for this account. Choose kube-ha:zones from"
+        "EKS is not available in eu-west-1b, eu-west-1c for this account. In kube-ha:zones, use only these zones:"
     )
     assert len(problems) == 2
     (updates,) = (finding.text for finding in found if finding.kind is Kind.NOTE and "rolling update" in finding.text)

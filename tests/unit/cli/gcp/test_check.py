@@ -240,7 +240,8 @@ def test_suitable_existing_network_has_no_problems_and_no_nat_cost(shared: Proje
                     {"subnetwork": NODES, "secondaryIpRanges": [{"rangeName": "pods", "status": "IN_USE_SERVICE"}]}
                 ]
             },
-            "existing.podRange: pods is in use by another cluster (IN_USE_SERVICE). Choose another range",
+            "existing.podRange: the secondary range 'pods' is in use by another cluster (status IN_USE_SERVICE)."
+            " Choose another range",
         ),
     ],
 )
