@@ -43,9 +43,10 @@ class History:
             oldest_seen = min(oldest_seen, batch[0].first)
 
     def base_snapshot(self, revision: int) -> Snapshot | None:
-        """Return the newest snapshot onto which the recorded etcd changes can be replayed up to `revision`.
+        """Return the newest snapshot from which etcd's data at `revision` can be rebuilt.
 
-        Return None if there is no such snapshot, for example because some changes were not recorded.
+        Rebuilding replays the recorded etcd changes onto the snapshot. Return None if no snapshot is suitable, for
+        example because the log of changes has a gap.
         """
         candidates = [snapshot for snapshot in self.snapshots if snapshot.revision <= revision]
         newest = max(candidates, key=lambda snapshot: (snapshot.revision, snapshot.time), default=None)
@@ -65,10 +66,10 @@ class History:
 
 
 def find_deletion(changes: Iterable[Change], namespace: str, kind_and_name: str) -> Change | None:
-    """Return the change that started the last deletion of an object or namespace, or None if there was no deletion.
+    """Find the most recent deletion of a Kubernetes object or namespace. Return its first etcd change, or None.
 
     Args:
-        changes: Changes, newest first.
+        changes: Recorded etcd changes, newest first.
         namespace: The object's namespace, or the deleted namespace.
         kind_and_name: The object as kind/name. Empty to look for the namespace itself.
     """

@@ -13,11 +13,13 @@ from kube_ha.toolchain.progress import console
 
 
 def release_lock(engine: Engine) -> None:
-    """Release the stack's Pulumi locks if all of them belong to processes on this host that have exited.
+    """Release the Pulumi locks that an interrupted run left on the stack.
+
+    The locks are released only if every lock holder is an exited process on this host.
 
     Raises:
-        RefusedError: A process that is still running on this host holds a lock. This error is shown instead of Pulumi's
-            own, which would advise the user to delete the lock.
+        RefusedError: A running process on this host holds a lock. Pulumi's own error would wrongly advise the user to
+            delete that lock.
     """
     locks = read_locks(Path(engine.env["PULUMI_BACKEND_URL"].removeprefix("file://")), engine.stack)
     for lock in locks:
@@ -53,10 +55,10 @@ def is_stale(lock: dict[str, object]) -> bool:
 
 
 def clear_pending_creates(engine: Engine) -> None:
-    """Clear Pulumi's pending create operations if all of them are for resources on this host.
+    """Clear the pending create operations that an interrupted run left in the Pulumi state.
 
-    The local cloud automatically deletes a resource whose creation was interrupted. In a real cloud, only the account's
-    owner can check whether the resource exists, so the operations stay pending and Pulumi warns about them.
+    They are cleared only if all of their resources are on this host. The local cloud deletes half-created resources by
+    itself. In a real cloud, the user must check whether each resource exists, so the operations stay pending.
     """
     pending = [operation["resource"] for operation in engine.pending() if operation["type"] == "creating"]
     if pending and stack_state.is_local(pending):

@@ -1,6 +1,7 @@
-"""Reads, validates and writes the settings that select which versions of a stack's CAs and keys are in use.
+"""Reads, validates and writes the stack settings for CA and key rotation.
 
-Each rotation creates a new numbered version, called a generation.
+Each rotation creates a numbered version of the CAs or keys, called a generation. The settings select the generations in
+use.
 """
 
 from collections.abc import Mapping
@@ -42,10 +43,9 @@ class KeySet:
         return generations
 
     def from_record(self, record: Mapping[str, Any]) -> AuthoritySettings:
-        """Return which version (generation) of these keys is used for signing, and which versions are trusted.
+        """Return which version (generation) of these keys signs, and which versions are trusted.
 
-        The values are read from `record`, which is either the ControlPlane component's inputs or the status that a
-        machine wrote to the bucket.
+        `record` is either the ControlPlane component's inputs or a machine's status from the bucket.
         """
         return AuthoritySettings.model_validate(record.get(self.name, {}))
 
@@ -68,11 +68,12 @@ def validate_rotation_step(engine: Engine) -> None:
         current, configured = key_set.from_record(declaration), key_set.from_settings(settings)
         if not configured.reachable_from(current):
             raise RefusedError(
-                f"cannot change {key_set.config_key} from ({describe_generations(current)}) to"
-                f" ({describe_generations(configured)}). This change skips a rotation step, so old and new"
-                " machines would not trust each other. Keep the current value, or use the next step"
-                f" ({describe_generations(current.next_step)}). `{key_set.command} --stack {engine.stack}`"
-                " performs that step for you"
+                f"cannot change the setting {key_set.config_key}: the change skips a rotation step, so old"
+                " and new machines would not trust each other. The deployed stack is"
+                f" {describe_generations(current)}. The stack file asks for"
+                f" {describe_generations(configured)}. The only allowed next step is"
+                f" {describe_generations(current.next_step)}. Undo the change, then run `{key_set.command}"
+                f" --stack {engine.stack}` to perform that step"
             )
 
 

@@ -48,12 +48,12 @@ class ServiceKeyRotation(Rotation):
 
     def __init__(self, *, at_once: bool = False) -> None:
         self.at_once = at_once
-        """Whether to continue the rotation even if that invalidates service account tokens still in use (`--now`)."""
+        """Whether the user passed `--now`. The rotation then continues even if clients still use old tokens."""
 
     def finish_step(self, engine: Engine, storage: ClusterStorage, current: AuthoritySettings) -> None:
         """Re-encrypt every Secret with the current encryption key.
 
-        This includes Secrets that an etcd restore brought back with an older key.
+        This also covers Secrets from an etcd restore, which may use an older key.
         """
         if current.signing == FIRST:
             return
@@ -64,10 +64,10 @@ class ServiceKeyRotation(Rotation):
         storage.store.put(Keys(storage.uid).encrypted, marker.encode())
 
     def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
-        """Check that the next key rotation step breaks no clients.
+        """Check that the next key rotation step is safe for clients.
 
-        No service account token that the old key signed may still be in use, and external caches of the API server's
-        public keys must have expired.
+        Service account tokens from the old key must no longer be in use. External caches of the API server's public
+        keys must have expired.
         """
         if len(current.trusted) == 1:
             return
@@ -83,15 +83,14 @@ class ServiceKeyRotation(Rotation):
             )
         if old_secrets:
             self.refuse_unless_forced(
-                f"these Secrets hold a token that the old key (generation {current.trusted[0]}) signed:"
+                f"these Secrets hold tokens from the old signing key (generation {current.trusted[0]}):"
                 f" {format_names(old_secrets)}. Delete and recreate each Secret. Then give the new token to"
                 " its clients"
             )
         if datetime.now(UTC) < (end := since + tokens.TOKEN_LIFETIME):
             self.refuse_unless_forced(
-                "it is too early for the next rotation step. Clients may use tokens and cached public keys"
-                f" from before the last step until {end.astimezone():%H:%M:%S}. Run this command again after"
-                " that time"
+                f"it is too early for the next rotation step. Until {end.astimezone():%H:%M:%S}, clients may"
+                " still use old tokens and cached public keys. Run this command again after that time"
             )
 
     def refuse_unless_forced(self, reason: str) -> None:

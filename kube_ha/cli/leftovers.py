@@ -1,4 +1,4 @@
-"""Cloud resources that a deleted cluster left behind and that no stack's state tracks."""
+"""Finds and deletes the cloud resources that remain after a cluster is destroyed. No Pulumi state tracks them."""
 
 from kube_ha.cli import cloud_commands, configuration
 from kube_ha.cli.engine import Engine
@@ -6,9 +6,9 @@ from kube_ha.components.registry import Management
 
 
 def sweep(engine: Engine) -> list[str]:
-    """Delete cloud resources that a deleted managed cluster left behind and that would block reuse of its name.
+    """Delete the leftover cloud resources of a destroyed managed cluster, so that its name can be used again.
 
-    Return one line of text for each leftover resource that was kept, with the command that deletes it.
+    Some leftovers are not deleted. Return one line of text for each of those, with the command to delete it.
     """
     settings = configuration.load_settings(engine)
     return (

@@ -26,10 +26,10 @@ def environ_of(stack: str, repository: Path = environment.REPOSITORY) -> dict[st
 
 
 def backend_variables(stack: str, repository: Path, environ: Mapping[str, str]) -> dict[str, str]:
-    """Return the environment variables that make Pulumi use the backend that the user is logged in to.
+    """Return the environment variables that select the backend of the user's `pulumi login`.
 
-    The result is empty if the user is not logged in, or if the stack already exists in the file backend that kube-ha
-    keeps in the project's `.state` folder.
+    The result is empty if the user is not logged in. It is also empty if the stack already exists in kube-ha's own file
+    backend, the `.state` folder.
     """
     folder = Path(environ.get(CREDENTIALS) or environ.get("PULUMI_HOME") or Path.home() / ".pulumi")
     if url := environ.get(BACKEND):

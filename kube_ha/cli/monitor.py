@@ -94,8 +94,9 @@ def create_reader_identity(kubectl: Kubectl, admin_config: str, folder: Path) ->
     while not (data := kubectl.get("secret", objects.READER, f"--namespace={NAMESPACE}").get("data")):
         if time.monotonic() > deadline:
             raise RefusedError(
-                "Kubernetes did not create a token for the monitoring service account. Check that a"
-                " kube-controller-manager holds the leader lease"
+                "Kubernetes did not create a token for the monitoring service account. Check that"
+                " kube-controller-manager has a leader: `kubectl get lease -n kube-system"
+                " kube-controller-manager`"
             )
         time.sleep(0.5)
     token, ca_certificate = (base64.b64decode(data[key]).decode() for key in ("token", "ca.crt"))

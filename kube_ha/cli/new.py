@@ -44,14 +44,14 @@ LOGINS: Final = {
 }
 """Maps each cloud to the GitHub Actions step that logs in to that cloud with OpenID Connect."""
 SALT: Final = "encryptionsalt:"
-"""Start of the line that is left out when an example stack file is copied.
+"""Prefix of the line in a stack file that holds Pulumi's encryption salt.
 
-The line holds the encryption salt of the example's Pulumi state, which the new project must not reuse.
+`kube-ha new` omits this line when it copies an example, because a new stack must not reuse the salt.
 """
 
 
 def main(arguments: Sequence[str], folder: Path) -> int:
-    """Write the project files that do not exist yet. Return the exit status."""
+    """Create the files of a new Pulumi project in `folder`, and return the exit status. Existing files are kept."""
     stacks, pack = shipped_path("stacks"), PACKAGE / "policy"
     available = sorted(path.name.split(".")[1] for path in stacks.glob("Pulumi.*.yaml"))
     if len(arguments) != 1 or arguments[0] not in available:

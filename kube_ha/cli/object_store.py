@@ -29,10 +29,7 @@ kube-ha cannot access the etcd of a managed cluster, so its error message refers
 
 
 class Store(Protocol):
-    """The CLI's interface to a cluster's bucket. Methods raise `CloudError`.
-
-    It has the same methods that the node agent uses, plus `unwrap`, which decrypts data with the cloud's key service.
-    """
+    """The CLI's interface to a cluster's bucket and to the cloud's key service. Methods raise `CloudError`."""
 
     def get(self, key: str) -> tuple[bytes, str]: ...
 

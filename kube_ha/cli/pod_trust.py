@@ -1,9 +1,9 @@
 """Checks which CAs pods and workers trust during a CA rotation.
 
-Most programs read their namespace's CA bundle only at startup, and a kubelet keeps the bundle that it joined with. A
-process that started before a new CA was published rejects API server certificates from that CA until it restarts.
-CoreDNS, for example, does not detect this and never restarts by itself. Each rotation step replaces all control plane
-nodes, which restarts their pods. Users must replace workers themselves.
+Most programs, including CoreDNS, read the CA bundle only at startup. They reject certificates from a newer CA until
+they are restarted. A kubelet keeps the bundle that it received when it joined.
+
+Each rotation step replaces all control plane nodes, which restarts their pods. Users must replace workers themselves.
 """
 
 import time

@@ -37,15 +37,16 @@ def export_keys(storage: ClusterStorage, file: Path) -> int:
     key, text = latest
     write_private(file, text)
     print_info(
-        f"wrote the recovery keys to {file}, decrypted from {key} in the bucket. Keep this file safe: it gives"
-        " full control of the cluster"
+        f"wrote the recovery keys to {file}. They were decrypted from the bucket object {key}. Keep the file"
+        " safe: it gives full control of the cluster"
     )
     return 0
 
 
 def read_newest(storage: ClusterStorage) -> tuple[str, str] | None:
-    """Return the newest recovery keys in the cluster's bucket as (object name, decrypted JSON), or None if there are
-    none.
+    """Return the newest recovery keys in the cluster's bucket, or None if the bucket has none.
+
+    The result is a pair: the name of the bucket object, and its decrypted JSON.
 
     Raises:
         CloudError: The keys cannot be read or decrypted.
@@ -83,8 +84,8 @@ def adopt(engine: Engine, file: Path) -> int:
     if (generation := recovery.generation(keys)) != FIRST:
         write_settings(engine, SERVICE_KEYS, AuthoritySettings(signing=generation, trusted=(generation,)))
     print_info(
-        f"stored the keys from {file} in stack {engine.stack} as the secret {key}. Next: `kube-ha up --stack"
-        f" {engine.stack}`"
+        f"stored the keys from {file} in stack {engine.stack} as the secret `{key}`. Next: `kube-ha up"
+        f" --stack {engine.stack}`"
     )
     return 0
 

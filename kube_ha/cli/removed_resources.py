@@ -57,8 +57,8 @@ def unlock_balancers(engine: Engine) -> None:
     removed = removed_balancers(configuration.load_settings(engine), engine.stack, existing)
     for resource in removed:
         console.print(
-            f"load balancer {resource_name(resource)} will be deleted, because the stack's settings remove or"
-            " replace it"
+            f"load balancer {resource_name(resource)} will be deleted, because the stack's settings no longer"
+            " include it or require a new one"
         )
     if removed:
         from kube_ha.cli.aws import protections, session  # noqa: PLC0415 - the SDK is slow to import
@@ -69,8 +69,8 @@ def unlock_balancers(engine: Engine) -> None:
 def removed_balancers(settings: Settings, stack: str, balancers: Sequence[Resource]) -> list[Resource]:
     """Return the AWS load balancers that the next update deletes.
 
-    These are the load balancers that the settings no longer include, and those that change between internal and
-    internet-facing. AWS can make that change only by replacing the load balancer.
+    A load balancer is deleted if the settings no longer include it. It is also deleted if it changes between internal
+    and internet-facing, because AWS must then replace it.
     """
     config = settings.load_balancer
     internal = {stack: True} if settings.topology.load_balancer else {}

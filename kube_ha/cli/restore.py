@@ -31,7 +31,7 @@ from kube_ha.toolchain.progress import console, print_error, print_info
 
 POLL_SECONDS: Final = 0.5
 QUIET_SECONDS: Final = 20.0
-"""Time without progress after which `kube-ha restore` prints the current stage of the restore."""
+"""How long `kube-ha restore` stays silent while it waits. After this time, it prints the restore's current stage."""
 READY_SECONDS: Final = 180.0
 
 
@@ -47,7 +47,9 @@ class RestoreOptions:
 
     @property
     def is_newest(self) -> bool:
-        """Whether the user chose no snapshot, file or time, so the latest recoverable state is restored."""
+        """Whether to restore the latest recoverable state. This is the default if the user gives no snapshot, file or
+        time.
+        """
         return self.snapshot is None and self.at is None and self.source is None
 
 
@@ -113,8 +115,8 @@ def run_restore(engine: Engine, options: RestoreOptions, folder: Path) -> int:
             f" `kube-ha status --stack {engine.stack}` before you try again"
         ) from None
     print_info(
-        f"restore started. It creates a new etcd cluster (generation {generation}), and continues on the"
-        " machines even if you close this terminal."
+        f"restore started. It creates a new etcd cluster from the snapshot (cluster generation {generation})."
+        " The restore continues on the machines even if you close this terminal."
     )
     return watch(engine, storage, order, source, previous_order, started=started)
 
@@ -216,8 +218,9 @@ def read_record(storage: ClusterStorage) -> Record:
         return Record.model_validate_json(storage.store.get(Keys(storage.uid).record)[0])
     except NotFoundError:
         raise RefusedError(
-            f"cannot restore: no etcd member of cluster {storage.uid} has ever started (the bucket has no"
-            " membership record). Check the machines with `kube-ha status`"
+            f"cannot restore: no etcd member of cluster {storage.uid} has ever started. A restore needs the"
+            " list of members, which they write to the bucket when they first start. Check the machines with"
+            " `kube-ha status`"
         ) from None
 
 

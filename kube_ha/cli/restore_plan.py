@@ -20,7 +20,7 @@ A larger difference means that a clock is wrong, and the restore is refused.
 
 @dataclass(frozen=True)
 class Loss:
-    """The writes that a restore would lose: all that etcd accepted after the snapshot was taken."""
+    """The writes that a restore would lose. These are all etcd writes since the snapshot was taken."""
 
     revisions: int | None
     """Number of etcd revisions that the restore would discard, or None if no etcd member reported its revision."""
@@ -94,8 +94,8 @@ def validate_snapshot(
     """
     if metadata.uid not in uids:
         raise RefusedError(
-            f"snapshot {snapshot.name} cannot be restored here, because it belongs to cluster {metadata.uid}, not"
-            f" to {' or '.join(uids)}"
+            f"snapshot {snapshot.name} cannot be restored here, because it belongs to cluster {metadata.uid},"
+            f" not to {' or '.join(uids)}. Choose another snapshot with --snapshot"
         )
     if metadata.bytes != size:
         raise RefusedError(
@@ -107,8 +107,8 @@ def validate_snapshot(
         taken = datetime.fromtimestamp(snapshot.time, UTC)
         raise RefusedError(
             f"snapshot {snapshot.name} was taken at {taken:%F %T}Z, which is {snapshot.time - now:.0f} s"
-            " ahead of this workstation's clock. Correct the clock of the workstation or of the cluster"
-            " first, because a restore depends on these times"
+            " ahead of this workstation's clock. The clock of the workstation or of the cluster is wrong."
+            " Correct the clock, then try again"
         )
 
 
@@ -153,27 +153,30 @@ def require_no_active_restore(progress: Progress | None, now: float) -> None:
     order = progress.order
     raise RefusedError(
         f"a restore of {order.snapshot} started {max(now - order.time, 0):.0f} s ago and is still in"
-        f" progress: {progress.stage()}. Wait for it to finish, or add --supersede to your restore command to"
-        " replace it"
+        f" progress: {progress.stage()}. Wait for it to finish. To start a new restore in its place, run"
+        " `kube-ha restore` with --supersede"
     )
 
 
 def revision_bump(revision: int, order: RestoreOrder | None) -> int:
-    """Return the number to add to a snapshot's etcd revision during a restore, so that no revision is used twice.
+    """Return how much a restore adds to the snapshot's etcd revision.
 
-    If revisions were reused, a client that resumes a watch would miss events. `order` is the previous restore request,
-    if any. It is needed because a second restore of the same snapshot must jump further than the first.
+    The increase ensures that no revision number is used twice. Otherwise, a client that resumes a watch would miss
+    events.
+
+    `order` is the previous restore request, if any. A second restore of the same snapshot must add more than the first.
     """
     return max(order.begins_at - revision if order else 0, 0) + REVISIONS
 
 
 def next_generation(record: Record, order: RestoreOrder | None, now: float) -> int:
-    """Return a number that identifies the new etcd cluster that a restore creates (its generation).
+    """Return the number (generation) for the new etcd cluster that a restore creates.
 
-    The number must be higher than any number that a machine has used. Normally it is one more than the highest number
-    in the cluster's membership record and in the previous restore request (`order`).
+    Each restore needs a higher number than any machine has seen. Normally the result is the highest known number plus
+    one. Known numbers come from `record`, the etcd membership record in the bucket, and from `order`, the previous
+    restore request.
 
-    If the membership record was lost and recreated, an unreachable machine may know a higher number. In that case the
-    number is based on the current Unix time, which is higher than any earlier number.
+    If the membership record was lost and recreated, an unreachable machine may know a higher number. The result is then
+    based on the Unix time, which exceeds all earlier numbers.
     """
     return max(record.generation, order.generation if order else 0, 0 if record.begun else int(now)) + 1

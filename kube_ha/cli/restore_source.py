@@ -47,8 +47,9 @@ class Source:
     """
     file: Path | None = None
     survivor: str | None = None
-    """Name of the etcd member from whose disk the snapshot was copied after quorum was lost. None for a normal
-    snapshot.
+    """Name of the etcd member whose disk was copied to make this snapshot, or None for a normal snapshot.
+
+    Such a copy is made after etcd has lost quorum.
     """
 
     def describe_expected_loss(self, newest: int | None, previous_order: RestoreOrder | None) -> str:
@@ -110,14 +111,17 @@ def source_from_store(storage: ClusterStorage, name: str | None, at: str | None)
 
 
 def source_from_file(storage: ClusterStorage, file: Path, service_cidr: str | None = None) -> Source:
-    """Validate a file from `kube-ha fetch-snapshot` or `etcdctl snapshot save`, or a member's `member/snap/db`.
+    """Validate an etcd snapshot file, and return it as the source for a restore.
+
+    The file can come from `kube-ha fetch-snapshot` or `etcdctl snapshot save`. It can also be a copy of an etcd
+    member's `member/snap/db`.
 
     Args:
         service_cidr: The stack's Service CIDR, if known.
 
     Raises:
-        RefusedError: The file is damaged, comes from a newer etcd, uses another Service CIDR, or has Secrets that the
-            stack cannot decrypt.
+        RefusedError: The file is damaged, comes from a newer etcd, or uses another Service CIDR. Also raised if the
+            stack cannot decrypt the file's Secrets.
     """
     try:
         info = inspect(binary("etcdutl"), file, bare=True)
@@ -128,9 +132,10 @@ def source_from_file(storage: ClusterStorage, file: Path, service_cidr: str | No
     if service_cidr and contents.api_address and contents.api_address != failover.address(service_cidr):
         # Pods would use API and DNS addresses that do not match the certificates and the kubelets' configuration.
         raise RefusedError(
-            f"--from {file}: the Service `kubernetes` in this snapshot has the address {contents.api_address},"
-            f" which does not match this stack's kube-ha:network.serviceCidr ({service_cidr}). Services keep"
-            " their addresses, so restore into a stack with the original cluster's Service CIDR"
+            f"--from {file}: this snapshot comes from a cluster with another Service CIDR. Its Service"
+            f" `kubernetes` has the address {contents.api_address}, which does not match this stack's"
+            f" kube-ha:network.serviceCidr ({service_cidr}). A restore cannot change Service addresses."
+            " Restore into a stack with the original cluster's Service CIDR"
         )
     details = (
         f"file      {file},"

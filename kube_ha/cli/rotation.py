@@ -109,9 +109,9 @@ def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
     current, desired = key_set.from_record(declaration), key_set.from_settings(configuration.load_settings(engine))
     if current != desired:
         raise RefusedError(
-            "cannot rotate, because the stack file has a change that is not deployed yet. Stack"
-            f" {engine.stack} is configured with ({describe_generations(desired)}) but deployed with"
-            f" ({describe_generations(current)}). Run `kube-ha up --stack {engine.stack}` first"
+            "cannot rotate, because the stack file has a change that is not deployed yet. The file asks for"
+            f" {describe_generations(desired)}. The deployed stack is {describe_generations(current)}. Run"
+            f" `kube-ha up --stack {engine.stack}` first"
         )
     if pending := pending_machines(declaration, read_machine_records(storage), key_set, current):
         raise RefusedError(
@@ -141,7 +141,10 @@ def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
 def pending_machines(
     declaration: Mapping[str, Any], machines: Iterable[Mapping[str, Any]], key_set: KeySet, desired: AuthoritySettings
 ) -> Sequence[str]:
-    """Return the names of the machines that have not yet reported that they use the `desired` CA or key versions."""
+    """Return the names of the machines that a rotation step has not reached yet.
+
+    The step has reached a machine once the machine reports the `desired` CA or key versions.
+    """
     names = {machine["name"] for role in key_set.machine_roles for machine in declaration[role]}
     return sorted(names - {record["machine"] for record in machines if key_set.from_record(record) == desired})
 

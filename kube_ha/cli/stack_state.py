@@ -8,14 +8,15 @@ from kube_ha.components.registry import Cloud
 CONTROL_PLANES: Final = {f"kube-ha:{cloud}:ControlPlane" for cloud in Cloud}
 STASH: Final = "pulumi:index:Stash"
 LOCAL_PACKAGES = {"pulumi", "kube-ha", "local", "tls", "random"}
-"""Pulumi packages whose resources exist only on this host or in the state."""
+"""Pulumi packages that create nothing in a real cloud. Their resources exist only on this host or in the Pulumi state.
+"""
 DATA_TYPES = ("Volume", "Bucket", "BucketV2", "Disk", "ManagedDisk", "StorageAccount")
 """Type names, without package and module, of the Pulumi resources that hold cluster data in any cloud."""
 DATALESS_TYPES = ("Readiness", "Stash")
-"""Type names, without package and module, of Pulumi resources that have the `protect` option but hold no data.
+"""Pulumi resource types that hold no data, although they have the `protect` option.
 
-They are protected only because other resources depend on them. `kube-ha down` leaves them out of its list of data that
-will be lost.
+The names omit the package and module. `kube-ha down` does not list these resources as data that will be lost. They are
+protected only because other resources depend on them.
 """
 
 Resource = dict[str, Any]
@@ -52,9 +53,9 @@ def saved_settings(resources: Sequence[Resource]) -> dict[str, Any]:
 
 
 def describe_data(resources: Sequence[Resource], *, kept: bool = False) -> list[str]:
-    """Return one line for each resource that holds data and is deleted when the stack is destroyed.
+    """Return one line of text for each of the stack's data resources, such as volumes and buckets.
 
-    With `kept=True`, list the data resources that are retained instead.
+    By default, list the resources that `kube-ha down` deletes. With `kept=True`, list the resources that it keeps.
     """
     return [
         describe_resource(resource)

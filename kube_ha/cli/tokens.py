@@ -21,9 +21,9 @@ from typing import Any, Final
 from kube_ha.cli.kubectl import Kubectl
 
 TOKEN_LIFETIME: Final = timedelta(seconds=3607)
-"""Lifetime of a pod's service account token.
+"""Lifetime of a pod's service account token. A key rotation waits this long between steps.
 
-Waiting this long also covers the 3600 s for which external services may cache the API server's public keys.
+External services cache the API server's public keys for up to 3600 s, so their caches also expire during the wait.
 """
 
 SECRET_TYPE: Final = "kubernetes.io/service-account-token"  # noqa: S105
@@ -51,7 +51,7 @@ def secrets_with_old_tokens(kubectl: Kubectl) -> list[str]:
 
 
 def pods_with_old_tokens(kubectl: Kubectl, since: datetime) -> list[str]:
-    """Return the running pods that may still use a service account token that was issued before `since`.
+    """Return the running pods that may still use a service account token from before the time `since`.
 
     Pods in kube-system are left out, because they reload their tokens.
     """

@@ -23,16 +23,17 @@ from kube_ha.toolchain.progress import console, print_info, step
 class UndeleteOptions:
     namespace: str = ""
     object: str = ""
-    """The object to recreate, as kind/name."""
+    """The Kubernetes object to recreate, as kind/name."""
     snapshot: str | None = None
     at: str | None = None
     yes: bool = False
     overwrite: bool = False
 
     def normalized(self) -> "UndeleteOptions":
-        """Return a copy of the options in which a namespace given inside `object` is moved to `namespace`.
+        """Return a copy of the options, with any namespace moved from the `object` field to the `namespace` field.
 
-        This accepts `kind/namespace/name`, as `kube-ha changes` prints it, and `namespace/NAME` for a whole namespace.
+        `object` may be `kind/namespace/name`, as `kube-ha changes` prints it. It may also be `namespace/NAME`, which
+        selects a whole namespace.
         """
         match self.object.split("/"):
             case [kind, namespace, name] if self.namespace in ("", namespace):
@@ -66,8 +67,8 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
         print_info(f"  {line}")
     if preview.report[0].endswith("nothing"):
         console.print(
-            "To use another point in time, add --at TIME (see `kube-ha changes`). To also revert changed"
-            " objects, add --overwrite"
+            "To recover objects from another point in time, add --at TIME. `kube-ha changes` shows when"
+            " objects were deleted. To also revert changed objects, add --overwrite"
         )
         return 0
     if not options.yes:
@@ -95,9 +96,10 @@ class State:
 
 
 def select_state(storage: ClusterStorage, options: UndeleteOptions) -> State:
-    """Return the snapshot and etcd revision from which to recover the deleted objects.
+    """Return the snapshot and etcd revision from which to recover deleted Kubernetes objects.
 
-    Without `--snapshot` or `--at`, this is the revision just before the deletion, if the deletion was recorded.
+    The user can choose them with `--snapshot` or `--at`. The default is the revision just before the deletion. If the
+    deletion was not recorded, the agents choose a snapshot.
     """
     if options.snapshot:
         snapshots = SnapshotStore(storage.store, storage.uid).catalogue().snapshots

@@ -82,7 +82,7 @@ def up(engine: Engine) -> int:
 def check_policies(engine: Engine) -> None:
     """Run `pulumi preview` with the policy pack, to find violations before anything changes.
 
-    `pulumi up` would run the policies that check the whole stack only after it has made its changes.
+    `pulumi up` alone is not enough, because it checks stack-wide policies only after making its changes.
 
     Raises:
         EngineError: A mandatory policy is violated, or the program fails. The details are printed first.

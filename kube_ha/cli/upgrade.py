@@ -66,7 +66,9 @@ def upgrade(engine: Engine, to: str) -> int:
 
 
 def read_node_versions(engine: Engine, desired: DesiredVersions) -> NodeVersions:
-    """Return each node's Kubernetes version, or an empty result if the API is down during an unfinished upgrade.
+    """Return each node's Kubernetes version.
+
+    The API may be down during an unfinished upgrade. The result is then empty.
 
     Raises:
         RefusedError: The API is unreachable and no upgrade is in progress.

@@ -20,9 +20,9 @@ from kube_ha.node.health import AGENT_PORT
 from kube_ha.settings.kubernetes_version import SKEW, minor
 
 REQUESTS_PER_SERVER: Final = 4
-"""Maximum number of /metrics requests to send for each API server when checking for use of removed APIs.
+"""Maximum number of /metrics requests per API server during the check for removed APIs.
 
-The load balancer chooses the server for each request, so several attempts are needed to reach all servers.
+The load balancer chooses the server for each request. Several requests are therefore needed to reach every server.
 """
 
 START_TIME: Final = re.compile(r"^process_start_time_seconds (\S+)$", re.MULTILINE)
@@ -120,7 +120,10 @@ def check_nodes(cluster_nodes: Iterable[nodes.Node], target: str) -> Iterator[Fi
 
 
 def check_removed_apis(kubectl: Kubectl, target: str, servers: int) -> Iterator[Finding]:
-    """Report APIs that the target version removes and that clients have used since the API servers started."""
+    """Report the APIs that clients still use although Kubernetes `target` removes them.
+
+    Only requests since the last start of each API server are detected.
+    """
     pages: dict[str, str] = {}
     for _ in range(REQUESTS_PER_SERVER * servers):
         page = kubectl.run("get", "--raw=/metrics")
@@ -137,9 +140,9 @@ def check_removed_apis(kubectl: Kubectl, target: str, servers: int) -> Iterator[
 
 
 def removed_apis(pages: Iterable[str], target: str) -> set[tuple[str, str]]:
-    """Return the APIs that clients have requested and that Kubernetes `target` no longer serves.
+    """Return the APIs that clients still use although Kubernetes `target` removes them.
 
-    Each item is a pair of the API and the release that removes it. `pages` holds the /metrics text of each API server.
+    Each item is a pair: the API, and the release that removes it. `pages` holds the /metrics text of each API server.
     """
     samples = [dict(LABEL.findall(labels)) for page in pages for labels in REQUESTED.findall(page)]
     return {

@@ -1,4 +1,7 @@
-"""Runs the checks and snapshot of `kube-ha upgrade` inside a plain `pulumi up` that changes the Kubernetes version."""
+"""Protects Kubernetes upgrades that are started with a plain `pulumi up`.
+
+It runs the same preflight checks as `kube-ha upgrade`, and takes the same etcd snapshot.
+"""
 
 import os
 import shutil
@@ -43,7 +46,7 @@ class RunningStack(Engine):
     def read(self, *arguments: str, typed: str | None = None) -> str:
         """Run a Pulumi CLI command with the fully qualified stack name, and return its output.
 
-        Retry if the command reads the state while the running update is writing it.
+        The command can fail because the running update is writing the Pulumi state. It is then retried.
         """
         qualified = (
             saved_settings.current_stack() if previous == "--stack" else argument

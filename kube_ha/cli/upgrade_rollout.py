@@ -77,9 +77,8 @@ def roll_out(engine: Engine, target: str, previous: str) -> int:
 def await_first_step(engine: Engine, desired: DesiredVersions, target: str) -> None:
     """Wait for the first half of an upgrade to finish, if an earlier run started it.
 
-    An upgrade replaces the control plane nodes first and then the workers. A rollback replaces the workers first.
-    Without this wait, the next Pulumi update would start the second half too early, because the cloud replaces each
-    machine group independently.
+    An upgrade replaces the control plane nodes first, and the workers second. A rollback uses the opposite order. The
+    cloud does not enforce this order, because it replaces each machine group independently.
 
     Raises:
         EngineError: The wait timed out.

@@ -92,9 +92,10 @@ class NodeVersions:
         return {**unready, **self.outdated(desired), **self.missing(desired)}
 
     def missing(self, desired: DesiredVersions) -> dict[str, str]:
-        """Return `{"control plane nodes": "N missing"}` if N control plane nodes have no Node object, or else `{}`.
+        """Report how many control plane nodes have no Node object.
 
-        In a cloud, a Node object is deleted with its machine, so it is absent during a replacement.
+        The result looks like `{"control plane nodes": "2 missing"}`, and is empty if none is missing. In a cloud, a
+        Node object is absent while its machine is being replaced.
         """
         count = len(desired.declaration["masters"]) - len(self.control_plane)
         return {"control plane nodes": f"{count} missing"} if count > 0 else {}
@@ -129,7 +130,7 @@ def involved_versions(desired: DesiredVersions, actual: NodeVersions) -> tuple[s
 def previous_version(desired: DesiredVersions, actual: NodeVersions, target: str) -> str:
     """Return the Kubernetes version that the stack ran before the upgrade to `target`.
 
-    Return `target` if neither the Pulumi state nor any of the stack's nodes has another version.
+    The version is looked up in the Pulumi state and on the nodes. If no other version is found, return `target`.
     """
     return next((version for version in involved_versions(desired, actual) if version != target), target)
 
@@ -162,7 +163,7 @@ def require_first_step_done(engine: Engine) -> None:
     first = {desired.saved[VERSION]: actual.control_plane, desired.workers: actual.grouped}.get(target, {})
     if outdated := [f"{name} ({version})" for name, version in first.items() if version != target]:
         raise RefusedError(
-            f"stack {engine.stack} was not changed: {', '.join(outdated)} must run {target} first, because a"
-            " kubelet must not be newer than the API server. To wait for these nodes and then continue, run"
-            f" `kube-ha upgrade --stack {engine.stack} --to {target}`"
+            f"stack {engine.stack} was not changed: {', '.join(outdated)} must run {target} first. Otherwise"
+            f" a kubelet would be newer than the API server. Run `kube-ha upgrade --stack {engine.stack} --to"
+            f" {target}`, which waits for these nodes and then continues"
         )

@@ -26,7 +26,7 @@ from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 SECRET: Final = ("aws:secretsmanager/secret:Secret", f"-{bootstrap_token.SECRET}")
 PROFILE: Final = ("aws:iam/instanceProfile:InstanceProfile", "-worker")
 BUCKET: Final = ("aws:s3/bucket:Bucket", "")
-"""Pair of (Pulumi type, name suffix) that finds the stack's S3 bucket in the Pulumi state.
+"""How to find the stack's S3 bucket in the Pulumi state: its resource type, and the suffix of its name.
 
 AWS workers download their binaries from this bucket.
 """
@@ -92,9 +92,7 @@ def create_token(zone: str, kubeconfig: str) -> str:
 
 
 def worker_artifacts(resources: Sequence[Resource]) -> tuple[Artifact, ...]:
-    """Return the binaries that a worker downloads from the stack's bucket because its machine image lacks them.
-
-    Each file's sha256 is taken from its object key.
+    """Return the binaries that a worker must download from the stack's bucket. The machine image does not include them.
 
     Raises:
         RefusedError: The bucket has two versions of a file, because an upgrade has not reached the workers yet.
@@ -105,8 +103,8 @@ def worker_artifacts(resources: Sequence[Resource]) -> tuple[Artifact, ...]:
     if len(names) > len(set(names)):
         raise RefusedError(
             "cannot add a worker now, because a Kubernetes upgrade has not reached the workers yet. The new"
-            " kubelet could be newer than the API server. Finish the upgrade first. Run `kube-ha upgrade` to"
-            " see how"
+            " worker's kubelet could be newer than the API server. Run `kube-ha upgrade` to see how to"
+            " finish the upgrade"
         )
     return tuple(
         Artifact(

@@ -40,7 +40,10 @@ class UsageError(ValueError):
 
 
 def expand_home(_: type, tokens: Sequence[Token]) -> Path:
-    """Convert an argument to a `Path` and expand a leading `~/`, which shells do not do in `--file=~/keys.json`."""
+    """Convert a command-line argument to a `Path`, and expand a leading `~/`.
+
+    Shells do not expand the `~` in an argument such as `--file=~/keys.json`.
+    """
     text = tokens[0].value
     return Path(text).expanduser() if text.partition("/")[0] == "~" else Path(text)
 
@@ -70,9 +73,9 @@ class Command:
     tools: bool = False
     """Whether to check this host and install the stack's tools before the command runs."""
     emulated: bool = False
-    """Whether the command runs the stack on an emulated cloud, which is available only in a git clone of kube-ha.
+    """Whether the command runs the stack on an emulated cloud. Emulation needs a git clone of kube-ha.
 
-    Such a command may use source builds and mock providers instead of official downloads.
+    Such a command may use mock providers, and tools built from source instead of official downloads.
     """
     exports: bool = False
     """Whether the command needs the environment variables that `kube-ha env` prints. They are set before it runs."""
@@ -114,8 +117,8 @@ def open_stack(stack: str) -> "Engine":
     if is_own_program(REPOSITORY):
         raise RefusedError(
             f"this command works only in a project with kube-ha stack files, but {REPOSITORY} is your own"
-            " Pulumi program. Use `pulumi preview`, `pulumi up` and `pulumi destroy` instead. You can still"
-            " use the kube-ha commands that have a --cluster option"
+            " Pulumi program. Use `pulumi preview`, `pulumi up` and `pulumi destroy` instead. In your own"
+            " program, only the kube-ha commands with a --cluster option work"
         )
     return Engine(stack, REPOSITORY)
 
@@ -123,8 +126,8 @@ def open_stack(stack: str) -> "Engine":
 def open_cluster(stack: str, cluster: str, *, kubectl: bool = False) -> "Engine":
     """Return the Pulumi CLI wrapper (`Engine`) for one cluster.
 
-    The cluster is either a stack that a kube-ha stack file configures, or the component named `cluster` in the user's
-    own Pulumi program. In the second case, `kubectl=True` installs kubectl if it is missing.
+    With kube-ha stack files, each stack is one cluster. In the user's own Pulumi program, `cluster` names the
+    component. For such a program, `kubectl=True` also installs kubectl if it is missing.
     """
     from kube_ha.cli.component_engine import ComponentEngine, is_own_program
     from kube_ha.cli.kubectl import install_kubectl

@@ -17,14 +17,14 @@ def rotate_cas(*, stack: Stack = DEFAULT_STACK, yes: Yes = False) -> int:
 
 @command(KEYS, tools=True)
 def rotate_keys(*, stack: Stack = DEFAULT_STACK, yes: Yes = False, now: Flag = False) -> int:
-    """Run the next of the three steps that replace the service account and encryption keys.
+    """Run the next step of a rotation of the service account and Secret encryption keys.
 
-    Run the steps an hour apart, so that pods can renew their tokens.
+    There are three steps. Run them an hour apart, so that pods can renew their tokens.
 
     Parameters
     ----------
     now
-        Do not wait for tokens that were signed with the old key to expire.
+        Do not wait for the old key's tokens to expire.
     """
     from kube_ha.cli.key_rotation import ServiceKeyRotation
     from kube_ha.cli.rotation import rotate

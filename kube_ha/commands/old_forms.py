@@ -16,7 +16,7 @@ from kube_ha.commands import COMMANDS, UsageError, app
 
 OLD_NAMES: Final = {"prove": "verify-snapshot", "rotate-authorities": "rotate-cas", "rehearse": "emulate"}
 IGNORE_STACK: Final = ("env", "tools", "cloud-tools", "outdated")
-"""Commands that do not use a stack, but accept and ignore one in the old syntax, such as `STACK=name`."""
+"""Commands that need no stack. For compatibility, they accept and ignore an argument such as `STACK=name`."""
 ON: Final = ("1", "yes", "true")
 OFF: Final = ("", "0", "no", "false")
 ASSIGNMENT: Final = re.compile(r"([A-Z_]+)=(.*)", re.DOTALL)
@@ -26,10 +26,9 @@ FROM_ENVIRONMENT: Final = frozenset({
     "LOAD", "MACHINE", "NAMESPACE", "NOW", "OBJECT", "OUTPUT", "OVERWRITE", "PACE", "REHEARSAL", "REPEAT", "SINCE",
     "SNAPSHOT", "STACK", "SUPERSEDE", "TIMES", "TO", "YES", "ZONE",
 })  # fmt: skip
-"""Names of the `make` variables that kube-ha also accepts from the environment.
+"""Names of the `make` variables that may also be set as environment variables.
 
-All other variables are accepted only on the `make` command line, because shells set some of the same names, such as
-LINES.
+Any other variable must be typed on the `make` command line. This avoids conflicts with shell variables such as LINES.
 """
 TYPED: Final = "KUBE_HA_TYPED"
 """Name of an environment variable that the Makefile sets. It lists the variables that the user typed after `make`."""
@@ -63,7 +62,8 @@ def to_options(name: str, variable: str, value: str) -> list[str]:
     if options_of(name)[option].is_flag():
         if value not in (*ON, *OFF):
             raise UsageError(
-                f"{variable}={value}: expected 1, yes or true to turn the option on, and 0, no or false to turn it off"
+                f"{variable}={value} is not valid. Use 1, yes or true to turn the option on. Use 0, no or"
+                " false to turn it off"
             )
         return [option] if value in ON else []
     return [f"{option}={word}" for word in (value.split() if variable == "FAULT" else [value]) if word]
@@ -117,7 +117,8 @@ def from_make(target: str, environ: Mapping[str, str]) -> list[str]:
             raise UsageError(f"unknown variable {unknown}. Did you mean {intended[0]}? Nothing was changed")
     if environ.get("DRY_RUN", "") not in OFF and "DRY_RUN" not in variables:
         raise UsageError(
-            f"DRY_RUN={environ['DRY_RUN']} is set, but `kube-ha {name}` has no dry run. Nothing was changed"
+            f"DRY_RUN={environ['DRY_RUN']} is set, but `kube-ha {name}` has no dry run. Nothing was changed."
+            " To run the command for real, unset DRY_RUN"
         )
     options = (to_options(name, variable, environ.get(variable, "")) for variable in sorted(variables))
     return [name, *(word for words in options for word in words)]

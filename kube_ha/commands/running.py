@@ -75,7 +75,7 @@ def prepare_command(name: str, needs: Command, arguments: BoundArguments) -> int
 
 
 def belongs_to_root(stack: str) -> bool:
-    """Return whether `stack` is a local stack whose files the current user may not read, so that sudo is needed."""
+    """Return whether the command needs sudo, because `stack` is local and the current user cannot read its files."""
     if os.geteuid() == 0:
         return False
     from kube_ha.toolchain import workstation
@@ -89,7 +89,7 @@ def belongs_to_root(stack: str) -> bool:
 
 
 def run_for_sudo_user(user: tuple[int, int], arguments: BoundArguments) -> int:
-    """Run this command in a child process, then make the user who ran sudo the owner of the files that it wrote."""
+    """Run this command in a child process. Then give ownership of the written files to the user who ran sudo."""
     from kube_ha.toolchain import cache
 
     project, started = find_project(), time.time() - 1  # File systems round times down.

@@ -44,7 +44,7 @@ def tools() -> int:
 
 @command(TOOLS)
 def cloud_tools(*, cloud: str = "aws", architecture: str | None = None) -> int:
-    """Download the binaries that a cloud's machines need now, instead of during `kube-ha up`.
+    """Download the binaries for a cloud's machines in advance. Otherwise `kube-ha up` downloads them.
 
     Parameters
     ----------

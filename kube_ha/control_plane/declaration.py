@@ -1,7 +1,7 @@
-"""Build the inputs of the ControlPlane component, which summarize the planned cluster (its "declaration").
+"""Build the inputs of the ControlPlane component. These inputs summarize the planned cluster.
 
-All of these values are known during a preview, unlike most properties of machines and networks. The policy pack reads
-them, so it can reject a stack with poor availability before any resource is created.
+Unlike most properties of machines and networks, they are known during a preview. The policy pack can therefore reject a
+stack with poor availability before any resource is created.
 """
 
 from collections.abc import Sequence

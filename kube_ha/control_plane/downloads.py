@@ -1,6 +1,7 @@
 """Helpers for downloading the machines' binaries during a Pulumi run.
 
-They also keep source builds, locally built images and mock providers out of stacks in real clouds.
+This module also prevents real cloud stacks from using development replacements for official downloads. These are tools
+built from source, locally built images and mock providers.
 """
 
 import os
@@ -25,7 +26,8 @@ def show_progress() -> Iterator[None]:
     """Show download and build progress in Pulumi's output.
 
     Raises:
-        RunError: A file or tool is unavailable. The message lists the attempts, or the command that builds the file.
+        RunError: A file or tool is unavailable. The message lists the failed attempts to get it, or the command to
+            build it.
     """
     try:
         with progress.redirect_to(lambda message: pulumi.log.info(message, ephemeral=True), pulumi.warn):
@@ -44,7 +46,7 @@ def needs_files() -> bool:
 
 
 def substitutes_allowed(settings: Settings) -> bool:
-    """Return whether a stack may use source builds, locally built images and mock providers."""
+    """Return whether a stack may use mock providers, locally built images, and tools built from source."""
     emulated = is_mocked() or plugins.is_mock(pulumi_home(), CLOUDS[settings.cloud].provider)
     return settings.cloud is Cloud.LOCAL or settings.allow_substitutes or emulated
 
@@ -54,9 +56,8 @@ def refuse_mock_providers(settings: Settings) -> None:
     if mocks and not substitutes_allowed(settings):
         raise SettingsError(
             f"PULUMI_HOME={pulumi_home()} has mock providers ({', '.join(mocks)}), which must not generate"
-            " the keys of a cloud stack. Deploy with `kube-ha up`, or run Pulumi in a shell in which you"
-            " have not run `kube-ha env`. To allow mock providers anyway, set"
-            f" `{NAMESPACE}:{substitutes.SETTING}: true`"
+            " the keys of a cloud stack. Deploy with `kube-ha up`. Or run Pulumi in a new shell, without"
+            f" `kube-ha env`. To allow mock providers anyway, set `{NAMESPACE}:{substitutes.SETTING}: true`"
         )
 
 

@@ -21,7 +21,7 @@ END: Final = "-----END PUBLIC KEY-----"
 def discovery(url: str) -> str:
     """Return the OIDC discovery document for the issuer `url`, as JSON.
 
-    The document always lists both ES256 and RS256. Each published key states which of them it uses.
+    The document always lists both signing algorithms, ES256 and RS256. Each published key names its own algorithm.
     """
     document = {
         "issuer": url,
@@ -68,8 +68,9 @@ def web_key(pem: bytes) -> dict[str, str]:
 
 
 def encode_integer(value: int, size: int = 0) -> str:
-    """Encode an integer as big-endian base64url (RFC 7518). For curve coordinates, pass `size` to pad to that many
-    bytes.
+    """Encode an integer as big-endian base64url (RFC 7518).
+
+    `size` pads the integer to that many bytes. Elliptic curve coordinates need this padding.
     """
     return base64url(value.to_bytes(size or (value.bit_length() + 7) // 8))
 

@@ -109,7 +109,8 @@ def artifact(file: artifacts.Artifact) -> Artifact:
 def version(settings: Settings, identity: Identity) -> str:
     """Return the Kubernetes version to write to a machine's configuration.
 
-    Load balancers get a fixed version instead of the stack's setting, so that an upgrade does not replace them.
+    Load balancers always get the same version. A Kubernetes upgrade then leaves their configuration unchanged, and does
+    not replace them.
     """
     return NEWEST.kubernetes if identity.role is Role.BALANCER else settings.kubernetes_version
 

@@ -38,9 +38,9 @@ class AvailabilitySetting:
     benefit: str
     """The failure or data loss that this availability setting prevents."""
     cost: str
-    """Description of what the cloud charges for when this availability setting is on.
+    """Text that says what the cloud bills for this availability feature.
 
-    The text gives no amount, because prices vary by time and region.
+    It gives no amount, because prices vary by time and region.
     """
 
 
@@ -91,11 +91,15 @@ MANAGED_PLANS: Final[Mapping[Cloud, Mapping[Scenario, ManagedPlan]]] = {
 }
 
 OLDEST_MINORS: Final[Mapping[Cloud, int]] = {Cloud.AWS: 32, Cloud.AZURE: 35, Cloud.GCP: 32}
-"""Oldest Kubernetes minor version (1.x) that each cloud accepts for a new cluster from December 2026.
+"""Maps each cloud to the oldest Kubernetes minor version (the x in 1.x) that it accepts for a new cluster.
 
-The values come from the clouds' release calendars: EKS extended support (1.31 ends on 26 November 2026), AKS community
-support (long-term support is a separate plan), and GKE's extended channel. Only the cloud's API can tell which newer
-versions are available.
+The values apply from December 2026, and come from the clouds' release calendars:
+
+- EKS: extended support. It ends for 1.31 on 26 November 2026.
+- AKS: community support. Long-term support is a separate plan.
+- GKE: the extended channel.
+
+Only the cloud's API can tell which newer versions are available.
 """
 
 NEWEST_MINOR: Final = 37
@@ -121,10 +125,9 @@ RESERVED_RANGES: Final[Mapping[Cloud, tuple[IPv4Network, ...]]] = {
     # These ranges give private networks access to Google's APIs. See the prohibited IPv4 ranges in "Subnets".
     Cloud.GCP: (IPv4Network("199.36.153.4/30"), IPv4Network("199.36.153.8/30")),
 }
-"""Maps each cloud to the IP ranges that it reserves.
+"""Maps each cloud to its reserved IP ranges.
 
-A managed cluster cannot use these ranges for its network, pods or Services. Other public IP ranges are allowed, and the
-cloud then treats them as private.
+A managed cluster cannot use these ranges for its network, pods or Services. Other public ranges are allowed.
 """
 
 CLIENT_RANGES: Final[Mapping[Cloud, int]] = {
@@ -135,9 +138,9 @@ CLIENT_RANGES: Final[Mapping[Cloud, int]] = {
 """Maximum number of CIDR ranges in the allowlist of a managed API server endpoint, for each cloud."""
 
 SECURITY_GROUP_RANGES: Final = 50
-"""Maximum number of CIDR ranges that a user may allow to reach the API server through an AWS security group.
+"""Maximum number of CIDR ranges in the API server's allowlist, when an AWS security group enforces it.
 
-The AWS quota is 60 rules per group, and kube-ha needs some of them for its own rules.
+AWS allows 60 rules per security group, and kube-ha needs some for its own rules.
 """
 
 PRIVATE_RANGES: Final = (IPv4Network("10.0.0.0/8"), IPv4Network("172.16.0.0/12"), IPv4Network("192.168.0.0/16"))

@@ -13,7 +13,8 @@ from kube_ha.settings.workers import TAINT
 MAX_NAME_LENGTH: Final = 12
 """Maximum length of a node pool name on any cloud. This is the limit of AKS, which is the strictest."""
 HASH_LENGTH: Final = 4
-"""Number of hash characters at the end of a node pool's name. They give a replacement pool a different name."""
+"""Length of the hash at the end of a node pool's name. The hash lets a new pool coexist with the pool that it replaces.
+"""
 
 
 @dataclass(frozen=True)
@@ -48,7 +49,7 @@ class NodePool:
     types: Sequence[str]
     """Machine types for the pool's nodes, in order of preference.
 
-    Empty if the stack file sets none and the default type must be chosen later, based on the region.
+    If this is empty, a default type for the region is chosen later.
     """
     zones: Sequence[str]
     min_size: int

@@ -57,15 +57,15 @@ def parse(text: str | None) -> Mapping[str, Mapping[str, str]]:
     keys[ENCRYPTION] |= encryption.numbered_keys(document[ENCRYPTION])
     if keys[ENCRYPTION]["key"] not in encryption.keys_by_name(keys[ENCRYPTION]).values():
         raise RecoveryKeysError(
-            f"the recovery keys are inconsistent: {ENCRYPTION}.key does not match any of the numbered encryption"
-            " keys in the same file. Export the keys again with `kube-ha recovery-keys`"
+            f"the recovery keys are inconsistent: the field `{ENCRYPTION}.key` does not match any of the"
+            " numbered encryption keys in the same file. Export the keys again with `kube-ha recovery-keys`"
         )
     return keys
 
 
 def generation(keys: Mapping[str, Mapping[str, str]]) -> int:
-    """Return the version number (generation) of the service account and encryption keys in the recovery keys.
+    """Return the version number (generation) of the service account and Secret encryption keys in `keys`.
 
-    Each key rotation in the original cluster increased this number.
+    `keys` holds another cluster's recovery keys. Each key rotation in that cluster increased the number.
     """
     return encryption.generation(keys[ENCRYPTION])

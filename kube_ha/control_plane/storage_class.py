@@ -1,7 +1,8 @@
-"""Builds a default StorageClass for EKS and GKE that encrypts volumes with the stack's KMS key.
+"""Builds a default StorageClass for EKS and GKE. The class encrypts volumes with the stack's KMS key.
 
-EKS has no default StorageClass. GKE has one that uses a Google-managed key, but Kubernetes uses the newest default
-class, which is the one built here. AKS needs no new class, because its default already uses the cluster's key.
+EKS has no default StorageClass of its own. GKE's own default uses a Google-managed key. The class built here takes
+precedence, because Kubernetes uses the newest default class. AKS needs no new class, because its default already uses
+the cluster's key.
 """
 
 from collections.abc import Mapping

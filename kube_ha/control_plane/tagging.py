@@ -26,8 +26,8 @@ def check(cloud: Cloud, tags: Mapping[str, str]) -> None:
     for key, value in tags.items():
         if key.startswith(RESERVED_PREFIX):
             raise ValueError(
-                f"tags: the tag `{key}: {value}` is not allowed, because keys that start with {RESERVED_PREFIX}"
-                " are reserved. Choose another key"
+                f"tags: the tag `{key}: {value}` is not allowed, because keys that start with"
+                f" `{RESERVED_PREFIX}` are reserved. Choose another key"
             )
         if not (rules.key.fullmatch(key) and rules.value.fullmatch(value)):
             raise ValueError(f"tags: the tag `{key}: {value}` is not valid on {cloud}; {rules.accepted}")

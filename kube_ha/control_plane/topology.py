@@ -25,8 +25,8 @@ MAX_MEMBERS: Final = 7
 MASTERS_PER_ZONE: Final = 200
 """Maximum number of control plane nodes in one zone.
 
-The limit ensures that every node gets an IP address in the local cloud, which has 234 addresses per zone for these
-nodes (components/local/self_managed/addresses.py).
+The limit comes from the local cloud, which has only 234 IP addresses per zone for these nodes. See
+components/local/self_managed/addresses.py.
 """
 
 
@@ -212,8 +212,8 @@ def check_members(scenario: Scenario, count: int, key: str) -> None:
         )
     if count % 2 == 0:
         raise TopologyError(
-            f"{key}: {count} is even. An etcd cluster needs an odd number of members, because the extra"
-            f" member does not let it survive more failures. Set {count - 1} or {count + 1}."
+            f"{key}: {count} is even, but etcd needs an odd number of members. An even number adds no fault"
+            f" tolerance. Set {count - 1} or {count + 1}."
         )
 
 
@@ -230,8 +230,8 @@ def check_masters(scenario: Scenario, count: int, zones: Sequence[str]) -> None:
 def check_invariants(topology: Topology) -> None:
     """Raise `TopologyError` if the planned topology is less available than its scenario requires.
 
-    For example, with three or more zones, no zone may hold a majority of the etcd members. This is a safeguard in case
-    the earlier checks of the machine counts miss a case.
+    For example, with three or more zones, no zone may hold a majority of the etcd members. This is a final safeguard:
+    `plan` has already validated the numbers of machines.
     """
     per_zone = Counter(member.zone for member in topology.members)
     if len(topology.zones) >= 3:

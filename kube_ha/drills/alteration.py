@@ -20,7 +20,7 @@ from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.etcd import etcd
 
 FOLDER: Final = kubeadm_reference.CHECK_FILE.rsplit("/", 1)[0]
-"""Directory on a machine for the configuration files that a drill temporarily substitutes for the normal ones.
+"""Directory on a machine that holds a drill's temporary configuration files.
 
 The directory is not persistent, so a replacement machine starts with the normal configuration.
 """
@@ -101,10 +101,10 @@ def with_tcp_check(configuration: str) -> str:
 
 
 def with_first_server_only(configuration: str) -> str:
-    """Return an HAProxy configuration that sends all traffic to the first control plane node.
+    """Return a copy of the HAProxy `configuration` that sends all traffic to the first control plane node.
 
-    The original has `server` lines with a health check, and fallback `server` lines without one (`no-check`). Only the
-    first line of each kind is kept.
+    The configuration lists each node twice: with a health check, and as a fallback without one (`no-check`). Both
+    `server` lines of the first node are kept.
     """
     seen: set[bool] = set()
     lines = []

@@ -21,7 +21,7 @@ SERVERS: Final = re.compile(r"--etcd-servers=(\S+)")
 RECOVERY_SECONDS: Final = 120.0
 """Maximum wait for the cluster to become fully healthy after a drill changes a machine's configuration.
 
-The time is long because an old API server keeps serving for a while before it exits.
+The change can restart an API server. Such a restart is slow, because the old process keeps serving for a while.
 """
 POLL_SECONDS: Final = 0.5
 SETTLE_SECONDS: Final = 1.0

@@ -41,9 +41,9 @@ START_SECONDS: Final = 120.0
 """Maximum wait for the drill's test application to become ready, including the time to pull its image."""
 POLL_SECONDS: Final = 0.5
 REQUIRED_SUCCESSES: Final = 20
-"""Number of successful responses in a row after which the test application counts as ready.
+"""Number of successful responses in a row that the drill's test application needs to count as ready.
 
-Several are needed to show that kube-proxy routes only to the new pods, not to pods from an earlier run.
+One is not enough, because kube-proxy may still route some connections to deleted pods of an earlier drill.
 """
 
 

@@ -1,8 +1,9 @@
 """Inject faults into an AWS cluster through the EC2 API: stop instances, and cut off zones with a network ACL.
 
-Resources are tagged with `kube-ha:drill` and their previous state before they are changed, so a later process can
-revert the faults of a drill that crashed. Only resources with the cluster's tag are changed. The drill must run on a
-host that can reach port 2381 of the etcd members and port 6443 of the control plane nodes.
+Before a drill changes a resource, it records the previous state in `kube-ha:drill` tags. If the drill crashes, a later
+run can use these tags to revert the faults. Only resources with the cluster's tag are changed.
+
+The drill's host must reach port 2381 of the etcd members and port 6443 of the control plane nodes.
 """
 
 import time
@@ -73,13 +74,14 @@ class AwsInjector:
     def __init__(self, ec2: Any, cluster: str, node_names: Callable[[], Mapping[str, str]]) -> None:
         self._ec2, self._cluster, self._node_names = ec2, cluster, node_names
         self._instances: dict[str, str] = {}
-        """Instance IDs by machine name."""
+        """Maps each machine name to its EC2 instance ID."""
 
     def machines(self) -> Sequence[Machine]:
         instances = sorted(self._describe_instances(), key=lambda instance: str(instance["LaunchTime"]))
         if not instances:
             raise InjectionError(
-                f"no instance has the tag {CLUSTER_TAG}={self._cluster}. Clusters found: {self._known_clusters()}"
+                f"no instance has the tag {CLUSTER_TAG}={self._cluster}. Check the cluster name and the"
+                f" region. Clusters found in this region: {self._known_clusters()}"
             )
         node_names = self._node_names()
         names = {instance["InstanceId"]: self._name(instance, node_names) for instance in instances}
@@ -127,8 +129,8 @@ class AwsInjector:
     def cut(self, target: str, how: str) -> None:
         if how != "silent":
             raise InjectionError(
-                f"cannot cut off {target} with a cut of kind `{how}`. AWS drills use a network ACL, which can"
-                " only drop all packets (kind `silent`)"
+                f"cannot cut off {target} with a network cut of kind `{how}`. AWS drills support only the"
+                " kind `silent`, which drops all packets with a network ACL"
             )
         with _as_injection_error(f"cut {target}"):
             aws_cut.cut(self._ec2, self._cluster, target)
@@ -174,8 +176,8 @@ class AwsInjector:
             waiting = [instance["InstanceId"] for instance in stopped if not self._try_start(instance)]
             if waiting and time.monotonic() > deadline:
                 raise InjectionError(
-                    "these instances were stopped by a drill, and were neither terminated nor restarted"
-                    f" within {STOP_SECONDS:g} s: {', '.join(waiting)}. Check them in the EC2 console"
+                    f"a drill stopped these instances, and could not start them again within {STOP_SECONDS:g}"
+                    f" s: {', '.join(waiting)}. Check them in the EC2 console"
                 )
             time.sleep(POLL_SECONDS if waiting else 0)
 
@@ -213,13 +215,15 @@ class AwsInjector:
         tagged_name, node = tags(instance).get(MACHINE_TAG), node_names.get(address)
         if tagged_name and tagged_name in node_names.values() and node != tagged_name:
             raise InjectionError(
-                f"Node {tagged_name} does not have the address of the EC2 instance {tagged_name} ({address})."
-                " The kubeconfig is for another cluster. Pass this cluster's kubeconfig with --kubeconfig."
+                f"the kubeconfig is for another cluster: its Node {tagged_name} does not have the address of"
+                f" the EC2 instance with that name ({address}). Pass this cluster's kubeconfig with"
+                " --kubeconfig."
             )
         if not (name := tagged_name or node):
             raise InjectionError(
-                f"cannot tell which machine instance {instance['InstanceId']} is: it has no {MACHINE_TAG}"
-                f" tag, and no Node has its address {address}."
+                f"cannot find the machine name of EC2 instance {instance['InstanceId']}. It has no"
+                f" {MACHINE_TAG} tag, and no Node has its address {address}. If the instance is still"
+                " starting, wait and try again."
             )
         return name
 

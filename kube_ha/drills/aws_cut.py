@@ -14,9 +14,10 @@ from kube_ha.node.agent.clouds.aws_routes import filters
 DRILL_TAG: Final = "kube-ha:drill"
 """Tag on resources that a drill changed or created. The value is the cluster name."""
 PREVIOUS_ACL_TAG: Final = "kube-ha:drill-was/"
-"""Prefix of the tag keys on a drill's deny-all network ACL that record how to undo the drill.
+"""Prefix of the tags that record each subnet's original network ACL, so that a drill can restore it.
 
-The rest of each key is a subnet ID. The tag's value is the ID of the ACL that the subnet had before.
+The tags are on the drill's deny-all ACL. Each key is this prefix plus a subnet ID. Each value is the ID of that
+subnet's original ACL.
 """
 
 

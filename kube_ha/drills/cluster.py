@@ -21,13 +21,13 @@ from kube_ha.node.kubernetes import ebs, local_storage, metrics_server
 
 API_PORT: Final = 6443
 IGNORED_ADD_ONS: Final = frozenset({metrics_server.NAME, local_storage.NAME, ebs.CONTROLLER, ebs.NODE})
-"""Names of the add-ons whose pods a drill's health check ignores, because the control plane works without them."""
+"""Names of the add-ons that a drill's health check ignores. The control plane works without their pods."""
 SYSTEM_PODS: Final = "/api/v1/namespaces/kube-system/pods"
 TIER: Final = "control-plane"
 """Value of the `tier` label on kubeadm's static pods."""
 ETCD_METRICS_PORT: Final = 2381
 BACKOFF_RESTARTS: Final = 3
-"""Restart count from which a control plane container is assumed to be in a long restart back-off.
+"""Restart threshold for control plane containers. At this many restarts or more, a drill assumes a long back-off.
 
 After this many restarts within ten minutes, the kubelet waits 40 s or more before the next restart.
 """
@@ -70,9 +70,12 @@ def redundancy_problems(
 ) -> list[str]:
     """Return a message for each unhealthy etcd member, control plane node, load balancer and system pod.
 
-    An empty list means that the cluster has its full redundancy. `members` and `masters` map every expected machine to
-    its /readyz error, or to None if it is ready. `balancers` maps every load balancer to whether it is serving and can
-    take over the virtual IP.
+    An empty list means that all of them are healthy.
+
+    Args:
+        members: Maps each expected etcd member to its /readyz error, or to None if it is ready.
+        masters: Maps each expected control plane node to its /readyz error, or to None if it is ready.
+        balancers: Maps each load balancer to True if it is serving and can take over the virtual IP.
     """
     problems = [f"etcd member {name}: {readyz_error}" for name, readyz_error in members.items() if readyz_error]
     problems += [

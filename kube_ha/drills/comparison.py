@@ -11,9 +11,9 @@ from kube_ha.drills.fault import Fault
 from kube_ha.drills.summary import Row, summarize
 
 RESOLUTION: Final = 0.1
-"""Smallest outage in seconds that a drill can measure: the interval between two test requests of a client.
+"""Shortest outage that a drill can measure, in seconds. It equals the interval between a client's test requests.
 
-When two outages are compared as a ratio, a shorter outage is rounded up to this value.
+Before a ratio of two outages is computed, each outage is raised to at least this value.
 """
 
 
@@ -27,19 +27,18 @@ class Comparison:
 
     @property
     def last_failure(self) -> float:
-        """Ratio of the kubeadm setup's outage to kube-ha's outage. A value above 1 means that kube-ha recovered faster.
+        """The kubeadm setup's recovery time divided by kube-ha's. A value above 1 means that kube-ha recovered faster.
 
-        Here, the outage is the median time from injecting or reverting the fault to the last failed request on a new
-        connection.
+        Recovery time starts when the fault is injected or reverted. It ends at the last failed request on a new
+        connection. The median of all runs is used.
         """
         return ratio(self.reference.last_failure.middle, self.kube_ha.last_failure.middle)
 
     @property
     def longest_gap(self) -> float:
-        """Ratio of the kubeadm setup's write gap to kube-ha's write gap. A value above 1 means that kube-ha's is
-        shorter.
+        """The kubeadm setup's longest time without a successful write, divided by kube-ha's.
 
-        The write gap is the longest time without a successful write. Each setup uses the median of its runs.
+        A value above 1 means that kube-ha did better. The median of all runs is used.
         """
         return ratio(self.reference.longest_gap.middle, self.kube_ha.longest_gap.middle)
 

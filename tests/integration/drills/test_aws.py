@@ -128,7 +128,7 @@ def test_instance_without_a_name_tag_takes_the_name_of_its_node(account: Account
         injector = AwsInjector(account.ec2, THEIRS, lambda: names)
         assert [one.name for one in injector.machines()] == ["master-1", "master-2"]
         names.clear()
-        with pytest.raises(InjectionError, match=f"{instance} is: it has no kube-ha:machine tag"):
+        with pytest.raises(InjectionError, match=f"{instance}. It has no kube-ha:machine tag"):
             injector.machines()
     finally:
         account.ec2.create_tags(Resources=[instance], Tags=[{"Key": "kube-ha:machine", "Value": "master-1"}])
@@ -199,7 +199,7 @@ def test_zone_without_a_cluster_subnet_is_not_cut(account: Account, injector: Aw
 
 @pytest.mark.parametrize("how", ["link", "one-way"])
 def test_cut_type_that_network_acls_do_not_support_is_refused(injector: AwsInjector, how: str) -> None:
-    with pytest.raises(InjectionError, match="can only drop all packets"):
+    with pytest.raises(InjectionError, match="support only the kind `silent`"):
         injector.cut(ZONES[0], how)
 
 
@@ -215,7 +215,7 @@ def test_only_faults_that_ec2_can_inject_are_supported(injector: AwsInjector) ->
 
 
 def test_unknown_cluster_error_lists_the_existing_clusters(account: Account) -> None:
-    with pytest.raises(InjectionError, match=rf"kube-ha:cluster=prod-was\. Clusters found: {THEIRS}, {OURS}"):
+    with pytest.raises(InjectionError, match=rf"kube-ha:cluster=prod-was\. .* found in this region: {THEIRS}, {OURS}"):
         AwsInjector(account.ec2, "prod-was", dict).machines()
 
 

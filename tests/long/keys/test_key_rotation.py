@@ -72,7 +72,7 @@ def test_three_steps_rotate_both_keys_and_an_older_snapshot_still_restores(stack
         for number in range(1, 4):
             if number > 1:
                 refused = stack.make("rotate-keys", "YES=1", fails=True).output
-                assert ("last step until" if number == 2 else "default/legacy") in refused
+                assert ("clients may still use old tokens" if number == 2 else "default/legacy") in refused
             result = stack.make("rotate-keys", "YES=1", "NOW=1")
             print(f"{result.output}\nstep {number}: {result.seconds:.0f} s, {len(writer.acknowledged)} written")
             writer.use_kubeconfig(service_account_kubeconfig(stack, tmp_path, number))

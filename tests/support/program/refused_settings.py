@@ -308,7 +308,8 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**AZURE, "tags": {"kube-ha:cluster": "x"}},
-        "kube-ha:tags: the tag `kube-ha:cluster: x` is not allowed, because keys that start with kube-ha are reserved",
+        "kube-ha:tags: the tag `kube-ha:cluster: x` is not allowed, because keys that start with `kube-ha`"
+        " are reserved",
     ),
     (
         {**AZURE, "tags": {f"k{n}": "x" for n in range(41)}},

@@ -84,7 +84,7 @@ def test_a_released_switch_is_on_or_off_and_other_values_are_refused(target, swi
     for value in ("1", "yes", "true"):
         assert changed_values(target, **{switch: value}) == [True]
     for value in ("off", "nö", "yes no", "1 0"):
-        with pytest.raises(UsageError, match=f"{switch}={value}: expected 1, yes or true"):
+        with pytest.raises(UsageError, match=f"{switch}={value} is not valid. Use 1, yes or true"):
             parse_make(target, **REQUIRED, **{switch: value})
 
 

@@ -80,7 +80,7 @@ def test_next_step_waits_for_tokens_and_cached_keys_to_expire(
     ServiceKeyRotation().check_next_step(ENGINE, step(number))
     cluster.servers.append(pod("kube-apiserver-3", 9999, 59))
     with pytest.raises(
-        RefusedError, match=r"last step until \d\d:\d\d:\d\d\. Run this command again after .* add --now"
+        RefusedError, match=r"Until \d\d:\d\d:\d\d, clients .*\. Run this command again after .* add --now"
     ):
         ServiceKeyRotation().check_next_step(ENGINE, step(number))
     ServiceKeyRotation(at_once=True).check_next_step(ENGINE, step(number))
@@ -101,12 +101,12 @@ def test_secret_with_an_old_token_blocks_removal_of_the_old_key(
     ServiceKeyRotation().check_next_step(ENGINE, step(1))
     with pytest.raises(
         RefusedError,
-        match=r"^these Secrets hold a token that the old key \(generation 1\) signed: ci/deployer\. Delete",
+        match=r"^these Secrets hold tokens from the old signing key \(generation 1\): ci/deployer\. Delete",
     ):
         ServiceKeyRotation().check_next_step(ENGINE, step(2))
     ServiceKeyRotation(at_once=True).check_next_step(ENGINE, step(2))
     assert (
-        "--now: these Secrets hold a token that the old key (generation 1) signed: ci/deployer"
+        "--now: these Secrets hold tokens from the old signing key (generation 1): ci/deployer"
         in capsys.readouterr().err
     )
 
@@ -161,8 +161,8 @@ def test_up_refuses_to_skip_a_key_rotation_step(monkeypatch: pytest.MonkeyPatch)
     stderr["keys"] = json.dumps({"signing": 2, "trusted": [1, 2]})
     with pytest.raises(
         RefusedError,
-        match=r"^cannot change kube-ha:keys .* to \(signing with generation 2, .*"
-        r" `kube-ha rotate-keys --stack s` performs",
+        match=r"^cannot change the setting kube-ha:keys: .* asks for signing with generation 2, .*"
+        r" `kube-ha rotate-keys --stack s` to perform",
     ):
         key_generations.validate_rotation_step(engine)
     assert key_generations.SERVICE_KEYS.from_record(plane) == AuthoritySettings()

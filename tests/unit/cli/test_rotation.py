@@ -142,8 +142,8 @@ def test_next_step_is_refused_until_the_current_one_is_deployed(engine: FakeEngi
     engine.config = {"signing": 1, "trusted": [1, 2]}
     with pytest.raises(
         RefusedError,
-        match=r"configured with \(signing with generation 1, trusting generations \[1, 2\]\)"
-        r" but deployed with \(signing with generation 1, trusting",
+        match=r"asks for signing with generation 1, trusting generations \[1, 2\]\."
+        r" The deployed stack is signing with generation 1, trusting",
     ):
         rotate(engine)
 
@@ -176,8 +176,8 @@ def test_up_refuses_to_skip_a_step(engine: Any, jump: dict[str, Any]) -> None:
     engine.config = jump
     with pytest.raises(
         RefusedError,
-        match=r"would not trust each other\. Keep .* next step"
-        r" \(signing with generation 1, trusting generations \[1, 2\]\)",
+        match=r"would not trust each other\. .* next step is"
+        r" signing with generation 1, trusting generations \[1, 2\]\.",
     ):
         key_generations.validate_rotation_step(engine)
 

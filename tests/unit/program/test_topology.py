@@ -146,7 +146,7 @@ def test_scenario_matrix(scenario: Scenario, masters: int, members: int, zones: 
             {"masters": 2},
             "kube-ha:masters: 2 is out of range for the production scenario. Set an odd number",
         ),
-        (Scenario.PRODUCTION, 3, {"masters": 6}, "kube-ha:masters: 6 is even. An etcd cluster needs an odd number"),
+        (Scenario.PRODUCTION, 3, {"masters": 6}, "kube-ha:masters: 6 is even, but etcd needs an odd number"),
         (Scenario.DEVELOPMENT, 3, {"members": 3}, "kube-ha:etcd.members is 3, but the development scenario has one"),
         (Scenario.DEVELOPMENT, 3, {"masters": 2}, "kube-ha:masters is 2, but the development scenario has one"),
         (Scenario.CRITICAL, 3, {"members": 9}, "Set an odd number from 5 to 7"),
