@@ -1,4 +1,4 @@
-"""Make the user who ran sudo the owner of the files that a kube-ha command wrote as root.
+"""Fix the ownership of files after `sudo kube-ha`. Files that were written as root are given to the user who ran sudo.
 
 This module imports only the standard library.
 """
@@ -13,13 +13,18 @@ from pathlib import Path
 from typing import Final
 
 CLIENTS: Final = ("kubectl", "etcdctl")
-"""Client programs that are copied into the project, so that the user can run them without sudo. Other users cannot read
-root's tool cache.
+"""Client programs to copy into the project directory, so that the user can run them without sudo.
+
+The originals are in root's tool cache, which other users cannot read.
 """
 
 
 def invoking_user(project: Path) -> tuple[int, int] | None:
-    """Return the UID and GID of the user who ran sudo, if this process is root and that user owns the project."""
+    """Return the UID and GID of the user who ran sudo.
+
+    Return None if this process was not started through sudo. Also return None if that user does not own the directory
+    `project`.
+    """
     uid, gid = os.environ.get("SUDO_UID", ""), os.environ.get("SUDO_GID", "")
     if os.geteuid() != 0 or not (uid.isdecimal() and gid.isdecimal()) or int(uid) == 0:
         return None
@@ -42,10 +47,13 @@ def copy_clients(installed: Path, project: Path) -> None:
 
 
 def hand_over(paths: Iterable[Path], owner: tuple[int, int], since: float = 0) -> None:
-    """Give root's files at and below `paths` to `owner`, a UID and GID.
+    """Change the owner of root's files in `paths` and their subdirectories.
 
-    Only files that were modified at or after the Unix time `since` are changed. Symbolic links are not followed. Files
-    with several hard links are skipped, because another link may be in a directory of root.
+    Symbolic links are not followed. A file with several hard links is skipped, because it may also be a system file.
+
+    Args:
+        owner: UID and GID of the new owner.
+        since: Unix time. Files that were last modified before this time are skipped.
     """
     for top in paths:
         for path in (top, *(() if top.is_symlink() else descendants(top))):
@@ -62,8 +70,8 @@ def descendants(top: Path) -> Iterable[Path]:
 def run_to_end(command: Sequence[str], env: Mapping[str, str]) -> int:
     """Run a command, wait until it exits, and return its exit status.
 
-    This process survives SIGINT, SIGTERM and SIGHUP, which stop only the command. The caller can therefore always give
-    the files that the command wrote as root to the user who ran sudo.
+    SIGINT, SIGTERM and SIGHUP stop only the command, not this process. The caller can therefore always fix the
+    ownership of files afterwards.
     """
     with subprocess.Popen(command, env=env) as child:
         # A terminal sends Ctrl-C to the child too.

@@ -9,7 +9,10 @@ E = TypeVar("E", bound=Exception)
 
 
 def wait_until_empty(missing: Callable[[], T], seconds: float, pause: float) -> T:
-    """Poll `missing` until it returns a false value or `seconds` have passed, and return its last result."""
+    """Call the function `missing` until its result is empty or false. Return its last result.
+
+    `seconds` is the timeout. `pause` is the number of seconds between calls.
+    """
     deadline = time.monotonic() + seconds
     while (result := missing()) and time.monotonic() < deadline:
         time.sleep(pause)
@@ -24,9 +27,13 @@ def wait_until(condition: Callable[[], object], seconds: float, pause: float) ->
 def retry_call(
     attempt: Callable[[], T], error_type: type[E], is_transient: Callable[[E], bool], seconds: float, pause: float
 ) -> T:
-    """Call `attempt` until it succeeds, and return its result.
+    """Call the function `attempt` until it succeeds, and return its result.
 
-    Only errors of `error_type` for which `is_transient` returns true are retried, for up to `seconds`.
+    Args:
+        error_type: Type of the errors that may be retried.
+        is_transient: Function that decides whether to retry such an error.
+        seconds: Timeout. After it, the last error is raised.
+        pause: Seconds between attempts.
     """
     deadline = time.monotonic() + seconds
     while True:

@@ -1,7 +1,7 @@
-"""Give policy rules the inputs of the kube-ha components that contain a resource.
+"""Find the kube-ha components that contain a resource, so that policy rules can read the components' inputs.
 
-These inputs include the scenario (development, production or critical) and values that the resource's own properties
-lack during a preview.
+The inputs include the scenario: development, production or critical. They are known in a preview, when some of the
+resource's own properties are not.
 """
 
 from typing import Final
@@ -15,9 +15,9 @@ COMPONENTS: Final = "kube-ha:*"
 
 
 class Ancestry:
-    """Records each resource's parent and each kube-ha component's inputs as Pulumi passes them to the policy pack.
+    """Records the parent of each resource and the inputs of each kube-ha component.
 
-    Pulumi passes a component before its children.
+    Pulumi sends a component to the policy pack before its children, so a resource's ancestors are always recorded.
     """
 
     def __init__(self) -> None:

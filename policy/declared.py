@@ -29,9 +29,9 @@ def shape(control_plane: Resource) -> Shape:
 
 
 def self_managed(control_plane: Resource) -> bool:
-    """Return whether the control plane runs on its own machines, and is not a managed service such as EKS.
+    """Return whether the control plane is self-managed, and not a managed service such as EKS.
 
-    The result is also False if the component's inputs have no valid scenario.
+    A component without a valid `scenario` input never counts as self-managed.
     """
     return scenario(control_plane) is not None and control_plane.properties.text("controlPlane") != "managed"
 

@@ -18,8 +18,9 @@ def steps(events: Iterable[Mapping[str, Any]]) -> list[Step]:
 
 @dataclass(frozen=True)
 class Difference:
-    """A change to a resource that was made outside Pulumi. `path` names the changed property, and is empty if the whole
-    resource was deleted.
+    """A change to a resource that was made outside Pulumi.
+
+    `path` names the changed property. It is empty if the whole resource was deleted.
     """
 
     urn: str
@@ -58,7 +59,10 @@ def step_differences(step: Step) -> Iterator[Difference]:
 
 
 def compare(old: Any, new: Any, path: str, only: Mapping[str, Any] | None = None) -> Iterator[tuple[str, Any, Any]]:
-    """Yield (path, old value, new value) for each difference. `only` limits the top-level keys to compare."""
+    """Compare two nested values, and yield (path, old value, new value) for each difference.
+
+    If the parameter `only` is given, top-level keys that are not in it are ignored.
+    """
     if isinstance(old, Mapping) and isinstance(new, Mapping):
         for name in sorted(name for name in {*old, *new} if only is None or name in only):
             yield from compare(old.get(name), new.get(name), f"{path}.{name}" if path else name)

@@ -26,10 +26,10 @@ FIREWALLS: Final = (
 EVERY_PORT: Final = (0, 65535)
 ANY_SOURCE: Final = ("*", "any", "internet")
 SHORTEST_PREFIX: Final = {4: 8, 6: 16}
-"""Maps each IP version to the CIDR prefix length below which a range counts as open to the internet.
+"""Maps each IP version to the shortest CIDR prefix that a firewall rule may allow.
 
-No single organization owns a network larger than a /8 (IPv4) or a /16 (IPv6). Rejecting only /0 would not be enough,
-because two /1 ranges also cover every address.
+A shorter prefix counts as open to the internet, because no single organization owns such a large network. Rejecting
+only /0 would not be enough, because two /1 ranges also cover every address.
 """
 
 
@@ -37,8 +37,8 @@ because two /1 ranges also cover every address.
 class Opening:
     """A firewall ingress rule: a port range and the source addresses that may connect.
 
-    `sources` is a function, so that the addresses are read only when a policy needs them. They may be unknown during a
-    preview, and reading them then raises an error.
+    `sources` is a function, so the addresses are read only when needed. Reading an unknown address during a preview
+    raises an error.
     """
 
     ports: tuple[int, int]
@@ -48,12 +48,14 @@ class Opening:
         return self.ports[0] <= port <= self.ports[1]
 
     def public_source(self) -> str:
-        """Return the first source that covers most of the internet, or an empty string."""
+        """Return the first allowed source range that counts as open to the internet, or an empty string if there is
+        none.
+        """
         return next((source for source in self.sources() if is_world(source)), "")
 
 
 def is_world(source: str) -> bool:
-    """Return whether a CIDR range or keyword covers most of the internet."""
+    """Return whether a firewall source, such as `0.0.0.0/0` or `*`, counts as open to the internet."""
     if source.lower() in ANY_SOURCE:
         return True
     try:
@@ -110,6 +112,6 @@ def gcp(firewall: Properties) -> Iterator[Opening]:
 
 
 def port_range(text: str) -> tuple[int, int]:
-    """Parse `22`, `2379-2380` or `*`. To be safe, treat any other text as all ports."""
+    """Return the first and last port of a range such as `22`, `2379-2380` or `*`. Invalid text counts as all ports."""
     first, _, last = text.partition("-")
     return (int(first), int(last or first)) if first.isdigit() and (last or first).isdigit() else EVERY_PORT

@@ -11,9 +11,9 @@ from kube_ha.policy.resources import Resource
 def document(resource: Resource) -> Any:
     """Return the IAM policy document in a resource's `policy` property.
 
-    During a preview, the document is unknown if it contains the ARN of a resource that does not exist yet. In that
-    case, return the `policy` input of the kube-ha component that contains the resource. This input lists the same
-    actions. The real document is checked when the resource is created.
+    A preview may not know the document yet, because it can contain ARNs of new resources. Then return the `policy`
+    input of the parent kube-ha component, which lists the same actions. The real document is checked when the resource
+    is created.
     """
     try:
         return resource.properties.any("policy")

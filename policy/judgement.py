@@ -17,10 +17,12 @@ class Judgement:
 
 
 def judge(rule: Rule, findings: Iterator[str], scenario: Scenario, *, strict: bool) -> Judgement:
-    """Classify a rule's findings as violations if the rule is mandatory in `scenario`, and otherwise as warnings.
+    """Sort a rule's findings into violations and warnings.
+
+    The findings are violations if the rule is mandatory in `scenario`. Otherwise they are warnings.
 
     Args:
-        strict: Report a violation if a mandatory rule needs a value that is not known yet.
+        strict: Whether a value that is unknown in a preview also violates a mandatory rule.
     """
     judgement = Judgement()
     mandatory = rule.levels[scenario] is Level.MANDATORY

@@ -30,8 +30,8 @@ from kube_ha.policy.rule import ResourceRule, Rule, StackRule
 ADVICE: Final = "advice"
 STACK_ADVICE: Final = "stack-advice"
 ADVICE_TEXT: Final = (
-    "Reports warnings that do not stop the update. They come from rules that are advisory for this stack,"
-    " and from rules that need a value that is not known yet."
+    "Reports warnings that do not stop the update. Some come from rules that are advisory for this stack."
+    " Others come from rules that need a value that is still unknown."
 )
 
 
@@ -39,23 +39,26 @@ class Pack:
     """The policies for one Pulumi run, and the state that they share between resources."""
 
     def __init__(self, rules: Sequence[Rule], *, strict: bool) -> None:
-        """Store the rules of the policy pack. If `strict` is true, a mandatory rule fails when it needs a value that is
-        not known yet.
+        """Store the rules of the policy pack.
+
+        Args:
+            strict: Whether a value that is unknown in a preview violates a mandatory rule.
         """
         self.rules = rules
         self.strict = strict
         self.ancestry = Ancestry()
         self.advice: defaultdict[str, list[str]] = defaultdict(list)
-        """Maps each resource's URN to the warnings that rules have produced for it. The policies `advice` and
-        `stack-advice` run last, and report and remove these warnings.
+        """Maps each resource's URN to its warnings that are not reported yet.
+
+        The policies `advice` and `stack-advice` report them after all rules have run.
         """
 
     @property
     def policies(self) -> list[Policy]:
-        """Return one Pulumi policy for each rule, plus two advisory policies that report the warnings of all rules.
+        """Return one Pulumi policy for each rule, plus two advisory policies.
 
-        The extra policies are needed because a Pulumi policy has a fixed enforcement level, but a rule can be mandatory
-        in production and advisory in development.
+        A rule can be mandatory in production and advisory in development, but a Pulumi policy has a fixed level. The
+        two advisory policies therefore report the warnings of all rules.
         """
         return [
             *(self.policy(rule) for rule in self.rules),
@@ -116,9 +119,9 @@ class Pack:
 
 
 def is_strict(environ: Mapping[str, str] = os.environ) -> bool:
-    """Return whether a mandatory rule fails if it needs a value that is unknown in a preview.
+    """Return whether the policy pack runs in strict mode, which `CI=true` turns on.
 
-    This is true in CI (`CI=true`), where warnings usually go unread.
+    In strict mode, a mandatory rule fails if a preview does not know a needed value. A warning would go unread in CI.
     """
     return environ.get("CI", "").lower() == "true"
 
@@ -137,7 +140,10 @@ def framework(rule: Rule) -> PolicyComplianceFramework | None:
 
 
 def from_validation_args(args: ResourceValidationArgs) -> Resource:
-    """Convert the policy SDK's arguments for a resource validation to a `Resource` with the resource's inputs."""
+    """Return a `Resource` for the arguments of a Pulumi resource validation.
+
+    Its properties are the resource's inputs.
+    """
     return Resource(
         type=args.resource_type,
         name=args.name,
@@ -149,7 +155,7 @@ def from_validation_args(args: ResourceValidationArgs) -> Resource:
 
 
 def from_policy_resource(resource: PolicyResource) -> Resource:
-    """Convert a resource from the policy SDK's stack validation to a `Resource` with the resource's outputs."""
+    """Return a `Resource` for one resource of a Pulumi stack validation. Its properties are the resource's outputs."""
     return Resource(
         type=resource.resource_type,
         name=resource.name,
@@ -164,9 +170,9 @@ def from_policy_resource(resource: PolicyResource) -> Resource:
 
 
 def mark_unknowns(value: Any) -> Any:
-    """Return a copy of resource properties in which each value that a preview does not know is `UNKNOWN`.
+    """Return a copy of resource properties, with `UNKNOWN` in place of each value that is unknown in a preview.
 
-    The policy SDK's own objects raise an error when such a value is read.
+    In the original properties, reading such a value raises an error.
     """
     if isinstance(value, Mapping):
         return {key: read_item(value, key) for key in value}

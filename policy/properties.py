@@ -24,11 +24,11 @@ class UndecidedError(Exception):
 class Properties:
     """The properties of a resource, or a nested group of them.
 
-    Paths are dotted, such as `vpcConfig.subnetIds`. Each getter returns an empty value if the property is missing or
-    has another type, because providers do not always follow their schemas.
+    Paths are dotted, such as `vpcConfig.subnetIds`. Each getter returns an empty value for a missing property. It does
+    the same for a value of the wrong type, because providers do not always follow their schemas.
 
     Raises:
-        UndecidedError: The value or one of its parents is not known yet. Every getter except `has` raises it.
+        UndecidedError: The value is unknown in a preview. Every getter except `has` raises this error.
     """
 
     values: Mapping[str, Any]

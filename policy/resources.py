@@ -46,8 +46,9 @@ class Resource:
     component: Properties = field(default_factory=lambda: Properties({}))
     """Inputs of the kube-ha component that created the resource. They are known even in a preview."""
     dependencies: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    """Maps each property name to the URNs of the resources that its value depends on. Set only for rules that check the
-    whole stack.
+    """Maps each property name to the URNs of the resources that the property depends on.
+
+    It is empty for rules that check only one resource.
     """
 
     def is_a(self, *patterns: str) -> bool:
@@ -93,10 +94,11 @@ class Stack:
                 yield resource
 
     def sources(self, resource: Resource, path: str, *patterns: str) -> Iterator[Resource]:
-        """Return the resources that a property of `resource` depends on. `path` names the property.
+        """Return the resources that one property of `resource` depends on. This works even while the value is unknown.
 
-        Only resources whose type matches one of `patterns` are returned. This works even if the property's value is not
-        known yet.
+        Args:
+            path: Name of the property.
+            patterns: Patterns of the resource types to return.
         """
         urns = {
             urn
@@ -107,9 +109,11 @@ class Stack:
         return (source for source in self.of_type(*patterns) if source.urn in urns)
 
     def referring_to(self, subject: Resource, path: str, *patterns: str) -> Iterator[Resource]:
-        """Yield the resources whose type matches `patterns` and whose property `path` refers to `subject`.
+        """Yield the resources that refer to the resource `subject`, by Pulumi dependency, name or ID.
 
-        The reference can be a Pulumi dependency, a name or an ID.
+        Args:
+            path: Name of the property that holds the reference.
+            patterns: Patterns of the resource types to search.
         """
         for resource in self.of_type(*patterns):
             if subject.urn in resource.dependencies.get(path, ()):

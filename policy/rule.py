@@ -14,7 +14,7 @@ Config = Mapping[str, Any]
 ResourceCheck = Callable[[Resource, Config], Iterator[str]]
 StackCheck = Callable[[Resource, Stack, Config], Iterator[str]]
 """Type of a function that checks a resource together with the rest of the stack. It yields one message for each
-problem, with the actual value and the value to set instead.
+problem.
 """
 
 
@@ -40,8 +40,9 @@ rules that protect privacy or data.
 """
 
 NOT_IN_DEVELOPMENT: Final[Levels] = {**ALWAYS, Scenario.DEVELOPMENT: Level.ADVISORY}
-"""Enforcement levels that make a rule advisory for development stacks, and mandatory for production and critical
-stacks. This is for rules that require paying for higher availability.
+"""Enforcement levels for a rule that is advisory in development, and mandatory in production and critical stacks.
+
+Use them for availability rules that cost money to follow.
 """
 
 CRITICAL_ONLY: Final[Levels] = {**dict.fromkeys(Scenario, Level.ADVISORY), Scenario.CRITICAL: Level.MANDATORY}
@@ -117,15 +118,16 @@ class StackRule(Rule):
 
 
 def resource_rule(**fields: Any) -> Callable[[ResourceCheck], ResourceRule]:
-    """Turn a function into a rule. The function's name is the rule's name, and its docstring is the description.
+    """Return a decorator that turns a function into a policy rule for single resources.
 
-    The keyword arguments are fields of `Rule`.
+    The function's name is the rule's name, and its docstring is the description. The keyword arguments are fields of
+    `Rule`.
     """
     return lambda check: ResourceRule(**identity(check), **fields, check=check)
 
 
 def stack_rule(**fields: Any) -> Callable[[StackCheck], StackRule]:
-    """Return a decorator that turns a function into a policy rule that can read the whole stack.
+    """Return a decorator that turns a function into a policy rule with access to the whole stack.
 
     The function's name is the rule's name, and its docstring is the description. The keyword arguments are fields of
     `Rule`.

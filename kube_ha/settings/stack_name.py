@@ -11,17 +11,17 @@ from kube_ha.components.registry import Cloud
 from kube_ha.settings.stack import SettingsError
 
 MAX_LENGTH: Final = 24
-"""Maximum number of characters in a stack name. Resource names start with the stack name, and clouds limit their
-length.
+"""Maximum number of characters in a stack name.
 
-Each of these limits leaves 24 characters for the stack name:
+Resource names start with the stack name, and clouds limit their length. Each of these limits leaves 24 characters for
+the stack name:
 
 - An AWS load balancer or target group name has up to 32 characters. Pulumi's suffix uses 8.
 - An AWS IAM role name has up to 64 characters. Pulumi's suffix uses 8, and the longest EKS add-on name uses 32.
 - A Google Cloud service account ID has up to 30 characters. The suffix `-nodes` uses 6.
 
-Other names leave more room: 29 characters on the local cloud, 36 for an Azure Monitor workspace, and 54 for an AKS DNS
-prefix.
+The local cloud would allow a stack name of 29 characters. An Azure Monitor workspace would allow 36 characters, and an
+AKS DNS prefix would allow 54.
 """
 
 NAME: Final = re.compile(r"[a-z](-?[a-z0-9])*")

@@ -63,7 +63,9 @@ def read(file: Path) -> dict[str, Any]:
     """
     content = (text_files.read_yaml(file) if file.exists() else None) or {}
     if not isinstance(content, dict) or not isinstance(content.get("config") or {}, dict):
-        raise text_files.UnreadableError(f"{file}: expected `config:` with the settings below it as `key: value` pairs")
+        raise text_files.UnreadableError(
+            f"{file}: this is not a valid stack file. Write the settings as `key: value` pairs below a `config:` line"
+        )
     return content
 
 

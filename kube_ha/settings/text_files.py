@@ -78,13 +78,19 @@ def read_yaml(path: Path) -> Any:
     except yaml.YAMLError as error:
         raise UnreadableError(f"{path}: {' '.join(str(error).split())}") from None
     except RecursionError:
-        raise UnreadableError(f"{path}: the YAML is nested too deeply, or an alias refers to itself") from None
+        raise UnreadableError(
+            f"{path}: the YAML is nested too deeply, or an alias refers to itself. Reduce the nesting, or remove"
+            " the alias"
+        ) from None
     except (ValueError, LookupError) as error:
         raise UnreadableError(f"{path}: a value is invalid for its YAML type ({error}): put it in quotes") from None
 
 
 def no_break_space_hint(text: str) -> str:
-    """Return a hint if the text has a no-break space, as text pasted from web pages often does. Otherwise return ""."""
+    """Return a hint about the first no-break space in `text`, or an empty string if there is none.
+
+    Text that is pasted from a web page often contains such spaces.
+    """
     before, separator, _ = text.partition("\N{NO-BREAK SPACE}")
     line = before.count("\n") + 1
     return f"; line {line} has a no-break space: replace it with a normal space" if separator else ""

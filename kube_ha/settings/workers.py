@@ -13,9 +13,7 @@ from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.settings.group import Group
 
 NAME: Final = r"^[a-z][a-z0-9]{0,11}$"
-"""Pattern of a worker group name that all clouds accept. It follows the rule for AKS node pools, which is the
-strictest.
-"""
+"""Pattern of a valid worker group name. It is the pattern for AKS node pools, because AKS is the strictest cloud."""
 MAX_GROUP_SIZE: Final = 1000
 """Maximum number of machines in a worker group. This is the limit for a node pool on AKS and GKE."""
 LOCAL_WORKERS: Final = 100
@@ -30,7 +28,7 @@ EFFECTS: Final = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 RESERVED: Final = ("kubernetes.io", "k8s.io")
 """Label domains that a kubelet may not set on its own Node (NodeRestriction admission plugin)."""
 ALLOWED: Final = ("node.kubernetes.io", "kubelet.kubernetes.io")
-"""Subdomains of the reserved label domains (kubernetes.io and k8s.io) that worker labels may still use."""
+"""Label domains that worker labels may use, although they are subdomains of the reserved domain kubernetes.io."""
 
 
 class WorkerGroup(Group):
@@ -41,19 +39,17 @@ class WorkerGroup(Group):
     types: tuple[str, ...] = ()
     """Machine types, in order of preference. Only AWS accepts more than one. Default: depends on the scenario."""
     count: int | None = Field(default=None, ge=0, le=MAX_GROUP_SIZE)
-    """Number of machines. On GKE it must be a multiple of the number of the group's zones. Default: one in each of the
-    group's zones.
-    """
+    """Number of machines. Default: one in each zone of the group. On GKE, every zone must get the same number."""
     min: int | None = Field(default=None, ge=0, le=MAX_GROUP_SIZE)
-    """Minimum number of machines, for an autoscaler. Set it with `max`, instead of `count`. Self-managed AWS also needs
-    the `autoscaler` add-on.
+    """Minimum number of machines for autoscaling. Set `min` and `max` instead of `count`. A self-managed AWS cluster
+    also needs the `autoscaler` add-on.
     """
     max: int | None = Field(default=None, ge=1, le=MAX_GROUP_SIZE)
-    """Maximum number of machines, for an autoscaler."""
+    """Maximum number of machines for autoscaling."""
     zones: tuple[str, ...] = ()
     """Zones of the group, chosen from the cluster's zones. Default: all of them."""
     spot: bool = False
-    """Use spot machines, which are cheaper but which the cloud may reclaim at any time."""
+    """Use spot machines. They are cheaper, but the cloud may reclaim them at any time."""
     labels: Mapping[str, str] = Field(default_factory=dict)
     """Labels of the group's nodes."""
     taints: tuple[str, ...] = ()
@@ -62,7 +58,10 @@ class WorkerGroup(Group):
     @field_validator("types", "zones")
     @classmethod
     def reject_duplicates(cls, names: tuple[str, ...]) -> tuple[str, ...]:
-        """Reject duplicates. A repeated zone would count twice towards the group's size."""
+        """Reject a machine type or zone that is listed twice.
+
+        A repeated zone would increase the group's default size.
+        """
         _reject_duplicates(names)
         return names
 
@@ -137,8 +136,8 @@ def worker_group_error(
         return f"name: {group.name!r} is used more than once; give each group a unique name"
     if unknown := [zone for zone in group.zones if zone not in zones]:
         return (
-            f"zones: the worker group lists {', '.join(unknown)}, which the stack does not use. Choose from the"
-            f" stack's zones: {', '.join(zones)}"
+            f"zones: the stack does not use these zones of the worker group: {', '.join(unknown)}. Choose"
+            f" from the stack's zones: {', '.join(zones)}"
         )
     if cloud is Cloud.LOCAL:
         return local_group_error(group, others, zones)

@@ -6,7 +6,7 @@ from typing import Any, Final
 from kube_ha.testing.resources import Inventory, Lookup, Properties
 
 ACCOUNT: Final = "123456789012"
-"""Default account ID, used if the provider neither assumes a role nor lists allowed accounts."""
+"""Default AWS account ID of the mocks. A provider's `assumeRoles` or `allowedAccountIds` setting overrides it."""
 ID_PREFIXES: Final = {"Vpc": "vpc", "Subnet": "subnet", "SecurityGroup": "sg", "RouteTable": "rtb"}
 
 

@@ -5,7 +5,7 @@ from typing import Any, Final
 from kube_ha.testing.resources import Inventory, Lookup, Properties
 
 PROJECT: Final = "mock-project"
-"""Default project, used if neither the provider nor the configuration sets one."""
+"""Default Google Cloud project ID of the mocks. The provider or the stack configuration can override it."""
 
 
 def create(type_: str, name: str, inputs: Properties, provider: Properties) -> tuple[str, Properties]:

@@ -26,8 +26,7 @@ OUTPUTS: Final[dict[str, Properties]] = {
 def certificate() -> x509.Certificate:
     """Return a self-signed CA certificate for the mocks.
 
-    A placeholder string would not work, because kube-ha parses the certificate to hash its public key for the workers'
-    user data.
+    A placeholder string would not work, because kube-ha parses the certificate to hash its public key.
     """
     key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
     name = x509.Name.from_rfc4514_string("CN=mock")

@@ -41,8 +41,9 @@ class Mocks(pulumi.runtime.Mocks):
         self._existing = Inventory()
 
     def add(self, type_: str, id_: str, /, **properties: Any) -> None:
-        """Add a mock resource that the program does not create, such as an existing subnet, so that lookups can find
-        it. Property names are camelCase.
+        """Tell the mocks about a resource that exists outside the program, such as a subnet. Lookups can then find it.
+
+        Property names are camelCase.
         """
         self._existing.append(Resource(type_, id_, id_, properties, properties))
 

@@ -30,7 +30,8 @@ class Inventory(list[Resource]):
             if resource.id.lower().endswith(id_ends.lower()):
                 return resource
         raise LookupError(
-            f"no mocked {type_} matches {id_ends}. Create it in the program, or describe it with Mocks.add()"
+            f"no mocked {type_} has an ID that ends with {id_ends!r}. Create the resource in the program, or"
+            " add it with Mocks.add()"
         )
 
 

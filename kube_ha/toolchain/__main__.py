@@ -1,4 +1,4 @@
-"""Install the tools that kube-ha needs, or print the environment that uses them."""
+"""Install the tools that kube-ha needs, or print the environment variables that make them available in a shell."""
 
 import argparse
 import os
@@ -43,14 +43,16 @@ def parser() -> argparse.ArgumentParser:
     stack.add_argument(
         "--emulated",
         action="store_true",
-        help="prepare for a test run on an emulated cloud, which may use tools built from source",
+        help="prepare for a test run on an emulated cloud. Such a run may use tools built from source",
     )
     commands.add_parser("all", help="install every tool, list where each tool came from, and build the machine image")
     exports = commands.add_parser(
         "env", help="print shell `export` commands that put the tools on PATH and set Pulumi's backend"
     )
     exports.add_argument(
-        "--rehearsal", action="store_true", help="print the `export` commands for tests on emulated clouds instead"
+        "--rehearsal",
+        action="store_true",
+        help="print the `export` commands for tests on emulated clouds, instead of the normal ones",
     )
     return root_parser
 

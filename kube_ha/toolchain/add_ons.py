@@ -1,9 +1,7 @@
-"""Pinned versions and installation methods of the add-on programs that kubeadm does not install, such as
-metrics-server.
+"""Pinned versions and installation methods of add-on programs, such as metrics-server.
 
-Their projects publish container images, so a local stack extracts each program from its official image. Without
-internet access, the programs are built from source in the same Go module as Kubernetes, so that shared libraries are
-compiled only once.
+A local stack extracts each program from its official container image. Without internet access, the programs are built
+from source. They share one Go module with Kubernetes, so common libraries are compiled only once.
 """
 
 from typing import Final

@@ -27,21 +27,19 @@ UNKNOWN_SHA256: Final = "0" * 64
 
 
 class MissingArtifactsError(Exception):
-    """The files that machines need were not built, were deleted, or were built by another kube-ha version."""
+    """The files that machines need are missing, or were built by another kube-ha version."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Artifact:
     """A file that a machine needs, such as a binary or a container image archive.
 
-    On the local cloud, the machine image already contains the file. A container image is in containerd's image store,
-    and any other file is at `path`.
+    Machines of the local cloud already have the file in their machine image. They keep container images in containerd's
+    image store, and all other files at `path`.
     """
 
     name: str
-    """Unique name: a binary's name (`etcd`, `containerd-shim-runc-v2`), `cni-<plugin>`, `image-<component>` or
-    `agent-libraries`.
-    """
+    """Unique name of the file, such as `etcd`, `cni-bridge`, `image-kube-proxy` or `agent-libraries`."""
     version: str
     """Version without a leading `v`."""
     source: Path
@@ -61,9 +59,11 @@ class Artifact:
 @dataclass(frozen=True, kw_only=True)
 class Artifacts:
     image: Path
-    """Directory of the machine image for local stacks. Its `root/` is the read-only lower layer of each machine's
-    overlay file system. Its `containerd/` is copied to each machine's /var/lib/containerd with hard links, except for
-    the `*.db` files.
+    """Directory of the machine image for local stacks. It has two subdirectories:
+
+    - `root/` is the read-only lower layer of each machine's overlay file system.
+    - `containerd/` becomes each machine's /var/lib/containerd. Its `*.db` files are copied, and all other files are
+      hard-linked.
     """
     artifacts: tuple[Artifact, ...]
 
@@ -101,10 +101,10 @@ def manifest_path() -> Path:
 
 
 def load() -> Artifacts:
-    """Return the local machine image and its list of files, as the latest build recorded them in artifacts.json.
+    """Return the directory of the local machine image and the list of its files. Both are read from artifacts.json.
 
     Raises:
-        MissingArtifactsError: The manifest or a listed file is missing. The message names the command that builds them.
+        MissingArtifactsError: artifacts.json or a listed file is missing. The message names the command to run.
     """
     try:
         content = json.loads(manifest_path().read_text())
@@ -112,8 +112,8 @@ def load() -> Artifacts:
         raise MissingArtifactsError(f"{manifest_path()} is missing or corrupt. Run `kube-ha tools` first") from error
     if content.get("format") != FORMAT:
         raise MissingArtifactsError(
-            f"{manifest_path()} has format {content.get('format')}, but this version of kube-ha reads format {FORMAT}."
-            " Run `kube-ha tools`"
+            f"{manifest_path()} has format {content.get('format')}, but this version of kube-ha reads format"
+            f" {FORMAT}. To write the file again, run `kube-ha tools`"
         )
     loaded = Artifacts(
         image=Path(content["image"]), artifacts=tuple(parse_artifact(artifact) for artifact in content["artifacts"])
@@ -137,7 +137,7 @@ def write(path: Path, entries: Iterable[Artifact], **extra_fields: object) -> No
 
 
 def prune_manifests() -> None:
-    """Delete the cached artifact manifests of Kubernetes and etcd versions that are no longer supported."""
+    """Delete the cached `artifacts-<release>.json` files of unsupported Kubernetes and etcd versions."""
     kept = {f"artifacts-{release(supported.kubernetes, etcd).label}.json" for supported in RELEASES for etcd in ETCD}
     for old in cache.root().glob("artifacts-*.json"):
         if old.name not in kept:

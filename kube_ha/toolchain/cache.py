@@ -76,7 +76,7 @@ def binary(name: str) -> Path:
 
 
 def pinned(name: str) -> Path:
-    """Return the path of an executable's pinned version in the tool cache, never a copy that was found on PATH.
+    """Return the path of an executable in the tool cache. This is always the pinned version, never a copy from PATH.
 
     Raises:
         MissingToolError: The executable is not installed.

@@ -34,25 +34,24 @@ from kube_ha.toolchain.progress import console, print_error, print_info
 from kube_ha.toolchain.substitutes import Substitutes
 
 FORMAT: Final = 2
-"""Version number in the cache key of the files that cloud machines download.
+"""Version number that is part of the cache key of the files for cloud machines.
 
-Increment it when a code change alters these files although no tool version changed. The files are then prepared again.
+Increment it when a change to kube-ha's code alters these files. kube-ha then prepares the files again.
 """
 
 ARCHITECTURES: Final = ("amd64", "arm64")
 
 
 def provide(cloud: str, architecture: str, *, substitutes: bool = False, download: bool = True) -> tuple[Artifact, ...]:
-    """Return the files that a cloud's machines need at boot, and download the files that are not cached.
-
-    Official downloads are the same on every workstation.
+    """Return the files that a cloud's machines need at boot. Download the files that are not cached.
 
     Args:
         substitutes: Whether to build a file locally if its download host is unreachable.
-        download: If false, download nothing, and return placeholders if any file is not cached.
+        download: Whether to download missing files. If false, an incomplete cache results in placeholders for all
+            files.
 
     Raises:
-        InstallMethodError: A download failed, or its host is unreachable and `substitutes` is false.
+        InstallMethodError: A file could be neither downloaded nor built.
     """
     installer = Installer(substitutes=Substitutes(allowed=substitutes))
     files = read_manifest(cloud, architecture, installer)
@@ -103,9 +102,9 @@ def planned(cloud: str) -> tuple[Artifact, ...]:
 
 
 def fetch_all(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...]:
-    """Download or build the missing files for a cloud's machines, list all files in a manifest, and return them.
+    """Download or build all files that a cloud's machines need, and return them.
 
-    The caller must hold the tool cache's lock.
+    The list of files is also saved for later runs. The caller must hold the tool cache's lock.
     """
     binary = installer.for_machines(architecture)
     # Some workstations cannot build runc. Get it first, so that a failure comes before the long builds.
@@ -122,10 +121,9 @@ def fetch_all(cloud: str, architecture: str, installer: Installer) -> tuple[Arti
 
 
 def read_manifest(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...] | None:
-    """Return the files for a cloud's machines as an earlier run listed them, or None if that list is missing or
-    outdated.
+    """Return the saved list of the files that a cloud's machines need. Return None if the list is missing or outdated.
 
-    Reusing the list avoids computing the checksums of a gigabyte of files again.
+    With this list, the checksums of a gigabyte of files need not be computed again.
     """
     try:
         content = json.loads(manifest_path(cloud, architecture).read_text())
@@ -145,7 +143,7 @@ def read_manifest(cloud: str, architecture: str, installer: Installer) -> tuple[
 
 
 def write_manifest(cloud: str, architecture: str, files: Sequence[Artifact], unreachable: Iterable[str] = ()) -> None:
-    """Save the list of the files that a cloud's machines need, so that a later run can reuse the files.
+    """Save the list of files for a cloud's machines, so that later runs can reuse it.
 
     `unreachable` lists the download hosts that did not respond. Files from these hosts were built locally or left out.
     """

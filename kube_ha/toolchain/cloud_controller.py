@@ -1,4 +1,4 @@
-"""Provide a cloud controller manager image as a separate artifact for that cloud's control plane nodes.
+"""Provide the container image of a cloud's cloud controller manager, for control plane nodes to download.
 
 The local cloud has no cloud controller manager, so the local machine image does not include it.
 """
@@ -44,8 +44,9 @@ def build(cloud: str, architecture: str = "", installer: Installer | None = None
 
 
 def image(cloud: str, binary: Path, certificates: Path, architecture: str) -> oci.Image:
-    """Return a container image with the cloud controller manager's binary and the CA bundle that it needs to call the
-    cloud API.
+    """Return a container image for the cloud controller manager.
+
+    The image contains the binary, and the CA bundle for calls to the cloud API.
     """
     path = f"usr/local/bin/{TOOLS[cloud]}"
     return oci.Image(

@@ -1,7 +1,7 @@
 """Official container images for a cloud's machines. All are pinned by digest, except those of the EBS CSI driver.
 
-If the registry is unreachable and the stack allows local builds, the images are built on the workstation
-(plain_images.py). The images of the EBS CSI driver and cluster-autoscaler are then left out.
+A stack can allow building the images on the workstation when the registry is unreachable (plain_images.py). Such a
+build leaves out the EBS CSI driver and cluster-autoscaler.
 """
 
 from collections.abc import Mapping
@@ -102,10 +102,12 @@ def release_images(release: Release) -> list[str]:
 
 
 def pull_official(reference: str, architecture: str, fetcher: Fetcher) -> Path:
-    """Return the archive of an official image. Pull it if needed, by digest, or by tag if it has no pinned digest.
+    """Return the archive of an official container image, and pull the image if it is not cached.
+
+    An image without a pinned digest is pulled by tag.
 
     Raises:
-        InstallMethodError: The registry is unreachable or served different content.
+        InstallMethodError: The registry is unreachable, or the image does not match its digest.
     """
     host, tag = reference.partition("/")[0], reference.rpartition(":")[2]
     digest = None if host == ebs.REGISTRY else DIGESTS[reference]
@@ -122,7 +124,7 @@ def pull_official(reference: str, architecture: str, fetcher: Fetcher) -> Path:
 
 
 def artifact(reference: str, archive: Path, name: str = "") -> Artifact:
-    """Return an `Artifact`, the description of a file that control plane nodes download, for a container image archive.
+    """Describe a container image archive as an `Artifact`, so that control plane nodes can download it.
 
     `name` defaults to the last part of the image's repository name, such as `kube-proxy`.
     """

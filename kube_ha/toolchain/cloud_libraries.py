@@ -56,7 +56,7 @@ def archive_path(cloud: str, architecture: str) -> Path:
 
 
 def requirements(cloud: str) -> str:
-    """Return the entries of requirements.lock for the Python packages that the node agent needs on this cloud."""
+    """Return the part of requirements.lock that the node agent needs on this cloud."""
     return libraries.locked_requirements(LOCK_FILE.read_text(), (*libraries.REQUIRED, *SDKS[cloud]))
 
 

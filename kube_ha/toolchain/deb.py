@@ -17,10 +17,10 @@ HEADER: Final = 60
 
 @contextmanager
 def open_member(package: Path, name: str) -> Iterator[tarfile.TarFile]:
-    """Yield the `control` or `data` tar file of a package.
+    """Yield one of the two tar files in a Debian package. `name` is `control` or `data`.
 
     Raises:
-        InstallMethodError: The member is missing, or this Python cannot decompress it.
+        InstallMethodError: The tar file is missing, or this Python installation cannot decompress it.
     """
     with package.open("rb") as opened:
         has_magic = opened.read(len(MAGIC)) == MAGIC
@@ -32,12 +32,13 @@ def open_member(package: Path, name: str) -> Iterator[tarfile.TarFile]:
                         yield tar
                 except (tarfile.ReadError, EOFError, lzma.LZMAError) as error:
                     raise InstallMethodError(
-                        f"{package.name} has a {name} archive that this Python installation cannot unpack: {error}"
+                        f"this Python installation cannot unpack the `{name}` archive in the Debian package"
+                        f" {package.name}: {error}"
                     ) from error
                 return
             # Members start at even offsets.
             opened.seek(size + size % 2, io.SEEK_CUR)
-    raise InstallMethodError(f"{package.name} is not a Debian package: it has no {name} archive")
+    raise InstallMethodError(f"{package.name} is not a Debian package: it has no `{name}` archive")
 
 
 def control_fields(package: Path) -> str:

@@ -30,13 +30,16 @@ PURPOSES: Final[Mapping[str, tuple[str, ...]]] = {
     "images": ("ca-certificates", "catatonit", "conntrack", "iptables", "nftables"),
     "nginx": ("nginx", "libnginx-mod-stream"),  # for local load balancers that run Nginx
 }
-"""Maps each purpose (`machines`, `images` or `nginx`) to the Debian packages that kube-ha needs for that purpose. Their
-dependencies are not listed.
+"""The Debian packages that kube-ha needs, grouped by use.
+
+`machines` are installed on cloud machines, `images` go into container images, and `nginx` is for local load balancers.
+Dependencies are not listed.
 """
 
 STANDALONE_PURPOSE: Final = "nginx"
-"""The purpose `nginx`, whose Debian packages are pinned in the lock file without their dependencies. The local machine
-image already contains these dependencies.
+"""Name of the package group that is pinned without its dependencies.
+
+The local machine image already contains the dependencies of Nginx.
 """
 
 REQUIRED_PRIORITY: Final = "required"
@@ -46,7 +49,7 @@ INDEX_FIELDS: Final = (
     "Package", "Version", "Architecture", "Multi-Arch", "Essential", "Priority", "Pre-Depends", "Depends", "Conflicts",
     "Breaks", "Replaces", "Provides", "Filename", "Size", "SHA256",
 )  # fmt: skip
-"""Index fields that apt needs to resolve dependencies and locate the file."""
+"""Fields of a Debian package index that the lock file keeps. apt needs them to resolve dependencies and find files."""
 
 PURPOSE: Final = "Purpose"
 """Name of an extra field in the lock file. It lists what each package is used for: `machines`, `images` or `nginx`."""
@@ -99,7 +102,7 @@ def parse_index(index: str) -> Iterator[Package]:
 
 
 class Apt:
-    """Runs apt for one architecture as if no package were installed. It uses this host's mirrors and needs no root."""
+    """Runs apt for one architecture, with an empty package database. It uses this host's mirrors and needs no root."""
 
     def __init__(self, folder: Path, architecture: str) -> None:
         for name in ("lists/partial", "cache/archives/partial"):

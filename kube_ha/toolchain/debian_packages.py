@@ -1,7 +1,7 @@
-"""Bundle the packages that a cloud's stock Debian image lacks, so that machines can install them without a mirror.
+"""Bundle extra Debian packages for cloud machines, so that the machines can install them without a mirror.
 
-The workstation downloads the packages in `debian_lock` and verifies their SHA-256. It tries its own apt mirrors first,
-then Debian's. Local machines have these packages in their image.
+The workstation downloads the packages that debian_lock.py pins, and verifies their SHA-256. It tries its own apt
+mirrors first, then Debian's. Local machines have these packages in their image.
 """
 
 import hashlib
@@ -31,18 +31,18 @@ OFFICIAL: Final = ("https://deb.debian.org/{archive}", "https://snapshot.debian.
 """
 
 SECURITY: Final = "pool/updates/"
-"""Path prefix of the files in the security archive. All other files are in the main archive."""
+"""Path prefix of the packages in Debian's security archive. All other packages are in Debian's main archive."""
 
 NAME: Final = "debian-packages"
 
 PATH: Final = "/opt/kube-ha/packages/debian.tar"
-"""Path on a machine of the tar file that contains the bundled Debian packages."""
+"""Path where a cloud machine stores the tar file with its extra Debian packages."""
 
 ROLES: Final = ("master",)
 
 INDEX: Final = "Packages"
 WANTED: Final = "wanted"
-"""Name of the text file in the package bundle that lists the Debian packages to install, one per line."""
+"""Name of a text file inside the tar file of Debian packages. It lists the packages to install, one per line."""
 
 
 def build(architecture: str = "", fetcher: Fetcher | None = None, substitutes: Substitutes | None = None) -> Artifact:
@@ -83,10 +83,13 @@ def archive_path(architecture: str) -> Path:
 def fetch(
     architecture: str, purpose: str, into: Path, fetcher: Fetcher, substitutes: Substitutes | None = None
 ) -> list[Path]:
-    """Download the Debian packages that the lock file lists for `purpose`, such as `machines` or `nginx`.
+    """Download one group of Debian packages from the lock file.
 
-    If no reachable mirror has the pinned versions, newer versions are downloaded instead. `substitutes` can forbid this
-    fallback.
+    If no reachable mirror has the pinned versions, download newer versions instead.
+
+    Args:
+        purpose: Name of the group: `machines`, `images` or `nginx`.
+        substitutes: Decides whether newer versions are allowed. By default, they are.
 
     Raises:
         InstallMethodError: A package could not be downloaded.
@@ -117,8 +120,8 @@ def download(
     """Download each package from the first mirror that has it.
 
     Raises:
-        ChecksumError: A mirror served different content.
-        UnreachableError: No reachable mirror has the package, and the last mirror is unreachable.
+        ChecksumError: A downloaded package does not match its pinned SHA-256.
+        UnreachableError: The last mirror is unreachable, and no other mirror provided the package.
         InstallMethodError: A download failed for another reason.
     """
     files = []
@@ -164,8 +167,9 @@ def host_mirrors() -> list[str]:
 
 
 def write(packages: Iterable[Path], archive: Path) -> None:
-    """Write a tar file that unpacks to an apt repository: the packages, their index and the list of packages to
-    install.
+    """Write a tar file that unpacks to an apt repository.
+
+    It contains the packages, their index, and the names of the packages to install.
     """
     entries = []
     with tarfile.open(archive, "w", format=tarfile.PAX_FORMAT) as tar:

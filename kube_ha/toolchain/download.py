@@ -15,7 +15,7 @@ ARCHIVES = (".tar.gz", ".tgz")
 
 
 def obtain(way: Download, tool: Tool, into: Path, fetcher: Fetcher) -> str:
-    """Download, verify and unpack a tool into a directory. Return a line for the user that says where it came from.
+    """Download, verify and unpack a tool into a directory. Return a description of the tool's origin for the user.
 
     Raises:
         InstallMethodError: The download, the verification or the unpacking failed.
@@ -49,7 +49,7 @@ def pinned_sha256(url: str) -> str:
 
 
 def verify_copy(path: Path, tool: Tool) -> None:
-    """Raise `ChecksumError` unless a binary from another source is identical to the tool's official download."""
+    """Raise `ChecksumError` if the binary at `path` differs from the tool's official download."""
     with path.open("rb") as opened:
         actual = hashlib.file_digest(opened, "sha256").hexdigest()
     if actual != (expected := pinned_sha256(expand_url(tool.official_url, tool))):
@@ -78,7 +78,7 @@ def expand_url(template: str, tool: Tool) -> str:
 def unpack(archive: tarfile.TarFile, way: Download, into: Path) -> None:
     """Extract a tool's files from its downloaded archive into a directory.
 
-    `way` describes the download: which files to extract, and how many leading directories to remove from their paths.
+    The parameter `way` lists the files to extract, and the number of leading directories to remove.
     """
     for member in archive:
         path = PurePosixPath(member.name)
@@ -87,8 +87,8 @@ def unpack(archive: tarfile.TarFile, way: Download, into: Path) -> None:
         target = into.joinpath(*path.parts[way.strip :])
         if ".." in path.parts or path.is_absolute():
             raise InstallMethodError(
-                "the downloaded archive was rejected, because it has an unsafe path that could lead outside the"
-                f" target directory: {member.name}"
+                f"the downloaded archive was rejected, because it contains the unsafe path {member.name!r}."
+                " This path could lead outside the target directory"
             )
         target.parent.mkdir(parents=True, exist_ok=True)
         source = archive.extractfile(member)

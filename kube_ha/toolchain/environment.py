@@ -20,17 +20,19 @@ the settings is slow. A test checks that both values are equal.
 
 
 def state(repository: Path = REPOSITORY) -> Path:
-    """Return the directory of this clone's local Pulumi state, kubeconfigs and mock providers."""
+    """Return the directory that holds the local Pulumi state, the kubeconfigs and the mock providers."""
     return repository / ".state"
 
 
 def variables(
     environ: Mapping[str, str] = os.environ, repository: Path = REPOSITORY, *, mocks: bool = True
 ) -> dict[str, str]:
-    """Return the environment variables, such as PATH and PULUMI_HOME, that Pulumi needs in addition to `environ`.
+    """Return the environment variables that Pulumi needs, such as PATH and PULUMI_HOME. Also create the `.state`
+    directory.
 
-    This also creates the `.state` directory. With `mocks=False`, Pulumi uses the official provider plugins even if mock
-    providers are installed in `repository`.
+    Args:
+        environ: The current environment.
+        mocks: Whether Pulumi may use installed mock providers instead of the official provider plugins.
     """
     state(repository).mkdir(mode=0o700, exist_ok=True)
     # The second directory has `kube-ha` itself and, in an installed package, the local provider.
@@ -62,7 +64,10 @@ def variables(
 
 
 def no_proxy_variables(environ: Mapping[str, str], networks: Iterable[str]) -> dict[str, str]:
-    """Return `NO_PROXY` and `no_proxy`, extended with loopback and `networks`. Return nothing if no proxy is set."""
+    """Return the variables `NO_PROXY` and `no_proxy`, with the loopback addresses and `networks` added.
+
+    The result is empty if no proxy is in use.
+    """
     if not any(environ.get(name) or environ.get(name.lower()) for name in ("HTTPS_PROXY", "HTTP_PROXY")):
         return {}
     listed = [host.strip() for name in ("NO_PROXY", "no_proxy") for host in environ.get(name, "").split(",")]
@@ -82,9 +87,9 @@ def local_networks() -> Iterator[str]:
 
 
 def is_managed_backend(url: str) -> bool:
-    """Return whether kube-ha may replace this value of PULUMI_BACKEND_URL with the project's own state directory.
+    """Return whether kube-ha may overwrite PULUMI_BACKEND_URL when it has the value `url`.
 
-    This is allowed if the URL is empty or points to a `.state` directory, as the URLs that kube-ha sets do.
+    An empty value may be overwritten. So may the URL of a `.state` directory, because kube-ha sets such URLs itself.
     """
     return not url or (url.startswith("file://") and url.rstrip("/").endswith("/.state"))
 

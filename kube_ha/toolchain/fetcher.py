@@ -1,7 +1,8 @@
 """HTTP client for downloads, with retries. It distinguishes an unreachable host from a failed download.
 
-kube-ha falls back to a local build only after `UnreachableError` (see substitutes.py). A host that has responded once
-counts as reachable, so a failure in the middle of a run is reported and never changes what is installed.
+kube-ha builds a tool locally only if the tool's download host is unreachable (see substitutes.py). After its first
+response, a host counts as reachable for the whole run. A later failure is reported as an error and never starts a local
+build.
 """
 
 import hashlib
@@ -28,7 +29,7 @@ unreachable and does not contact them.
 """
 
 PROBE_SECONDS: Final = (4.0, 8.0, 16.0)
-"""Timeouts, in seconds, of the successive attempts to check whether a download host is reachable."""
+"""Timeout in seconds of each attempt to reach a download host. Each entry is one attempt."""
 PROBE_PAUSE_SECONDS: Final = 1.0
 PAUSES: Final = (1.0, 2.0, 4.0, 8.0)
 """Seconds before each retry of a download."""
@@ -77,9 +78,7 @@ class Fetcher:
 
     def __init__(self) -> None:
         self._probed: dict[str, str] = {}
-        """Maps the base URL of each checked host to the reason why it is unreachable, or to an empty string if it
-        responded.
-        """
+        """Maps the base URL of each checked host to its connection error. The value is empty if the host responded."""
         self._quick_probes: dict[str, bool] = {}
 
     def read(self, url: str) -> bytes:
@@ -127,10 +126,10 @@ class Fetcher:
             raise UnreachableError(url, self._probed[origin])
 
     def reach_official(self, url: str) -> None:
-        """Raise `UnreachableError` if a project's official download host does not respond, or if `KUBE_HA_OFFLINE` is
-        set.
+        """Raise `UnreachableError` if a tool's official download host does not respond.
 
-        For a package mirror, use `reach`, which ignores that variable.
+        With `KUBE_HA_OFFLINE` set, always raise the error. For a package mirror, use `reach`, which ignores this
+        variable.
         """
         if declared_offline():
             raise UnreachableError(url, f"{OFFLINE} is set")
@@ -139,8 +138,7 @@ class Fetcher:
     def is_online(self, url: str) -> bool:
         """Return whether an official download host responds to a single quick request.
 
-        Use this to decide whether an official download can now replace a locally built copy. There are no retries, so
-        runs without internet access stay fast.
+        There are no retries, so runs without internet access stay fast.
         """
         origin = origin_of(url)
         if origin not in self._quick_probes:
@@ -193,7 +191,7 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
 
 
 def probe(origin: str, seconds: float) -> str:
-    """Return why a host is unreachable, directly or through the proxy. Return an empty string for any HTTP response."""
+    """Send one request to a host. Return the connection error, or an empty string if the host responded."""
     request = urllib.request.Request(origin, headers={"User-Agent": USER_AGENT}, method="HEAD")  # noqa: S310 - as above
     try:
         urllib.request.build_opener(_NoRedirects).open(request, timeout=seconds).close()

@@ -1,4 +1,7 @@
-"""Extract programs from official container images, for projects that publish no checksums of their binaries."""
+"""Extract programs from their official container images.
+
+This is for tools that are released without checksums of their binaries.
+"""
 
 import json
 import shutil
@@ -15,7 +18,7 @@ from kube_ha.toolchain.tool import ImageFiles, Tool
 
 
 def obtain(way: ImageFiles, tool: Tool, into: Path, fetcher: Fetcher) -> str:
-    """Extract a tool's binaries from its container images. Return text that says where they came from."""
+    """Extract a tool's binaries from its container images. Return a description of the tool's origin for the user."""
     for name, file in way.files.items():
         with tempfile.TemporaryDirectory(dir=into) as folder:
             archive = Path(folder) / "image.tar"
@@ -26,7 +29,7 @@ def obtain(way: ImageFiles, tool: Tool, into: Path, fetcher: Fetcher) -> str:
 
 
 def extract(archive: Path, path: str, target: Path) -> bool:
-    """Copy an executable from the topmost layer that contains it. Return whether the file was found."""
+    """Copy the executable `path` from a container image archive to `target`. Return whether the image contains it."""
     # If /bin links to /usr/bin in the base image, the layer stores the file under /usr.
     candidates = {PurePosixPath(path), PurePosixPath(f"/usr{path}")}
     with tarfile.open(archive) as image:

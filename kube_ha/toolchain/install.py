@@ -1,5 +1,6 @@
-"""Install tools into the cache. Use the official download if its host is reachable, or else a fallback such as a source
-build.
+"""Install tools into the cache.
+
+Official downloads are preferred. If a download host is unreachable, a fallback such as a source build is used.
 """
 
 import time
@@ -29,7 +30,7 @@ class Installed:
 
 
 class Installer:
-    """Tool installer. The caller of `install` must hold the cache's lock."""
+    """Installs tools into the tool cache. Lock the cache before you call `install`."""
 
     def __init__(
         self,
@@ -45,10 +46,13 @@ class Installer:
         """Cache of the tools found on PATH, because running each tool to get its version is slow."""
 
     def install(self, tool: Tool, position: str = "") -> Installed:
-        """Install a tool unless it is present. `position` is text for the progress line, such as `step 2 of 5`.
+        """Install a tool, unless it is already installed.
 
-        A fallback, such as a source build, is used only if the download host is unreachable, and not if a download
-        fails.
+        If the download host is unreachable, use a fallback such as a source build. Any other download failure is an
+        error.
+
+        Args:
+            position: Text for the progress line, such as `step 2 of 5`.
 
         Raises:
             InstallMethodError: The installation failed.
@@ -63,10 +67,9 @@ class Installer:
             raise InstallMethodError(f"{tool.name} {tool.version}: {way.label} failed: {error}") from error
 
     def present(self, tool: Tool) -> Installed | None:
-        """Return the installed copy of a tool from PATH or the cache, or None if there is no copy that this run may
-        use.
+        """Return a usable copy of a tool from PATH or the tool cache, or None if there is none.
 
-        The caller does not need to hold the cache's lock.
+        The caller does not need to lock the cache.
         """
         if tool.machines is None:
             with suppress(on_path.UnsuitableToolError):
@@ -82,11 +85,12 @@ class Installer:
         return from_cache(tool, receipt, new=False)
 
     def choose(self, tool: Tool) -> InstallMethod:
-        """Return the tool's preferred installation method, or its fallback if the official download host is
-        unreachable.
+        """Return the installation method to use for a tool.
+
+        This is the preferred method, unless the official download host is unreachable. Then it is the tool's fallback.
 
         Raises:
-            InstallMethodError: The fallback is needed, but it is not allowed or kube-ha-offline is not installed.
+            InstallMethodError: The fallback is not allowed, or needs the missing package kube-ha-offline.
         """
         if tool.official_url:
             try:
@@ -126,8 +130,9 @@ class Installer:
     def obtain(
         self, way: Download | ImageFiles | GoModules | PythonPackage, tool: Tool, into: Path, go: Path | None
     ) -> str:
-        """Download or build a tool's binaries into a directory. Return a line for the user that says where they came
-        from.
+        """Download or build a tool's binaries into a directory.
+
+        Return a description of the tool's origin for the user.
         """
         if isinstance(way, Download):
             return download.obtain(way, tool, into, self.fetcher)
@@ -152,9 +157,9 @@ class Installer:
             raise InstallMethodError(f"needs Go; {error}") from error
 
     def for_machines(self, architecture: str) -> Callable[[str], Path]:
-        """Return a function that takes a program's name and returns the path of its Linux binary for `architecture`.
+        """Return a function that maps a program's name to the path of its Linux binary for `architecture`.
 
-        The function first installs the program into the cache if it is missing.
+        The function installs missing programs into the tool cache.
         """
         machines = Platform("linux", architecture)
 

@@ -9,8 +9,10 @@ TAIL_LINES = 8
 """Number of output lines of a failed command to include in the error message."""
 
 DEFAULT_ENV = {"UV_SYSTEM_CERTS": "true"}
-"""Default environment variables of installation commands. They make uv trust the system's CAs, which include a
-corporate proxy's CA. By default, uv trusts only its bundled CAs.
+"""Default environment variables of installation commands.
+
+They make uv trust the system's CAs, so that it works behind a corporate proxy. By default, uv trusts only its bundled
+CAs.
 """
 
 

@@ -34,7 +34,7 @@ def require(reason: str) -> None:
 
 
 def requirement(origin: Mapping[str, Any]) -> str:
-    """Return the pip requirement that installs kube-ha-offline from the same place that kube-ha was installed from.
+    """Return the pip requirement for kube-ha-offline. It points to the same source as the installed kube-ha.
 
     `origin` is the content of kube-ha's direct_url.json. It is empty if kube-ha came from a package index.
     """

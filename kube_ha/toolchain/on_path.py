@@ -16,7 +16,7 @@ SYSTEM_FOLDERS = ("/usr/local/sbin", "/usr/sbin", "/sbin")
 
 @dataclass(frozen=True)
 class FoundTool:
-    """A suitable tool on PATH. `version` is empty if any version is accepted."""
+    """A tool that was found on PATH in an acceptable version. `version` is empty if the version was not checked."""
 
     binaries: Mapping[str, Path]
     version: str
@@ -62,7 +62,7 @@ def find(tool: Tool, get_version: Callable[[list[str]], str | None] = printed_ve
     version = None if tool.match is Match.ANY else get_version([str(paths[first]), *tool.version_args])
     if not is_acceptable_version(tool, version):
         raise UnsuitableToolError(
-            f"{paths[first]} is {version or 'an unknown version'}, expected {acceptable_versions(tool)}"
+            f"{paths[first]} has version {version or '(unknown)'}, but kube-ha needs {acceptable_versions(tool)}"
         )
     return FoundTool(binaries={name: paths[name] for name in tool.binaries}, version=version or "")
 

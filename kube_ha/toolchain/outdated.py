@@ -43,16 +43,16 @@ class Upgrade:
     name: str
     pinned: str
     fix: str
-    """Newest patch release of the pinned minor version. Empty if there is no newer patch release, and for Python
+    """Newest patch release of the pinned minor version. Empty if there is no newer one. Always empty for Python
     libraries.
     """
     newest: str
 
 
 def find_upgrade(name: str, pinned: str, released: Iterable[str]) -> Upgrade | None:
-    """Return the newest patch release and the newest release after `pinned`, or None if `pinned` is the newest.
+    """Return the available upgrades of a dependency, or None if the version `pinned` is the newest.
 
-    Pre-releases are ignored.
+    `released` lists all published versions. Pre-releases are ignored.
     """
     numbers = sorted(version_tuple(match) for version in released if (match := RELEASED.fullmatch(version)))
     pinned_match = RELEASED.fullmatch(pinned)
@@ -93,7 +93,11 @@ def go_module(tool: Tool) -> str | None:
 
 
 def outdated_tools(go: Path) -> Iterator[Upgrade | None]:
-    """Yield the newer versions of the Go tools. Raise `InstallMethodError` if the module proxy does not respond."""
+    """Yield the available upgrade of each tool that is written in Go, or None for a tool that is up to date.
+
+    Raises:
+        InstallMethodError: The Go module proxy does not respond.
+    """
     modules = {tool.name: path for tool in TOOLS if (path := go_module(tool))}
     with tempfile.TemporaryDirectory() as empty_dir:
         queries = [f"{item}@latest" for item in sorted(set(modules.values()))]
@@ -132,8 +136,7 @@ def outdated_libraries() -> Iterator[Upgrade]:
 def outdated_packages() -> Iterator[Upgrade]:
     """Yield the pinned Debian packages that have a newer version.
 
-    Debian's stable updates are fixes, so the newer version is reported as both the newest patch release and the newest
-    release.
+    Every such version counts as a patch release, because Debian stable publishes only fixes.
     """
     pinned = {
         package.fields["Package"]: package.fields["Version"]

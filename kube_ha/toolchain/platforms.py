@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Final
 
 ARCHITECTURES: Final = {"x86_64": "amd64", "amd64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
-"""Maps each architecture name that an operating system reports to the name that Go, OCI and Debian use."""
+"""Maps CPU architecture names from `uname -m`, such as x86_64, to the names in Go, OCI and Debian, such as amd64."""
 
 
 @dataclass(frozen=True)

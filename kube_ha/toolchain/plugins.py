@@ -1,7 +1,8 @@
-"""Install the tls and random provider plugins for local stacks, or mock providers if there is no internet access.
+"""Install Pulumi's `tls` and `random` provider plugins for local stacks. Without internet access, install mock
+providers.
 
-Mock providers are kept in a `PULUMI_HOME` inside the clone, which cloud stacks do not use (see environment.py). The
-engine downloads a cloud stack's plugins itself.
+Mock providers have their own `PULUMI_HOME` inside the git clone. Cloud stacks never use that directory (see
+environment.py). Pulumi downloads the plugins of cloud stacks itself.
 """
 
 import importlib.metadata
@@ -39,7 +40,9 @@ def versions() -> dict[str, str]:
 
 
 def shared_home() -> Path:
-    """Return the `PULUMI_HOME` directory with the official provider plugins. All of the user's projects share it."""
+    """Return the `PULUMI_HOME` directory with the official provider plugins. All of the user's kube-ha projects share
+    it.
+    """
     return cache.root() / "pulumi"
 
 
@@ -87,9 +90,9 @@ def should_use_mocks(repository: Path, fetcher: Fetcher, substitutes: Substitute
                 f"mock providers created the keys of these stacks, and are still needed: {', '.join(running)}"
             )
             warn(
-                "kube-ha keeps using mock providers, because the official plugins could replace the CA keys of"
-                f" these stacks: {', '.join(running)}. It switches after you destroy the stacks with `kube-ha"
-                " down`"
+                "kube-ha keeps using mock providers, because the official plugins could replace the CA keys"
+                f" of these stacks: {', '.join(running)}. To switch to the official plugins, destroy these"
+                " stacks with `kube-ha down`"
             )
         return bool(running)
     if official_installed():

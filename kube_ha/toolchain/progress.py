@@ -26,8 +26,9 @@ NAMED_STEPS = 3
 
 
 class MessageConsole(Console):
-    """Console that adapts the `kube-ha` commands in messages to how kube-ha is installed, so that the user can copy and
-    run them.
+    """Console that rewrites `kube-ha` commands in messages to match the user's installation.
+
+    The user can then copy and run the commands.
     """
 
     def print(self, *objects: Any, **options: Any) -> None:
@@ -94,7 +95,10 @@ def update_progress(progress_text: str) -> None:
 
 @contextmanager
 def redirect_to(display: MessageSink, warnings: MessageSink | None = None) -> Iterator[None]:
-    """Send progress messages to `display` and warnings to `warnings`, instead of the console, while the block runs."""
+    """Redirect console output to two callbacks while the block runs.
+
+    `display` receives progress messages, and `warnings` receives warnings.
+    """
     running.display, running.warn = display, warnings
     try:
         yield
@@ -112,7 +116,10 @@ def position(names: Sequence[str], index: int) -> str:
 
 @contextmanager
 def step(description: str, position: str = "") -> Iterator[None]:
-    """Show `description` and `position` while the block runs, and the duration when the block succeeds."""
+    """Show a progress line while the block runs. If the block succeeds, show its duration.
+
+    `position` is optional text such as `step 2 of 4`.
+    """
     started = time.monotonic()
     running.progress_text = ""
     label = f"{description} ({position})" if position else description

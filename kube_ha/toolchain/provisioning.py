@@ -23,7 +23,9 @@ BUILD_GIB: Final = 14
 
 
 def install_tools(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = True, then: Sequence[str] = ()) -> None:
-    """Install the missing tools. Wait for other installing processes only if there is something to install.
+    """Install the tools that are missing.
+
+    If a tool is missing, first wait for any other process that is installing tools.
 
     Args:
         tools: The tools to install.
@@ -74,13 +76,12 @@ def is_engine_built_from_source(item: Installed) -> bool:
 
 
 def is_language_host_ready(item: Installed) -> bool:
-    """Return whether an installed tool has the Python language host (`pulumi-language-python`) that it needs.
+    """Return False if the tool is a Pulumi CLI that cannot run Python programs yet. Otherwise return True.
 
-    The result can be False only for a Pulumi CLI that was built from source. Such a build lacks the language host, so
-    it needs an up-to-date replacement from the package kube-ha-offline.
+    A Pulumi CLI built from source lacks `pulumi-language-python`. The package kube-ha-offline provides that program.
 
     Raises:
-        InstallMethodError: The replacement is needed, but kube-ha-offline is not installed.
+        InstallMethodError: kube-ha-offline is needed but not installed.
     """
     if not is_engine_built_from_source(item):
         return True

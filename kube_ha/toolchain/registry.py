@@ -1,8 +1,8 @@
 """Pull an image from a registry into an archive that containerd can import.
 
-The pinned digest identifies the image index. The index lists the digest of each architecture's manifest, and a manifest
-lists the digests of the configuration and layers, so one digest verifies the whole image. When an image is pulled by
-tag, the index itself is not verified.
+One pinned digest verifies the whole image. It identifies the image index, which lists the digest of each manifest. Each
+manifest lists the digests of the configuration and layers. When an image is pulled by tag, the index itself is not
+verified.
 """
 
 import json
@@ -69,7 +69,10 @@ class Registry:
                         tar.addfile(entry, file)
 
     def fetch_manifest(self, repository: str, descriptor: Descriptor, architecture: str, folder: Path) -> Descriptor:
-        """Download the manifest for `architecture`, following the index if there is one. Return its descriptor."""
+        """Download an image's manifest for `architecture`, and return the manifest's OCI descriptor.
+
+        `descriptor` identifies either a multi-architecture index or the manifest itself.
+        """
         path = self.fetch(repository, "manifests", descriptor, folder / "manifest")
         entries = json.loads(path.read_bytes()).get("manifests")
         if entries is None:
@@ -103,10 +106,10 @@ class Registry:
             return self.fetcher.save(error.url, path, {**headers, **token})
 
     def request_token(self, refusal: RefusedError) -> str:
-        """Request an anonymous token from the URL in the registry's authentication challenge.
+        """Request an anonymous token from the URL in the registry's `WWW-Authenticate` header.
 
         Raises:
-            InstallMethodError: The challenge has no realm.
+            InstallMethodError: The header has no `realm` URL.
         """
         challenge = dict(re.findall(r'(\w+)="([^"]*)"', refusal.challenge))
         if "realm" not in challenge:

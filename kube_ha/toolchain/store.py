@@ -34,7 +34,10 @@ def read_receipt(tool: Tool) -> Receipt | None:
 
 @contextmanager
 def staging_directory(tool: Tool) -> Iterator[Path]:
-    """Yield an empty temporary directory to install a tool in. Delete it afterwards, unless `publish` moved it."""
+    """Yield an empty temporary directory to install a tool in.
+
+    The directory is deleted afterwards, unless it was moved into the tool cache.
+    """
     path = cache.folder(tool).with_name(f".{tool.name}-{tool.version}.partial")
     # Delete files left by an interrupted run. This process holds the lock, so no other process is using them.
     shutil.rmtree(path, ignore_errors=True)
@@ -46,7 +49,10 @@ def staging_directory(tool: Tool) -> Iterator[Path]:
 
 
 def publish(tool: Tool, directory: Path, tool_receipt: Receipt) -> None:
-    """Save the installation record in `directory`, then move the directory into the tool cache atomically."""
+    """Move a newly installed tool from `directory` into the tool cache, atomically.
+
+    `tool_receipt` records where the tool came from, and is saved with the tool.
+    """
     (directory / RECEIPT).write_text(json.dumps(asdict(tool_receipt)))
     shutil.rmtree(cache.folder(tool), ignore_errors=True)
     directory.rename(cache.folder(tool))

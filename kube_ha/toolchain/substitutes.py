@@ -1,8 +1,8 @@
 """Decide whether a run may use substitutes for official downloads.
 
-Substitutes are source builds, locally built images and mock providers. A substitute is used only if the official host
-is unreachable, and only for a local stack, an emulated run, or a cloud stack that sets `allowSubstitutes`. The run then
-prints a one-line warning.
+Substitutes are source builds, locally built images and mock providers. They are used only if the official host is
+unreachable, and the run then prints a warning. Local stacks and emulated runs always allow substitutes. A cloud stack
+must set `allowSubstitutes`.
 """
 
 from typing import Final
@@ -15,12 +15,15 @@ SETTING: Final = "allowSubstitutes"
 
 
 class Substitutes:
-    """Records whether local builds may replace official downloads in this run, and which hosts were unreachable."""
+    """Tracks the use of local builds in place of official downloads. `allowed` is whether this run may use local
+    builds.
+    """
 
     def __init__(self, *, allowed: bool) -> None:
         self.allowed = allowed
         self.origins: set[str] = set()
-        """Base URLs of the unreachable hosts whose downloads were replaced, for example by source builds."""
+        """Base URLs of the download hosts that were unreachable. A fallback, such as a source build, was used for each.
+        """
         self._announced = False
 
     def permit(self, download: str, error: UnreachableError) -> None:
@@ -42,6 +45,6 @@ class Substitutes:
             self._announced = True
             warn(
                 f"cannot reach {', '.join(sorted(map(host_of, self.origins)))}, so kube-ha uses tools built"
-                " from source and mock providers instead of official downloads. The next run with internet"
-                " access uses the official downloads."
+                " from source. It also uses mock providers if it cannot download Pulumi's plugins. The next"
+                " run with internet access uses the official downloads."
             )

@@ -27,10 +27,15 @@ class Match(StrEnum):
 
 @dataclass(frozen=True, kw_only=True)
 class Download:
-    """The project's official release, verified against the SHA-256 in checksums.py.
+    """Installation method that downloads a tool's official release and verifies it against checksums.py.
 
-    `url` and `members` can contain the tool's `{name}` and `{version}`, and these placeholders: `{os}` (linux or
-    darwin), `{arch}` (amd64 or arm64), `{x64}` (x64 or arm64) and `{x86_64}` (x86_64 or aarch_64).
+    `url` and `members` can contain these placeholders:
+
+    - `{name}` and `{version}` of the tool
+    - `{os}`: linux or darwin
+    - `{arch}`: amd64 or arm64
+    - `{x64}`: x64 or arm64
+    - `{x86_64}`: x86_64 or aarch_64
     """
 
     url: str
@@ -60,7 +65,7 @@ class ImageFiles:
     url: str
     """Base URL of the registry API."""
     files: Mapping[str, ImageFile]
-    """Maps each binary's name to the container image that contains it and its path in that image."""
+    """Maps each binary's name to its location: a container image, and a path in that image."""
 
     label = "official image"
 
@@ -90,15 +95,11 @@ class GoModules:
     matter.
     """
     files: tuple[tuple[str, str], ...] = ()
-    """Files to copy from Go modules into the directory of the built binaries. Each entry is a module path and the
-    file's path in that module.
-    """
+    """Extra files to copy next to the built binaries. Each entry is a Go module path and a file path in that module."""
 
     label = "build from Go modules"
     source = "built from Go modules"
-    """Prefix of a tool's recorded origin if the tool was built from source. The origin is shown in the list of
-    installed tools.
-    """
+    """Label for tools that were built from source. It appears in the `from` column of the list of tools."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -124,8 +125,8 @@ class DebianPackage:
 
     package: str
     service: str = ""
-    """Name of the systemd service that installing the package would start. kube-ha needs only the package's program, so
-    it keeps this service from starting.
+    """Name of the package's systemd service. kube-ha keeps the service from starting, because it needs only the
+    program.
     """
 
     label = "Debian package"
@@ -160,8 +161,8 @@ class Tool:
     command: str = "kube-ha tools"
     """Command that installs the tool, shown in error messages."""
     machines: Platform | None = None
-    """Operating system and architecture of the cluster machines, if the tool is installed for them. None if the tool is
-    installed for the workstation.
+    """Platform of the cluster machines that the tool is installed for. None means that it is installed for the
+    workstation.
 
     A tool for machines is never taken from PATH, so it always has the pinned version.
     """
@@ -201,8 +202,9 @@ def is_acceptable_version(tool: Tool, version: str | None) -> bool:
 
 
 def top_level_binaries(*binaries: str) -> dict[str, str]:
-    """Return a value for `Tool.binaries` if the executables are directly in the tool's cache directory. Each
-    executable's path is then equal to its name.
+    """Map each executable's name to itself.
+
+    Use the result as `Tool.binaries` for executables at the top level of the tool's cache directory.
     """
     return {binary: binary for binary in binaries}
 

@@ -317,7 +317,7 @@ TOOLS: Final[tuple[Tool, ...]] = (
 )
 
 TEST_ONLY_TOOLS: Final = ("haproxy", "keepalived", "iptables")
-"""Tools that only tests run on the host. Machines have their own copies in their image."""
+"""Tools that the workstation needs only for tests. Cluster machines have their own copies in their image."""
 
 
 def tools() -> tuple[Tool, ...]:

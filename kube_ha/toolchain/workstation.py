@@ -19,7 +19,7 @@ CLOUD_TOOLS: Final = ("pulumi", "kubectl")
 
 
 def setting(stack: str, name: str) -> Any:
-    """Return a top-level setting of a stack file, or None if the setting is missing or the file is invalid.
+    """Return a top-level setting of a stack file, or None if the setting cannot be read.
 
     An invalid file raises no error here, because the kube-ha command validates the file later.
     """
@@ -48,7 +48,9 @@ def tools(stack: str) -> list[Tool]:
 
 
 def all_tools() -> list[Tool]:
-    """Return all tools except those that are installed on demand."""
+    """Return the tools that are installed by default. Optional tools, such as Go and Envoy, are installed only when
+    needed.
+    """
     # The workstation may use its own kubectl. Machines get the pinned one.
     return [
         *(candidate for candidate in TOOLS if not candidate.on_demand),

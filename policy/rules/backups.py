@@ -25,8 +25,8 @@ BLOB_SERVICE: Final = "azure-native:storage:BlobServiceProperties"
 def keeps_snapshots(bucket: Resource) -> bool:
     """Return whether a bucket holds etcd snapshots.
 
-    Every bucket of a control plane does, except the public bucket for OIDC discovery. Any other bucket does if its name
-    or tags contain `etcd`, `backup` or `snapshot`.
+    All buckets of a control plane count, except the public bucket for OIDC discovery. A bucket outside a control plane
+    counts if its name or tags contain `etcd`, `backup` or `snapshot`.
     """
     if bucket.within(ISSUER):
         return False
@@ -47,7 +47,7 @@ def keeps_snapshots(bucket: Resource) -> bool:
     },
 )
 def snapshots_keep_the_pace(control_plane: Resource, config: Config) -> Iterator[str]:
-    """A snapshot restore loses all writes since the last snapshot, so snapshots must be frequent."""
+    """Take etcd snapshots often enough. A restore loses all writes since the last snapshot."""
     required = config["seconds"] or declared.shape(control_plane).snapshots.interval.total_seconds()
     interval = control_plane.properties.number("snapshots.intervalSeconds")
     if not declared.self_managed(control_plane):
@@ -89,7 +89,10 @@ def snapshots_are_locked(control_plane: Resource, config: Config) -> Iterator[st
     """In the critical scenario, lock etcd snapshots so that an attacker in the cluster cannot delete them."""
     locked = control_plane.properties.flag("snapshots.locked")
     if declared.self_managed(control_plane) and declared.shape(control_plane).snapshots.locked and locked is not True:
-        yield "snapshots are not locked against deletion; set snapshots.locked."
+        yield (
+            "the etcd snapshots are not locked against deletion. Set the control plane's `snapshots.locked`"
+            " input to true."
+        )
 
 
 @resource_rule(
@@ -99,14 +102,14 @@ def snapshots_are_locked(control_plane: Resource, config: Config) -> Iterator[st
     levels=ALWAYS,
 )
 def snapshot_buckets_outlive_the_stack(bucket: Resource, config: Config) -> Iterator[str]:
-    """Snapshots must remain available after the stack is destroyed."""
+    """Protect snapshot buckets from deletion. The etcd snapshots must remain available after the stack is destroyed."""
     if not keeps_snapshots(bucket):
         return
     if not bucket.protect:
         yield "the bucket is not protected against deletion; set ResourceOptions(protect=True)."
     # A test stack can declare that its snapshots are deleted with it.
     if bucket.properties.flag("forceDestroy") and bucket.component.flag("outlivesTheStack") is not False:
-        yield "forceDestroy is true, so deleting the bucket would also delete every snapshot; remove forceDestroy."
+        yield "forceDestroy is true, so deleting the bucket would also delete every snapshot. Remove forceDestroy."
 
 
 @stack_rule(
@@ -117,7 +120,7 @@ def snapshot_buckets_outlive_the_stack(bucket: Resource, config: Config) -> Iter
     identifiers=checkov("CKV_AWS_21", "CKV_GCP_78"),
 )
 def snapshot_buckets_keep_versions(bucket: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """Versioning lets you recover a snapshot that was overwritten or deleted."""
+    """Enable versioning on snapshot buckets. You can then recover an etcd snapshot that was overwritten or deleted."""
     if not keeps_snapshots(bucket):
         return
     inline = bucket.properties.flag("versioning.enabled")
@@ -134,7 +137,7 @@ def snapshot_buckets_keep_versions(bucket: Resource, stack: Stack, config: Confi
     if not inline and not any(separate):
         yield (
             "versioning is disabled on the snapshot bucket, so overwritten or deleted snapshots cannot be"
-            " recovered; enable it."
+            " recovered. Enable versioning."
         )
 
 
@@ -147,18 +150,18 @@ def snapshot_buckets_keep_versions(bucket: Resource, stack: Stack, config: Confi
     identifiers=checkov("CKV_AWS_379", "CKV_AZURE_3"),
 )
 def snapshot_buckets_refuse_plain_http(bucket: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """A snapshot contains all of the cluster's Secrets, so it must never be downloaded without TLS."""
+    """Snapshot buckets must reject requests without TLS. An etcd snapshot contains all of the cluster's Secrets."""
     if not keeps_snapshots(bucket):
         return
     if bucket.is_a(AZURE_STORAGE):
         if bucket.properties.flag("enableHttpsTrafficOnly") is False:
-            yield "enableHttpsTrafficOnly is false; remove it or set it to true."
+            yield "enableHttpsTrafficOnly is false, so etcd snapshots can be downloaded without TLS. Set it to true."
         return
     policies = [document(policy) for policy in stack.referring_to(bucket, "bucket", BUCKET_POLICY)]
     if not any(denies_plain_http(policy) for policy in policies):
         yield (
-            "the snapshot bucket accepts requests without TLS; add a bucket policy that denies requests where"
-            " aws:SecureTransport is false."
+            "the snapshot bucket accepts requests without TLS. Add a bucket policy that denies requests"
+            " where aws:SecureTransport is false."
         )
 
 

@@ -34,8 +34,8 @@ ROTATION_DAYS: Final = {
     identifiers=checkov("CKV_AWS_3"),
 )
 def volumes_are_encrypted(resource: Resource, config: Config) -> Iterator[str]:
-    """Encrypt every disk. etcd's disk holds all of the cluster's Secrets, and an unencrypted disk exposes them when it
-    is snapshotted, copied or discarded.
+    """Encrypt every disk. etcd's disk holds all of the cluster's Secrets. Without encryption, any copy of the disk
+    exposes them.
     """
     properties = resource.properties
     if resource.is_a(EBS):
@@ -46,7 +46,7 @@ def volumes_are_encrypted(resource: Resource, config: Config) -> Iterator[str]:
         disks = [properties.group("rootBlockDevice"), *properties.groups("ebsBlockDevices")]
     for disk in disks:
         if disk.flag("encrypted") is not True:
-            yield f"{disk.full_path('encrypted')} is not set; set it to true."
+            yield f"{disk.full_path('encrypted')} is not set, so the disk may be unencrypted. Set it to true."
 
 
 @resource_rule(
@@ -64,28 +64,33 @@ def volumes_are_encrypted(resource: Resource, config: Config) -> Iterator[str]:
     ),
 )
 def cluster_secrets_have_their_own_key(cluster: Resource, config: Config) -> Iterator[str]:
-    """A key that you control and can revoke keeps Secrets safe even if the cluster's database is copied."""
+    """Encrypt a managed cluster's Secrets with your own KMS key. They then stay safe even if the cluster's database is
+    copied.
+    """
     properties = cluster.properties
     if cluster.is_a(EKS):
         if "secrets" not in properties.texts("encryptionConfig.resources"):
             yield (
-                "Secrets are not encrypted with your own key; set encryptionConfig with a KMS key, and list"
-                " `secrets` in its resources."
+                "Secrets are not encrypted with your own key. Add a KMS key to encryptionConfig, and list"
+                " `secrets` in encryptionConfig.resources."
             )
     elif cluster.is_a(AKS):
         if properties.flag("securityProfile.azureKeyVaultKms.enabled") is not True:
-            yield "securityProfile.azureKeyVaultKms is not enabled; enable it with a Key Vault key to encrypt Secrets."
+            yield (
+                "Secrets are not encrypted with your own key. Enable securityProfile.azureKeyVaultKms with a Key"
+                " Vault key."
+            )
     elif properties.text("databaseEncryption.state") != "ENCRYPTED":
         yield (
-            "databaseEncryption.state is not ENCRYPTED; set it to ENCRYPTED, and set databaseEncryption.keyName"
-            " to a KMS key."
+            "Secrets are not encrypted with your own key. Set databaseEncryption.state to ENCRYPTED, and"
+            " databaseEncryption.keyName to a KMS key."
         )
 
 
 @resource_rule(
     types=(SECRET, PARAMETER),
     severity=Severity.HIGH,
-    satisfy="Set kmsKeyId on a secret, and keyId on a SecureString parameter.",
+    satisfy="Set kmsKeyId on each Secrets Manager secret. Set keyId on each SSM parameter of type SecureString.",
     identifiers=checkov("CKV_AWS_149", "CKV_AWS_337"),
 )
 def stored_secrets_have_their_own_key(secret: Resource, config: Config) -> Iterator[str]:
@@ -96,9 +101,15 @@ def stored_secrets_have_their_own_key(secret: Resource, config: Config) -> Itera
     properties = secret.properties
     if secret.is_a(SECRET):
         if not properties.has("kmsKeyId"):
-            yield "kmsKeyId is not set; set it to a KMS key of the stack."
+            yield (
+                "kmsKeyId is not set, so the secret is encrypted with the account's default key. Set it to your"
+                " own KMS key."
+            )
     elif properties.text("type") == "SecureString" and not properties.has("keyId"):
-        yield "keyId is not set; set it to a KMS key of the stack."
+        yield (
+            "keyId is not set, so the parameter is encrypted with the account's default key. Set it to your own"
+            " KMS key."
+        )
 
 
 @resource_rule(
@@ -109,11 +120,11 @@ def stored_secrets_have_their_own_key(secret: Resource, config: Config) -> Itera
     identifiers=checkov("CKV_AWS_7", "CKV_GCP_43"),
 )
 def keys_rotate(key: Resource, config: Config) -> Iterator[str]:
-    """If a key is never rotated, one leak exposes all data that the key has ever encrypted."""
+    """Rotate KMS keys automatically. Without rotation, one leaked key exposes all data that it ever encrypted."""
     if key.is_a(AWS_KEY):
         symmetric = key.properties.text("customerMasterKeySpec") in SYMMETRIC
         if symmetric and key.properties.flag("enableKeyRotation") is not True:
-            yield "enableKeyRotation is not set; set it to true."
+            yield "enableKeyRotation is not set, so the KMS key is not rotated automatically. Set it to true."
     elif key.properties.text("purpose") in ("", "ENCRYPT_DECRYPT"):
         days = rotation_seconds(key.properties) / 86400
         if not 0 < days <= config["days"]:

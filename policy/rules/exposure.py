@@ -25,19 +25,23 @@ def open_ports(firewall: Resource, *ports: int) -> Iterator[str]:
     for port in ports:
         for opening in openings(firewall):
             if opening.includes_port(port) and (source := opening.public_source()):
-                yield f"port {port} is open to {source}; allow only the networks that need it, or close it."
+                yield (
+                    f"port {port} is open to {source}, which exposes it to the internet. Close the port, or allow"
+                    " only the networks that need it."
+                )
                 break
 
 
 @resource_rule(
     types=FIREWALLS,
     severity=Severity.CRITICAL,
-    satisfy="Remove the firewall rule. The machines do not need SSH, and each cloud has its own session service.",
+    satisfy="Remove the firewall rule that allows SSH. To get a shell, use the cloud's session service, such as AWS"
+    " Session Manager.",
     levels=ALWAYS,
     identifiers=checkov("CKV_AWS_24", "CKV_AZURE_10", "CKV_GCP_2"),
 )
 def nobody_has_ssh_from_everywhere(firewall: Resource, config: Config) -> Iterator[str]:
-    """Do not open SSH to the internet. Attackers scan public ports within minutes, and a shell on a control plane node
+    """Do not open SSH to the internet. Attackers find open ports within minutes. A shell on a control plane node
     controls the whole cluster.
     """
     yield from open_ports(firewall, SSH_PORT)
@@ -46,7 +50,8 @@ def nobody_has_ssh_from_everywhere(firewall: Resource, config: Config) -> Iterat
 @resource_rule(
     types=FIREWALLS,
     severity=Severity.CRITICAL,
-    satisfy="Allow only control plane and etcd nodes to reach etcd, by security group or by the machines' network.",
+    satisfy="Allow only control plane nodes and etcd machines to reach etcd. Use their security group or network as"
+    " the source.",
     levels=ALWAYS,
 )
 def etcd_is_not_exposed(firewall: Resource, config: Config) -> Iterator[str]:
@@ -72,7 +77,9 @@ def etcd_is_not_exposed(firewall: Resource, config: Config) -> Iterator[str]:
     ),
 )
 def apis_name_their_clients(resource: Resource, config: Config) -> Iterator[str]:
-    """If the API server is open to the internet, one vulnerability or leaked token can compromise the cluster."""
+    """Allow only known networks to reach the API server. Otherwise one vulnerability or leaked token can compromise the
+    cluster.
+    """
     properties = resource.properties
     if resource.is_a(EKS):
         yield from eks_clients(properties)
@@ -103,23 +110,23 @@ def gke_clients(cluster: Properties) -> Iterator[str]:
         return
     path = "masterAuthorizedNetworksConfig"
     if cluster.any(path) is None:
-        yield f"{path} is not set, so anyone can connect to the API server; list the networks of your clients in it."
+        yield f"{path} is not set, so anyone can connect to the API server. Set it to the networks of your clients."
     for block in cluster.groups(f"{path}.cidrBlocks"):
         if is_world(block.text("cidrBlock")):
             yield (
-                f"{path} allows {block.text('cidrBlock')}, which opens the API server to the internet; list only"
-                " the networks of your clients."
+                f"{path} allows {block.text('cidrBlock')}, which opens the API server to the internet. List"
+                " only the networks of your clients."
             )
 
 
 def clients(path: str, cidrs: object) -> Iterator[str]:
     listed = list(cidrs) if isinstance(cidrs, list | tuple) else []
     if not listed:
-        yield f"{path} is not set, so anyone can connect to the API server; list the networks of your clients in it."
+        yield f"{path} is not set, so anyone can connect to the API server. Set it to the networks of your clients."
     for source in filter(is_world, listed):
         yield (
-            f"{path} allows {source}, which opens the API server to the internet; list only the networks of your"
-            " clients."
+            f"{path} allows {source}, which opens the API server to the internet. List only the networks of"
+            " your clients."
         )
 
 
@@ -135,12 +142,12 @@ def clients(path: str, cidrs: object) -> Iterator[str]:
     ),
 )
 def nodes_reach_the_api_in_private(cluster: Resource, config: Config) -> Iterator[str]:
-    """Nodes must reach the API through a private endpoint. Over the internet, they lose access if a NAT gateway fails
-    or their address is not allowed.
+    """Nodes must reach the API through a private endpoint. Over the internet, a NAT gateway failure or a wrong
+    allowlist disconnects them.
     """
     path = "vpcConfig.endpointPrivateAccess" if cluster.is_a(EKS) else "privateClusterConfig.enablePrivateNodes"
     if cluster.properties.flag(path) is not True:
-        yield f"{path} is not set; set it to true."
+        yield f"{path} is not set, so nodes may reach the API server over the internet. Set it to true."
 
 
 @resource_rule(
@@ -150,7 +157,9 @@ def nodes_reach_the_api_in_private(cluster: Resource, config: Config) -> Iterato
     identifiers=checkov("CKV_AWS_88", "CKV_AZURE_143"),
 )
 def machines_have_no_public_address(resource: Resource, config: Config) -> Iterator[str]:
-    """If a machine has a public address, one wrong firewall rule exposes it to the internet."""
+    """Do not give machines public IP addresses. With such an address, one wrong firewall rule exposes a machine to the
+    internet.
+    """
     properties = resource.properties
     if resource.is_a(AKS):
         candidates = [(pool, "enableNodePublicIP") for pool in properties.groups("agentPoolProfiles")]
@@ -162,7 +171,7 @@ def machines_have_no_public_address(resource: Resource, config: Config) -> Itera
         if group.flag(path):
             yield f"{group.full_path(path)} is true, so machines get a public IP address; remove this property."
         elif resource.is_a(GCP_TEMPLATE) and group.any("accessConfigs"):
-            yield f"{group.full_path('accessConfigs')} assigns a public address; remove it."
+            yield f"{group.full_path('accessConfigs')} gives machines a public IP address. Remove this property."
 
 
 @stack_rule(
@@ -181,13 +190,10 @@ def snapshot_buckets_are_private(bucket: Resource, stack: Stack, config: Config)
         return
     if bucket.is_a(GCS):
         if bucket.properties.text("publicAccessPrevention") != "enforced":
-            yield (
-                "publicAccessPrevention is not enforced, so the snapshot bucket could become public; set it to"
-                " `enforced`."
-            )
+            yield ("the snapshot bucket could become public. Set publicAccessPrevention to `enforced`.")
     elif bucket.is_a(AZURE_STORAGE):
         if bucket.properties.flag("allowBlobPublicAccess") is not False:
-            yield "allowBlobPublicAccess is not false, so the snapshots could become public; set it to false."
+            yield "the storage account with the etcd snapshots could become public. Set allowBlobPublicAccess to false."
     else:
         blocks = list(stack.referring_to(bucket, "bucket", ACCESS_BLOCK))
         missing = [name for name in BLOCKS if not any(block.properties.flag(name) for block in blocks)]

@@ -33,11 +33,13 @@ PEER_CA: Final = "etcd-peer-ca"
     identifiers=checkov("CKV_AWS_63", "CKV_GCP_117"),
 )
 def no_policy_allows_everything(resource: Resource, config: Config) -> Iterator[str]:
-    """If a machine has unlimited permissions, one stolen token compromises the whole account."""
+    """IAM policies and roles must not allow all actions. With unlimited permissions, one stolen token compromises the
+    whole account.
+    """
     properties = resource.properties
     if resource.is_a(*GCP_BINDINGS):
         if properties.text("role") in BASIC_ROLES:
-            yield f"role {properties.text('role')} allows everything in the project; use a narrower role."
+            yield f"role {properties.text('role')} allows everything in the Google Cloud project. Use a narrower role."
     elif resource.is_a(AZURE_ROLE):
         for permission in properties.groups("permissions"):
             if "*" in permission.texts("actions"):
@@ -56,8 +58,8 @@ def wildcard_findings(policy: Any) -> Iterator[str]:
             continue
         if statement.has("NotAction"):
             yield (
-                "an IAM policy statement uses NotAction, which allows every action that it does not list; use"
-                " Action, and list only the actions that are needed."
+                "an IAM policy statement uses NotAction, so it allows every action that is not listed. List"
+                " the needed actions in Action instead."
             )
         for action in statement.one_or_many("Action"):
             if action == "*" or action.endswith(":*"):
@@ -75,10 +77,15 @@ def wildcard_findings(policy: Any) -> Iterator[str]:
     identifiers=checkov("CKV_AWS_79"),
 )
 def machines_demand_metadata_tokens(machine: Resource, config: Config) -> Iterator[str]:
-    """Without IMDSv2 tokens, a server-side request forgery in any program can read the machine's credentials."""
+    """Require IMDSv2 tokens on EC2 machines. Without them, a server-side request forgery can read the machine's
+    credentials.
+    """
     options = machine.properties.group("metadataOptions")
     if options.text("httpEndpoint") != "disabled" and options.text("httpTokens") != "required":
-        yield f"metadataOptions.httpTokens is {options.text('httpTokens') or 'not set'}; set it to required."
+        yield (
+            f"metadataOptions.httpTokens is {options.text('httpTokens') or 'not set'}, so the machine's"
+            " credentials may be readable without an IMDSv2 token. Set it to `required`."
+        )
 
 
 @resource_rule(
@@ -89,10 +96,15 @@ def machines_demand_metadata_tokens(machine: Resource, config: Config) -> Iterat
     identifiers=(*checkov("CKV_AZURE_141", "CKV_GCP_13"), Identifier(Framework.CIS_GKE, "5.8.1")),
 )
 def clusters_know_who_connects(cluster: Resource, config: Config) -> Iterator[str]:
-    """A shared administrator certificate identifies no user in the audit log, and cannot be revoked for one user."""
+    """Disable shared administrator certificates. They identify no user in the audit log, and cannot be revoked for one
+    user.
+    """
     if cluster.is_a(AKS):
         if cluster.properties.flag("disableLocalAccounts") is not True:
-            yield "disableLocalAccounts is not set; set it to true."
+            yield (
+                "disableLocalAccounts is not set, so the AKS cluster accepts a shared administrator certificate."
+                " Set it to true."
+            )
     elif cluster.properties.flag("masterAuth.clientCertificateConfig.issueClientCertificate"):
         yield (
             "the GKE cluster issues a shared client certificate; remove"
@@ -108,8 +120,8 @@ def clusters_know_who_connects(cluster: Resource, config: Config) -> Iterator[st
     levels=ALWAYS,
 )
 def secrets_have_few_readers(secret: Resource, config: Config) -> Iterator[str]:
-    """Load balancer machines face every client, so they must not read secrets. Only etcd machines may read etcd's peer
-    CA, which lets a machine join etcd.
+    """Load balancer machines must not read secrets, because all clients can reach them. Only etcd machines may read
+    etcd's peer CA.
     """
     readers = secret.properties.texts("readers")
     if "balancer" in readers:
@@ -118,8 +130,8 @@ def secrets_have_few_readers(secret: Resource, config: Config) -> Iterator[str]:
         )
     if has_name(secret.properties, PEER_CA) and len(set(readers)) > 1:
         yield (
-            f"several machine roles ({', '.join(sorted(set(readers)))}) can read etcd's peer CA; list only the"
-            " role that runs etcd in the secret's `readers` input."
+            f"several machine roles ({', '.join(sorted(set(readers)))}) can read etcd's peer CA, which lets a"
+            " machine join etcd. In the secret's `readers` input, list only the role that runs etcd."
         )
 
 

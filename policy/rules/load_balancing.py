@@ -34,7 +34,9 @@ class HealthCheck:
 
     @property
     def detection_seconds(self) -> float | None:
-        """Time until an unresponsive API server stops receiving new connections."""
+        """Seconds that the load balancer needs to detect an unresponsive API server. None if the interval or threshold
+        is unset.
+        """
         return None if self.interval is None or self.threshold is None else self.interval * self.threshold
 
 
@@ -69,7 +71,7 @@ def parse_health_check(group: Properties, protocol: str, path: str, interval: st
 
 
 def gcp_checks(properties: Properties) -> Iterator[HealthCheck]:
-    """Yield the checks in a GCP health check resource that probe the API server's port."""
+    """Yield the health checks of a GCP health check resource. Only checks on the API server's port are included."""
     for protocol in ("https", "http", "tcp", "ssl"):
         group = properties.group(f"{protocol}HealthCheck")
         if group.number("port") == API_PORT:
@@ -83,12 +85,14 @@ def gcp_checks(properties: Properties) -> Iterator[HealthCheck]:
     satisfy=f"Configure the load balancer's health check to request {READINESS_PATH} over HTTPS on port {API_PORT}.",
 )
 def health_checks_ask_for_readiness(resource: Resource, config: Config) -> Iterator[str]:
-    """An API server accepts TCP connections while it starts, fails or shuts down. Only /readyz shows readiness."""
+    """Load balancer health checks must request /readyz. A TCP check also passes while an API server starts, fails or
+    shuts down.
+    """
     for health_check in api_checks(resource):
         if (health_check.protocol, health_check.path) != ("HTTP" if health_check.by_agent else "HTTPS", READINESS_PATH):
             yield (
                 f"the health check uses {health_check.protocol or 'no protocol'} {health_check.path}".rstrip()
-                + f"; use HTTPS {READINESS_PATH}."
+                + f", which does not show whether the API server is ready. Use HTTPS {READINESS_PATH}."
             )
 
 
@@ -107,8 +111,8 @@ def health_checks_ask_for_readiness(resource: Resource, config: Config) -> Itera
     },
 )
 def dead_masters_leave_in_time(resource: Resource, config: Config) -> Iterator[str]:
-    """Detect a failed API server quickly. With three API servers, one in three new connections fails until the load
-    balancer removes the failed one.
+    """The load balancer must detect a failed API server quickly. Until then, it keeps sending new connections to that
+    server.
     """
     for health_check in api_checks(resource):
         seconds = health_check.detection_seconds
@@ -136,8 +140,8 @@ def shutdowns_outlast_health_checks(control_plane: Resource, config: Config) -> 
         seconds = health_check.detection_seconds or 0
         if delay is None or delay <= seconds:
             yield (
-                f"the API server's shutdown delay ({delay or 0:g} s) must be longer than the time that the"
-                f" load balancer takes to detect the shutdown ({seconds:g} s); increase the delay."
+                f"the API server's shutdown delay is {delay or 0:g} s, but the load balancer needs"
+                f" {seconds:g} s to detect a shutdown. Set the delay to more than {seconds:g} s."
             )
     if delay is not None and grace is not None and grace <= delay:
         yield (
@@ -152,7 +156,7 @@ def shutdowns_outlast_health_checks(control_plane: Resource, config: Config) -> 
     satisfy="Keep the load balancer that kube-ha creates by default.",
 )
 def several_masters_have_a_balancer(control_plane: Resource, config: Config) -> Iterator[str]:
-    """Clients use one address. Without a load balancer, only one control plane node receives their requests."""
+    """Several control plane nodes need a load balancer. Without one, all clients connect to the same node."""
     count = len(declared.masters(control_plane))
     if declared.self_managed(control_plane) and count > 1 and not control_plane.properties.has("loadBalancer"):
         yield (
@@ -171,18 +175,26 @@ def several_masters_have_a_balancer(control_plane: Resource, config: Config) -> 
     identifiers=checkov("CKV_AWS_152"),
 )
 def balancers_span_zones(balancer: Resource, config: Config) -> Iterator[str]:
-    """If a load balancer runs in one zone or reaches only its own zone, a zone failure causes a full outage."""
+    """Load balancers must run in several zones and forward across zones. Otherwise one zone failure can cause a full
+    outage.
+    """
     properties = balancer.properties
     if balancer.is_a(AWS_BALANCER):
         if (
             properties.text("loadBalancerType") == "network"
             and properties.flag("enableCrossZoneLoadBalancing") is not True
         ):
-            yield "enableCrossZoneLoadBalancing is not set; set it to true."
+            yield (
+                "enableCrossZoneLoadBalancing is not set, so the load balancer forwards only within each zone."
+                " Set it to true."
+            )
     elif balancer.is_a(LOCAL_GROUP):
         zones = {slot.text("zone") for slot in properties.groups("slots")}
         if properties.text("role") == "balancer" and len(zones) < 2:
-            yield f"load balancers are in {len(zones)} zone(s); put them in two zones."
+            yield (
+                f"the load balancers run in only {len(zones)} zone(s), so a zone failure would stop them all. Put"
+                " them in two zones."
+            )
     elif balancer.is_a(AKS):
         if properties.text("networkProfile.loadBalancerSku").lower() == "basic":
             yield "networkProfile.loadBalancerSku is basic, which does not span zones; set it to `standard`."
@@ -202,4 +214,4 @@ def balancers_refuse_deletion(balancer: Resource, config: Config) -> Iterator[st
     Every kubeconfig and kubelet uses its DNS name, and a new load balancer gets a new name.
     """
     if balancer.properties.flag("enableDeletionProtection") is not True and not balancer.protect:
-        yield "enableDeletionProtection is not set; set it to true."
+        yield "enableDeletionProtection is not set, so the load balancer can be deleted by accident. Set it to true."

@@ -37,12 +37,15 @@ LOCAL_PLANE: Final = "kube-ha:local:ControlPlane"
     ),
 )
 def clusters_log_the_control_plane(cluster: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """An incident in a managed control plane can be investigated only if logging was enabled at the time."""
+    """Enable the logs of a managed control plane. Without them, you cannot investigate an incident afterwards."""
     properties = cluster.properties
     if cluster.is_a(EKS):
         missing = [kind for kind in EKS_LOGS if kind not in properties.texts("enabledClusterLogTypes")]
         if missing:
-            yield f"enabledClusterLogTypes lacks {', '.join(missing)}; add them."
+            yield (
+                f"enabledClusterLogTypes lacks {', '.join(missing)}, so EKS does not store these logs. Add them"
+                " to the list."
+            )
     elif cluster.is_a(AKS):
         settings = stack.referring_to(cluster, "resourceUri", *DIAGNOSTICS)
         if not any(keeps_audit(setting.properties) for setting in settings):
@@ -69,7 +72,7 @@ def missing_gke_components(cluster: Properties, path: str) -> Iterator[str]:
     """
     missing = [part for part in ("SYSTEM_COMPONENTS", "APISERVER") if part not in cluster.texts(path)]
     if missing:
-        yield f"{path} lacks {', '.join(missing)}; add them."
+        yield f"{path} lacks {', '.join(missing)}, so GKE collects no data from these components. Add them to the list."
 
 
 @resource_rule(
@@ -83,7 +86,10 @@ def clusters_report_metrics(cluster: Resource, config: Config) -> Iterator[str]:
     """Enable control plane metrics. They can show that an API server is slowing down hours before users notice."""
     if cluster.is_a(AKS):
         if cluster.properties.flag("azureMonitorProfile.metrics.enabled") is not True:
-            yield "azureMonitorProfile.metrics.enabled is not set; set it to true."
+            yield (
+                "azureMonitorProfile.metrics.enabled is not set, so AKS collects no control plane metrics. Set"
+                " it to true."
+            )
     else:
         yield from missing_gke_components(cluster.properties, "monitoringConfig.enableComponents")
 

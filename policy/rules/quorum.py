@@ -68,7 +68,7 @@ def members_are_odd(control_plane: Resource, config: Config) -> Iterator[str]:
     satisfy="Add a zone to kube-ha:zones, or use fewer etcd members.",
 )
 def no_zone_holds_a_majority(control_plane: Resource, config: Config) -> Iterator[str]:
-    """If one zone holds a majority of the etcd members, a failure of that zone loses the quorum."""
+    """No zone may hold a majority of the etcd members. If such a zone fails, etcd loses its quorum."""
     members = declared.members(control_plane)
     zones = Counter(member.zone for member in members)
     if declared.shape(control_plane).min_zones < 2:  # This scenario does not promise to survive a zone failure.
@@ -76,8 +76,8 @@ def no_zone_holds_a_majority(control_plane: Resource, config: Config) -> Iterato
     for zone, count in sorted(zones.items()):
         if count > len(members) // 2 and declared.self_managed(control_plane):
             yield (
-                f"zone {zone} holds {count} of {len(members)} etcd members, so etcd would lose its quorum if that"
-                " zone failed; move some members to other zones."
+                f"zone {zone} holds {count} of {len(members)} etcd members. If this zone fails, etcd loses"
+                " its quorum. Move some members to other zones."
             )
 
 
@@ -110,7 +110,9 @@ def critical_has_five_machines(control_plane: Resource, config: Config) -> Itera
     satisfy="Set kube-ha:etcd.electionMs to ten times kube-ha:etcd.heartbeatMs.",
 )
 def elections_outlast_heartbeats(control_plane: Resource, config: Config) -> Iterator[str]:
-    """If the election timeout is only a few heartbeats, a late packet starts an election, which blocks writes."""
+    """etcd's election timeout must be at least five heartbeat intervals. Otherwise one late packet can start an
+    election, which blocks writes.
+    """
     heartbeat, election = (control_plane.properties.number(f"etcd.{name}") for name in ("heartbeatMs", "electionMs"))
     if heartbeat and election and election < HEARTBEATS_PER_ELECTION * heartbeat:
         yield (

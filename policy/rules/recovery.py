@@ -20,12 +20,12 @@ PAID_TIERS: Final = ("Standard", "Premium")
 @resource_rule(
     types=(AWS_GROUP, *GCP_GROUPS),
     severity=Severity.CRITICAL,
-    satisfy="For groups of control plane or etcd machines, set healthCheckType to EC2 on AWS, and do not set"
-    " autoHealingPolicies on GCP.",
+    satisfy="On AWS, set healthCheckType to EC2. On GCP, do not set autoHealingPolicies. This applies to groups of"
+    " control plane or etcd machines.",
 )
 def groups_trust_the_machines_own_check(group: Resource, config: Config) -> Iterator[str]:
-    """Scaling groups must not use the API's health check. If etcd loses its quorum, every node fails that check, and
-    the groups would replace all nodes at once.
+    """Scaling groups must not replace machines based on the API's health. After a loss of etcd quorum, they would
+    replace all nodes at once.
     """
     if not group.in_control_plane:
         return
@@ -33,8 +33,8 @@ def groups_trust_the_machines_own_check(group: Resource, config: Config) -> Iter
         kind = group.properties.text("healthCheckType") or "EC2"
         if kind != "EC2":
             yield (
-                f"healthCheckType is {kind}, so an API outage could make the Auto Scaling group replace all its"
-                " machines; set it to EC2."
+                f"healthCheckType is {kind}, so an API outage could make the Auto Scaling group replace all"
+                " its machines. Set healthCheckType to EC2."
             )
     elif group.properties.has("autoHealingPolicies"):
         yield (
@@ -50,7 +50,9 @@ def groups_trust_the_machines_own_check(group: Resource, config: Config) -> Iter
     " ResourceOptions(protect=True).",
 )
 def what_cannot_be_remade_refuses_deletion(resource: Resource, config: Config) -> Iterator[str]:
-    """Deleting a managed cluster deletes all its objects. Deleting a key makes all its encrypted data unreadable."""
+    """Protect managed clusters and KMS keys from deletion. A deleted cluster loses all Kubernetes objects. A deleted
+    key makes its data unreadable.
+    """
     flag = resource.properties.flag("deletionProtection") if resource.is_a(EKS, GKE) else None
     # GKE enables deletion protection by default (pulumi-gcp, container.Cluster).
     if not resource.protect and flag is not True and not (resource.is_a(GKE) and flag is None):
@@ -69,7 +71,7 @@ def clusters_leave_a_sick_zone(cluster: Resource, config: Config) -> Iterator[st
     receiving requests.
     """
     if cluster.properties.flag("zonalShiftConfig.enabled") is not True:
-        yield "zonalShiftConfig.enabled is not set; set it to true."
+        yield "zonalShiftConfig.enabled is not set, so an impaired zone keeps receiving traffic. Set it to true."
 
 
 @resource_rule(
@@ -79,7 +81,7 @@ def clusters_leave_a_sick_zone(cluster: Resource, config: Config) -> Iterator[st
     identifiers=checkov("CKV_AZURE_170"),
 )
 def clusters_have_an_uptime_agreement(cluster: Resource, config: Config) -> Iterator[str]:
-    """The AKS Free tier is meant for evaluation. It has fewer replicas and no uptime SLA."""
+    """Use a paid AKS tier. The Free tier has fewer control plane replicas and no uptime SLA."""
     tier = cluster.properties.text("sku.tier")
     if tier not in PAID_TIERS:
         yield f"sku.tier is {tier or 'not set'}, so the AKS cluster has no uptime SLA; set it to Standard or Premium."

@@ -16,7 +16,7 @@ AWS_SUBNET: Final = "aws:ec2/subnet:Subnet"
 AKS_POOL: Final = "azure-native:containerservice:AgentPool"
 
 GCP_ZONE: Final = re.compile(r"-[a-z]$")
-"""Pattern that tells a GCP zone from a region. A zone name ends with a letter suffix, as in europe-west1-b."""
+"""Pattern that matches the end of a GCP zone name, as in europe-west1-b. Region names do not match."""
 
 ZONES_SCHEMA: Final = {
     "zones": {
@@ -34,7 +34,9 @@ ZONES_SCHEMA: Final = {
     satisfy="List three or more zones in kube-ha:zones, or omit the setting to use the default zones.",
 )
 def masters_span_zones(control_plane: Resource, config: Config) -> Iterator[str]:
-    """The API must survive a zone failure, so control plane nodes must span as many zones as the scenario requires."""
+    """Spread control plane nodes over as many zones as the stack's scenario requires. The API then survives a zone
+    failure.
+    """
     needed = declared.shape(control_plane).min_zones
     zones = {master.zone for master in declared.masters(control_plane)}
     if declared.self_managed(control_plane) and len(zones) < needed:
@@ -51,7 +53,9 @@ def masters_span_zones(control_plane: Resource, config: Config) -> Iterator[str]
     satisfy="Set kube-ha:masters to at least the number of zones.",
 )
 def every_member_zone_has_a_master(control_plane: Resource, config: Config) -> Iterator[str]:
-    """An API server prefers the etcd member in its own zone, so each zone with a member needs a control plane node."""
+    """Each zone with an etcd member needs a control plane node, because an API server prefers the member in its own
+    zone.
+    """
     node_zones = {master.zone for master in declared.masters(control_plane)}
     uncovered = sorted({member.zone for member in declared.members(control_plane)} - node_zones)
     if len(node_zones) < declared.shape(control_plane).min_zones:
@@ -98,7 +102,10 @@ def machine_zones(control_plane: Resource, stack: Stack) -> Iterator[set[str]]:
 
 
 def subnet_zones(resource: Resource, path: str, stack: Stack) -> set[str]:
-    """Return the zones of the subnets that a property refers to, if the same program creates them."""
+    """Return the zones of the subnets in the property `path` of `resource`.
+
+    Subnets that were created outside this Pulumi program are ignored.
+    """
     zones = {subnet.properties.text("availabilityZone") for subnet in stack.sources(resource, path, AWS_SUBNET)}
     return zones - {""}
 
@@ -134,7 +141,7 @@ def eks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
 
 
 def declared_zones(cluster: Resource, stack: Stack) -> set[str]:
-    """Return the `zones` input of the kube-ha control plane component that contains an EKS cluster.
+    """Return the `zones` input of an EKS cluster's parent kube-ha component.
 
     The component itself verifies that existing subnets are in these zones.
     """
@@ -168,6 +175,6 @@ def gke_zones(cluster: Resource, needed: int) -> Iterator[str]:
         zones = cluster.properties.texts("nodeLocations")
         if len(set(zones)) < needed:
             yield (
-                f"nodeLocations has {len(set(zones))} zone(s); list {needed} zones, or remove nodeLocations to"
-                " use the default zones."
+                f"the GKE cluster's nodeLocations lists only {len(set(zones))} zone(s). List {needed} zones,"
+                " or remove nodeLocations to use the default zones."
             )

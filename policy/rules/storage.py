@@ -29,7 +29,7 @@ QUOTA_GIB: Final = Etcd.model_fields["quota_bytes"].default / 1024**3
 
 
 def token(volume: Resource) -> str:
-    """Return the volume's Pulumi type token without any Azure API version, such as `aws:ebs/volume:Volume`."""
+    """Return the volume's Pulumi type token, such as `aws:ebs/volume:Volume`. An Azure API version is left out."""
     return next(kind for kind in VOLUMES if volume.is_a(kind))
 
 
@@ -51,7 +51,9 @@ def holds_etcd_data(volume: Resource) -> bool:
     },
 )
 def member_volumes_are_fast(volume: Resource, config: Config) -> Iterator[str]:
-    """etcd syncs every write to disk. A slow disk slows down the leader and causes elections."""
+    """Use fast disks for etcd. etcd syncs every write to disk, so a slow disk delays writes and causes leader
+    elections.
+    """
     if not holds_etcd_data(volume):
         return
     kind = token(volume)
@@ -73,8 +75,8 @@ def member_volumes_are_fast(volume: Resource, config: Config) -> Iterator[str]:
     " 10 GiB for a quota of 8 GiB.",
 )
 def member_volumes_hold_the_quota(volume: Resource, config: Config) -> Iterator[str]:
-    """Make each etcd volume larger than etcd's storage quota. All members store the same data, so small disks fill up
-    together and etcd then rejects writes.
+    """Make each etcd volume larger than etcd's storage quota. Smaller volumes all fill up at the same time, and etcd
+    then rejects writes.
     """
     kind = token(volume)
     size = volume.properties.number(SIZE_PATH[kind]) if holds_etcd_data(volume) else None
@@ -92,6 +94,8 @@ def member_volumes_hold_the_quota(volume: Resource, config: Config) -> Iterator[
     satisfy="ResourceOptions(protect=True).",
 )
 def member_volumes_are_protected(volume: Resource, config: Config) -> Iterator[str]:
-    """Protect etcd volumes. Each holds a member's identity and data, so replacing them can destroy the cluster."""
+    """Protect etcd volumes from deletion. They hold the identity and data of the etcd members, so losing them can
+    destroy the cluster.
+    """
     if holds_etcd_data(volume) and not volume.protect:
         yield "the volume is not protected against deletion; set ResourceOptions(protect=True)."

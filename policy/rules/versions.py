@@ -1,6 +1,7 @@
 """Rules for supported Kubernetes versions.
 
-A policy cannot see the previous version, so the program itself rejects an upgrade that skips a version.
+These rules cannot detect a skipped version, because a policy does not see the previous version. kube-ha's Pulumi
+program checks that instead.
 """
 
 import re
@@ -22,7 +23,7 @@ from kube_ha.settings.stack import KUBERNETES_VERSIONS
     levels=ALWAYS,
 )
 def kubernetes_gets_security_fixes(control_plane: Resource, config: Config) -> Iterator[str]:
-    """A version that is past its end of life gets no fixes for new vulnerabilities."""
+    """Use a supported Kubernetes version. After its end of life, a version gets no security fixes."""
     properties = control_plane.properties
     if (
         not declared.self_managed(control_plane)

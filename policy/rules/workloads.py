@@ -24,11 +24,16 @@ def replicas(workload: Resource) -> int:
     satisfy="Add a PodDisruptionBudget whose selector matches the pods.",
 )
 def replicas_have_a_disruption_budget(workload: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """Without a PodDisruptionBudget, draining two nodes may evict all replicas at once."""
+    """A workload with several replicas needs a PodDisruptionBudget. Without one, draining nodes may evict all replicas
+    at once.
+    """
     labels = workload.properties.group("spec.template.metadata.labels").values
     budgets = [budget.properties for budget in stack.of_type(BUDGET) if same_namespace(budget, workload)]
     if replicas(workload) > 1 and not any(selects(budget, labels) for budget in budgets):
-        yield f"the workload has {replicas(workload)} replicas and no PodDisruptionBudget that selects them; add one."
+        yield (
+            f"the workload has {replicas(workload)} replicas and no PodDisruptionBudget. Add one whose selector"
+            " matches the workload's pods."
+        )
 
 
 def same_namespace(first: Resource, second: Resource) -> bool:
@@ -48,7 +53,7 @@ def selects(budget: Properties, labels: Mapping[str, Any]) -> bool:
     satisfy=f"Spread the pods over {ZONE_LABEL} by topologySpreadConstraints or podAntiAffinity.",
 )
 def replicas_keep_apart(workload: Resource, config: Config) -> Iterator[str]:
-    """Replicas on the same node or in the same zone fail together."""
+    """Spread a workload's replicas over nodes or zones. Replicas on the same node or in the same zone fail together."""
     pod = workload.properties.group("spec.template.spec")
     spread = [constraint.text("topologyKey") for constraint in pod.groups("topologySpreadConstraints")]
     anti_affinity = pod.group("affinity.podAntiAffinity")

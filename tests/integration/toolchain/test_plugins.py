@@ -62,7 +62,7 @@ def test_a_running_stack_keeps_the_provider_that_made_its_keys(provide, site, tm
     site.start()
     assert provide() == "mock provider"
     assert (
-        "keys of these stacks: local. It switches after you destroy the stacks with `kube-ha down`"
+        "keys of these stacks: local. To switch to the official plugins, destroy these stacks with `kube-ha down`"
         in capsys.readouterr().err
     )
     state.write_text("{}")

@@ -19,8 +19,8 @@ WORKERS: list[tuple[dict[str, Any], str]] = [
     ),
     (
         workers(name="a", zones=["zone-d"]),
-        "workers[0].zones: the worker group lists zone-d, which the stack does not use. Choose from the stack's zones:"
-        " zone-a, zone-b",
+        "workers[0].zones: the stack does not use these zones of the worker group: zone-d. Choose from the stack's"
+        " zones: zone-a, zone-b",
     ),
     (workers(name="a", spot=True), "workers[0].spot: the local cloud does not support this setting. Remove it."),
     (

@@ -174,7 +174,7 @@ def test_preview_with_unknown_inputs_plans_the_cluster_without_placeholders(clou
 def test_external_network_must_be_added_to_the_mocks_on_eks():
     subnets = {zone: f"subnet-{zone[-1]}" for zone in ZONES}
     mocks = Mocks()
-    with pytest.raises(LookupError, match=r"no mocked aws:ec2/vpc:Vpc matches vpc-1. .* Mocks.add"):
+    with pytest.raises(LookupError, match=r"no mocked aws:ec2/vpc:Vpc has an ID that ends with 'vpc-1'. .* Mocks.add"):
         run(lambda: create("eks", vpc_id="vpc-1", private_subnet_ids=subnets))
 
     mocks.add("aws:ec2/vpc:Vpc", "vpc-1", cidrBlock="10.1.0.0/16")

@@ -69,7 +69,7 @@ def test_suitable_tool_is_found(path: Path) -> None:
 def test_old_tool_error_names_both_versions(path: Path) -> None:
     program(path)
     with pytest.raises(
-        on_path.UnsuitableToolError, match=r"1\.32\.3, expected the same major version and at least 1\.37\.2"
+        on_path.UnsuitableToolError, match=r"1\.32\.3, but kube-ha needs the same major version and at least 1\.37\.2"
     ):
         on_path.find(AT_LEAST, get_version=lambda _: "1.32.3")
 
