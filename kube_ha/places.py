@@ -1,4 +1,7 @@
-"""Locates the kube-ha package and the user's Pulumi project. In a git clone, the clone is the project."""
+"""Locate the kube-ha package and the user's Pulumi project.
+
+If kube-ha runs from a git clone, that clone is the Pulumi project.
+"""
 
 import re
 from pathlib import Path
@@ -17,23 +20,26 @@ def is_installed(package: Path = PACKAGE) -> bool:
 def find_project(package: Path = PACKAGE, cwd: Path | None = None) -> Path:
     """Return the directory of the Pulumi project.
 
-    If kube-ha runs from a git clone, this is the clone. Otherwise it is the nearest directory with Pulumi.yaml at or
-    above the working directory, or the working directory if there is none.
+    If kube-ha runs from a git clone, this is the clone. Otherwise search for Pulumi.yaml from the working directory
+    upwards. If none is found, return the working directory.
     """
     clone, cwd = package.parent, cwd or Path.cwd()
     return next((folder for folder in (clone, cwd, *cwd.parents) if (folder / FILE).is_file()), cwd)
 
 
 def shipped_path(name: str, package: Path = PACKAGE) -> Path:
-    """Return the path of a top-level repository file or directory. An installed package has it in `shipped/`."""
+    """Return the path of a file or directory from the top level of kube-ha's repository.
+
+    An installed kube-ha package keeps its copy in `shipped/`.
+    """
     packaged = package / "shipped" / name
     return packaged if packaged.exists() else package.parent / name
 
 
 def adapt_commands(message: str, package: Path = PACKAGE) -> str:
-    """Return the message with its `kube-ha` commands adapted to a git clone, or unchanged if kube-ha is installed.
+    """Rewrite the `kube-ha` commands in a message so that they work in a git clone.
 
-    In a clone, `sudo kube-ha` becomes `sudo bin/kube-ha`, and `$(kube-ha` becomes `$(bin/kube-ha`. The clone's command
-    is not on PATH under sudo, or before the user has set up the shell's environment.
+    In a clone, `kube-ha` is not on PATH under sudo, or before the shell is set up. After `sudo` or `$(`, it therefore
+    becomes `bin/kube-ha`. If kube-ha is an installed package, the message is unchanged.
     """
     return message if is_installed(package) else NOT_ON_PATH.sub(r"\1bin/kube-ha ", message)

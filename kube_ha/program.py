@@ -67,7 +67,10 @@ def guard_upgrade(target: str, component: str = "") -> None:
 
 
 def external_balancer_configs(stack: str, component: base.ControlPlane) -> dict[str, str]:
-    """Return F5 and NetScaler configurations for the current nodes, if the user's load balancer address is set."""
+    """Return F5 and NetScaler configurations for the user's own load balancer in front of the control plane nodes.
+
+    The result is empty if the settings contain no IP address for that load balancer.
+    """
     settings: Settings = component.settings
     endpoint, address = settings.load_balancer.endpoint, settings.load_balancer.external_address
     if endpoint is None or address is None:

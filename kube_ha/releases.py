@@ -73,9 +73,9 @@ def release(kubernetes: str, etcd: str = NEWEST_ETCD) -> Release:
 
 
 def default_version(running: str) -> str:
-    """Return the Kubernetes version to use for a running cluster if the stack's settings specify no version.
+    """Return the default Kubernetes version for a cluster that currently runs the version `running`.
 
-    The result is the newest patch of the running minor version. If kube-ha no longer supports that minor version, the
+    The result is the newest patch of the same minor version. If kube-ha no longer supports that minor version, the
     result is the newest supported release.
     """
     minor = running.rpartition(".")[0]

@@ -18,7 +18,10 @@ READINESS_PATH: Final = "/readyz"
 AGENT_PORT: Final = 9900
 
 LEADER_PORT: Final = 2383
-"""Port on which a node reports whether load balancers should skip it because its etcd has no leader."""
+"""Port on which a control plane node reports whether its etcd has a leader.
+
+Load balancers use the report to skip a node whose etcd has none.
+"""
 
 LEADER_CHECK_MILLISECONDS: Final = 200
 """Interval at which load balancers ask each control plane node, on `LEADER_PORT`, whether its etcd has a leader."""
@@ -26,7 +29,7 @@ LEADER_CHECK_MILLISECONDS: Final = 200
 
 @dataclass(frozen=True, kw_only=True)
 class Check:
-    """Health check interval, and the number of consecutive results that change a target's state."""
+    """Timing of a health check. A target becomes healthy or unhealthy after `threshold` equal results in a row."""
 
     interval_seconds: float
     threshold: int
@@ -50,7 +53,7 @@ class Haproxy:
     timeout_connect: int
     retries: int
     errors: int | None = None
-    """Number of consecutive failed connections after which HAProxy marks a server down without waiting for a check.
+    """Number of failed connections in a row after which HAProxy marks a server down immediately.
 
     With None, only health checks mark a server down.
     """
@@ -109,10 +112,11 @@ DRAIN_SECONDS: Final = 60
 """Time that a stopping API server allows for requests in progress: its default `--request-timeout`."""
 
 STOPPED_API_SERVER_SECONDS: Final = 10
-"""Time that a system shutdown waits for the API server to exit after its `--shutdown-delay-duration` has passed.
+"""Time that a system shutdown waits for the API server to exit.
 
-The API server exits 2 s after its last request (measured). Requests that are still running after this time are lost. A
-longer time would not help, because some clouds power off the machine by then.
+The wait starts after the server's `--shutdown-delay-duration`. The server exits 2 s after its last request (measured).
+Requests that are still running after the wait are lost. A longer wait would not help, because some clouds power off the
+machine by then.
 """
 
 ETCD_READY_SECONDS: Final = 1
@@ -126,17 +130,17 @@ START_SECONDS: Final = 240
 """Time that a control plane component may take to start before the kubelet restarts it."""
 
 HTTP2_IDLE_SECONDS: Final = 5
-"""Time after which a client pings an idle HTTP/2 connection to an API server, and also the timeout of that ping.
+"""Idle time after which a client pings its HTTP/2 connection to an API server.
 
-The client thus detects a dead API server after 10 s. With the defaults of 30 s and 15 s, a kubelet needs 45 s, and its
-Node is marked NotReady after 50 s without a heartbeat.
+The ping has the same timeout, so the client detects a dead API server after 10 s. With the defaults, a kubelet needs 45
+s. That is close to the 50 s after which Kubernetes marks a Node NotReady by default.
 """
 
 NODE_SILENT_SECONDS: Final = 20
-"""Time without a heartbeat before a Node's pods are removed from Services.
+"""Time without a kubelet heartbeat after which a Node's pods are removed from Services.
 
-This covers four kubelet heartbeats, and twice the time to detect a dead API server (`HTTP2_IDLE_SECONDS`). With the
-default of 50 s, half of the new connections to a two-pod Service fail for 45 s after one machine is lost (measured).
+This is four heartbeat intervals. It is also twice the time that a kubelet needs to detect a dead API server. The
+Kubernetes default is 50 s. With it, losing one of a Service's two pods made half of the new connections fail for 45 s.
 """
 
 NODE_GONE_SECONDS: Final = 3600

@@ -19,8 +19,9 @@ class Platform:
     A platform module may import the cloud's SDK only inside this function.
     """
     fetch: str = ""
-    """Shell command that downloads object `$KEY` from `$BUCKET` to `$FILE`, using only tools that the OS image
-    includes.
+    """Shell command that downloads the object `$KEY` from `$BUCKET` to `$FILE`.
+
+    It may use only tools from the OS image.
     """
     worker_boot: str = ""
     """Shell commands with which a booting worker sets `$ZONE`, `$PROVIDER_ID` and its bootstrap token `$TOKEN`.

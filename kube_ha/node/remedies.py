@@ -46,7 +46,10 @@ GRACE_SECONDS: Final[Mapping[Part, float]] = {
 """Seconds that each component must be unhealthy before the agent restarts it."""
 
 INITIAL_BACKOFF_SECONDS: Final = 120.0
-"""Wait after the agent's first restart of a component. It doubles with each further restart within `WINDOW_SECONDS`."""
+"""Wait between the agent's first and second restart of an unhealthy component.
+
+The wait doubles with each further restart within `WINDOW_SECONDS`.
+"""
 
 WINDOW_SECONDS: Final = 3600.0
 MAX_RESTARTS: Final = 3
@@ -59,9 +62,9 @@ If the first replacement did not fix the problem, an immediate second replacemen
 """
 
 OTHERS_REPLACEMENT_SECONDS: Final = 3600.0
-"""Minimum time between the replacements of two different unhealthy machines.
+"""Minimum time between replacing one unhealthy machine and replacing another.
 
-It prevents a fault that affects all machines from causing each of them to be replaced in turn.
+Without this limit, a fault that affects all machines would get them all replaced.
 """
 
 
@@ -90,8 +93,9 @@ def decide(part: Part, unhealthy_seconds: float, restarts: Sequence[float], *, e
     if unhealthy_seconds < grace_seconds:
         return Decision(
             Remedy.WAIT,
-            f"it has been unhealthy for {unhealthy_seconds:.0f} s. The agent gives systemd or the kubelet"
-            f" {grace_seconds:.0f} s to repair it",
+            f"the component has been unhealthy for {unhealthy_seconds:.0f} s. The agent waits"
+            f" {grace_seconds:.0f} s before it acts, so that systemd or the kubelet can repair the component"
+            " first",
         )
     if not recent:
         return Decision(Remedy.RESTART, f"unhealthy for {unhealthy_seconds:.0f} s")
@@ -99,11 +103,13 @@ def decide(part: Part, unhealthy_seconds: float, restarts: Sequence[float], *, e
     if recent[0] < max(backoff_seconds, grace_seconds):
         return Decision(
             Remedy.WAIT,
-            f"the agent restarted it {recent[0]:.0f} s ago, and waits at least {backoff_seconds:.0f} s between"
-            " restarts",
+            f"the agent restarted the component {recent[0]:.0f} s ago, and waits at least"
+            f" {backoff_seconds:.0f} s between restarts",
         )
     if len(recent) < MAX_RESTARTS:
-        return Decision(Remedy.RESTART, f"it is unhealthy again after {len(recent)} restart(s) in the last hour")
+        return Decision(
+            Remedy.RESTART, f"the component is unhealthy again after {len(recent)} restart(s) in the last hour"
+        )
     return Decision(Remedy.REPLACE, f"still unhealthy after {len(recent)} restarts within an hour")
 
 
@@ -116,13 +122,14 @@ def replacement_blocker(own: float | None, others: Mapping[str, float]) -> str |
     """
     if own is not None and own < OWN_REPLACEMENT_SECONDS:
         return (
-            f"this machine is still unhealthy after a replacement {own / 60:.0f} minutes ago. Check its log with"
-            " `kube-ha logs`"
+            f"this machine was already replaced {own / 60:.0f} minutes ago and is still unhealthy. Check its"
+            " log with `kube-ha logs`"
         )
     for name, age in sorted(others.items()):
         if age < OTHERS_REPLACEMENT_SECONDS:
             return (
-                f"{name} was replaced {age / 60:.0f} minutes ago, and two failures within an hour may have a"
-                " common cause. Look for a dependency that both machines share"
+                f"the machine {name} was replaced {age / 60:.0f} minutes ago, and now this machine is"
+                " unhealthy too. These two failures within an hour may have a common cause. Look for a"
+                " dependency that both machines share"
             )
     return None

@@ -16,7 +16,7 @@ UNIT: Final = "kube-ha-leave.service"
 MARGIN_SECONDS: Final = 5
 """Extra time in the stop timeout of the systemd unit that drains the API server at shutdown.
 
-It lets the unit's stop command start, and lets the other static pods stop.
+It covers the start of the drain command, and the time for the other static pods to stop.
 """
 
 

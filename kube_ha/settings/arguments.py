@@ -38,7 +38,7 @@ Groups = dict[type[Group], list[Argument]]
 def platform_arguments(cloud: Cloud, management: Management, groups: Groups) -> list[Argument]:
     """Return the arguments of the Pulumi component for one cloud and kind of control plane.
 
-    Also add each nested settings class that these arguments use to `groups`.
+    Some arguments have a nested settings class as their type. Those classes are added to `groups`.
     """
     _, excluded = not_applicable(cloud, management)
     if cloud is Cloud.LOCAL:
@@ -67,8 +67,9 @@ def group_arguments(
 
 
 def annotation_of(hint: Any, path: str, groups: Groups) -> str:
-    """Return the type annotation of a component argument as source code, given the type `hint` of the setting at
-    `path`.
+    """Return the type annotation of a component argument, as Python source code.
+
+    `path` is the dotted name of the matching stack setting, and `hint` is that setting's type.
     """
     origin, parts = get_origin(hint), get_args(hint)
     if origin in (Annotated, Union, UnionType):

@@ -1,4 +1,4 @@
-"""Settings that record the progress of a CA or key rotation. Each rotation creates a numbered generation of keys."""
+"""Settings that record the progress of a CA or key rotation. Each rotation creates a numbered version of the keys."""
 
 from typing import Final, Self
 
@@ -12,18 +12,16 @@ FIRST: Final = 1
 class AuthoritySettings(Group):
     """Progress of the rotation of one set of keys: the four CAs, or the keys for service accounts and Secrets.
 
-    Each rotation creates a new, numbered generation of the keys. It has three steps: trust the new generation, sign
-    with it, and stop trusting the old generation. Each step must reach all machines before the next step starts.
-    Machines that are one step apart accept each other's certificates, but machines that are further apart do not.
+    Each rotation creates a new, numbered version of the keys. It has three steps: trust the new version, sign with it,
+    and stop trusting the old version. Each step must reach all machines before the next step starts. Machines that are
+    more than one step apart reject each other's certificates.
     """
 
     signing: int = Field(default=FIRST, ge=FIRST)
-    """Number of the generation of keys that machines use to sign and encrypt. Each rotation creates new keys with the
-    next number.
-    """
+    """Version number of the keys that machines use to sign and encrypt. Each rotation creates a new version."""
     trusted: tuple[int, ...] = (FIRST,)
-    """Numbers of the generations of keys that machines accept. Each rotation creates new keys with the next number. The
-    list has one number, or two consecutive numbers during a rotation.
+    """Version numbers of the keys that machines accept. The list normally has one number. During a rotation, it has the
+    old number and the new number.
     """
 
     @model_validator(mode="after")

@@ -17,11 +17,7 @@ def today() -> date:
 
 
 def end_of_life_message(version: str, by: date) -> str | None:
-    """Return a message that says how to upgrade, if the Kubernetes version reaches its end of life before the date
-    `by`.
-
-    Otherwise return None.
-    """
+    """Return upgrade advice if the Kubernetes version reaches its end of life before the date `by`, or else None."""
     version_release = release(version)
     if by <= version_release.end_of_life:
         return None
@@ -39,7 +35,8 @@ def check(settings: Settings) -> str | None:
     Managed control planes are skipped, because the cloud upgrades them.
 
     Raises:
-        SettingsError: The version is past its end of life, the stack is not local, and `allowEndOfLife` is not set.
+        SettingsError: The version is past its end of life. Local stacks and stacks with `allowEndOfLife` get only the
+            warning.
     """
     version = settings.kubernetes_version
     if settings.control_plane is Management.MANAGED or not (

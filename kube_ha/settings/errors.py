@@ -60,9 +60,9 @@ def describe_problem(problem: Any, settings: type[Group]) -> str:
 
 
 def describe_unquoted(value: Any) -> str:
-    """Return the error message for a string setting that YAML read as another type, because it has no quotes.
+    """Return the error message for a string setting whose value needs quotes in YAML.
 
-    For example, YAML reads 00420 as 272, 1.10 as 1.1 and yes as true.
+    Without quotes, YAML reads 00420 as 272, 1.10 as 1.1 and yes as true.
     """
     if value is None:
         return 'this setting has no value. For an empty string, write ""'

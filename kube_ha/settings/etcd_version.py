@@ -11,13 +11,13 @@ from kube_ha.settings.stack import Settings
 VERSION: Final = "etcd.version"
 """Key under which each update saves the etcd version in the stack's state."""
 LEGACY_VERSION: Final = "3.7"
-"""etcd version of stacks created by kube-ha releases that did not save the version."""
+"""etcd version to assume if the stack's state does not record one. Older kube-ha releases did not record it."""
 
 SavedSettings = Mapping[str, Any]
 
 
 def keep_running_version(settings: Settings, before: SavedSettings) -> Settings:
-    """Return the settings with the running etcd version, unless the stack sets a version.
+    """Return the settings with `etcd.version` defaulting to the version that the cluster already runs.
 
     This prevents a newer kube-ha from upgrading etcd implicitly.
     """

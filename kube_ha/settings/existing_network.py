@@ -102,8 +102,8 @@ def purpose_subnet_errors(subnets: Mapping[str, str], cloud: Cloud) -> Iterator[
     for purpose, name in subnets.items():
         if not SUBNET.fullmatch(name):
             yield (
-                f"{key}.{purpose}: got {name!r}; expected the short name of a subnet in the network that"
-                " network.existing.vpc identifies"
+                f"{key}.{purpose}: got {name!r}; expected the short name of a subnet, not its full path. The"
+                " subnet must be in the network `network.existing.vpc`"
             )
     if cloud is Cloud.AZURE and subnets.get(NODES) == subnets.get(CONTROL_PLANE) is not None:
         yield (

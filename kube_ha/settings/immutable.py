@@ -13,9 +13,10 @@ from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 RESTORE_HINT: Final = "create another stack and restore a snapshot of this stack into it (docs/snapshots.md)"
 MOVE_HINT: Final = "create another stack and deploy the workloads there"
 STORED_IN_ETCD: Final = ("network.podCidr", "network.serviceCidr")
-"""Names of the address range settings whose values Kubernetes stores in Node and Service objects.
+"""Names of the settings for the pod and Service address ranges.
 
-A snapshot contains those objects, so these ranges cannot be changed by restoring a snapshot into a new stack.
+Kubernetes stores addresses from these ranges in Node and Service objects, which are part of every snapshot. Restoring a
+snapshot into a new stack therefore cannot change the ranges.
 """
 
 COUNTS: Final = ("masters", "etcd.members")
@@ -28,7 +29,7 @@ It cannot change, because it is part of certificates, kubeconfigs and every kube
 """
 
 MEMBER_NAMES: Final = "members"
-"""Key of the etcd member names in the saved settings.
+"""Key under which the stack's state saves the names of the etcd members.
 
 If the key is missing, the machines run an older kube-ha that cannot remove members from etcd (`node/size.py`).
 """
@@ -36,8 +37,8 @@ If the key is missing, the machines run an older kube-ha that cannot remove memb
 POD_IDENTITY: Final = "addOns.podIdentity"
 """Name of the setting that enables IAM roles for service accounts.
 
-If the settings that the last update saved lack this key, the control plane nodes run an older kube-ha. Those nodes
-would reject the service account tokens that are issued once the setting is enabled (`node/kubernetes/pod_identity.py`).
+Older kube-ha releases did not save this setting in the stack's state. Their control plane nodes reject the tokens that
+this feature issues (`node/kubernetes/pod_identity.py`).
 """
 
 SavedSettings = Mapping[str, Any]
@@ -68,7 +69,7 @@ def settings_to_save(settings: Settings, topology: Topology) -> dict[str, Any]:
 
 
 def network_placement(settings: Settings) -> dict[str, str]:
-    """Return the subnets and ranges of an existing network that cannot change on a managed cluster.
+    """Return the subnet and range settings of a managed cluster in an existing network. They cannot change later.
 
     The result is empty for a self-managed cluster, whose machines can move to other subnets.
     """
@@ -86,10 +87,10 @@ def etcd_settings(settings: Settings) -> dict[str, str]:
 
 
 def scenario_layout(settings: Settings, topology: Topology) -> str:
-    """Return a description of the part of the scenario that cannot change on a running stack.
+    """Describe the cluster layout that the `scenario` setting selects. The layout cannot change on a running stack.
 
-    For a self-managed control plane, it says whether etcd has its own machines. For GKE, it says whether the cluster is
-    zonal or regional. The description is saved in the stack's state and compared at the next update.
+    For a self-managed control plane, the text says whether etcd has its own machines. For GKE, it says whether the
+    cluster is zonal or regional. The text is saved in the stack's state and compared at the next update.
     """
     if settings.control_plane is Management.SELF_MANAGED:
         return "etcd on machines of its own" if topology.external_etcd else "etcd on the masters"
@@ -132,8 +133,8 @@ def validate_changes(now: SavedSettings, before: SavedSettings) -> None:
     if before and now[POD_IDENTITY] and POD_IDENTITY not in before:
         lines.append(
             f"{NAMESPACE}:{POD_IDENTITY}: cannot be enabled yet, because the control plane nodes run an older"
-            " kube-ha that would reject the new service account tokens. Deploy without this setting first,"
-            " then enable it after all nodes are replaced."
+            " kube-ha. They would reject the new service account tokens. Deploy without this setting first."
+            " Enable it after all control plane nodes are replaced."
         )
     if lines:
         raise SettingsError("\n".join(lines))
@@ -160,7 +161,7 @@ def scale_down_error(key: str, now: SavedSettings, before: SavedSettings) -> str
     if MEMBER_NAMES in before or not 0 < now[key] < before.get(key, 0):
         return None
     return (
-        f"{now[key]}, but the running stack has {before[key]:.0f}, and its machines run an older kube-ha that"
-        f" cannot remove etcd members. Deploy with {before[key]:.0f} first, then with {now[key]} after all"
-        " machines are replaced"
+        f"{now[key]}, but the running stack has {before[key]:.0f}. Its machines run an older kube-ha that"
+        f" cannot remove etcd members. Deploy with {before[key]:.0f} first. Change the setting to {now[key]}"
+        " after all machines are replaced"
     )

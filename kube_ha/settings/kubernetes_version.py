@@ -11,14 +11,14 @@ from kube_ha.settings.stack import Settings
 VERSION: Final = "kubernetesVersion"
 WORKERS: Final = "workersVersion"
 HIGHEST: Final = "highestVersion"
-"""Key under which the stack's state saves the highest Kubernetes version that the control plane has ever run.
+"""Key under which the stack's state saves the control plane's highest Kubernetes version so far.
 
-The control plane can be downgraded to at most one minor version below that version.
+A downgrade may go at most one minor version below that version.
 """
 SKEW: Final = 3
 """Maximum number of minor versions that a kubelet may be older than an API server."""
 CHECKS: Final = "KUBE_HA_UPGRADE_CHECKS"
-SKIP_CHECKS_HINT: Final = f"run `up` with the environment variable {CHECKS}=no"
+SKIP_CHECKS_HINT: Final = f"run `pulumi up` or `kube-ha up` with the environment variable {CHECKS}=no"
 
 SavedSettings = Mapping[str, Any]
 
@@ -30,7 +30,7 @@ class Versions:
 
 
 def keep_running_version(settings: Settings, before: SavedSettings) -> Settings:
-    """Return the settings with the running Kubernetes minor version, unless the stack sets a version.
+    """Return the settings with `kubernetesVersion` defaulting to the minor version that the cluster already runs.
 
     This prevents a newer kube-ha from upgrading Kubernetes implicitly.
     """
@@ -47,9 +47,10 @@ def configured_version(settings: Settings) -> str:
 
 
 def requested_change(settings: Settings, before: SavedSettings) -> str | None:
-    """Return the Kubernetes version that the stack's settings request, or None if the whole cluster already runs it.
+    """Return the Kubernetes version to which the settings upgrade or downgrade a running cluster.
 
-    Also return None for a new stack, and if the settings specify no version.
+    Return None if there is no such change. A new stack never has one, and neither has a stack without a configured
+    version.
     """
     if VERSION not in before or "kubernetes_version" not in settings.model_fields_set:
         return None
@@ -97,9 +98,9 @@ def version_change_error(target: str, before: SavedSettings, *, managed: bool) -
     if managed:
         return f"{mismatch}. A managed control plane cannot be downgraded: keep {major}.{old}"
     return (
-        f"{mismatch}. Versions before {major}.{highest - 1} cannot read the objects that {major}.{highest}"
-        " stored. To use an older version, create another stack and restore a snapshot from before the"
-        " upgrade (docs/snapshots.md)"
+        f"{mismatch}. Kubernetes versions before {major}.{highest - 1} cannot read the objects that"
+        f" {major}.{highest} stored in etcd. To use an older version, create another stack and restore a"
+        " snapshot from before the upgrade (docs/snapshots.md)"
     )
 
 

@@ -15,7 +15,7 @@ from kube_ha.settings.group import Group
 from kube_ha.settings.network import NetworkSettings, validate_range
 
 HOST_ON_LOCAL: Final = 255 * 256 + 2
-"""Offset of the workstation's IP address in a local stack's /16 network, which gives x.x.255.2.
+"""Offset of the workstation's IP address within a local stack's /16 network. The address is x.x.255.2.
 
 See `kube_ha/local/provider/addresses.py`.
 """
@@ -180,10 +180,10 @@ def options_error(
 
 
 def endpoint_address_error(host: str, network: NetworkSettings, *, local: bool) -> str | None:
-    """Return an error if the endpoint's IP address is in one of the stack's own ranges, or None.
+    """Return an error if the API endpoint's IP address conflicts with the stack's address ranges, or else None.
 
-    The pod and Service ranges are never allowed. The machines' range is allowed in a cloud. In a local stack, only the
-    workstation's address in that range is allowed.
+    An address in the pod or Service range always conflicts. In a local stack, the machines' range also conflicts,
+    except for the workstation's own address.
     """
     workstation = network.cidr[HOST_ON_LOCAL]
     if not is_ip_address(host) or (local and host == str(workstation)):
@@ -192,8 +192,8 @@ def endpoint_address_error(host: str, network: NetworkSettings, *, local: bool) 
     range_key = next((key for key, block in ranges.items() if IPv4Address(host) in block), None)
     if range_key is None:
         return None
-    hint = f", or the workstation's address in that range, {workstation}" if range_key == "cidr" else ""
+    hint = f", or use the workstation's address {workstation}" if range_key == "cidr" else ""
     return (
-        f"endpoint: got {host}, which is in the stack's own range network.{range_key}. Use an address outside"
-        f" that range{hint}"
+        f"endpoint: got {host}, which is in the stack's own range `network.{range_key}`. Use an address"
+        f" outside that range{hint}"
     )

@@ -17,7 +17,7 @@ class NodeSettings(Group):
 
 
 class WatchedTargets(Group):
-    """The private load balancer and target group whose health decides a DNS failover, as CloudWatch identifies them."""
+    """CloudWatch IDs of a private load balancer and its target group. Their health controls the DNS failover."""
 
     load_balancer: str = Field(pattern=r"^net/[\w-]+/[0-9a-f]{16}$")
     """ARN suffix of the load balancer, such as net/shop/0123456789abcdef."""

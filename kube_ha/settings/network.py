@@ -75,8 +75,8 @@ class NetworkSettings(Group):
     def validate_pod_cidr_size(cls, value: IPv4Network) -> IPv4Network:
         """Require a pod range from /8 to /20, so that the controller manager accepts it.
 
-        The controller manager gives each Node a /24 (`--node-cidr-mask-size-ipv4`). It does not start if the range is
-        too small for that, or if the range holds more than 2^16 such blocks.
+        The controller manager gives each Node a /24 (`--node-cidr-mask-size-ipv4`). It fails to start if the pod range
+        is too small, or holds more than 2^16 such blocks.
         """
         if not 8 <= value.prefixlen <= 20:
             raise ValueError("expected a range from /8 to /20, such as 10.244.0.0/16; each node gets a /24 of it")

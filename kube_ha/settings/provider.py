@@ -24,10 +24,10 @@ class ProviderConfig:
     secrets: Collection[str] = ()
 
     def arguments(self, arguments: type, excluded: Collection[str]) -> dict[str, Any]:
-        """Convert the settings to keyword arguments for the provider's `ProviderArgs` class, except those in
-        `excluded`.
+        """Convert the settings to keyword arguments for the provider's `ProviderArgs` class.
 
-        Secret settings become Pulumi secrets.
+        `arguments` is that class. The arguments named in `excluded` are left out. Secret settings become Pulumi
+        secrets.
         """
         parameters = inspect.signature(arguments).parameters
         result = {}

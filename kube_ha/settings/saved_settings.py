@@ -1,5 +1,4 @@
-"""Save each update's settings in the stack's state, so that the next update or preview can compare its settings with
-them.
+"""Save each update's settings in the stack's state, so that the next update or preview can detect changes.
 
 The state is used because a preview can read it with any Pulumi backend.
 """
@@ -14,9 +13,9 @@ from pulumi.runtime import invoke
 STACK: Final = "pulumi:pulumi:Stack"
 STASH: Final = "pulumi:index:Stash"
 SETTINGS: Final = "settings"
-"""Key in the saved settings that holds the arguments of a kube-ha component as JSON.
+"""Key under which the stack's state saves the arguments of a kube-ha component, as JSON.
 
-CLI commands read the arguments there, because a component's settings are not in a stack file.
+CLI commands read the arguments from the state, because they are not in a stack file.
 """
 PARTIAL_STATE_ERROR: Final = "failed to load checkpoint"
 RETRY_DELAYS: Final = (0.1, 0.2, 0.4, 0.8, 1.6)

@@ -54,10 +54,9 @@ class MachineSettings(Group):
     """Instance types and image of the machines."""
 
     master_type: str | None = Field(default=None, min_length=1)
-    """Instance type of the control plane nodes, with at least 4 GiB of memory. The first instance type that you set in
-    a stack determines whether all machines use amd64 or arm64, so set it before the first update. Default: m7a.large,
-    or t3a.medium in the development scenario. If a zone lacks the default type, the next best type that all zones offer
-    is used.
+    """Instance type of the control plane nodes, with at least 4 GiB of memory. All machines of a stack use the CPU
+    architecture of this type (amd64 or arm64), so choose it before the first update. Default: m7a.large, or t3a.medium
+    in the development scenario. If a zone lacks the default type, the next best type that all zones offer is used.
     """
     member_type: str | None = Field(default=None, min_length=1)
     """Instance type of the etcd machines in the critical scenario, with at least 2 GiB of memory. Default: m7a.medium,

@@ -51,9 +51,9 @@ KUBERNETES_VERSIONS: Final = tuple(release.kubernetes for release in RELEASES)
 
 
 TRUNCATED_VERSION: Final = re.compile(r"1\.[1-9]")
-"""Pattern of a version that lost its final zero, such as 1.30, which YAML reads as the number 1.3.
+"""Pattern of a Kubernetes version whose final zero was dropped by YAML. For example, an unquoted 1.30 becomes 1.3.
 
-The real versions 1.1 to 1.9 are from 2018 or earlier, so nobody means them.
+The real versions 1.1 to 1.9 are from 2018 or earlier, so they are never intended.
 """
 
 
@@ -69,8 +69,9 @@ MANAGED_ONLY: Final = ("nodes", "administrators", "dns")
 
 
 def not_applicable(cloud: Cloud, management: Management) -> tuple[str, tuple[str, ...]]:
-    """Return a platform's description for error messages, and the names of the top-level settings that it does not
-    support.
+    """Return a description of the platform, and the names of the top-level settings that the platform does not support.
+
+    The description is for error messages, such as "a local stack".
     """
     if cloud is Cloud.LOCAL:
         return "a local stack", ("machines", "monitoring", "tags", *MANAGED_ONLY)

@@ -45,12 +45,12 @@ def preferred_members(machine: Machine) -> list[Peer]:
 def render(machine: Machine) -> str:
     """Render the HAProxy configuration of the local etcd proxy.
 
-    The health check on etcd's metrics port tests only that the member can read its own data and is not a learner. The
-    full /readyz and /health fail on every member during an election, so HAProxy would mark all members down (measured:
-    an outage of 2.5 s instead of 1.4 s).
+    The health check tests only that a member can read its own data and is not a learner. The full /readyz and /health
+    fail on every member during an election. With those checks, an election caused an outage of 2.5 s instead of 1.4 s.
 
-    Each member is also listed as a backup server without a health check, for use while all members are marked down.
-    When a member comes up, HAProxy closes the connections to the backup servers, which would otherwise last for hours.
+    Each member is also listed as a backup server without a health check. HAProxy uses the backup servers while all
+    members are marked down. When a member comes up, HAProxy closes the backup connections, which would otherwise last
+    for hours.
     """
     return f"""\
 global

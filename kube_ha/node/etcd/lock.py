@@ -38,8 +38,7 @@ class Store(Protocol):
 class ClusterLock:
     """One machine's client for the cluster-wide lock in the object store.
 
-    `holder` is the machine's name. A replacement machine has the same name, so it holds the lock if the old machine
-    did.
+    `holder` is the machine's name. A replacement machine has the same name, so it inherits a lock from the old machine.
     """
 
     def __init__(self, store: Store, key: str, holder: str, clock: Callable[[], float] = time.monotonic) -> None:
@@ -103,15 +102,15 @@ class ClusterLock:
     def acquire(self, purpose: str, seconds: float) -> Lock | None:
         """Acquire the lock, or raise `LockedError` if another machine holds it.
 
-        If this machine already held the lock, keep the earlier purpose and return the earlier state of the lock.
-        Otherwise return None.
+        Normally return None. If this machine already held the lock, return the lock's previous state. The lock then
+        keeps its previous purpose.
         """
         current, etag = self.read()
         held_by_self = current is not None and current.holder == self._holder
         # Do not continue a hold that this machine failed to release.
         earlier_hold = current if held_by_self and current is not None and current.nonce != self._left_behind else None
         if current is not None and current.holder and not held_by_self and not self._abandoned(current, etag):
-            raise LockedError(f"{current.holder} holds the cluster's lock: {current.purpose}")
+            raise LockedError(f"{current.holder} holds the cluster's lock for the operation {current.purpose!r}")
         new_lock = Lock(
             holder=self._holder,
             purpose=earlier_hold.purpose if earlier_hold else purpose,
@@ -159,10 +158,11 @@ class ClusterLock:
         self._left_behind = None
 
     def release_stale(self, keep_purpose: str) -> None:
-        """Release the lock if this machine holds it by mistake, so that other machines need not wait for it to expire.
+        """Release a lock that this machine holds but no longer uses. Other machines then need not wait for it to
+        expire.
 
-        That is the case if a release failed, or if an earlier agent process with this machine's name acquired the lock
-        for any purpose except `keep_purpose`.
+        Such a lock remains after a failed release, or from an earlier agent process. A lock from an earlier process is
+        kept if its purpose is `keep_purpose`.
 
         Raises:
             CloudError: The store is unavailable.

@@ -1,13 +1,13 @@
-"""Decision table that determines how a machine joins etcd without causing a split brain.
+"""Decide how a machine joins etcd without causing a split brain. This module does no I/O.
 
-`decide` returns the first `Decision` that matches a `Situation`, and does no I/O. A generation is one etcd cluster:
-each restore from a snapshot starts a new generation. Two rules apply:
+`decide` returns the first `Decision` that matches a `Situation`. Each restore from a snapshot creates a new etcd
+cluster with a higher `generation` number. These rules apply:
 
-- A member never votes again under its old ID after it has lost its data. Members with empty disks may form a cluster
-  only all together, after each has registered its disk in the cluster's membership record in the bucket. Otherwise a
-  member with an empty disk joins as a learner under a new ID, which requires a quorum.
-- Unreadable does not mean absent. A failed request never causes a machine to form a cluster, remove a member or move
-  its data aside.
+- A member never votes again under its old ID after it has lost its data.
+- Members with empty disks may form a cluster only all together. Each must first register its disk in the cluster's
+  membership record in the bucket.
+- Any other member with an empty disk joins as a learner under a new ID. This requires a quorum.
+- A failed request never causes a machine to form a cluster, remove a member or move its data aside.
 """
 
 from collections.abc import Callable, Mapping
@@ -31,23 +31,23 @@ UNREADABLE: Final = Unreadable.UNREADABLE
 
 
 class Mark(Enum):
-    """Whether the object store lists an etcd data directory for this member, and whether that directory is still
-    unused.
-    """
+    """State of the etcd data directory that a member registered in the bucket: not registered, unused, or unusable."""
 
     NONE = "none"
     OURS = "ours"
-    """The data directory that the object store lists for this member is on this machine's volume, and is still unused.
+    """The member registered an etcd data directory in the bucket. That directory is on this machine and is still
+    unused.
     """
     SPENT = "spent"
-    """The data directory that the object store lists for this member was lost with its disk, or etcd has already used
-    it.
+    """The member registered an etcd data directory in the bucket, but cannot start a cluster with it.
+
+    Either the directory was lost with its disk, or etcd has already used it.
     """
 
 
 @dataclass(frozen=True)
 class Data:
-    """The cluster and the member that the etcd data on this machine's volume belongs to."""
+    """Identity of the etcd data on this machine's volume: its cluster and its member."""
 
     uid: str
     generation: int
@@ -83,7 +83,10 @@ class Quorum:
         return sum(member.healthy for member in rest) >= len(rest) // 2 + 1
 
     def obsolete_members(self, stack: Mapping[str, str]) -> tuple[Voter, ...]:
-        """Return the members that are no longer in `stack`, which maps the desired members' names to peer URLs."""
+        """Return the etcd members that were removed from the Pulumi stack.
+
+        `stack` maps the name of each desired member to its peer URL.
+        """
         return tuple(
             member for member in self.members if member.name not in stack and member.peer_url not in stack.values()
         )
@@ -105,15 +108,20 @@ class Situation:
     data: Data | None
     record: Record | Unreadable | None
     joined: Mark
-    """Whether this member already had data in the current etcd cluster. It is ignored if there is no membership record.
+    """State of the empty disk that this member registered in the cluster's membership record in the bucket.
+
+    The value is ignored if there is no such record.
     """
     quorum: Quorum | None
-    """Member list of the current etcd cluster, or None if no quorum responds or there is no membership record."""
+    """Member list of the current etcd cluster.
+
+    It is None if no quorum responds, or if the bucket has no membership record for the cluster.
+    """
     order: RestoreOrder | None = None
     restored: Mark = Mark.NONE
     """Whether this member has already restored the snapshot that the current restore request names."""
     ordered_quorum: Quorum | None = None
-    """Member list of the new etcd cluster that the current restore request creates, or None if no quorum responds."""
+    """Member list of the etcd cluster that is being restored from a snapshot. It is None if no quorum responds."""
     stack: frozenset[str] | None = None
     """Names of the desired members, as last written by the Pulumi program, or None if unknown."""
 
@@ -153,8 +161,8 @@ def decide(situation: Situation) -> Decision:
 def supersedes(order: RestoreOrder, record: Record | Unreadable | None, data: Data | None, uid: str) -> bool:
     """Return whether the restore request `order` still applies to this machine.
 
-    Each restore has a higher generation number than the one before. The request applies if its number is higher than
-    that of the machine's etcd data, and not lower than that of the cluster's membership record in the bucket.
+    Restores are numbered in sequence. The request must be newer than the machine's etcd data. It must also be at least
+    as new as the cluster's membership record in the bucket (`record`).
     """
     if isinstance(record, Unreadable):
         return False
@@ -176,21 +184,22 @@ def _row_1_restore(situation: Situation) -> Decision | None:
         reason = (
             "the restored cluster no longer lists this member"
             if situation.ordered_quorum
-            else "this member has already restored the snapshot once or is not part of the restore"
+            else "this member either is not part of the restore or has already restored the snapshot once"
         )
         return Decision(
             1,
             Action.SET_ASIDE,
-            f"the local etcd data is older than the restore from snapshot {order.snapshot}, and {reason}",
+            f"the cluster is being restored from snapshot {order.snapshot}, so the local etcd data is"
+            f" outdated. This machine cannot restore the snapshot, because {reason}",
         )
     return None
 
 
 def _is_awaited(order: RestoreOrder, situation: Situation) -> bool:
-    """Return whether the restored cluster still lists this member. Also return True if it has no quorum yet.
+    """Return whether this etcd member may still take part in a restore from a snapshot.
 
-    A member that restores later than the others has never voted, so it can safely start from the same snapshot and
-    catch up.
+    It may do so unless a quorum of the restored cluster no longer lists it. A late member has never voted, so it can
+    safely start from the same snapshot and catch up.
     """
     return situation.ordered_quorum is None or situation.ordered_quorum.has(order.member_id(situation.member))
 
@@ -237,8 +246,8 @@ def _row_3_outdated(situation: Situation) -> Decision | None:
         return Decision(
             3,
             Action.SET_ASIDE,
-            f"the etcd cluster has a quorum and does not list member {situation.data.member_id:x}, to which the"
-            " local data belongs",
+            f"the etcd cluster has a quorum and does not list member {situation.data.member_id:x}. The local"
+            " etcd data belongs to that removed member",
         )
     return None
 
@@ -304,8 +313,9 @@ def _row_7_in_the_list(situation: Situation) -> Decision | None:
         return Decision(
             7,
             Action.WAIT,
-            f"this machine lost its etcd data, but removing its old member {old.member_id:x} would leave the"
-            " others without quorum. Bring back the members that are down",
+            "this machine lost its etcd data and must rejoin as a new member. It cannot rejoin yet, because"
+            f" removing its old member {old.member_id:x} would leave the others without quorum. Start the"
+            " etcd members that are down",
         )
     return Decision(
         7,

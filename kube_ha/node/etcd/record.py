@@ -1,7 +1,7 @@
 """Objects under `clusters/<uid>/` in the bucket: the etcd membership record, the restore request and the lock.
 
-Deleting one of these objects must never cause a second etcd cluster to form. For that reason, the list of members that
-have used the membership record or the restore request is stored inside that same object, and cannot be lost separately.
+Deleting one of these objects must never cause a second etcd cluster to form. The membership record and the restore
+request therefore each contain a list of their participants. That list cannot be lost separately.
 """
 
 import hashlib
@@ -72,10 +72,10 @@ class Record(Static):
 
     state: State
     joined: dict[str, str] | None = None
-    """Maps each member that has registered its empty disk to a random ID of that disk.
+    """Maps the name of each etcd member to the random ID of the empty disk that it registered.
 
-    None if the cluster did not start from empty disks. A new cluster starts once all members have registered. A member
-    with data of another cluster never registers.
+    A new cluster starts once all members have registered. A member with data of another cluster never registers. The
+    value is None if the cluster did not start from empty disks.
     """
     cluster: int = 0
     """ID of the etcd cluster if this membership record was lost and recreated, otherwise 0.
@@ -90,7 +90,7 @@ class Record(Static):
 
     @property
     def begun(self) -> bool:
-        """Whether the etcd cluster may have started, so that a member may already have data of this cluster."""
+        """Whether the etcd cluster may have started. If so, a member may already have data of this cluster."""
         return self.state is State.FORMED or self.joined is None or not self.missing
 
     @property
@@ -118,9 +118,9 @@ class RestoreOrder(Static):
     A restore is cancelled if no majority of the members can restore the snapshot.
     """
     restored: dict[str, str] = {}
-    """Maps each member to a random ID of the directory into which it may have restored the snapshot.
+    """Maps the name of each etcd member to the random ID of its directory for the restored snapshot.
 
-    This entry prevents a member from restoring the snapshot twice.
+    An entry prevents the member from restoring the snapshot twice.
     """
     finished: bool = False
     """Whether the restored etcd cluster has served requests."""
@@ -128,8 +128,8 @@ class RestoreOrder(Static):
     def record(self) -> Record:
         """Return the membership record of the etcd cluster that this restore creates.
 
-        Its state is FORMED from the start. Otherwise a member with an empty disk could join the initial cluster and
-        never receive the snapshot's data, because the restored members' logs begin after the snapshot.
+        The record's state is FORMED from the start, so a member with an empty disk cannot be an initial member. Such a
+        member would never receive the snapshot's data, because the Raft logs of the others begin after the snapshot.
         """
         return Record(generation=self.generation, token=self.token, members=self.members, state=State.FORMED)
 
@@ -142,7 +142,9 @@ class Encrypted(Stored):
 
     key: str
     generation: int
-    """Sequence number of the cluster's last restore before the Secrets were re-encrypted, or 0 if there was no restore.
+    """Sequence number of the last etcd restore at the time when the Secrets were re-encrypted.
+
+    It is 0 if there was no restore.
     """
 
 
@@ -155,7 +157,10 @@ class Lock(Stored):
     nonce: str
     """Random value that changes with every write, so that waiting machines can see that the lock was renewed."""
     seconds: float = Field(gt=0)
-    """Time without a renewal after which a waiting machine may take over the lock, measured on that machine's clock."""
+    """Time without a renewal after which another machine may take over the lock.
+
+    Each waiting machine measures this time on its own clock.
+    """
 
     @model_validator(mode="after")
     def free_has_no_purpose(self) -> Self:
@@ -182,11 +187,11 @@ class Keys:
         return f"{self._prefix}/restored/{generation}/{member}"
 
     def presence(self, machine: str) -> str:
-        """Return the bucket key of the JSON object in which a machine describes itself, such as its name and role."""
+        """Return the bucket key of the JSON object with a machine's details, such as its name and role."""
         return f"{self._prefix}/machines/{machine}.json"
 
     def settings(self, machine: str) -> str:
-        """Return the bucket key of the object that lists the settings that a machine's components currently use."""
+        """Return the bucket key at which a machine reports the settings that it currently uses."""
         return f"{self.all_settings}{machine}.json"
 
     def healed(self, machine: str) -> str:

@@ -20,22 +20,26 @@ from typing import Final, Self
 from kube_ha.node.etcd.record import RestoreOrder, Stored
 
 STOP_SECONDS: Final = 30.0
-"""Time that etcd members wait for control plane nodes to stop, after a majority has prepared the snapshot.
+"""Time that etcd members wait for the control plane nodes to stop during a restore.
 
-A node that is down or cannot reach the object store cannot confirm that it stopped. Such a node is harmless, because
-the restore raises etcd's revision, which invalidates the node's caches.
+The wait starts when a majority of the members has unpacked the snapshot. A node that is down or cannot reach the object
+store never confirms the stop. Continuing is safe, because the restore raises etcd's revision and thus invalidates the
+node's caches.
 """
 
 
 class Preparation(Stored):
-    """Result of a member's attempt to restore the snapshot next to its current data, stored as `prepared/<member>`."""
+    """Result of an etcd member's attempt to restore a snapshot into a separate directory.
+
+    It is stored in the bucket as `prepared/<member>`.
+    """
 
     error: str = ""
     """Permanent error that prevents this member from restoring the snapshot. Empty on success."""
 
 
 class Ended(Stored):
-    """A member's last revision before the restore, stored as `left/<member>`."""
+    """An etcd member's last revision before a restore. It is stored in the bucket as `left/<member>`."""
 
     revision: int
     """The member's last etcd revision before the restore, or 0 if the member had no data or etcd did not respond."""
@@ -103,7 +107,7 @@ class Progress:
 
     @property
     def is_prepared(self) -> bool:
-        """Whether a majority of the etcd members has restored the snapshot next to their current data.
+        """Whether a majority of the etcd members has restored the snapshot into a separate directory.
 
         From then on, the restore is never cancelled.
         """
@@ -115,7 +119,7 @@ class Progress:
 
     @property
     def running_masters(self) -> tuple[str, ...]:
-        """Control plane nodes that have not yet reported that their Kubernetes components stopped for the restore."""
+        """Names of the control plane nodes that must still confirm the stop of their Kubernetes components."""
         return tuple(sorted(set(self.order.masters) - self.stopped))
 
     @property
@@ -131,7 +135,8 @@ class Progress:
         if not self.is_prepared:
             missing = sorted(self.order.members.keys() - self.prepared)
             return (
-                f"{len(self.prepared)} of {self.majority} members have the snapshot, waiting for {', '.join(missing)}"
+                f"{len(self.prepared)} of {self.majority} members have the snapshot ready (a majority is"
+                f" required). Still waiting for these etcd members: {', '.join(missing)}"
             )
         if self.running_masters and not self.left:
             return f"stopping the control plane on {', '.join(self.running_masters)}"

@@ -16,7 +16,10 @@ Zones of a region are less than 2 ms apart. With 24 busy processes on two CPUs, 
 """
 
 CONFIRM_SECONDS: Final = 1.0
-"""Time for which the round trips to all etcd peers must be slow before this machine's network link counts as slow."""
+"""Time after which this machine's network link counts as slow.
+
+The round trips to all etcd peers must be slow for this whole time.
+"""
 
 
 @dataclass(frozen=True)
@@ -31,9 +34,10 @@ class Stream:
 
 
 def trips(before: Mapping[bytes, Stream], after: Mapping[bytes, Stream]) -> dict[str, float]:
-    """Return the round-trip time to each peer, using the connection that sent the most between the two samples.
+    """Return the round-trip time to each etcd peer, in seconds.
 
-    Peers without traffic are omitted, because the kernel's values for them are stale.
+    `before` and `after` are two samples of the TCP connections. For each peer, the busiest connection counts. Peers
+    without traffic are omitted, because the kernel's values for them are stale.
     """
     busiest: dict[str, tuple[int, float]] = {}
     for identity, stream in after.items():
@@ -64,10 +68,11 @@ class Link:
     """Minimum number of peers with slow round trips before this machine's own link counts as slow."""
     before: Mapping[bytes, Stream] | None = None
     known: bool = False
-    """Whether the last sample had traffic to at least `min_peers` peers, which is needed to assess the link."""
+    """Whether the last sample is enough to rate the network link. This requires traffic to at least `min_peers` peers.
+    """
     shortest_round_trip: float = 0.0
     since: float | None = None
-    """Time since which all round trips have been slow, or None if any is fast."""
+    """Monotonic time at which the round trips to all etcd peers became slow. It is None if any round trip is fast."""
 
     def look(self, now: float, streams: Mapping[bytes, Stream]) -> bool:
         """Record a sample, and return whether all round trips have been slow for `CONFIRM_SECONDS`."""

@@ -77,10 +77,9 @@ class Proof(Stored):
     """Summary of what the verification found in the restored snapshot, or the error if it failed."""
     seconds: float
     changes: str = ""
-    """Error that the verification found in the change log, or "" if the log is valid or does not exist.
+    """Error found in the log of etcd writes that the agents keep in the bucket.
 
-    The change log is the copy of etcd's writes that the agents keep in the bucket. The verification checks the writes
-    before this snapshot.
+    Only the writes before this snapshot are checked. The value is "" if the log is valid or does not exist.
     """
 
 
@@ -112,7 +111,7 @@ class Request(Stored):
     The etcd writes that are logged in the bucket are replayed on top of the snapshot, up to this revision.
     """
     revisions: tuple[int, ...] = ()
-    """etcd revisions at which to read the Kubernetes object, in order to compare its versions."""
+    """etcd revisions at which the agent reads the requested Kubernetes object, so that its versions can be compared."""
 
 
 class Response(Stored):
@@ -125,9 +124,10 @@ class Response(Stored):
     report: tuple[str, ...] = ()
     """Lines that describe the objects that were or would be recovered."""
     revision: int = 0
-    """etcd revision up to which the agent replayed the writes that are logged in the bucket, as the request asked.
+    """etcd revision at which the agent read the Kubernetes objects.
 
-    Older agents cannot replay writes, and return 0.
+    The agent reaches this revision by replaying logged etcd writes on top of the snapshot. Older agents cannot replay
+    writes, and return 0.
     """
 
 
@@ -202,7 +202,10 @@ class SnapshotKeys:
         return f"{self._cluster}/requests/{kind}-answer.json"
 
     def clock(self, machine: str) -> str:
-        """Return the key of an object whose modification time is used to read the object store's clock."""
+        """Return the bucket key that a machine writes to learn the object store's current time.
+
+        The machine reads the time from the object's modification time.
+        """
         return f"{self._cluster}/clocks/{machine}"
 
     def inventory(self, day: str, file: str) -> str:
@@ -210,11 +213,10 @@ class SnapshotKeys:
         return f"{self.inventories}{day}/{file}.yaml"
 
     def recovery_keys(self, month: str, fingerprint: str) -> str:
-        """Return the bucket key of the recovery keys, which are the keys that are needed to read the cluster's
-        snapshots.
+        """Return the object name in the bucket for the cluster's recovery keys, which are needed to read its snapshots.
 
-        The cloud encrypts them. There is one object for each version of the keys and each month, such as 2026-11. Each
-        object can thus be locked against deletion for as long as that month's snapshots.
+        The cloud encrypts the recovery keys. Each version of them is stored once per month, such as 2026-11. Each copy
+        can thus be locked against deletion for as long as that month's snapshots.
         """
         return f"{self.recovery}{month}/{fingerprint}.wrapped"
 
@@ -257,8 +259,8 @@ def catalogue(listing: Mapping[str, int], uid: str) -> Catalogue:
 def due(known: Sequence[Snapshot], interval: float, now: float) -> bool:
     """Return whether a new snapshot is due. `known` lists the existing snapshots, oldest first.
 
-    A new cluster changes quickly, so the time between snapshots starts at `YOUNG_SECONDS` and doubles until it reaches
-    `interval`. A snapshot dated in the future indicates a wrong clock and does not postpone snapshots indefinitely.
+    A new cluster changes quickly, so the time between snapshots starts at `YOUNG_SECONDS`. It then doubles until it
+    reaches `interval`. If a wrong clock dated a snapshot far in the future, a new snapshot is due anyway.
     """
     if not known:
         return True
@@ -284,9 +286,9 @@ def surplus(snapshots: Collection[Snapshot], keep: Sequence[Retention], now: flo
 
 
 def first_of_slots(snapshots: Iterable[Snapshot], tier: Retention) -> set[Snapshot]:
-    """Return the oldest snapshot of each period, where the retention rule `tier` sets the length of a period.
+    """Divide time into equal periods, and return the oldest snapshot of each period.
 
-    A snapshot that is taken later never replaces the chosen snapshot of a period.
+    The retention rule `tier` sets the length of a period.
     """
     first: dict[int, Snapshot] = {}
     for snapshot in sorted(snapshots, reverse=True):
@@ -295,7 +297,10 @@ def first_of_slots(snapshots: Iterable[Snapshot], tier: Retention) -> set[Snapsh
 
 
 def retention_seconds(new: Snapshot, others: Iterable[Snapshot], keep: Sequence[Retention]) -> float:
-    """Return how many seconds the retention rules in `keep` will keep a new snapshot, given the existing snapshots."""
+    """Return for how many seconds the snapshot `new` will be kept.
+
+    `others` are the existing snapshots, and `keep` lists the retention rules.
+    """
     present = {*others, new}
     retentions = [
         tier.for_seconds for index, tier in enumerate(keep) if index == 0 or new in first_of_slots(present, tier)

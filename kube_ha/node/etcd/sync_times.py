@@ -23,10 +23,11 @@ The value is a string, because it must match a bucket label of etcd's fsync hist
 """
 
 MIN_SYNCS: Final = 2
-"""Minimum number of fsyncs between two samples of etcd's metrics that is needed to rate a disk as fast or slow.
+"""Minimum number of fsyncs needed to rate a disk as fast or slow.
 
-The number is low, because a slow disk completes few fsyncs. On a disk with 20 IOPS, a leader's fsync takes 0.2 s
-(measured), so only two fit into the 0.5 s between samples. Followers do not sync more often than the leader.
+The fsyncs are counted between two samples of etcd's metrics, which are 0.5 s apart. A slow disk completes few fsyncs,
+so the number is low. With 20 IOPS, a leader's fsync takes 0.2 s (measured), so only two fit between samples. Followers
+do not sync more often than the leader.
 """
 
 

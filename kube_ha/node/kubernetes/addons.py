@@ -7,7 +7,10 @@ from kube_ha.node.boot.machine import Kubernetes
 
 NAMESPACE: Final = "kube-system"
 MARKER: Final = "kube-ha-addons"
-"""Name of the ConfigMap that records the Kubernetes version and a hash of the settings of the installed add-ons."""
+"""Name of the ConfigMap that describes the installed add-ons.
+
+It holds their Kubernetes version and a hash of their settings.
+"""
 
 DNS_READINESS_PROBE: Final = {"periodSeconds": 1, "failureThreshold": 30}
 """Settings for the CoreDNS readiness probe, which runs every second.
@@ -79,11 +82,11 @@ def parse_version(version: str) -> tuple[int, int, int]:
 
 
 def may_install(version: str, masters: Iterable[str]) -> bool:
-    """Return whether a node with this Kubernetes version may install the add-ons.
+    """Return whether a node with the Kubernetes version `version` may install the add-ons.
 
-    The node may do so if no control plane node has an older version, because kube-proxy must not be newer than any API
-    server. The last node of an upgrade therefore installs the new add-ons, and the first node of a downgrade installs
-    the old ones.
+    `masters` lists the versions of the control plane nodes. None of them may be older, because kube-proxy must not be
+    newer than any API server. In an upgrade, the last node therefore installs the add-ons. In a downgrade, the first
+    node does.
     """
     own_version = parse_version(version)
     return all(parse_version(master) >= own_version for master in masters)

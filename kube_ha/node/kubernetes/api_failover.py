@@ -36,16 +36,17 @@ LIST: Final = "/api/v1/namespaces/default/endpoints/kubernetes"
 LIST_SECONDS: Final = 20.0
 RETRY_SECONDS: Final = 5.0
 REMEMBERED_SECONDS: Final = 60.0
-"""Time for which an API server is still probed after Kubernetes has removed it from the `kubernetes` Endpoints.
+"""Time for which an API server is still probed after its removal from the `kubernetes` Endpoints.
 
-It is longer than the clients that are still connected to that server take to notice a failure.
+Clients may still be connected to that server. They notice a failure on their own within this time.
 """
 
 KNOWN: Final = "where API servers are is known"
 
 PAUSE_SECONDS: Final = 0.5
 HURRY_SECONDS: Final = 0.1
-"""Interval between probes after a failed probe. `PAUSE_SECONDS` applies otherwise."""
+"""Short interval between probes of the API servers, used after a failed probe. The normal interval is `PAUSE_SECONDS`.
+"""
 HANDSHAKE_SECONDS: Final = 0.25
 FAILURES: Final = 3
 """Number of consecutive failed TCP probes after which an API server counts as down.
@@ -77,7 +78,10 @@ class Servers:
         self._unwell: dict[Server, float] = {}
 
     def take(self, found: Collection[Server], now: float) -> None:
-        """Update the servers from Kubernetes' endpoint list. An empty list is ignored."""
+        """Add the API servers in `found`, which comes from the `kubernetes` Endpoints. Ignore an empty list.
+
+        A server that has not been listed for `REMEMBERED_SECONDS` is dropped.
+        """
         if found:
             kept = {server: at for server, at in self._listed.items() if now - at < REMEMBERED_SECONDS}
             self._listed = kept | dict.fromkeys(found, now)
@@ -103,9 +107,10 @@ class Servers:
         return {server for server, failures in self._failures.items() if failures >= FAILURES}
 
     def serving(self) -> list[Server]:
-        """Return the healthy API servers that new connections must go to.
+        """Return the API servers to which this program must redirect new connections.
 
-        The list is empty while all servers are healthy, because kube-proxy then routes the connections.
+        Normally no redirection is needed, and the list is empty. While a server is down or recovering, the list
+        contains the healthy servers.
         """
         newest = max(self._listed.values(), default=0.0)
         return [server for server, at in self._listed.items() if at == newest and server not in self._unwell] * bool(
@@ -183,10 +188,9 @@ class Conntrack:
     NESTED = 0x8000
 
     def forget(self, service: str, gone: Collection[str]) -> list[Server]:
-        """Delete the conntrack entries of connections to the Service address `service` that lead to a failed API
-        server.
+        """Delete the conntrack entries of connections to failed API servers, and return the affected clients.
 
-        `gone` has the addresses of the failed servers. Return the address and port of each client that was connected.
+        `service` is the cluster IP of the `kubernetes` Service. `gone` has the addresses of the failed servers.
 
         Raises:
             OSError: The kernel rejected the request.
@@ -239,10 +243,10 @@ class Conntrack:
 
 
 def question(service: str, client: Server) -> bytes:
-    """Build an ACK packet that makes a client's kernel reply on its connection to `service`, like a TCP keepalive.
+    """Build a TCP ACK packet from the Service address `service` to `client`, which forces the client to reply.
 
-    The acknowledgement number is invalid, so the reply carries the real sequence numbers. Samba's CTDB calls this
-    technique a "tickle ACK".
+    The packet works like a TCP keepalive. Its acknowledgement number is invalid, so the reply carries the real sequence
+    numbers. Samba's CTDB calls this technique a "tickle ACK".
     """
     ends, acknowledges = socket.inet_aton(service) + socket.inet_aton(client[0]), 0x10
     segment = struct.pack("!HHIIBBHHH", PORT, client[1], 0, 0, 5 << 4, acknowledges, 0, 0, 0)
@@ -311,7 +315,7 @@ class Failover:
         self._serving = serving
 
     def _change(self, serving: Sequence[Server]) -> None:
-        """Route clients to these servers, and reset their connections to servers that are down."""
+        """Route new connections to the API servers in `serving`, and reset the connections to failed API servers."""
         script = rules(self._service, serving)
         subprocess.run(["nft", "--file", "-"], input=script, text=True, check=True, timeout=HOLDS_SECONDS)
         clients = Conntrack().forget(self._service, {address for address, _ in self.servers.gone()})

@@ -15,7 +15,7 @@ LIFETIME: Final = timedelta(days=1)
 RENEW_BEFORE: Final = timedelta(hours=12)
 """Remaining lifetime at which the bootstrap token is renewed, so that a booting machine always gets a valid token."""
 SECRET: Final = "worker-token"  # noqa: S105 - a secret's name, not its value
-"""Name of the secret in the cloud's secret store that holds the bootstrap token, without the cluster's name prefix."""
+"""Name under which the cloud's secret store holds the bootstrap token. The cluster's name is added as a prefix."""
 CLOUDS: Final = tuple(cloud for cloud, platform in platforms.PLATFORMS.items() if platform.worker_boot)
 
 _ALPHABET: Final = string.ascii_lowercase + string.digits

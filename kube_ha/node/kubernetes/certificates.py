@@ -22,7 +22,7 @@ LIFETIME: Final = timedelta(days=365)
 """Certificate lifetime, the same as for kubeadm's leaf certificates."""
 
 BACKDATED: Final = timedelta(minutes=5)
-"""Time by which a new certificate's validity starts in the past, so that a machine with a slow clock accepts it."""
+"""Time by which a new certificate is backdated, so that a machine with a slow clock accepts it."""
 
 RENEW_AFTER: Final = 2 / 3
 """Fraction of the lifetime after which a certificate is renewed. This leaves four months to fix a failing renewal."""
@@ -37,8 +37,9 @@ class KeyPair:
     """PEM-encoded certificate and private key."""
 
     certificate: bytes
-    """PEM certificate. During a CA rotation, a CA has two: first the one that signs, then the other one that is
-    trusted.
+    """PEM certificate.
+
+    During a CA rotation, a CA's value contains two certificates. Both are trusted, and the first is used for signing.
     """
     key: bytes
 

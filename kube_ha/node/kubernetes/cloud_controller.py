@@ -41,9 +41,9 @@ PORT: Final = 10258
 CONTROLLERS: Final = ("cloud-node-controller", "cloud-node-lifecycle-controller")
 
 MASTERS: Final[Document] = {"apiGroup": GROUP, "kind": "User", "name": "system:kube-controller-manager"}
-"""RBAC subject of the user that the agent on a control plane node acts as when it releases leader election Leases.
+"""RBAC subject that the agents on control plane nodes use to release leader election Leases.
 
-The agent releases the Lease of a stopped cloud controller manager. See `agent/kubernetes/leases.py`.
+An agent releases the Lease of a stopped cloud controller manager. See `agent/kubernetes/leases.py`.
 """
 
 

@@ -30,9 +30,10 @@ def render(node_cidr: str, pod_cidr: str) -> dict[str, Any]:
 
 
 def check(node_cidr: str, pod_cidr: str) -> None:
-    """Raise `PodCidrError` unless a Node's pod range (`node_cidr`) is a /24 inside the cluster's range (`pod_cidr`).
+    """Raise `PodCidrError` unless `node_cidr` is a /24 inside the cluster's pod range `pod_cidr`.
 
-    A Node can register with any pod range. Without this check, it could have other traffic routed to itself.
+    A Node can register with any pod range. Without this check, a malicious Node could claim other addresses and receive
+    their traffic.
     """
     cluster = ipaddress.IPv4Network(pod_cidr)
     try:
@@ -76,7 +77,10 @@ def _conflist(subnet: str) -> dict[str, Any]:
 
 
 def replaceable(path: str) -> bool:
-    """Return whether a user's network plugin may overwrite this file, as Calico does with `portmap` and others."""
+    """Return whether a user's network plugin may overwrite the file at `path`.
+
+    This is allowed for CNI binaries. For example, Calico overwrites `portmap`.
+    """
     return path.startswith(f"{BINARIES}/")
 
 

@@ -1,4 +1,7 @@
-"""Install `worker_drain.py` on a worker as one file and one unit, which systemd stops before the kubelet."""
+"""Install `worker_drain.py` as a systemd service on a worker.
+
+At shutdown, systemd stops this service before the kubelet.
+"""
 
 from pathlib import Path
 from typing import Final

@@ -37,10 +37,10 @@ SIDECARS: Final = {
         "csi-node-driver-registrar": "v2.18.0-eksbuild.6",
     }.items()
 }
-"""Maps each CSI sidecar to the image that the EBS driver's Helm chart uses for it.
+"""Maps each CSI sidecar to its image, as listed in the EBS driver's Helm chart.
 
 The images are pinned by tag, because their multi-architecture digests are published only in the registry. Older
-releases have published digests, but cannot be used, because their images trust a revoked CA.
+releases with published digests cannot be used, because their images trust a revoked CA.
 """
 
 CONTROLLER: Final = "kube-ha-ebs-controller"

@@ -18,7 +18,10 @@ NAME: Final = re.compile(r"key([1-9][0-9]*)")
 
 
 def name(number: int) -> str:
-    """Return the name of encryption key `number`, such as key2, as used in the EncryptionConfiguration and in etcd."""
+    """Return the name of the encryption key with this number, such as `key2`.
+
+    The EncryptionConfiguration and the encrypted data in etcd both use this name.
+    """
     return f"key{number}"
 
 
@@ -71,7 +74,8 @@ def check(key: str) -> None:
         length = len(base64.b64decode(key, validate=True))
     except binascii.Error:
         raise ValueError(
-            "a key in the secret encryption-at-rest is not base64. Each key must be 32 random bytes, encoded in base64"
+            "a key in the secret 'encryption-at-rest' is not base64. Each key must be 32 random bytes,"
+            " encoded in base64"
         ) from None
     if length != KEY_BYTES:
-        raise ValueError(f"a key in the secret encryption-at-rest has {length} bytes, but it must have {KEY_BYTES}")
+        raise ValueError(f"a key in the secret 'encryption-at-rest' has {length} bytes, but it must have {KEY_BYTES}")

@@ -1,8 +1,8 @@
-"""Install `api_failover.py` as one file and one systemd unit on control plane nodes and workers.
+"""Install `api_failover.py` as a systemd service on control plane nodes and workers.
 
-That program moves the pods on its node away from a failed API server. Two alternatives do not work. Removing the server
-from the EndpointSlice sooner would not close existing connections. A proxy on each node would bypass NetworkPolicies,
-which do not apply between a pod and its own node.
+That program redirects the connections of a node's pods away from a failed API server. Two alternatives do not work.
+Removing the server from the EndpointSlice sooner would not close existing connections. A proxy on each node would
+bypass NetworkPolicies, which do not apply between a pod and its own node.
 """
 
 import ipaddress

@@ -27,9 +27,9 @@ ENCRYPTION_FILE: Final = f"{POLICY}/encryption.json"
 AUDIT_FILE: Final = f"{POLICY}/audit.json"
 PKI: Final = "/etc/kubernetes/pki"
 SIGNING_CA: Final = f"{PKI}/signing-ca.crt"
-"""Path of the file that contains only the CA certificate with which the controller manager signs certificates.
+"""Path of the CA certificate with which the controller manager signs certificates.
 
-ca.crt cannot be used for this, because it contains two certificates during a CA rotation.
+The usual ca.crt cannot be used, because it contains two certificates during a CA rotation.
 """
 
 LEADER_ELECTION: Final = {
@@ -43,10 +43,10 @@ LEADER_ELECTION: Final = {
 STARTUP_PROBE: Final = {
     "initialDelaySeconds": 0, "periodSeconds": 1, "timeoutSeconds": 1, "failureThreshold": START_SECONDS,
 }  # fmt: skip
-"""Startup probe of the control plane components, with a 1 s period and timeout.
+"""Startup probe of the control plane components. Its period and its timeout are both 1 s.
 
-kubeadm's 10 s delay and period would keep a restarted component unready for 10 to 20 s. With kubeadm's 15 s timeout, a
-hung component would take an hour to reach the failure threshold.
+With kubeadm's defaults, a restarted component would stay unready for 10 to 20 s. A hung component would be restarted
+only after an hour, because each probe would wait 15 s.
 """
 
 Document = dict[str, Any]
@@ -86,9 +86,9 @@ def init_configuration(machine: Machine, bootstrap_token: str | None) -> Documen
 
 
 def token(secret: str) -> Document:
-    """Return an entry for kubeadm's `bootstrapTokens` with the token `secret`.
+    """Return an entry for kubeadm's `bootstrapTokens` list. `secret` is the token.
 
-    kubeadm prepares the cluster for `kubeadm join` only if it has a token. Workers do not use this token to join.
+    Workers join with a different token. This entry exists only because kubeadm needs a token to set up `kubeadm join`.
     """
     return {
         "token": secret,

@@ -23,7 +23,7 @@ VERSION: Final = "0.0.37"
 IMAGE: Final = f"localhost/kube-ha/local-path-provisioner:v{VERSION}"
 """Image of local-path-provisioner, which kube-ha builds and preloads.
 
-It includes a shell, which is needed to create directories and which the upstream image lacks.
+Unlike the upstream image, it includes a shell. The provisioner needs the shell to create directories.
 """
 
 NAME: Final = "kube-ha-local-path"

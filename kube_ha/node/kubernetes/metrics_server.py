@@ -28,7 +28,7 @@ NAME: Final = "kube-ha-metrics-server"
 It differs from the name in the upstream manifests, so that kube-ha does not overwrite a user's own installation.
 """
 API: Final = "v1beta1.metrics.k8s.io"
-"""Name of the cluster's single metrics APIService, which determines the metrics-server in use."""
+"""Name of the APIService for the metrics API. A cluster has only one, so only one metrics-server can serve that API."""
 
 PORT: Final = 10250
 

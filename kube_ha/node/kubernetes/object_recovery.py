@@ -45,10 +45,9 @@ CONTROLLER_UID: Final = ("controller-uid", "batch.kubernetes.io/controller-uid")
 BOUND: Final = (
     "pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller", "volume.kubernetes.io/selected-node",
 )  # fmt: skip
-"""Annotations that are removed from a recovered PersistentVolumeClaim.
+"""Annotations to remove from a recovered PersistentVolumeClaim.
 
-If the claim kept them, Kubernetes would treat it as a second claim on an already bound volume, and would leave the
-claim in the phase Lost.
+They mark the claim as already bound. With them, Kubernetes would put the new claim in the phase Lost.
 """
 REVISION: Final = "deployment.kubernetes.io/revision"
 
@@ -62,7 +61,9 @@ class Revival:
     left: Sequence[str]
     """Messages about objects that cannot be recovered completely."""
     released: Sequence[str]
-    """Names of the PersistentVolumes whose reference to a deleted claim must be cleared before the claim is recreated.
+    """Names of the PersistentVolumes that still refer to a deleted claim.
+
+    Each reference must be cleared before the claim is recreated.
     """
     changed: Sequence[Object] = ()
     """Objects from the snapshot that overwrite their current versions in the cluster."""
@@ -75,9 +76,9 @@ class Revival:
 
 
 def selection_error(namespace: str, name: str) -> str:
-    """Return an error message if `--namespace` or `--object` is invalid or both are missing, or else "".
+    """Validate the options `--namespace` and `--object`. Return an error message, or "" if they are valid.
 
-    The check also rejects values that kubectl would read as options.
+    At least one option is required. Values that kubectl would read as options are rejected.
     """
     if not (namespace or name):
         return "nothing is selected for recovery. Pass --namespace NAME, --object KIND/NAME, or both"
@@ -87,7 +88,10 @@ def selection_error(namespace: str, name: str) -> str:
 
 
 def plan(old: Sequence[Object], live: Iterable[Object], volumes: Sequence[Object]) -> Revival:
-    """Plan the recovery of the `old` objects that are not in `live`. `volumes` are the live PersistentVolumes."""
+    """Plan the recovery of the Kubernetes objects that are in a snapshot but missing from the cluster.
+
+    `old` has the snapshot's objects, and `live` has the cluster's. `volumes` are the cluster's PersistentVolumes.
+    """
     existing = {identity(obj) for obj in live}
     available_volumes = {obj["metadata"]["name"]: obj for obj in old if kind(obj) == VOLUME and is_retained(obj)}
     available_volumes |= {obj["metadata"]["name"]: obj for obj in volumes if not is_being_reclaimed(obj)}
@@ -103,7 +107,10 @@ def plan(old: Sequence[Object], live: Iterable[Object], volumes: Sequence[Object
 
 
 def changed(old: Sequence[Object], live: Iterable[Object]) -> list[Object]:
-    """Return the snapshot's objects (`old`) that differ from their `live` versions, ready to overwrite them."""
+    """Return the snapshot's version of each Kubernetes object that has changed since the snapshot.
+
+    `old` has the snapshot's objects, and `live` has the cluster's. The results are ready to be applied to the cluster.
+    """
     existing, replacements = {identity(obj): obj for obj in live}, []
     for obj in filterfalse(is_terminating, user_objects(old, {})):
         current = existing.get(identity(obj))
@@ -155,8 +162,8 @@ def user_objects(old: Sequence[Object], volumes: Mapping[str, Object]) -> Iterat
 def is_controller_managed(obj: Object, volumes: Mapping[str, Object]) -> bool:
     """Return whether a controller would recreate the object, so that it need not be recovered from the snapshot.
 
-    Return False for a StatefulSet's PersistentVolumeClaim whose volume still exists, because the controller would
-    create an empty volume instead.
+    A StatefulSet's PersistentVolumeClaim is an exception while its volume exists. The controller's new claim would get
+    an empty volume instead of that volume.
     """
     owners = [owner["kind"] for owner in obj["metadata"].get("ownerReferences", ()) if owner.get("controller")]
     if owners == ["StatefulSet"] and volume_of(obj) in volumes:
@@ -260,9 +267,9 @@ CHANGES: Final = {CLAIM: claim, VOLUME: volume, "Job": job, "Pod": pod, "Namespa
 
 
 def released(claims: Iterable[Object], volumes: Iterable[Object]) -> list[str]:
-    """Return the names of the PersistentVolumes that `claims` need and that are in the phase Released.
+    """Return the names of the Released PersistentVolumes that `claims` need.
 
-    Such a volume still refers to its deleted claim, and cannot be bound until that reference is cleared.
+    Such a volume still refers to its deleted claim. It cannot be bound until that reference is cleared.
     """
     volume_names = set(map(volume_of, claims))
     return [

@@ -35,8 +35,8 @@ def issuer(uid: str, region: str) -> str:
 def issuers(machine: Machine) -> list[str]:
     """Return the service account token issuers that the API server accepts. New tokens use the first issuer.
 
-    On AWS, both the in-cluster issuer and the public S3 issuer are always accepted, because tokens of both exist for up
-    to an hour after `addOns.podIdentity` changes.
+    On AWS, the list always has both the in-cluster issuer and the public S3 issuer. After `addOns.podIdentity` changes,
+    tokens of the previous issuer stay in use for up to an hour.
     """
     if not machine.platform.has_pod_identity:
         return []

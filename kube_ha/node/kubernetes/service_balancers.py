@@ -17,10 +17,10 @@ NETWORK: Final = "nlb"
 CONTROLLER: Final = "service-lb-controller"
 
 CONFIGURATION: Final = "DisableSecurityGroupIngress = true\nNLBSecurityGroupMode = Managed\n"
-"""Lines for the cloud controller manager's configuration that give each load balancer its own security group.
+"""Configuration lines that make the cloud controller manager create a security group for each load balancer.
 
-The load balancer's security group enforces `loadBalancerSourceRanges`. The cloud controller manager does not change the
-workers' security group, which always allows the node ports.
+That security group enforces `loadBalancerSourceRanges`. The workers' security group is left unchanged, because it
+always allows the node ports.
 """
 
 

@@ -26,7 +26,7 @@ from typing import Any, Final
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 AUTHORITY: Final = "/etc/kubernetes/pki/ca.crt"
 CORDONED: Final = Path("/var/lib/kubelet/kube-ha-cordoned")
-"""Path of the file that records that this script cordoned the Node.
+"""Path of a marker file, which this script creates when it cordons the Node.
 
 After a reboot, the script uncordons the Node only if this file exists. An administrator's cordon therefore remains.
 """
@@ -53,7 +53,8 @@ TAKEN: Final = (
     ("meta-data/autoscaling/target-lifecycle-state", "Terminated"),
     ("meta-data/spot/instance-action", "terminate"),
 )
-"""EC2 metadata paths, each with the text that announces the instance's termination."""
+"""Pairs of an EC2 metadata path and a word. If the value at a path contains its word, EC2 is terminating the instance.
+"""
 
 Call = Callable[[str, str, Any], Any]
 """Function that takes an HTTP method, a path and a body, and returns the API's response."""
@@ -96,7 +97,7 @@ class Api:
 
 
 def cordon(api: Call, node: str, mark: Path) -> None:
-    """Cordon the node if it is schedulable, and create `mark` to record that this script did so."""
+    """Cordon the node, unless it is already cordoned. The file `mark` records that this script cordoned it."""
     if not api("GET", f"/api/v1/nodes/{node}", None)["spec"].get("unschedulable"):
         mark.touch()
         api("PATCH", f"/api/v1/nodes/{node}", {"spec": {"unschedulable": True}})
@@ -224,7 +225,8 @@ def enter_service(api: Call, node: str, group: str) -> bool:
 def let_go(group: str) -> None:
     """Complete the Auto Scaling group's termination lifecycle hook, so that the group can terminate this machine.
 
-    Retry for at most `LEAVE_SECONDS`, because the hook never starts for an interrupted spot instance.
+    The hook may not have started yet, so failures are retried. The retries end after `LEAVE_SECONDS`, because the hook
+    never starts for an interrupted spot instance.
     """
     complete, until = completion(group, group), time.monotonic() + LEAVE_SECONDS
     while subprocess.run(complete, check=False).returncode and time.monotonic() < until:

@@ -46,10 +46,12 @@ HELPER_PROGRAMS: Final = (
 
 
 def build(root: Path) -> list[Path]:
-    """Return the paths of the image archives of the EBS driver and its sidecars, and build the archives if needed.
+    """Build any missing image archives of the EBS driver and its sidecars, and return the paths of all of them.
 
-    Return an empty list if the official images could be pulled, because machines then download the official images from
-    the stack's bucket. `root` is a directory of unpacked Debian packages with the programs that the driver calls.
+    If the official images can be pulled, build nothing and return an empty list. Machines then download those images
+    from the stack's bucket.
+
+    `root` is a directory of unpacked Debian packages. It contains the driver's helper programs.
 
     Raises:
         InstallMethodError: An image can be neither pulled nor built.

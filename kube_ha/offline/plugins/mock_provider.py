@@ -1,8 +1,8 @@
 """Base classes for mock providers, which replace official provider plugins that cannot be downloaded.
 
-The official plugin is always preferred (kube_ha/toolchain/plugins.py). A mock provider implements the types that
-kube-ha uses, keeps the official property names, and rejects everything else, so that a stack's state can move to the
-official plugin.
+The official plugin is always preferred (kube_ha/toolchain/plugins.py). A mock provider implements only the resource
+types that kube-ha uses, and rejects all others. It keeps the official property names, so a stack's state can later move
+to the official plugin.
 """
 
 import secrets
@@ -45,7 +45,7 @@ class Plugin(provider_pb2_grpc.ResourceProviderServicer):
     """
 
     refusals: tuple[type[Exception], ...] = ()
-    """Exception types that mean that the mock cloud rejected a request."""
+    """Exception types with which the mock cloud rejects a request."""
 
     def __init__(self, version: str) -> None:
         self.version = version
@@ -123,9 +123,10 @@ def auto_name(name: str) -> str:
 
 
 def with_name(request: Any, name_property: str | None, auto_name: Callable[[str], str]) -> struct_pb2.Struct:
-    """Return the inputs of a Check request, with the resource's name filled in.
+    """Return the inputs of a Pulumi Check request, with the resource's name filled in.
 
-    If the inputs lack the property `name_property`, use its previous value, or generate a name for a new resource.
+    `name_property` is the input that holds the name. If it is not set, an existing resource keeps its previous name. A
+    new resource gets a name from `auto_name`.
     """
     inputs = struct_pb2.Struct()
     inputs.CopyFrom(request.news)

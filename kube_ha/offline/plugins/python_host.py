@@ -46,9 +46,9 @@ def link_path() -> Path:
 
 
 def uses_official_host() -> bool:
-    """Return whether kube-ha's own language host is unnecessary.
+    """Return whether the Pulumi CLI has its own Python language host, so that kube-ha need not install one.
 
-    That is the case if the Pulumi CLI is not in kube-ha's cache, or if it includes the official language host.
+    A CLI outside kube-ha's cache is assumed to have one.
     """
     return not link_path().with_name("pulumi").exists() or (link_path().exists() and not link_path().is_symlink())
 

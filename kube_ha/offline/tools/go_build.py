@@ -69,7 +69,7 @@ def command(way: GoModules, go: Path, binary: str, into: Path, *extra_flags: str
 
 
 def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
-    """Build a tool's binaries into the folder `into`, and return a text that says which sources they were built from.
+    """Build a tool's binaries into the folder `into`, and return a description of their source.
 
     Raises:
         InstallMethodError: The build failed. The message ends with the compiler's output.
@@ -107,10 +107,9 @@ def source_folder(way: GoModules, go: Path, module: str) -> Path:
 
 
 def patched_go_mod(way: GoModules, go: Path, folder: Path) -> Path:
-    """Make a patched copy of one of the tool's Go dependencies in `folder`, and return the path of a go.mod that uses
-    it.
+    """Copy one of the tool's Go dependencies into `folder`, and patch the copy.
 
-    The patch consists of the files in the tool's `_patch` directory.
+    The patch consists of the files in the tool's `_patch` directory. Return the path of a go.mod that uses the copy.
     """
     module_folder, copy = MODULES / way.module, folder / "module"
     shutil.copytree(source_folder(way, go, way.patched), copy, copy_function=shutil.copyfile)

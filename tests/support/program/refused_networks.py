@@ -103,8 +103,8 @@ NETWORKS: list[tuple[dict[str, Any], str]] = [
                 SHARED,
                 {"privateSubnets": {"nodes": "regions/a"}},
                 {},
-                "existing.privateSubnets.nodes: got 'regions/a'; expected the short name of a subnet in the network"
-                " that network.existing.vpc identifies",
+                "existing.privateSubnets.nodes: got 'regions/a'; expected the short name of a subnet, not its full"
+                " path. The subnet must be in the network `network.existing.vpc`",
             ),
             (
                 GCP,

@@ -113,12 +113,12 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"loadBalancer": {"endpoint": "127.0.0.1"}}, "got '127.0.0.1'; 127.0.0.0/8 is a special-purpose range (loopback)"),
     (
         {"loadBalancer": {"endpoint": "10.77.0.10"}},
-        "kube-ha:loadBalancer.endpoint: got 10.77.0.10, which is in the stack's own range network.cidr. Use an"
-        " address outside that range, or the workstation's address in that range, 10.77.255.2.",
+        "kube-ha:loadBalancer.endpoint: got 10.77.0.10, which is in the stack's own range `network.cidr`. Use an"
+        " address outside that range, or use the workstation's address 10.77.255.2.",
     ),
     (
         {"loadBalancer": {"endpoint": "10.96.0.1:443"}},
-        "got 10.96.0.1, which is in the stack's own range network.serviceCidr. Use an address outside",
+        "got 10.96.0.1, which is in the stack's own range `network.serviceCidr`. Use an address outside",
     ),
     (
         {**AWS, "scenario": "critical", "loadBalancer": {"endpoint": "api.example.com"}},

@@ -172,7 +172,7 @@ def test_time_since_the_last_replacement_does_not_depend_on_the_local_clock(
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.context.cloud.clock = 60.0  # type: ignore[attr-defined]
     machine.live(3000)
-    assert "still unhealthy after a replacement 1 minutes ago" in machine.context.warnings["replacement"]
+    assert "already replaced 1 minutes ago and is still unhealthy" in machine.context.warnings["replacement"]
     machine.context.cloud.clock = OWN_REPLACEMENT_SECONDS + 60.0  # type: ignore[attr-defined]
     machine.live(60)
     assert machine.context.replacement_reason is not None

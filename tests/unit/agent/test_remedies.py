@@ -80,7 +80,7 @@ def test_only_kubelet_and_containerd_are_restarted_without_quorum(part: Part) ->
         (None, {"master-2": OTHERS_REPLACEMENT_SECONDS}, None),
         (None, {"master-3": 9e9, "master-2": OTHERS_REPLACEMENT_SECONDS - 60}, "master-2 was replaced 59 minutes ago"),
         (OWN_REPLACEMENT_SECONDS, {}, None),
-        (600, {}, "still unhealthy after a replacement 10 minutes ago. Check its log"),
+        (600, {}, "already replaced 10 minutes ago and is still unhealthy. Check its log"),
     ],
 )
 def test_replacements_are_limited_to_one_an_hour_and_one_per_machine_in_six(

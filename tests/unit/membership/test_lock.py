@@ -46,7 +46,7 @@ def second(store: MemoryCloud) -> Contender:
 
 
 def test_locked_error_names_the_holder_and_purpose(first: ClusterLock, second: Contender) -> None:
-    with pytest.raises(LockedError, match="a holds the cluster's lock: membership"):
+    with pytest.raises(LockedError, match="a holds the cluster's lock for the operation 'membership'"):
         second.acquire("membership", 60)
 
 

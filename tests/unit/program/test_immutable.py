@@ -128,13 +128,14 @@ def test_change_of_a_mutable_setting_is_accepted(before: dict[str, Any], now: di
         (
             {"masters": 5},
             saved(),
-            "kube-ha:masters: got 3, but the running stack has 5, and its machines run an older kube-ha",
+            "kube-ha:masters: got 3, but the running stack has 5. Its machines run an older kube-ha",
         ),
         (
             {"masters": 0, "etcd.members": 7},
             saved(scenario="critical"),
-            "kube-ha:etcd.members: got 5, but the running stack has 7, and its machines run an older kube-ha that"
-            " cannot remove etcd members. Deploy with 7 first, then with 5 after all machines are replaced.",
+            "kube-ha:etcd.members: got 5, but the running stack has 7. Its machines run an older kube-ha that"
+            " cannot remove etcd members. Deploy with 7 first. Change the setting to 5 after all machines are"
+            " replaced.",
         ),
     ],
 )

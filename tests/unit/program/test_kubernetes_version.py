@@ -68,7 +68,8 @@ def test_first_update_deploys_one_version_everywhere() -> None:
         (
             "1.36.4",
             {"kubernetesVersion": "1.37.2", "highestVersion": "1.38.1"},
-            "before 1.37 cannot read the objects that 1.38 stored. To use an older version, create another stack and",
+            "before 1.37 cannot read the objects that 1.38 stored in etcd. To use an older version, create another"
+            " stack and",
         ),
         ("1.9.1", {"kubernetesVersion": "1.10.1"}, None),
         ("1.36.4", {"kubernetesVersion": "1.37.2"}, None),

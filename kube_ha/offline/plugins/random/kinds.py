@@ -10,15 +10,16 @@ from uuid import UUID
 from kube_ha.offline.plugins.mock_provider import Kind, Properties
 
 LEDGER_VARIABLE = "KUBE_HA_LEDGER"
-"""Name of the environment variable with the path of the folder in which the mock providers keep their state.
+"""Name of the environment variable that points to the mock providers' state folder.
 
 The variable is set only in runs against an emulated cloud.
 """
 
 OLD_TIMESTAMP_MS = 1_577_836_800_000
-"""Fixed timestamp (2020-01-01, in Unix milliseconds) for the version 7 UUIDs that are created in an emulated cloud.
+"""Fixed timestamp for version 7 UUIDs in an emulated cloud: 2020-01-01, in Unix milliseconds.
 
-The Pulumi program waits for newly enabled cloud APIs only if such a UUID is recent, so an old timestamp skips the wait.
+The Pulumi program uses such a UUID to record when it enabled cloud APIs. It waits if they were enabled recently. An old
+timestamp skips that wait.
 """
 
 
