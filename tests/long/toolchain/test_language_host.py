@@ -54,7 +54,7 @@ class TestEngine:
             f"import sys\nsys.path.insert(0, {str(REPOSITORY)!r})\nfrom kube_ha.program import run\nrun()\n"
         )
         output = project.run("preview", status=1)
-        assert "kube-ha:cloud: missing" in output
+        assert "kube-ha:cloud: this setting is required" in output
         assert "Traceback" not in output
         assert "unhandled" not in output
 
