@@ -85,10 +85,9 @@ class MachineSettings(TypedDict, total=False):
     """Instance types and image of the machines."""
 
     master_type: str
-    """Instance type of the control plane nodes, with at least 4 GiB of memory. The first instance type that you set in
-    a stack determines whether all machines use amd64 or arm64, so set it before the first update. Default: m7a.large,
-    or t3a.medium in the development scenario. If a zone lacks the default type, the next best type that all zones offer
-    is used."""
+    """Instance type of the control plane nodes, with at least 4 GiB of memory. All machines of a stack use the CPU
+    architecture of this type (amd64 or arm64), so choose it before the first update. Default: m7a.large, or t3a.medium
+    in the development scenario. If a zone lacks the default type, the next best type that all zones offer is used."""
     member_type: str
     """Instance type of the etcd machines in the critical scenario, with at least 2 GiB of memory. Default: m7a.medium,
     or the next best type that all zones offer."""
@@ -120,11 +119,11 @@ class AuthoritySettings(TypedDict, total=False):
     """Progress of the rotation of one set of keys: the four CAs, or the keys for service accounts and Secrets."""
 
     signing: int
-    """Number of the generation of keys that machines use to sign and encrypt. Each rotation creates new keys with the
-    next number. Default: 1."""
+    """Version number of the keys that machines use to sign and encrypt. Each rotation creates a new version. Default:
+    1."""
     trusted: Sequence[int]
-    """Numbers of the generations of keys that machines accept. Each rotation creates new keys with the next number. The
-    list has one number, or two consecutive numbers during a rotation."""
+    """Version numbers of the keys that machines accept. The list normally has one number. During a rotation, it has the
+    old number and the new number."""
 
 
 class WorkerGroup(TypedDict, total=False):
@@ -135,17 +134,16 @@ class WorkerGroup(TypedDict, total=False):
     types: Sequence[str]
     """Machine types, in order of preference. Only AWS accepts more than one. Default: depends on the scenario."""
     count: int
-    """Number of machines. On GKE it must be a multiple of the number of the group's zones. Default: one in each of the
-    group's zones."""
+    """Number of machines. Default: one in each zone of the group. On GKE, every zone must get the same number."""
     min: int
-    """Minimum number of machines, for an autoscaler. Set it with `max`, instead of `count`. Self-managed AWS also needs
-    the `autoscaler` add-on."""
+    """Minimum number of machines for autoscaling. Set `min` and `max` instead of `count`. A self-managed AWS cluster
+    also needs the `autoscaler` add-on."""
     max: int
-    """Maximum number of machines, for an autoscaler."""
+    """Maximum number of machines for autoscaling."""
     zones: Sequence[str]
     """Zones of the group, chosen from the cluster's zones. Default: all of them."""
     spot: bool
-    """Use spot machines, which are cheaper but which the cloud may reclaim at any time. Default: false."""
+    """Use spot machines. They are cheaper, but the cloud may reclaim them at any time. Default: false."""
     labels: Mapping[str, str]
     """Labels of the group's nodes."""
     taints: Sequence[str]
@@ -170,7 +168,7 @@ class NodeSettings(TypedDict, total=False):
 
 
 class WatchedTargets(TypedDict, total=False):
-    """The private load balancer and target group whose health decides a DNS failover, as CloudWatch identifies them."""
+    """CloudWatch IDs of a private load balancer and its target group. Their health controls the DNS failover."""
 
     load_balancer: Required[pulumi.Input[str]]
     """ARN suffix of the load balancer, such as net/shop/0123456789abcdef."""
@@ -353,7 +351,7 @@ class AksControlPlaneArgs(TypedDict, total=False):
     virtual_network_id: pulumi.Input[str]
     """ID of an existing virtual network. Default: the component creates a network."""
     node_subnet_name: pulumi.Input[str]
-    """Name of the nodes' subnet in that network."""
+    """Name of the nodes' subnet in the existing virtual network."""
     api_server_subnet_name: pulumi.Input[str]
     """Name of the API server's subnet: a /28 or larger, delegated to AKS."""
 
