@@ -32,8 +32,8 @@ def open_member(package: Path, name: str) -> Iterator[tarfile.TarFile]:
                         yield tar
                 except (tarfile.ReadError, EOFError, lzma.LZMAError) as error:
                     raise InstallMethodError(
-                        f"this Python installation cannot unpack the `{name}` archive in the Debian package"
-                        f" {package.name}: {error}"
+                        f"{package.name} is damaged, or this Python installation cannot unpack its `{name}` archive:"
+                        f" {error}"
                     ) from error
                 return
             # Members start at even offsets.
