@@ -217,7 +217,7 @@ def test_offline_requirement_uses_the_source_of_kube_ha(origin: dict[str, object
 @pytest.mark.parametrize("command", ["emulate --stack dev-aws", "bench", "env --emulated", "outdated"])
 def test_development_commands_report_that_they_need_a_clone(project: Path, tmp_path: Path, command: str) -> None:
     output = run(project, KUBE_HA, *command.split(), status=2, KUBE_HA_OFFLINE="1", XDG_CACHE_HOME=str(tmp_path))
-    assert output.startswith(f"error: {command.split(maxsplit=1)[0]} ")
+    assert output.startswith(f"error: `kube-ha {command.split(maxsplit=1)[0]}` ")
     assert output.endswith("Run it in a git clone of kube-ha\n")
 
 

@@ -117,7 +117,7 @@ def test_undelete_restores_missing_objects_and_keeps_existing_ones(live: LiveClu
         ({"namespace": "--all-namespaces"}, "--namespace --all-namespaces: invalid namespace name"),
         ({"object": "web", "namespace": "default"}, "expected kind/name"),
         ({}, "nothing is selected"),
-        ({"namespace": "never-there"}, "namespace never-there: not found in "),
+        ({"namespace": "never-there"}, "namespace never-there was not found in "),
     ],
 )
 def test_invalid_undelete_request_returns_an_error(live: LiveCluster, asked: dict[str, str], words: str) -> None:
