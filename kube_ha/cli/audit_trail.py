@@ -37,7 +37,7 @@ PARALLEL_DOWNLOADS: Final = 8
 class Request:
     at: float
     effects: frozenset[str]
-    """What this API request may have done to its object: one or more of `created`, `changed` and `deleted`."""
+    """Possible effects of this API request on its object: one or more of `created`, `changed` and `deleted`."""
     user: str
 
 

@@ -26,11 +26,15 @@ class Kubectl:
         return run("kubectl", f"--kubeconfig={self.kubeconfig}", "--request-timeout=10s", *arguments, stdin=typed)
 
     def get(self, *arguments: str) -> dict[str, Any]:
-        result: dict[str, Any] = json.loads(self.run("get", *arguments, "--output=json"))
-        return result
+        return self._parse(self.run("get", *arguments, "--output=json"), arguments[0])
 
     def get_raw(self, path: str) -> dict[str, Any]:
-        result: dict[str, Any] = json.loads(self.run("get", f"--raw={path}"))
+        return self._parse(self.run("get", f"--raw={path}"), path)
+
+    @staticmethod
+    def _parse(output: str, subject: str) -> dict[str, Any]:
+        """Parse kubectl's JSON output. `subject` names the requested objects, for a subclass's error messages."""
+        result: dict[str, Any] = json.loads(output)
         return result
 
     def create(self, manifest: dict[str, Any]) -> None:

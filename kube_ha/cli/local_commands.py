@@ -15,6 +15,7 @@ from kube_ha.local.provider import ownership
 from kube_ha.local.provider.bucket_client import BucketClient
 from kube_ha.local.provider.client import Client, CloudRefusalError, UnreachableError
 from kube_ha.local.provider.progress import describe_status
+from kube_ha.local.provider.rolling import is_outdated
 from kube_ha.local.provider.specs import WORKER
 from kube_ha.local.provider.view import MachineView
 from kube_ha.settings.stack import Settings
@@ -66,5 +67,5 @@ def to_instance(view: MachineView) -> Instance:
         problem = "booting, and the agent has not reported yet"
     else:
         problem = "" if view.ready else describe_status(view)
-    outdated = view.template not in ("", view.desired_template) and (view.role != WORKER or view.rolling)
+    outdated = bool(view.template) and is_outdated(view) and (view.role != WORKER or view.rolling)
     return Instance(view.instance, view.machine, view.role, view.zone, outdated, problem, ready=not problem)

@@ -10,7 +10,8 @@ from kube_ha.cli import cloud_commands
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.object_store import open_storage
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.status.assess import declared_machines, find_instance, is_managed
+from kube_ha.cli.stack_state import is_managed
+from kube_ha.cli.status.assess import declared_machines, find_instance
 from kube_ha.cli.status.collect import read_heartbeats, record_error
 from kube_ha.cli.status.model import Observations
 from kube_ha.cli.upgrade_state import DesiredVersions

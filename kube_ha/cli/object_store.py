@@ -9,8 +9,8 @@ from typing import Final, Protocol
 
 from kube_ha.cli import cloud_commands
 from kube_ha.cli.engine import Engine, EngineError
-from kube_ha.cli.stack_state import control_plane_inputs
-from kube_ha.components.registry import Cloud, Management
+from kube_ha.cli.stack_state import control_plane_inputs, is_managed
+from kube_ha.components.registry import Cloud
 from kube_ha.local.provider.bucket_client import BucketClient
 from kube_ha.local.provider.client import CloudRefusalError, UnreachableError
 from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, ConflictError, NotFoundError, StoredObject
@@ -112,7 +112,7 @@ def open_storage(engine: Engine) -> ClusterStorage:
     """
     resources = engine.resources()
     uids = [resource["outputs"]["uid"] for resource in resources if resource["type"] == "kube-ha:index:Pki"]
-    if (declaration := control_plane_inputs(resources)) and declaration.get("controlPlane") == Management.MANAGED:
+    if (declaration := control_plane_inputs(resources)) and is_managed(declaration):
         backups, log = MANAGED_ALTERNATIVES[declaration["cloud"]]
         raise EngineError(
             f"stack {engine.stack} has a managed control plane, so kube-ha cannot access its etcd. To check"

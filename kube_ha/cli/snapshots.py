@@ -84,8 +84,12 @@ def json_entry(snapshot_store: SnapshotStore, snapshot: Snapshot, size: int, pro
         "revision": snapshot.revision,
         "reason": reason,
         "locked_until": locked_until or None,
-        "restore_test": proof and {"time": proof.time, "passed": proof.proven, "message": proof.message},
+        "restore_test": restore_test_json(proof),
     }
+
+
+def restore_test_json(proof: Proof | None) -> dict[str, Any] | None:
+    return {"time": proof.time, "passed": proof.proven, "message": proof.message} if proof else None
 
 
 def reason_and_lock(snapshot_store: SnapshotStore, snapshot: Snapshot) -> tuple[str, float]:

@@ -1,9 +1,9 @@
 """Queries on a stack's exported state: its control plane, its saved settings and its data. Does no I/O."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from kube_ha.components.registry import Cloud
+from kube_ha.components.registry import Cloud, Management
 
 CONTROL_PLANES: Final = {f"kube-ha:{cloud}:ControlPlane" for cloud in Cloud}
 STASH: Final = "pulumi:index:Stash"
@@ -30,6 +30,10 @@ def is_local(resources: Sequence[Resource]) -> bool:
 def control_plane_inputs(resources: Sequence[Resource]) -> dict[str, Any] | None:
     """Return the inputs of the ControlPlane component, or None if the stack is not deployed."""
     return next((resource["inputs"] for resource in resources if resource["type"] in CONTROL_PLANES), None)
+
+
+def is_managed(declaration: Mapping[str, Any]) -> bool:
+    return declaration.get("controlPlane") == Management.MANAGED
 
 
 def outputs_of(resources: Sequence[Resource], kind: str, cluster: str) -> dict[str, Any]:

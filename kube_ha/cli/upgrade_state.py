@@ -8,8 +8,8 @@ from kube_ha.cli import configuration
 from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.stack_state import control_plane_inputs, saved_settings
-from kube_ha.components.registry import Cloud, Management
+from kube_ha.cli.stack_state import control_plane_inputs, is_managed, saved_settings
+from kube_ha.components.registry import Cloud
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.settings.kubernetes_version import VERSION, WORKERS, keep_running_version
@@ -32,7 +32,7 @@ class DesiredVersions:
 
     @property
     def managed(self) -> bool:
-        return self.declaration.get("controlPlane") == Management.MANAGED
+        return is_managed(self.declaration)
 
     @property
     def control_plane(self) -> str:

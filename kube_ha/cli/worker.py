@@ -12,8 +12,7 @@ from kube_ha.cli.aws import workers
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import run
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.stack_state import Resource
-from kube_ha.components.registry import Management
+from kube_ha.cli.stack_state import Resource, is_managed
 from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
 from kube_ha.node.agent.machine import host
 from kube_ha.node.boot import worker
@@ -52,7 +51,7 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
     admin_config = kubeconfig.admin_kubeconfig(engine)
     resources = engine.resources()
     declaration = stack_state.control_plane_inputs(resources) or {}
-    if declaration.get("controlPlane") == Management.MANAGED:
+    if is_managed(declaration):
         raise RefusedError(
             f"stack {engine.stack} has a managed control plane, so the cloud creates its workers. Configure"
             " them with the setting kube-ha:nodes"

@@ -130,6 +130,7 @@ def open_cluster(stack: str, cluster: str, *, kubectl: bool = False) -> "Engine"
     component. For such a program, `kubectl=True` also installs kubectl if it is missing.
     """
     from kube_ha.cli.component_engine import ComponentEngine, is_own_program
+    from kube_ha.cli.engine import Engine
     from kube_ha.cli.kubectl import install_kubectl
     from kube_ha.cli.refused import RefusedError
     from kube_ha.toolchain.environment import REPOSITORY
@@ -140,7 +141,7 @@ def open_cluster(stack: str, cluster: str, *, kubectl: bool = False) -> "Engine"
                 f"--cluster {cluster}: this option is not needed, because a stack file has only one cluster."
                 " Remove the option"
             )
-        return open_stack(stack)
+        return Engine(stack, REPOSITORY)
     engine = ComponentEngine(stack, REPOSITORY, cluster)
     # Reading `cluster` validates the name before anything is downloaded.
     if kubectl and engine.cluster:

@@ -18,7 +18,6 @@ from kube_ha.commands.base import (
     command,
     exec_module,
 )
-from kube_ha.places import find_project
 
 Faults = Annotated[tuple[str, ...], Parameter(show_default=False)]
 Kubeconfig = Annotated[
@@ -38,7 +37,9 @@ Output = Annotated[
 
 
 def stack_kubeconfig(stack: str) -> Path:
-    return find_project() / ".state" / f"kubeconfig-{stack}"
+    from kube_ha.cli.kubeconfig import kubeconfig_path
+
+    return kubeconfig_path(stack)
 
 
 @command(DRILLS)

@@ -33,7 +33,3 @@ class Heartbeat(Stored):
     """Version and role of the machine's etcd member. None if the machine has no member, or if it does not respond."""
     certificate_expiry: float | None = None
     """Unix time of the earliest expiry among the machine's certificates."""
-
-
-def key(uid: str, machine: str) -> str:
-    return f"clusters/{uid}/status/{machine}.json"

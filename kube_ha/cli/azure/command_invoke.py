@@ -76,12 +76,6 @@ class RemoteKubectl(Kubectl):
             file.write_text(typed)
             return self.cluster.run(command.replace("--filename=-", f"--filename={file.name}"), "--file", str(file))
 
-    def get_raw(self, path: str) -> dict[str, Any]:
-        return self._parse(self.run("get", f"--raw={path}"), path)
-
-    def get(self, *arguments: str) -> dict[str, Any]:
-        return self._parse(self.run("get", *arguments, "--output=json"), arguments[0])
-
     @staticmethod
     def _parse(output: str, subject: str) -> dict[str, Any]:
         try:

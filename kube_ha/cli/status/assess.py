@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from kube_ha.cli.stack_state import is_managed
 from kube_ha.cli.status.model import Instance, Issue, MachineStatus, Observations, Report
-from kube_ha.components.registry import Management
 from kube_ha.node.agent.cloud import OUTAGES
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.boot.machine import Role
@@ -74,10 +74,6 @@ def assess(observed: Observations) -> Report:
         problems=problems,
         warnings=[*agent_issues(observed.stack, heartbeats, outages=False), *other_warnings(observed, heartbeats)],
     )
-
-
-def is_managed(declaration: Mapping[str, Any]) -> bool:
-    return declaration.get("controlPlane") == Management.MANAGED
 
 
 def declared_machines(declaration: Mapping[str, Any]) -> dict[str, tuple[str, str]]:

@@ -16,12 +16,14 @@ from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.status.assess import WORKER, declared_machines, is_managed
+from kube_ha.cli.stack_state import is_managed
+from kube_ha.cli.status.assess import WORKER, declared_machines
 from kube_ha.cli.status.model import Observations
 from kube_ha.cli.upgrade_state import DesiredVersions
 from kube_ha.node import heartbeat
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.node.agent.cloud import CloudError, NotFoundError
+from kube_ha.node.etcd.record import Keys
 
 
 class Collector:
@@ -78,7 +80,7 @@ def read_heartbeats(storage: ClusterStorage, machines: Iterable[str]) -> dict[st
     for machine in machines:
         # The agent overwrites a damaged heartbeat within a minute.
         with suppress(NotFoundError, ValidationError):
-            content, _ = storage.store.get(heartbeat.key(storage.uid, machine))
+            content, _ = storage.store.get(Keys(storage.uid).heartbeat(machine))
             heartbeats[machine] = heartbeat.Heartbeat.model_validate_json(content)
     return heartbeats
 

@@ -7,7 +7,7 @@ from dataclasses import asdict
 from typing import Any, Final
 
 from kube_ha.cli.engine import Engine
-from kube_ha.cli.snapshots import format_duration
+from kube_ha.cli.snapshots import format_duration, restore_test_json
 from kube_ha.cli.status.assess import assess, shorten
 from kube_ha.cli.status.collect import Collector
 from kube_ha.cli.status.model import Report
@@ -44,11 +44,11 @@ def wait_until_settled(read_report: Callable[[], Report], seconds: float) -> Rep
 
 
 def to_json(report: Report) -> dict[str, Any]:
-    snapshot, test = report.snapshot, report.restore_test
+    snapshot = report.snapshot
     return {
         **asdict(report),
         "snapshot": snapshot and {"name": snapshot.name, "time": snapshot.time, "revision": snapshot.revision},
-        "restore_test": test and {"time": test.time, "passed": test.proven, "message": test.message},
+        "restore_test": restore_test_json(report.restore_test),
     }
 
 

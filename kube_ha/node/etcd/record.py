@@ -194,6 +194,10 @@ class Keys:
         """Return the bucket key at which a machine reports the settings that it currently uses."""
         return f"{self.all_settings}{machine}.json"
 
+    def heartbeat(self, machine: str) -> str:
+        """Return the bucket key at which a machine reports its health for `kube-ha status`."""
+        return f"{self._prefix}/status/{machine}.json"
+
     def healed(self, machine: str) -> str:
         """Return the bucket key of the object that records when and why an unhealthy machine was last replaced."""
         return f"{self._prefix}/healed/{machine}.json"

@@ -3,6 +3,7 @@
 from kube_ha.node import heartbeat
 from kube_ha.node.agent.machine.heartbeat import HeartbeatWriter
 from kube_ha.node.agent.machine.status import Reporter
+from kube_ha.node.etcd.record import Keys
 
 
 def writer_for(context):
@@ -12,7 +13,7 @@ def writer_for(context):
 
 
 def stored(context):
-    content, _ = context.cloud.get(heartbeat.key(context.machine.uid, context.machine.name))
+    content, _ = context.cloud.get(Keys(context.machine.uid).heartbeat(context.machine.name))
     return heartbeat.Heartbeat.model_validate_json(content)
 
 

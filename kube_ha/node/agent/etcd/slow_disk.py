@@ -5,21 +5,18 @@ transfers leadership, and control plane nodes use another member until the disk 
 than the election timeout needs no action, because its leader stops sending heartbeats.
 """
 
-import gzip
 import time
-import urllib.request
 from collections.abc import Iterable
-from http.client import HTTPException
 from typing import Final
 
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.base.other_agent import gauge
+from kube_ha.node.agent.etcd import metrics_page
 from kube_ha.node.agent.etcd.slow_member import Cause, SlowMember
 from kube_ha.node.agent.etcd.sync_probe import sync_seconds
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Peer, Role
 from kube_ha.node.etcd import local_proxy
-from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.etcd.sync_times import FAST_BUCKET, SLOW_BUCKET, MetricsSample, fast_voters, parse
 
 ROUND_SECONDS: Final = 0.5
@@ -118,20 +115,9 @@ class Watch:
 
 
 def fetch_member_metrics(member: Peer, *, packed: bool = False) -> MetricsSample | None:
-    """Return an etcd member's current metrics, or None if the member does not respond.
-
-    If `packed` is True, request gzip compression. The response is then 15 kB instead of 200 kB, which helps on a slow
-    link, but etcd needs a third more CPU time.
-    """
-    url = metrics_url(member.address, "/metrics")
-    request = urllib.request.Request(url, headers={"Accept-Encoding": "gzip"} if packed else {})  # noqa: S310 the URL is built from the document
-    try:
-        with urllib.request.urlopen(request, timeout=TIMEOUT_SECONDS) as response:  # noqa: S310 as above
-            content = response.read()
-            is_gzipped = response.headers["Content-Encoding"] == "gzip"
-            return parse((gzip.decompress(content) if is_gzipped else content).decode())
-    except (OSError, HTTPException):
-        return None
+    """Return an etcd member's current metrics, or None if the member does not respond."""
+    metrics = metrics_page.fetch(member.address, TIMEOUT_SECONDS, packed=packed)
+    return None if metrics is None else parse(metrics)
 
 
 def fetch_all_metrics(members: Iterable[Peer]) -> dict[str, MetricsSample]:

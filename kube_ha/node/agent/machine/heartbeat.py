@@ -2,20 +2,19 @@
 
 import re
 import time
-import urllib.request
 from contextlib import suppress
-from http.client import HTTPException
 from typing import Final
 
 from kube_ha.node import heartbeat
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.cloud import CloudError
+from kube_ha.node.agent.etcd import metrics_page
 from kube_ha.node.agent.machine.expiry import expiry_times
 from kube_ha.node.agent.machine.status import Reporter
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.etcd import sync_times
-from kube_ha.node.etcd.etcd import metrics_url
+from kube_ha.node.etcd.record import Keys
 
 CHECK_SECONDS: Final = 10.0
 TIMEOUT_SECONDS: Final = 2.0
@@ -44,7 +43,7 @@ class HeartbeatWriter:
             message=status.message,
             warnings=dict(context.warnings),
             kubernetes_version=machine.kubernetes.version.removeprefix("v") if machine.role is Role.MASTER else "",
-            etcd=read_member(metrics_url(machine.address, "/metrics")) if machine.carries_member else None,
+            etcd=read_member(machine.address) if machine.carries_member else None,
             certificate_expiry=min(expiry_times(context.paths.root).values(), default=None),
         )
         is_recent = last and 0 <= now - last.time < heartbeat.REPEAT_SECONDS
@@ -52,17 +51,17 @@ class HeartbeatWriter:
             return
         # Other steps report a bucket that cannot be reached.
         with suppress(CloudError):
-            context.cloud.put(heartbeat.key(machine.uid, machine.name), current.encode())
+            context.cloud.put(Keys(machine.uid).heartbeat(machine.name), current.encode())
             self._written = current
 
 
-def read_member(url: str) -> heartbeat.EtcdMember | None:
+def read_member(address: str) -> heartbeat.EtcdMember | None:
     """Return an etcd member's state from its metrics, or None if the member does not respond."""
     try:
-        with urllib.request.urlopen(url, timeout=TIMEOUT_SECONDS) as response:  # noqa: S310 - this machine's address
-            metrics = response.read().decode()
+        if (metrics := metrics_page.fetch(address, TIMEOUT_SECONDS)) is None:
+            return None
         sample = sync_times.parse(metrics)
-    except (OSError, HTTPException, ValueError):
+    except ValueError:
         return None
     version = re.search(r'^etcd_server_version\{server_version="([^"]+)"', metrics, re.MULTILINE)
     return heartbeat.EtcdMember(version=version[1] if version else "", leader=sample.leads, learner=not sample.votes)

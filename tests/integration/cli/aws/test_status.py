@@ -12,6 +12,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.status import collect
 from kube_ha.cli.status.show import show_status
 from kube_ha.node import heartbeat
+from kube_ha.node.etcd.record import Keys
 from kube_ha.policy.clusters import EKS
 from tests.support.cli.aws.fixtures import new_subnet, replace_client
 from tests.support.cli.engines import DeployedEngine, resource
@@ -59,7 +60,7 @@ def cluster(aws, request):
     s3.create_bucket(Bucket=name, CreateBucketConfiguration={"LocationConstraint": aws.region})
     member = heartbeat.EtcdMember(version="3.7.1", leader=True, learner=False)
     beat = heartbeat.Heartbeat(time=time.time(), instance=instance, ready=True, phase="ready", message="", etcd=member)
-    s3.put_object(Bucket=name, Key=heartbeat.key("u1", "master-1"), Body=beat.encode())
+    s3.put_object(Bucket=name, Key=Keys("u1").heartbeat("master-1"), Body=beat.encode())
     machines = [{"name": "master-1", "zone": "eu-west-1a"}]
     engine = engine_with(
         {"controlPlane": "self-managed", "masters": machines, "members": machines},
