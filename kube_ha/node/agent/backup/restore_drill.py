@@ -182,8 +182,8 @@ def control_plane_inputs(context: Context) -> ControlPlaneInputs:
     live = static_pods.processes(static_pods.API_SERVER)
     if not live:
         raise NotYetError(
-            "this node cannot open the snapshot, because its API server is not running. Try again when `kube-ha"
-            " status` shows that the node is ready"
+            "cannot open the snapshot, because this node's API server is not running. Try again when"
+            " `kube-ha status` shows that the node is ready"
         )
     return ControlPlaneInputs(
         etcd=binaries / "etcd",

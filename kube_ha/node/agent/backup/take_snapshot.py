@@ -175,9 +175,8 @@ def snapshot_before_change(context: Context, addresses: list[str]) -> None:
         if database_size(address).file_bytes > MAX_BYTES_BEFORE_CHANGE:
             context.log(
                 "snapshots",
-                "skipped the snapshot before an etcd membership change. The database is so large that a"
-                " snapshot would delay the change. The newest snapshot is"
-                f" {newest and newest.name}",
+                "no snapshot was taken before this etcd membership change, because the database is large and"
+                f" a snapshot would take too long. The newest stored snapshot is {newest and newest.name}",
             )
             return
         lock = snapshot_lock(context)

@@ -85,7 +85,7 @@ def undelete(context: Context, request: Request) -> Response:
         if request.carry_out:
             failures = [f"not created: {line}" for line in deleted.write(local_kubectl(context), plan)]
             report = [
-                f"recovered {plan.counts}{', with these exceptions' if failures else ''}",
+                f"recovered {plan.counts}{', except for the objects listed below' if failures else ''}",
                 *truncate_lines(failures),
             ]
         else:

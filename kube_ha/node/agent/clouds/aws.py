@@ -332,7 +332,8 @@ class Aws(Objects):
             if name != own_interface and {"Key": UID_TAG, "Value": self._uid} not in holder.get("TagSet", ()):
                 raise CloudError(
                     f"this machine's etcd member needs the IP address {address}, but it is in use by {name},"
-                    " which does not belong to this cluster. Release the address from that network interface"
+                    " a network interface that does not belong to this cluster. Release the address from"
+                    " that interface"
                 )
         return bool(holders)
 

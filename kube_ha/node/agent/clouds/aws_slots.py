@@ -42,9 +42,9 @@ def claim(objects: Objects, folder: str, instance: str, living: Collection[str],
             continue
         return name
     raise NoSlotError(
-        f"no machine name is free for this instance. Other instances hold all {count} names of its Auto"
-        " Scaling group. A name becomes free when its instance terminates. To see which instance holds each"
-        f" name, look in the bucket under {folder}"
+        "this instance cannot get a machine name, because other instances in its Auto Scaling group use all"
+        f" {count} names. A name becomes free when its instance terminates. The bucket folder {folder} shows"
+        " which instance uses each name"
     )
 
 

@@ -58,7 +58,9 @@ class Local:
         try:
             return Instance(**{name: str(response[name]) for name in required})
         except (KeyError, TypeError) as error:
-            raise CloudError(f"the local provider's response to GET /v1/instance is missing {error}") from None
+            raise CloudError(
+                f"the local provider's response to GET /v1/instance lacks a required field: {error}"
+            ) from None
 
     def take_address(self, address: str) -> None:
         # The supervisor assigns the address before the machine boots, so only verify it.

@@ -163,8 +163,8 @@ class Joining:
             if self._act(situation, decision):
                 return decision
         raise NotYetError(
-            f"etcd has not started yet, because the agent reached its limit of {MAX_DECISIONS} preparation"
-            f' actions per attempt. The agent will try again. The last action was "{decision.action.value}"'
+            "etcd has not started yet, because the agent did not finish preparing this member in"
+            f" {MAX_DECISIONS} steps. The agent will try again. The last step was: {decision.action.value}"
             f" (rule {decision.row} in kube_ha/node/etcd/membership.py)"
         )
 
@@ -337,7 +337,8 @@ class Joining:
         if not current.begun:
             waiting_for = f"waiting for {', '.join(current.missing)}"
             raise NotYetError(
-                f"a new cluster starts when all members have reported an empty disk. This etcd member is {waiting_for}"
+                f"this etcd member is {waiting_for}. A new etcd cluster starts only after every member has"
+                " confirmed that it has no etcd data"
             )
         self.cluster.start(data, record, record.initial_cluster, existing=False)
         self.disk.spend(data)
@@ -393,8 +394,9 @@ class Joining:
             record, quorum = situation.record, situation.quorum
             if decision.action not in {Action.REPLACE, Action.JOIN} or not isinstance(record, Record) or not quorum:
                 raise NotYetError(
-                    "this member will try to join etcd again later, because the cluster's state changed:"
-                    f" {decision.reason} (rule {decision.row} in kube_ha/node/etcd/membership.py)"
+                    "this member did not join etcd, because the cluster's state changed while the agent was"
+                    f" preparing to join. The agent will try again. Current state: {decision.reason} (rule"
+                    f" {decision.row} in kube_ha/node/etcd/membership.py)"
                 )
             if old := quorum.at(self.peer_url):
                 self.retry_change(lambda: self.cluster.remove(old.member_id))
