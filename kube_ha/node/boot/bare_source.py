@@ -120,8 +120,8 @@ def main(file: str, line: str) -> None:
             print(f"{file}:{row}: {text.strip()}")
             return
     sys.exit(
-        f"{file} has no line {line} after comments and docstrings are removed. Check that this checkout matches"
-        " the version on the machine"
+        f"cannot find line {line} of the traceback in {file}. Machines run this file without comments and"
+        " docstrings, and that copy has fewer lines. Check out the kube-ha version that the machine runs"
     )
 
 

@@ -52,8 +52,8 @@ def render(machine: Machine, agent: AgentSource) -> str:
     if len(text) > LIMIT_BYTES:
         raise UserDataTooLargeError(
             f"the user data of {machine.role} {machine.name} is {len(text)} bytes, but the limit is"
-            f" {LIMIT_BYTES} bytes. Part of this size comes from its list of {len(machine.artifacts)} files"
-            " to download"
+            f" {LIMIT_BYTES} bytes. The machine cannot be created until its configuration is smaller. That"
+            f" configuration lists {len(machine.artifacts)} files to download"
         )
     return text
 

@@ -138,7 +138,8 @@ class Watch:
                 LeaderCheck.name,
                 message
                 if leaderless
-                else "load balancers can use this node again: its etcd member no longer reports that it has no leader",
+                else "load balancers can use this node again, because its etcd member stopped reporting a missing"
+                " leader",
             )
         self._marked_down = leaderless
 

@@ -76,7 +76,7 @@ class Repair:
             return self._others_corrupt(context, etcd, endpoint, corrupt)
         if active_alarms:
             return self._free_space(context, etcd, endpoint)
-        return "etcd reported an alarm, which has already been cleared"
+        return "etcd reported an alarm, but the alarm is no longer active, so no repair is needed"
 
     def handle_crash(self, context: Context, etcd: EtcdCluster) -> None:
         """Rebuild the etcd member from its peers if its log shows that it cannot start with its current data.

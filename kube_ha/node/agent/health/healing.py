@@ -154,7 +154,12 @@ def replacement_blocker(context: Context) -> str | None:
         return blocker
     # An API server that cannot write its bootstrap roles crashes repeatedly on every machine.
     rejection = lease_write_error(context)
-    return None if rejection is None else f"the API rejects writes, which a new machine would not fix: {rejection}"
+    return (
+        None
+        if rejection is None
+        else "writes to the Kubernetes API fail, and replacing this machine would not fix them. The write error was:"
+        f" {rejection}"
+    )
 
 
 def check_disks(context: Context) -> None:

@@ -93,15 +93,16 @@ class Rolling:
         except LockedError as error:
             context.log.changed(
                 "rolling",
-                f"this machine must be replaced because {self._reason()}. It must wait for the cluster-wide lock"
-                f" first: {error}",
+                f"this machine must be replaced because {self._reason()}. The replacement is waiting for the"
+                f" lock that lets only one machine change at a time: {error}",
             )
         except (CloudError, NotYetError) as error:
             if self._left:
                 # Stop ticking. The volume is unmounted, and the etcd step would treat that as a wiped disk.
                 raise SystemExit(
-                    "this machine stopped serving in order to be terminated, but a cloud API request failed."
-                    f" The agent is restarting so that the machine serves again. Error: {error}"
+                    "the agent stopped this machine's components so that the cloud could terminate the"
+                    f" machine, but a cloud API request failed: {error}. The agent is restarting to start the"
+                    " components again"
                 ) from None
             context.log.changed("rolling", str(error))
 
@@ -135,8 +136,7 @@ class Rolling:
             lock.release()
             self._context.log(
                 "rolling",
-                "this new machine is ready and has released the cluster-wide lock. The next machine can now"
-                " be replaced",
+                "this new machine is ready, so the rolling update can now replace the next machine",
             )
         self._released = True
 

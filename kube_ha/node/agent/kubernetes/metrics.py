@@ -45,7 +45,7 @@ def reconcile(machine: Machine, kubectl: Kubectl) -> str | None:
         return f"{metrics_server.NAME} was missing, so the agent created it"
     if api_service is None and deployment.get("status", {}).get("availableReplicas"):
         kubectl.apply([metrics_server.api_service()])
-        return f"{metrics_server.API} is now served by {metrics_server.NAME}"
+        return f"registered the API {metrics_server.API}, which {metrics_server.NAME} now serves"
     return None
 
 

@@ -77,5 +77,8 @@ class ServiceAddresses(PeriodicStep):
                 )
                 options = (f"--namespace={namespace}", "--subresource=status", "--type=merge", f"--patch={patch}")
                 kubectl("patch", "service", name, *options)
-                summary = ", ".join(addresses) or "no address, because its port is already in use or no worker is Ready"
+                summary = (
+                    ", ".join(addresses)
+                    or "no external IP address. Either the Service's port is already in use, or no worker is Ready"
+                )
                 context.log(self.name, f"Service {namespace}/{name} now has {summary}")

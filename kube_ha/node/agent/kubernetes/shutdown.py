@@ -35,7 +35,10 @@ def main(seconds: str) -> None:
     if going_down():
         print(leave(float(seconds)))
     else:
-        print("the machine is not shutting down, so the control plane keeps running")
+        print(
+            "kube-ha's shutdown unit was stopped, but the machine is not shutting down, so the control plane"
+            " keeps running"
+        )
 
 
 def going_down() -> bool:

@@ -118,7 +118,9 @@ class AgentCheckedProxy(ABC):
             raise
         self._leads_to = up
         self._context.log.changed(
-            SUBJECT, f"{self.name} routes to {', '.join(up) or 'all control plane nodes, because none is ready'}"
+            SUBJECT,
+            f"{self.name} now sends API traffic to"
+            f" {', '.join(up) or 'all control plane nodes as a fallback, because none is ready'}",
         )
 
     def _close_connections(self, addresses: Collection[str]) -> None:

@@ -59,8 +59,8 @@ def substitute_missing(context: Context, required: Iterable[str]) -> None:
         _ctr(context, "images", "tag", substitute, name)
         context.log(
             "images",
-            f"image {name} is missing on this machine. Using {substitute} instead until all control plane nodes"
-            " run the same Kubernetes version",
+            f"the container image {name} is missing on this machine. The machine uses the image {substitute}"
+            " instead, until all control plane nodes run the same Kubernetes version",
         )
 
 
