@@ -49,8 +49,8 @@ class FailoverSettings(Group):
         """Require exactly one kind of health check, because a record without a health check never fails over."""
         if (self.health_path is None) is (self.watched is None):
             raise ValueError(
-                "set exactly one health check: `healthPath` for a public load balancer, or `watched` for a"
-                " private load balancer"
+                "set exactly one health check. Set `healthPath` if `target` is a public load balancer. Set"
+                " `watched` if `target` is a private load balancer"
             )
         return self
 

@@ -338,8 +338,8 @@ class Settings(Group):
         """
         if self.network.existing is None and self.network.cidr in self.load_balancer.cidrs:
             raise ValueError(
-                f"loadBalancer.cidrs: got {self.network.cidr}, the stack's own network, which can always"
-                " reach the API. Remove that range from the list"
+                f"loadBalancer.cidrs: {self.network.cidr} is the stack's own network, which can always reach"
+                " the API. Remove that range from the list"
             )
         return self
 

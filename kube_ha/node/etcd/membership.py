@@ -184,7 +184,8 @@ def _row_1_restore(situation: Situation) -> Decision | None:
         reason = (
             "the restored cluster no longer lists this member"
             if situation.ordered_quorum
-            else "this member either is not part of the restore or has already restored the snapshot once"
+            else "the restore does not include this machine's etcd member, or the member has already restored the"
+            " snapshot"
         )
         return Decision(
             1,

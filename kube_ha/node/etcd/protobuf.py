@@ -19,7 +19,7 @@ def fields(message: bytes) -> Iterator[tuple[int, int | bytes]]:
             yield tag >> 3, message[offset : offset + value]
             offset += value
         else:
-            raise ValueError("protobuf field is truncated or has an unsupported wire type")
+            raise ValueError("cannot decode the protobuf message: a field is truncated or has an unsupported wire type")
 
 
 def field(number: int, value: int | bytes) -> bytes:
@@ -47,4 +47,4 @@ def _decode_varint(message: bytes, offset: int) -> tuple[int, int]:
         offset += 1
         if message[offset - 1] < 0x80:
             return value, offset
-    raise ValueError("protobuf varint is not terminated")
+    raise ValueError("cannot decode the protobuf message: a varint is not terminated before the message ends")

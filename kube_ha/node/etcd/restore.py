@@ -135,8 +135,9 @@ class Progress:
         if not self.is_prepared:
             missing = sorted(self.order.members.keys() - self.prepared)
             return (
-                f"{len(self.prepared)} of {self.majority} members have the snapshot ready (a majority is"
-                f" required). Still waiting for these etcd members: {', '.join(missing)}"
+                f"{len(self.prepared)} of {self.majority} members have the snapshot ready. The restore needs"
+                f" {self.majority} etcd members, which is a majority. It is still waiting for:"
+                f" {', '.join(missing)}"
             )
         if self.running_masters and not self.left:
             return f"stopping the control plane on {', '.join(self.running_masters)}"

@@ -207,15 +207,15 @@ def describe_loss(obj: Object, volumes: Mapping[str, Object]) -> str:
         return (
             "this service account token is not recovered, because it is no longer valid. Request a new token"
             if kind(obj) == "Secret"
-            else "it is not recovered, because it had already finished"
+            else "this object is not recovered, because it had already finished running"
         )
     if is_terminating(obj):
         return (
-            "it is not recovered, because it was already being deleted at the selected time. Pass an earlier"
-            " time with --at"
+            "this object is not recovered, because it was already being deleted at the selected time. Pass"
+            " an earlier time with --at"
         )
     if (name := volume_of(obj)) and name not in volumes:
-        return f"its volume {name} was also deleted, so the recovered claim gets a new, empty volume"
+        return f"this claim's volume {name} was also deleted, so the recovered claim gets a new, empty volume"
     return ""
 
 

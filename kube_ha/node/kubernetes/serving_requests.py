@@ -63,8 +63,8 @@ def rejection_reason(request: Object, nodes: Iterable[Object], reserved: Mapping
         return "the certificate request contains no DNS name or IP address"
     foreign = [alt_name for alt_name in requested_names if alt_name != name and owners[alt_name] != {name}]
     return (
-        f"node {name} requested a certificate for names or addresses that do not belong to it alone:"
-        f" {', '.join(foreign)}"
+        f"node {name} requested a certificate for names or addresses that are unknown or belong to another"
+        f" machine: {', '.join(foreign)}"
         if foreign
         else None
     )

@@ -76,8 +76,8 @@ def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
     """
     if way.cgo and target != host_platform():
         raise InstallMethodError(
-            f"{way.module} contains C code, so it cannot be cross-compiled. Build it on {target}, or use its"
-            " official download"
+            f"the Go module {way.module} contains C code, so it cannot be cross-compiled. Build the tool on a"
+            f" {target} machine, or use the tool's official download"
         )
     env = {
         **environment(),
@@ -91,7 +91,7 @@ def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
         for binary in way.packages:
             run(command(way, go, binary, into, *flags), cwd=MODULES / way.module, env=env)
     if missing := [binary for binary in way.packages if not (into / binary).is_file()]:
-        raise InstallMethodError(f"the Go build did not produce {', '.join(missing)}")
+        raise InstallMethodError(f"the Go build did not produce these binaries: {', '.join(missing)}")
     for module, path in way.files:
         shutil.copyfile(source_folder(way, go, module) / path, into / Path(path).name)
     return f"{SOURCE} (kube_ha/offline/tools/go/{way.module})"

@@ -226,8 +226,8 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**MANAGED, "dns": {"failover": {**FAILOVER, "healthPath": None}}},
-        "kube-ha:dns.failover: set exactly one health check: `healthPath` for a public load balancer, or `watched`"
-        " for a private load balancer",
+        "kube-ha:dns.failover: set exactly one health check. Set `healthPath` if `target` is a public load balancer."
+        " Set `watched` if `target` is a private load balancer",
     ),
     (
         {
@@ -373,7 +373,7 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**AWS, "loadBalancer": {"cidrs": ["10.77.0.0/16"]}},
-        "kube-ha:loadBalancer.cidrs: got 10.77.0.0/16, the stack's own network, which can always reach the API",
+        "kube-ha:loadBalancer.cidrs: 10.77.0.0/16 is the stack's own network, which can always reach the API",
     ),
     (
         {**MANAGED, "loadBalancer": {"public": True, "cidrs": ["9.9.9.0/24", "203.0.113.0/24", "10.0.0.0/8"]}},

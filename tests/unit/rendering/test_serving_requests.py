@@ -48,15 +48,18 @@ def request(user: str, *names: str, subject: str = "", groups: tuple[str, ...] =
         (request("system:node:greedy", "10.77.1.42"), None),
         (
             request("system:node:greedy", "10.77.0.10"),
-            "greedy requested a certificate for names or addresses that do not belong to it alone: 10.77.0.10",
+            "greedy requested a certificate for names or addresses that are unknown or belong to another machine:"
+            " 10.77.0.10",
         ),
         (
             request("system:node:greedy", "greedy", "master-1"),
-            "greedy requested a certificate for names or addresses that do not belong to it alone: master-1",
+            "greedy requested a certificate for names or addresses that are unknown or belong to another machine:"
+            " master-1",
         ),
         (
             request("system:node:greedy", "greedy", "10.9.9.9"),
-            "greedy requested a certificate for names or addresses that do not belong to it alone: 10.9.9.9",
+            "greedy requested a certificate for names or addresses that are unknown or belong to another machine:"
+            " 10.9.9.9",
         ),
         (request("system:node:greedy"), "no DNS name or IP address"),
         (request("system:node:greedy", "greedy", subject="system:node:master-1"), "does not match the requesting user"),

@@ -54,7 +54,7 @@ def test_finished_job_is_skipped_and_unfinished_job_gets_a_new_selector() -> Non
     result = plan([make_object("Job", "paid", spec=JOB, status=ENDED), make_object("Job", "due", spec=JOB)], [], [])
     assert [item["metadata"]["name"] for item in result.objects] == ["due"]
     assert result.objects[0]["spec"] == {"template": {"metadata": {"labels": {"app": "a"}}}}
-    assert result.left == ["Job paid: it is not recovered, because it had already finished"]
+    assert result.left == ["Job paid: this object is not recovered, because it had already finished running"]
 
 
 def test_claim_is_rebound_to_its_retained_volume() -> None:
@@ -65,8 +65,8 @@ def test_claim_is_rebound_to_its_retained_volume() -> None:
     result = plan(old, [], [volume])
     assert [item["spec"] for item in result.objects] == [{}, {"volumeName": "pv-kept"}]
     assert result.left == [
-        "PersistentVolumeClaim deleted: its volume pv-deleted was also deleted, so the recovered claim gets a new,"
-        " empty volume"
+        "PersistentVolumeClaim deleted: this claim's volume pv-deleted was also deleted, so the recovered claim gets"
+        " a new, empty volume"
     ]
     assert released(result.objects, [volume]) == ["pv-kept"]
 
@@ -136,7 +136,7 @@ def test_missing_object_that_was_terminating_in_the_snapshot_is_reported() -> No
     live = [make_object("Secret", "there", data={"k": "dg=="})]
     result = plan([*old, make_object("Pod", "web-1", owner=True, metadata=ending)], live, [])
     assert result.left == [
-        "Secret gone: it is not recovered, because it was already being deleted at the selected time. Pass an"
+        "Secret gone: this object is not recovered, because it was already being deleted at the selected time. Pass an"
         " earlier time with --at"
     ]
     assert result.objects == changed(old, live) == []
