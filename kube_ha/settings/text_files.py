@@ -83,7 +83,10 @@ def read_yaml(path: Path) -> Any:
             " the alias"
         ) from None
     except (ValueError, LookupError) as error:
-        raise UnreadableError(f"{path}: a value is invalid for its YAML type ({error}): put it in quotes") from None
+        raise UnreadableError(
+            f"{path}: YAML cannot convert a value that looks like a number, date or boolean ({error}). If the"
+            " value is text, put it in quotes"
+        ) from None
 
 
 def no_break_space_hint(text: str) -> str:

@@ -52,7 +52,7 @@ def parser() -> argparse.ArgumentParser:
     exports.add_argument(
         "--rehearsal",
         action="store_true",
-        help="print the `export` commands for tests on emulated clouds, instead of the normal ones",
+        help="print the `export` commands for tests on emulated clouds, not for real deployments",
     )
     return root_parser
 

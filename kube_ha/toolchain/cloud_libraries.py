@@ -36,7 +36,10 @@ def build(cloud: str, architecture: str = "") -> Artifact:
     architecture = architecture or host_platform().architecture
     archive = archive_path(cloud, architecture)
     if not archive.exists():
-        with step(f"Python libraries of the agent for {architecture}"), cache.atomic_write(archive) as temp_file:
+        with (
+            step(f"packaging the node agent's Python libraries for {architecture}"),
+            cache.atomic_write(archive) as temp_file,
+        ):
             libraries.write(requirements(cloud), temp_file, wheel_platform(architecture))
     digest = libraries.fingerprint(archive)
     return Artifact(

@@ -32,8 +32,9 @@ def open_member(package: Path, name: str) -> Iterator[tarfile.TarFile]:
                         yield tar
                 except (tarfile.ReadError, EOFError, lzma.LZMAError) as error:
                     raise InstallMethodError(
-                        f"{package.name} is damaged, or this Python installation cannot unpack its `{name}` archive:"
-                        f" {error}"
+                        f"cannot unpack the `{name}` archive of the Debian package {package.name}: {error}."
+                        " The package may be damaged, or this Python installation may not support its"
+                        " compression format"
                     ) from error
                 return
             # Members start at even offsets.

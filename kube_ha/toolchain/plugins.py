@@ -87,7 +87,7 @@ def should_use_mocks(repository: Path, fetcher: Fetcher, substitutes: Substitute
         # Switching providers could replace the CAs of a running cluster.
         if running := stacks_with_keys(repository):
             offline_package.require(
-                f"mock providers created the keys of these stacks, and are still needed: {', '.join(running)}"
+                f"these stacks still need the mock Pulumi providers that created their CA keys: {', '.join(running)}"
             )
             warn(
                 "kube-ha keeps using mock providers, because the official plugins could replace the CA keys"

@@ -87,7 +87,7 @@ def is_language_host_ready(item: Installed) -> bool:
         return True
     offline_package.require(
         f"cannot download pulumi {item.version}: {host_of(item.tool.official_url)} is unreachable. The cached"
-        " Pulumi CLI was built from source and cannot run Python programs on its own"
+        " Pulumi CLI was built from source and has no Python language host, so it cannot run kube-ha"
     )
     from kube_ha.offline.plugins import python_host  # noqa: PLC0415 - optional package
 

@@ -45,6 +45,6 @@ class Substitutes:
             self._announced = True
             warn(
                 f"cannot reach {', '.join(sorted(map(host_of, self.origins)))}, so kube-ha uses tools built"
-                " from source. It also uses mock providers if it cannot download Pulumi's plugins. The next"
-                " run with internet access uses the official downloads."
+                " from source. Mock providers replace any Pulumi provider plugins that cannot be downloaded."
+                " The next run with internet access uses the official downloads."
             )

@@ -83,7 +83,8 @@ def snapshots_are_kept(control_plane: Resource, config: Config) -> Iterator[str]
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Keep the default snapshot settings. With the scenario `critical`, they lock snapshots against deletion.",
+    satisfy="Keep the default snapshot settings. In the `critical` scenario, the defaults lock snapshots against"
+    " deletion.",
 )
 def snapshots_are_locked(control_plane: Resource, config: Config) -> Iterator[str]:
     """In the critical scenario, lock etcd snapshots so that an attacker in the cluster cannot delete them."""

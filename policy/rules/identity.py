@@ -130,8 +130,9 @@ def secrets_have_few_readers(secret: Resource, config: Config) -> Iterator[str]:
         )
     if has_name(secret.properties, PEER_CA) and len(set(readers)) > 1:
         yield (
-            f"several machine roles ({', '.join(sorted(set(readers)))}) can read etcd's peer CA, which lets a"
-            " machine join etcd. In the secret's `readers` input, list only the role that runs etcd."
+            f"several machine roles ({', '.join(sorted(set(readers)))}) can read the secret with etcd's peer"
+            " CA. Any machine with this CA can join etcd. In the secret's `readers` input, list only the"
+            " role that runs etcd."
         )
 
 

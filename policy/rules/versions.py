@@ -19,7 +19,8 @@ from kube_ha.settings.stack import KUBERNETES_VERSIONS
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Run `kube-ha upgrade`, or set kube-ha:allowEndOfLife. Local stacks are exempt.",
+    satisfy="Run `kube-ha upgrade` to get a supported Kubernetes version. To keep a version after its end of life,"
+    " set kube-ha:allowEndOfLife to true. Local stacks are exempt.",
     levels=ALWAYS,
 )
 def kubernetes_gets_security_fixes(control_plane: Resource, config: Config) -> Iterator[str]:

@@ -50,7 +50,8 @@ def selects(budget: Properties, labels: Mapping[str, Any]) -> bool:
 @resource_rule(
     types=REPLICATED,
     severity=Severity.MEDIUM,
-    satisfy=f"Spread the pods over {ZONE_LABEL} by topologySpreadConstraints or podAntiAffinity.",
+    satisfy="Spread the pods across zones. Use topologySpreadConstraints or podAntiAffinity with the topology key"
+    f" `{ZONE_LABEL}`.",
 )
 def replicas_keep_apart(workload: Resource, config: Config) -> Iterator[str]:
     """Spread a workload's replicas over nodes or zones. Replicas on the same node or in the same zone fail together."""
@@ -66,6 +67,6 @@ def replicas_keep_apart(workload: Resource, config: Config) -> Iterator[str]:
     ]
     if replicas(workload) > 1 and not {ZONE_LABEL, HOST_LABEL} & set(spread):
         yield (
-            f"all {replicas(workload)} replicas could be scheduled on the same node; spread them over"
-            f" {ZONE_LABEL} with topologySpreadConstraints."
+            f"all {replicas(workload)} replicas could be scheduled on the same node. Add"
+            f" topologySpreadConstraints with the topology key `{ZONE_LABEL}`."
         )

@@ -20,7 +20,7 @@ def main() -> int:
     except KeyboardInterrupt:
         console.print("The machine image build was interrupted. The next run resumes the build.", style="red")
         return 130
-    print(f"machine image: {built.image}, {len(built.artifacts)} artifacts")
+    print(f"The machine image is ready in {built.image}. The build has {len(built.artifacts)} artifacts.")
     return 0
 
 

@@ -87,8 +87,8 @@ def check_root() -> None:
     """Raise ImageError unless the user is root. Building the image and running machines both require root."""
     if os.geteuid() != 0:
         raise ImageError(
-            "local machines and their image require root for file systems, namespaces and mounts. Run the"
-            " command as root or with sudo"
+            "this command needs root, because local machines and the machine image build use mounts and"
+            " namespaces. Run the command as root or with sudo"
         )
 
 
@@ -191,7 +191,9 @@ def machine_image(
         image_store.import_images(folder / "containerd", sorted(archives.glob("*.tar")), aliases)
         machine_root.build_root(folder / "root", debian_root, contents())
 
-    return stage.cached("machine", "machine image: root file system and image store", inputs, build_root)
+    return stage.cached(
+        "machine", "machine image: building the root file system and the containerd image store", inputs, build_root
+    )
 
 
 def recipe(*modules: ModuleType) -> list[str]:

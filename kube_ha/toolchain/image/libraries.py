@@ -37,7 +37,10 @@ def locked_requirements(lock: str, required: tuple[str, ...] = REQUIRED) -> str:
     """
     blocks = {block.split("==")[0]: block for block in re.findall(r"^[\w.-]+==(?:.*\n)(?:[ \t]+.*\n?)*", lock, re.M)}
     if absent := sorted(set(required) - blocks.keys()):
-        raise ValueError(f"{', '.join(absent)} not found in requirements.lock, which lists: {', '.join(blocks)}")
+        raise ValueError(
+            f"these required Python packages are missing from requirements.lock: {', '.join(absent)}. The file"
+            f" lists only: {', '.join(blocks)}"
+        )
     needed_by = {name: set(re.findall(r"#(?: +via)? +([\w.-]+)\b", block)) for name, block in blocks.items()}
     chosen = set(required)
     while added := {name for name, dependents in needed_by.items() if dependents & chosen} - chosen:

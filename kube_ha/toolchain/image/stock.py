@@ -63,7 +63,7 @@ def bootstrap(directory: Path) -> None:
     stage.remove(other for other in directory.parent.iterdir() if str(other) not in references)
     partial = directory.with_name(f"{directory.name}{stage.PARTIAL}")
     partial.mkdir()
-    with step("stock image: Debian 12 as on EC2"):
+    with step("building a root file system that matches the Debian 12 image on EC2"):
         root = partial / "root"
         debian.bootstrap(root, PACKAGES, excluded=())
         for path, content in FILES.items():

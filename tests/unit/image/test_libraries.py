@@ -45,7 +45,7 @@ def test_versions_markers_and_hashes_stay_as_locked() -> None:
 
 
 def test_error_names_a_requirement_missing_from_the_lock() -> None:
-    with pytest.raises(ValueError, match="omega not found in"):
+    with pytest.raises(ValueError, match=r"missing from requirements\.lock: omega\."):
         libraries.locked_requirements(LOCK, ("omega", "alpha"))
 
 

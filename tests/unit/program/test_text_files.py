@@ -54,8 +54,8 @@ def test_aliases_are_rejected_only_above_the_expansion_limit(file: Path) -> None
             "settings.yaml: line 3, column 1: duplicate key qps, already set in line 1. Remove one of the two entries",
         ),
         ("a: [{b: 1, 'b': 2}]", "duplicate key b, already set in line 1"),
-        ("a: 0x_", "settings.yaml: a value is invalid for its YAML type"),
-        ("a: !!bool perhaps", "settings.yaml: a value is invalid for its YAML type"),
+        ("a: 0x_", "settings.yaml: YAML cannot convert a value that looks like a number, date or boolean"),
+        ("a: !!bool perhaps", "settings.yaml: YAML cannot convert a value that looks like a number, date or boolean"),
         ("a: 1\nb:\N{NO-BREAK SPACE}2\nc: 3", "line 2 has a no-break space"),
     ],
 )
