@@ -89,8 +89,9 @@ class ServiceKeyRotation(Rotation):
             )
         if datetime.now(UTC) < (end := since + tokens.TOKEN_LIFETIME):
             self.refuse_unless_forced(
-                f"it is too early for the next rotation step. Until {end.astimezone():%H:%M:%S}, clients may"
-                " still use old tokens and cached public keys. Run this command again after that time"
+                f"it is too early for the next key rotation step. Until {end.astimezone():%H:%M:%S}, clients"
+                " may still use old tokens or a cached copy of the old public keys. Run this command again"
+                " after that time"
             )
 
     def refuse_unless_forced(self, reason: str) -> None:

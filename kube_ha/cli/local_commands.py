@@ -64,7 +64,7 @@ def to_instance(view: MachineView) -> Instance:
     elif view.init_pid is None:
         problem = "not running"
     elif not view.ready and view.phase == "running":
-        problem = "booting, and the agent has not reported yet"
+        problem = "the machine is still booting. Its kube-ha agent has not reported a status yet"
     else:
         problem = "" if view.ready else describe_status(view)
     outdated = bool(view.template) and is_outdated(view) and (view.role != WORKER or view.rolling)

@@ -65,9 +65,9 @@ def await_published(kubectl: Kubectl, expected: frozenset[bytes]) -> None:
         if time.monotonic() > deadline:
             raise EngineError(
                 f"ConfigMap {CONFIG_MAP} still differs from the stack's CA bundle after {TIMEOUT_SECONDS:.0f}"
-                f" s (affected namespaces or last error: {', '.join(outdated)}). kube-controller-manager"
-                " updates this ConfigMap. Check that it has a leader: `kubectl get lease -n kube-system"
-                " kube-controller-manager`"
+                f" s (last check found: {', '.join(outdated)}). kube-controller-manager must update this"
+                " ConfigMap in every namespace. Check that kube-controller-manager has a leader: `kubectl"
+                " get lease -n kube-system kube-controller-manager`"
             )
         time.sleep(POLL_SECONDS)
 

@@ -50,7 +50,12 @@ def replay_changes(storage: ClusterStorage, source: Source, at: float | None, fo
             tools = Tools(binary("etcd"), binary("etcdutl"))
     except MissingToolError as error:
         return replace(
-            source, details=(*source.details, f"replay    skipped, because it needs etcd on this workstation: {error}")
+            source,
+            details=(
+                *source.details,
+                "replay    skipped. Replaying the changes made after the snapshot needs the etcd binaries on"
+                f" this workstation: {error}",
+            ),
         )
     last = ReplayPosition(source.revision, source.time or 0)
     changes = last.track(

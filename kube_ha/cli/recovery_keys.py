@@ -37,8 +37,8 @@ def export_keys(storage: ClusterStorage, file: Path) -> int:
     key, text = latest
     write_private(file, text)
     print_info(
-        f"wrote the recovery keys to {file}. They were decrypted from the bucket object {key}. Keep the file"
-        " safe: it gives full control of the cluster"
+        f"read the recovery keys from {key} in the cluster's bucket and wrote them, unencrypted, to {file}."
+        " Keep this file safe, because it gives full control of the cluster"
     )
     return 0
 

@@ -57,8 +57,8 @@ def unlock_balancers(engine: Engine) -> None:
     removed = removed_balancers(configuration.load_settings(engine), engine.stack, existing)
     for resource in removed:
         console.print(
-            f"load balancer {resource_name(resource)} will be deleted, because the stack's settings no longer"
-            " include it or require a new one"
+            f"load balancer {resource_name(resource)} will be deleted. Either it was removed from the stack's"
+            " settings, or it changes between internal and internet-facing, which needs a new load balancer"
         )
     if removed:
         from kube_ha.cli.aws import protections, session  # noqa: PLC0415 - the SDK is slow to import

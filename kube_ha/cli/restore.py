@@ -218,9 +218,9 @@ def read_record(storage: ClusterStorage) -> Record:
         return Record.model_validate_json(storage.store.get(Keys(storage.uid).record)[0])
     except NotFoundError:
         raise RefusedError(
-            f"cannot restore: no etcd member of cluster {storage.uid} has ever started. A restore needs the"
-            " list of members, which they write to the bucket when they first start. Check the machines with"
-            " `kube-ha status`"
+            f"cannot restore, because no etcd member of cluster {storage.uid} has ever started. A restore"
+            " needs the list of etcd members, and that list is written to the bucket only when etcd first"
+            " starts. Check the machines with `kube-ha status`"
         ) from None
 
 

@@ -62,7 +62,10 @@ class Source:
         if self.time is None:
             return "all data that is in the cluster now"
         if self.survivor is not None and newest is None:
-            return f"nothing that {self.survivor} had stored. No etcd member accepted a write after its disk was copied"
+            return (
+                f"none of the data on etcd member {self.survivor}. The snapshot is a copy of that member's disk,"
+                " and etcd accepted no writes after the copy was made"
+            )
         return str(plan.loss(self.revision, self.time, newest, time.time(), previous_order))
 
     def describe_actual_loss(self, ended_at: int, previous_order: RestoreOrder | None) -> str:
@@ -165,9 +168,15 @@ def check_encryption_key(storage: ClusterStorage, contents: Summary, file: Path)
     try:
         stored_keys = recovery_keys.read_newest(storage)
     except CloudError as error:
-        return f"not checked: cannot read the stack's recovery keys: {error}"
+        return (
+            "cannot check whether this stack can decrypt the snapshot's Secrets, because reading the stack's"
+            f" recovery keys failed: {error}"
+        )
     if stored_keys is None:
-        return "not checked: no control plane node has stored the stack's recovery keys yet"
+        return (
+            "cannot check whether this stack can decrypt the snapshot's Secrets, because the stack's recovery"
+            " keys are not in the bucket yet"
+        )
     provider, _, name, ciphertext = contents.secret.removeprefix(ENCRYPTED).split(b":", 3)
     key = encryption.keys_by_name(json.loads(stored_keys[1])[recovery.ENCRYPTION]).get(name.decode(errors="replace"))
     if provider == b"secretbox" and key is not None and secretbox.verify_key(base64.b64decode(key), ciphertext):

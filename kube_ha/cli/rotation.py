@@ -105,7 +105,10 @@ def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
     storage, key_set = open_storage(engine), rotation.key_set
     declaration = deployed_declaration(engine)
     if declaration is None:
-        raise RefusedError(f"nothing to rotate: stack {engine.stack} is not deployed, or its control plane is managed")
+        raise RefusedError(
+            f"stack {engine.stack} has no keys or CAs to rotate. Rotation works only on a deployed stack with a"
+            " self-managed control plane"
+        )
     current, desired = key_set.from_record(declaration), key_set.from_settings(configuration.load_settings(engine))
     if current != desired:
         raise RefusedError(
@@ -116,8 +119,8 @@ def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
     if pending := pending_machines(declaration, read_machine_records(storage), key_set, current):
         raise RefusedError(
             f"the previous rotation step ({describe_generations(current)}) has not reached"
-            f" {', '.join(pending)} yet. Wait until the machines have been replaced, then run this command"
-            " again"
+            f" {', '.join(pending)} yet. These machines receive the step when they are replaced. Wait for"
+            " that, then run this command again"
         )
     # The previous run may have been interrupted after the last replacement, before its follow-up work.
     rotation.finish_step(engine, storage, current)

@@ -116,9 +116,9 @@ def open_stack(stack: str) -> "Engine":
 
     if is_own_program(REPOSITORY):
         raise RefusedError(
-            f"this command works only in a project with kube-ha stack files, but {REPOSITORY} is your own"
-            " Pulumi program. Use `pulumi preview`, `pulumi up` and `pulumi destroy` instead. In your own"
-            " program, only the kube-ha commands with a --cluster option work"
+            f"this command needs a project with kube-ha stack files, but {REPOSITORY} contains your own"
+            " Pulumi program. Use `pulumi preview`, `pulumi up` or `pulumi destroy` instead. A kube-ha"
+            " command works with your own program only if its --help lists the --cluster option"
         )
     return Engine(stack, REPOSITORY)
 

@@ -55,9 +55,10 @@ def refuse_mock_providers(settings: Settings) -> None:
     mocks = [name for name in plugins.NAMES if plugins.is_mock(pulumi_home(), name)]
     if mocks and not substitutes_allowed(settings):
         raise SettingsError(
-            f"PULUMI_HOME={pulumi_home()} has mock providers ({', '.join(mocks)}), which must not generate"
-            " the keys of a cloud stack. Deploy with `kube-ha up`. Or run Pulumi in a new shell, without"
-            f" `kube-ha env`. To allow mock providers anyway, set `{NAMESPACE}:{substitutes.SETTING}: true`"
+            f"PULUMI_HOME={pulumi_home()} has mock providers ({', '.join(mocks)}). Mock providers are for"
+            " tests and must not generate the keys of a cloud stack. To use the real providers, deploy with"
+            " `kube-ha up`, or run Pulumi in a shell where you have not run `kube-ha env`. To allow mock"
+            f" providers anyway, set `{NAMESPACE}:{substitutes.SETTING}: true`"
         )
 
 

@@ -174,9 +174,9 @@ def stacked_count(shape: Shape, masters: int | None, members: int | None) -> int
     """
     if masters is not None and members is not None and masters != members:
         raise TopologyError(
-            f"{MEMBERS} is {members}, but {MASTERS} is {masters}. The two must be equal, because in this"
-            " scenario each control plane node runs one etcd member. Set only one of the two settings, or"
-            " use the critical scenario."
+            f"{MEMBERS} is {members}, but {MASTERS} is {masters}. These settings must be equal, because each"
+            " control plane node runs one etcd member. Remove one of the two settings. To use different"
+            " numbers, set kube-ha:scenario to critical."
         )
     return next((count for count in (masters, members) if count is not None), shape.masters)
 
@@ -255,4 +255,7 @@ def check_invariants(topology: Topology) -> None:
             )
         lost = [zone for zone in topology.zones if not topology.serves_without(zone)]
         if lost:
-            raise TopologyError(f"kube-ha:zones: a failure of {', '.join(lost)} would stop the API; add more zones.")
+            raise TopologyError(
+                "kube-ha:zones: the Kubernetes API would stop if any one of these zones failed:"
+                f" {', '.join(lost)}. Add more zones."
+            )

@@ -113,8 +113,8 @@ class AwsInjector:
                 return None
             case Cut():
                 return (
-                    "needs a kind of network cut that AWS drills do not support. They can only drop all"
-                    " packets of a zone, with a network ACL"
+                    "needs a kind of network failure that drills cannot inject on AWS. On AWS, a drill can"
+                    " only drop all packets of a whole zone"
                 )
             case _:
                 return "needs to run commands on machines, which the EC2 API does not support"

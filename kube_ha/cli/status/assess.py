@@ -19,7 +19,7 @@ RETEST: Final = "Run `kube-ha snapshot --stack {stack}`, then `kube-ha verify-sn
 CHECK_LINK: Final = "Check the network traffic of {machine} and its bandwidth limit"
 NEXT_STEPS: Final = {
     "aggregated-apis": "Repair the Service behind the aggregated API, or delete its APIService with kubectl",
-    "changes-proof": "Run `kube-ha snapshot --stack {stack}`. Point-in-time restores can then start from it",
+    "changes-proof": "Run `kube-ha snapshot --stack {stack}`, so that point-in-time restores have a new snapshot",
     "clock": "Repair time synchronization on {machine}",
     "disk": "Free disk space on {machine}, or give it a larger disk",
     "disk-speed": "Check what else writes to the disk of {machine}, and the disk's IOPS limit",
