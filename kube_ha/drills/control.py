@@ -76,8 +76,8 @@ def detection_failure(control: Control, run: Run, verdict: Verdict) -> str | Non
     value = measure(run, control.found.what)
     if value < control.found.at_least:
         return (
-            f"{control.name}: the drill's verdict is '{verdict!s}', but not for the expected reason. This"
-            f" test misconfigures the cluster on purpose and expects '{control.found.what}' to be at least"
-            f" {control.found.at_least:g}, but the drill measured {value:.1f}"
+            f"test '{control.name}' misconfigured the cluster on purpose, but the drill's verdict"
+            f" '{verdict!s}' has another cause. The test expects the measurement '{control.found.what}' to be"
+            f" at least {control.found.at_least:g}, but the drill measured {value:.1f}"
         )
     return None

@@ -105,8 +105,8 @@ class DrillSession:
         """
         for name in self.cluster.backed_off_nodes():
             self.log(
-                f"replacing {name} before the next drill, because the restart back-off of its containers would"
-                " distort the measurement"
+                f"replacing node {name} before the next drill. Its containers have restarted, so the kubelet"
+                " would delay their next restart and distort the drill's results"
             )
             self.drill.replace(name)
 

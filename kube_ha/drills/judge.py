@@ -184,8 +184,8 @@ def inconclusive_findings(run: Run) -> Iterator[Finding]:
         if share is not None and share < MIN_ACHIEVED:
             yield Finding(
                 Verdict.VOID,
-                f"only {share:.0%} of the requests of the client '{name}' succeeded before the fault, but a"
-                f" valid run needs at least {MIN_ACHIEVED:.0%}",
+                f"the run is inconclusive, because only {share:.0%} of the requests from the test client"
+                f" '{name}' succeeded before the fault. A valid run needs at least {MIN_ACHIEVED:.0%}",
             )
 
 
@@ -202,8 +202,8 @@ def _check_slos(run: Run, floor: SloLimits) -> Iterator[Finding]:
                     limit = floor.failover_seconds
                     yield Finding(
                         Verdict.FAILED,
-                        f"after '{mark.label}', {metric} was {seconds:.1f} s for the client"
-                        f" '{result.stream}'. The SLO allows {limit} s",
+                        f"after the drill step '{mark.label}', {metric} was {seconds:.1f} s for the test"
+                        f" client '{result.stream}'. The SLO allows {limit} s",
                     )
     yield from _check_latency_slo(run)
 
@@ -280,7 +280,8 @@ def _check_targets(fault: Fault, runs: Sequence[Run]) -> Iterator[Finding]:
             if limit is not None and measured > limit:
                 yield Finding(
                     Verdict.MISSED,
-                    f"after '{mark_label}', {metric} was {round(measured, 2)}. The target is at most {limit}",
+                    f"after the drill step '{mark_label}', {metric} was {round(measured, 2)}. The target is"
+                    f" at most {limit}",
                 )
 
 

@@ -77,7 +77,7 @@ def resolve_location(stack: str, inventory: Path | None, harm: str | None) -> Cl
     cluster = read_inventory(inventory).cluster
     if harm != cluster:
         raise DrillError(
-            f"drills will stop and disconnect machines of cluster {cluster!r}. To confirm, pass --harm"
-            f" {cluster}. You passed {harm or 'no --harm option'}."
+            "drills stop and disconnect machines, so you must confirm the name of the cluster. Pass `--harm"
+            f" {cluster}` (you passed {harm or 'no --harm option'})."
         )
     return ClusterLocation(cluster, inventory)

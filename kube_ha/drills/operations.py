@@ -96,7 +96,10 @@ def controls(
     with _report_errors(output_dir):
         declared = control.load()
         if name and name not in declared:
-            raise DrillError(f"there is no negative control named {name!r}. Choose one of: {', '.join(declared)}.")
+            raise DrillError(
+                f"there is no negative control (a test that misconfigures the cluster on purpose) named {name!r}."
+                f" Choose one of: {', '.join(declared)}."
+            )
         with drill_session(kubeconfig, ClusterLocation(stack), None, _log) as session:
             limit = slo_limits(scenario(session.cluster.machines))
             for declared_control in [declared[name]] if name else declared.values():
@@ -114,9 +117,9 @@ def controls(
                     measured = control.measure(result.run, declared_control.found.what)
                     message = (
                         problem
-                        or f"{declared_control.name}: the drill detected the deliberate misconfiguration. Its"
-                        f" verdict is '{summary.verdict}', and it measured {measured:.1f} for"
-                        f" '{declared_control.found.what}'"
+                        or f"test '{declared_control.name}' misconfigured the cluster on purpose, and the drill"
+                        f" detected the problem. The measurement '{declared_control.found.what}' was"
+                        f" {measured:.1f}, and the drill's verdict is '{summary.verdict}'"
                     )
                     console.print(f"[{'red' if problem else 'green'}]{escape(message)}", soft_wrap=True)
         stopped = False

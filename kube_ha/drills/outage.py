@@ -120,8 +120,8 @@ def stream_results(records: Iterable[Record], marks: Sequence[Mark], end: float)
     """
     if not marks or any(later.at < earlier.at for earlier, later in pairwise(marks)):
         raise ValueError(
-            "cannot compute the outage: the fault times must be in chronological order and not empty, but are"
-            f" {[mark.at for mark in marks]}"
+            f"cannot compute the outage from the fault times {[mark.at for mark in marks]}. At least one time"
+            " is required, and the fault times must be in chronological order"
         )
     streams: dict[str, list[Record]] = defaultdict(list)
     for record in records:

@@ -84,7 +84,8 @@ def kernel_problems(facts: Facts) -> Iterator[Problem]:
         enable = " ".join(f"cgroup_enable={name}" for name in facts.missing_controllers)
         yield Problem(
             f"these cgroup controllers are not available: {', '.join(facts.missing_controllers)}",
-            f"remove cgroup_disable from the kernel's command line (on a Raspberry Pi, add {enable}), and reboot",
+            "remove cgroup_disable from the kernel's command line, then reboot. On a Raspberry Pi, add"
+            f" `{enable}` to that command line before you reboot",
         )
     if not facts.cgroups_writable:
         yield Problem(
@@ -121,7 +122,11 @@ def package_problems(facts: Facts) -> Iterator[Problem]:
     if missing:
         command, names = INSTALLERS.get(family or "", ("", {}))
         packages = " ".join(names.get(name, name) for name in missing)
-        fix = f"sudo {command} {packages}" if command else "install them with your distribution's package manager"
+        fix = (
+            f"sudo {command} {packages}"
+            if command
+            else "install the missing packages with your distribution's package manager"
+        )
         automatic = " (`sudo kube-ha up` does this for you)" if family == "debian" else ""
         yield Problem(f"these packages are not installed: {packages}", fix + automatic)
 

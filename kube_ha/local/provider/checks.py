@@ -136,8 +136,8 @@ def _check_slots(spec: MachineGroup, network: specs.Network, others: Sequence[Re
         if machines[slot.machine] > 1 or slot.machine in network.zones:
             yield (
                 f"{path}.machine",
-                f"the name {slot.machine!r} is already used by another machine or a zone in network"
-                f" {network.name!r}. Choose another name",
+                f"the machine name {slot.machine!r} is already used in network {network.name!r}. Choose a"
+                " name that no other machine or zone has",
             )
         if addresses[slot.address] > 1:
             yield (

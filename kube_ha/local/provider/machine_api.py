@@ -178,7 +178,9 @@ class MachineApi:
         cidr, network_cidr = IPv4Network(_string_field(body, "cidr")), self._cloud.addresses(self._name).cidr
         if cidr.overlaps(network_cidr):
             raise HttpError(
-                400, f"cannot route {cidr} to pods, because it overlaps the machine network's range {network_cidr}"
+                400,
+                f"cannot add a route for the pod CIDR {cidr}, because it overlaps the machines' address range"
+                f" {network_cidr}",
             )
         return cidr
 

@@ -67,7 +67,7 @@ def test_the_median_has_a_target_of_its_own() -> None:
 def test_finding_across_runs_does_not_name_a_machine() -> None:
     other = replace(run(((10.0, 11.7),)), marks=(replace(MARKS[0], label="cut master-2"), MARKS[1]))
     texts = [one.text for one in judge(FAULT, [run(), other], SLO)]
-    assert {text.split(",")[0] for text in texts if "target is at most 1.5" in text} == {"after 'cut'"}
+    assert {text.split(",")[0] for text in texts if "target is at most 1.5" in text} == {"after the drill step 'cut'"}
 
 
 def test_p99_finding_is_reported_once_with_the_worst_value() -> None:
