@@ -199,7 +199,7 @@ def types_for_workers(
     if uncovered := zones_without_types(names, zones, offers):
         raise SettingsError(
             f"{setting}: {', '.join(uncovered)} does not offer {' or '.join(names)}. Add an instance type"
-            " that AWS offers in each named zone, or choose other zones for this worker group."
+            " that AWS offers there, or choose other zones for this worker group."
         )
     # Looking up a type that the region does not offer would raise an error.
     available = [name for name in names if offers[name]]
@@ -212,8 +212,8 @@ def types_for_workers(
             )
         if architecture not in {ARCHITECTURES.get(item) for item in info.supported_architectures}:
             raise SettingsError(
-                f"{setting}: {name} is {', '.join(info.supported_architectures)}, but the control plane is"
-                f" {architecture}. All machines must have the same architecture. Choose an {architecture}"
-                " instance type."
+                f"{setting}: instance type {name} has the CPU architecture"
+                f" {', '.join(info.supported_architectures)}, but the control plane is {architecture}. All"
+                f" machines must have the same architecture. Choose an {architecture} instance type."
             )
     return available

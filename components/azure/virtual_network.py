@@ -135,8 +135,8 @@ def find_problems(
     if next_hop(routes) == "None":
         yield (
             f"{KEY}.privateSubnets.{NODES}: the subnet's route table drops traffic to {EVERYWHERE}, but nodes"
-            " need internet access. Point that route to a firewall, or delete the route. Without the route,"
-            " AKS uses a NAT gateway or a load balancer"
+            " need internet access. Point that route to a firewall, or delete the route so that AKS can use"
+            " a NAT gateway or a load balancer"
         )
 
 

@@ -95,7 +95,7 @@ TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
         cost="An hourly surcharge after standard support ends.",
     ),
     "deletion_protection": AvailabilitySetting(
-        benefit="A single command cannot delete the cluster and its Kubernetes objects.", cost="No charge."
+        benefit="You must turn off this protection before you can delete the cluster.", cost="No charge."
     ),
     "private_endpoints": AvailabilitySetting(
         benefit="Nodes can start and pull AWS images without internet access. A zone outage does not cut off the"
@@ -165,9 +165,9 @@ ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
     ),
     "DNS failover": AvailabilitySetting(
         benefit="If `dns.failover` is set, a workload's DNS name moves to another cluster when this cluster stops"
-        " responding. The move takes 60 s for a public workload: three health checks, 10 s apart, and a DNS"
-        " TTL of 30 s. It takes 90 s for a private workload: a 60 s alarm and the same TTL. CloudWatch can"
-        " add a further delay for a private workload.",
+        " responding. For a public workload, the move takes 60 s (30 s to detect the failure, plus a DNS TTL"
+        " of 30 s). For a private workload, the move takes 90 s, or longer if the CloudWatch alarm is"
+        " delayed.",
         cost="A second cluster and a health check.",
     ),
 }

@@ -133,8 +133,8 @@ TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
         cost="Cloud Logging, billed by volume. The API server's logs are the largest.",
     ),
     "control_plane_metrics": AvailabilitySetting(
-        benefit="The alerts on errors, latency and unschedulable pods need these control plane metrics. Without the"
-        " metrics, only missing data raises an alert.",
+        benefit="The alerts on errors, latency and unschedulable pods work only if these control plane metrics are"
+        " collected.",
         cost="Cloud Monitoring, billed per sample.",
     ),
     "global_access": AvailabilitySetting(
@@ -174,8 +174,8 @@ TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
     "backups": AvailabilitySetting(
         benefit="You can restore Kubernetes objects and volumes after a mistake or an attack. Cross-region backups"
         " also survive the loss of the region.",
-        cost="Backup for GKE, billed per pod and by stored volume. You cannot delete locked backups early to save"
-        " money.",
+        cost="Backup for GKE is billed per pod and by the amount of stored data. You pay for a locked backup"
+        " until it expires.",
     ),
 }
 

@@ -142,7 +142,10 @@ def test_worker_architecture_must_match_the_control_plane() -> None:
     aws.answers[kind] = lambda asked: (
         {**usual, "supportedArchitectures": ["arm64"]} if asked["instanceType"] == "m7g.large" else usual
     )
-    message = r"kube-ha:workers\[0\]\.types: m7g\.large is arm64, but the control plane is amd64"
+    message = (
+        r"kube-ha:workers\[0\]\.types: instance type m7g\.large has the CPU architecture arm64,"
+        r" but the control plane is amd64"
+    )
     with pytest.raises(pulumi.RunError, match=message):
         registered({"name": "a", "types": ["m7g.large"]}, aws=aws)
 
