@@ -157,8 +157,8 @@ class Resolver:
         if wait(output.is_secret()):
             raise setting_error(
                 path,
-                "got a secret, but kube-ha stores this setting unencrypted. If that is acceptable, pass"
-                " pulumi.Output.unsecret(value)",
+                "got a secret value, but kube-ha stores this setting unencrypted. To allow unencrypted"
+                " storage, wrap the value in `pulumi.Output.unsecret()`",
             )
         self.result.dependencies |= wait(output.resources())
         is_network_setting = path[:2] == NETWORK

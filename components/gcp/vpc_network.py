@@ -63,15 +63,15 @@ def node_subnetwork_problems(settings: Settings, nodes: Properties) -> Iterator[
     key, name = f"{KEY}.privateSubnets.{NODES}", nodes["name"]
     if not nodes.get("privateIpGoogleAccess"):
         yield (
-            f"{key}: Private Google Access is disabled on {name}. Enable it on that subnetwork. The nodes"
-            " have no public addresses and need it to reach Google APIs"
+            f"{key}: Private Google Access is disabled on {name}. The nodes have no public addresses, so they"
+            " cannot reach Google APIs. Enable Private Google Access on that subnetwork"
         )
     required = sum(pool.max_size + 1 for pool in pools(settings))
     capacity = IPv4Network(nodes["ipCidrRange"]).num_addresses - RESERVED_ADDRESSES
     if capacity < required:
         yield (
-            f"{key}: {name} has {capacity} addresses, but the stack needs up to {required}. That includes the"
-            " extra nodes that run during an upgrade. Use a larger subnetwork"
+            f"{key}: subnetwork {name} has {capacity} addresses, but the stack needs up to {required} for its"
+            " nodes. That number includes the temporary nodes of an upgrade. Use a larger subnetwork"
         )
 
 

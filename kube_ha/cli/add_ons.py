@@ -39,8 +39,8 @@ def print_manifests(engine: Engine) -> int:
         raise RefusedError(f"stack {engine.stack} is not deployed. Run `kube-ha up --stack {engine.stack}` first")
     if declaration["controlPlane"] != Management.MANAGED:
         raise RefusedError(
-            f"stack {engine.stack} needs no extra manifests. It is self-managed, so its add-ons are already"
-            " spread across zones"
+            f"stack {engine.stack} needs no add-on manifests. Its control plane is self-managed, so kube-ha"
+            " already spreads the add-ons across zones"
         )
     objects = [*storage_classes(resources), *manifests(Cloud(declaration["cloud"]), len(declaration["zones"]))]
     yaml.safe_dump_all(objects, sys.stdout, sort_keys=False)

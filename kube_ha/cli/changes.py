@@ -163,8 +163,9 @@ def print_diffs(storage: ClusterStorage, history: History, options: ChangesOptio
     snapshot = history.base_snapshot(revisions[0])
     if snapshot is None:
         raise RefusedError(
-            f"cannot show how {options.object} changed at {format_time(shown[0].time)}. No snapshot from"
-            " before that time has a complete change history. Pass a later time to --since"
+            f"cannot show how {options.object} changed at {format_time(shown[0].time)}. kube-ha needs an"
+            " earlier etcd snapshot and a record of every change after that snapshot, but found no such"
+            " snapshot. Pass a later time to --since"
         )
     stored_name = parse_key(shown[0].key)
     resource = ".".join(filter(None, (stored_name.resource, stored_name.group))) if stored_name else kind
@@ -200,9 +201,8 @@ def parse_object(options: ChangesOptions) -> tuple[str, str, str]:
         case [kind, namespace, name] if kind and name and options.namespace in ("", namespace):
             return kind, namespace, name
     raise RefusedError(
-        f"--object {options.object}: expected kind/namespace/name, such as deployment/shop/web. With"
-        " --namespace, use kind/name. Also use kind/name for a cluster-scoped object, such as"
-        " clusterrole/view"
+        f"--object {options.object}: expected kind/namespace/name, such as deployment/shop/web. If you pass"
+        " --namespace or the object has no namespace, use kind/name, such as clusterrole/view"
     )
 
 

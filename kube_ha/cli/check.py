@@ -34,8 +34,9 @@ def require_usable_account(engine: Engine) -> None:
     settings = configuration.load_settings(engine)
     if settings.cloud is not Cloud.LOCAL and print_findings(engine.stack, account_findings(engine, settings)) != 0:
         raise RefusedError(
-            f"stack {engine.stack} was not changed, because the update would fail. Fix the problems above. To"
-            f" skip this check, run `pulumi up --stack {engine.stack}`"
+            f"stack {engine.stack} was not changed, because the check of the cloud account found problems."
+            " Fix the problems listed above. To update the stack without this check, run `pulumi up --stack"
+            f" {engine.stack}`"
         )
 
 

@@ -235,8 +235,8 @@ CHECKS: Final = (
         "1.2.3",
         "Admission plugin DenyServiceExternalIPs",
         plugins(has("DenyServiceExternalIPs")),
-        "This plugin would block updates to Services with external IPs. To forbid new external IPs, use a"
-        " ValidatingAdmissionPolicy.",
+        "DenyServiceExternalIPs would block updates to Services with external IPs. To forbid new external"
+        " IPs, use a ValidatingAdmissionPolicy.",
     ),
     Check("1.2.4", "The API server has a client certificate for kubelets", api("kubelet-client-certificate")),
     Check("1.2.5", "The API server verifies kubelets' certificates", api("kubelet-certificate-authority")),
@@ -247,15 +247,15 @@ CHECKS: Final = (
         "1.2.9",
         "Admission plugin EventRateLimit",
         plugins(has("EventRateLimit")),
-        "This plugin is still alpha. API Priority and Fairness already keeps one client from overloading the"
-        " API server.",
+        "EventRateLimit is still alpha. API Priority and Fairness already keeps one client from overloading"
+        " the API server.",
     ),
     Check("1.2.10", "No admission plugin AlwaysAdmit", plugins(lacks("AlwaysAdmit"))),
     Check(
         "1.2.11",
         "Admission plugin AlwaysPullImages",
         plugins(has("AlwaysPullImages")),
-        "With this plugin, no pod could start during a registry outage, not even the control plane's pods.",
+        "With AlwaysPullImages, no pod could start during a registry outage, not even the control plane's pods.",
     ),
     Check("1.2.12", "Admission plugin ServiceAccount", plugins(lacks("ServiceAccount"), "disable")),
     Check("1.2.13", "Admission plugin NamespaceLifecycle", plugins(lacks("NamespaceLifecycle"), "disable")),

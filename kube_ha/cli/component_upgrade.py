@@ -45,8 +45,8 @@ def upgrade_self_managed(engine: Engine, desired: DesiredVersions, target: str, 
         elif target not in involved_versions(desired, actual):
             raise RefusedError(f"--to {target}: {upgrade.describe_unfinished(engine, desired, actual)}")
         print_info(
-            f"{next_step} The update starts by taking and verifying an etcd snapshot. Afterwards, run this"
-            " `kube-ha upgrade` command again. It will wait until the machines are upgraded."
+            f"{next_step} The update starts by taking and verifying an etcd snapshot. When `pulumi up` has"
+            " finished, run this `kube-ha upgrade` command again to wait until the machines are upgraded."
         )
     elif desired.control_plane != desired.workers:
         await_first_step(engine, desired, target)

@@ -25,7 +25,9 @@ CLI: Final = "https://docs.aws.amazon.com/cli/latest/userguide/getting-started-i
 
 def findings(aws: Aws, stack: str, settings: Settings, needs: Requirements) -> Iterator[Finding]:
     if shutil.which("aws") is None:
-        yield problem(f"the AWS CLI (`aws`) is not installed. kubectl needs it to log in to EKS. Install it from {CLI}")
+        yield problem(
+            f"the AWS CLI (`aws`) is not installed, so kubectl cannot log in to EKS. Install the AWS CLI from {CLI}"
+        )
     yield from run_checks({"EKS support in the zones": check_zones(aws, settings)}, ClientError, quotas.describe_error)
     yield from check_surge_quota(aws, stack, needs)
 

@@ -58,9 +58,9 @@ def check_addresses(ec2: Any, stack: str, subnets: Mapping[str, str], topology: 
         for entry in foreign:
             if has_address(entry, fixed[member.name]):
                 yield problem(
-                    f"{fixed[member.name]}, the fixed address of {member.name}, is in use by"
-                    f" {entry['NetworkInterfaceId']}. Release the address, or choose another subnet in"
-                    f" {SETTING}.{member.zone}"
+                    f"{member.name} needs the IP address {fixed[member.name]}, but network interface"
+                    f" {entry['NetworkInterfaceId']} already uses that address. Release the address, or"
+                    f" choose another subnet in {SETTING}.{member.zone}"
                 )
 
 

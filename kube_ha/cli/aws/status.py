@@ -39,7 +39,10 @@ def group_instances(group: Mapping[str, Any]) -> Iterator[Instance]:
             role=tag(group, ROLE_TAG) or "",
             zone=entry["AvailabilityZone"],
             outdated="LaunchTemplate" not in entry or version(entry["LaunchTemplate"]) != version(template),
-            problem="" if is_serving else f"Auto Scaling reports {entry['InstanceId']} as {state}, {health}",
+            problem=""
+            if is_serving
+            else f"Auto Scaling reports that instance {entry['InstanceId']} has the state {state} and the health"
+            f" status {health}",
         )
 
 

@@ -85,7 +85,7 @@ def describe_api_access(stack: str, settings: Settings) -> Finding:
         return (
             fact(public_message)
             if shutil.which("kubelogin")
-            else note(f"{public_message}. Install it with `az aks install-cli`")
+            else note(f"{public_message}. Install kubelogin with `az aks install-cli`")
         )
     private_message = (
         f"the API will be private. `kube-ha connect --stack {stack}` shows how to run kubectl through Azure"

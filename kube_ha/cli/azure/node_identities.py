@@ -49,6 +49,6 @@ def block_metadata_access(engine: Engine, before: Sequence[Resource]) -> None:
             kubectl.run("apply", "--filename=-", typed=json.dumps(POLICY))
     except RefusedError as error:
         print_info(
-            f"could not block pods from using their nodes' identities: {error}. Apply the network policy by"
-            ' hand, as described under "Identity for pods" in docs/managed.md'
+            f"could not block pods from using their nodes' identities: {error}. To block the pods yourself,"
+            " apply the network policy from the section 'Identity for pods' of docs/managed.md"
         )

@@ -45,7 +45,10 @@ def findings(google: Google, settings: Settings) -> Iterator[Finding]:
         if USE_PERMISSION not in google.request("compute", f"{name}/testIamPermissions", "POST", json=request).get(
             "permissions", []
         ):
-            yield problem(f"{google.principal} lacks {USE_PERMISSION}. {grant_instructions(name, google.principal)}")
+            yield problem(
+                f"{google.principal} lacks the permission {USE_PERMISSION}."
+                f" {grant_instructions(name, google.principal)}"
+            )
     yield from check_usable_by_gke(google, existing, names[NODES])
     yield from check_cloud_nat(google, existing, names[NODES])
 
@@ -86,9 +89,9 @@ def check_usable_by_gke(google: Google, existing: ExistingNetworkSettings, node_
         number = google.request("cloudresourcemanager", google.project_path)["projectNumber"]
         agent = f"serviceAccount:service-{number}@container-engine-robot.iam.gserviceaccount.com"
         yield problem(
-            f"GKE is not allowed to use {node_subnetwork}. {grant_instructions(node_subnetwork, agent)}. The"
-            " owner must repeat that command with `--member"
-            f" serviceAccount:{number}@cloudservices.gserviceaccount.com`. Finally, the owner must run"
+            f"GKE is not allowed to use the subnetwork {node_subnetwork}. Three role grants are needed. (1)"
+            f" {grant_instructions(node_subnetwork, agent)}. (2) Ask the owner to repeat that command with"
+            f" `--member serviceAccount:{number}@cloudservices.gserviceaccount.com`. (3) Ask the owner to run"
             f" `gcloud projects add-iam-policy-binding {project} --role roles/container.hostServiceAgentUser"
             f" --member {agent}`"
         )
@@ -115,6 +118,7 @@ def check_cloud_nat(google: Google, existing: ExistingNetworkSettings, node_subn
                 if not listed or any(entry.endswith(f"/{node_subnetwork}") for entry in listed):
                     return
     yield note(
-        f"{node_subnetwork} has no Cloud NAT. Without internet access, pods can reach only Google APIs and"
-        " images in Artifact Registry. Add Cloud NAT, unless the network has another route to the internet"
+        f"subnetwork {node_subnetwork} has no Cloud NAT. Without internet access, pods can reach only Google"
+        " APIs and images in Artifact Registry. Add Cloud NAT, unless the network has another route to the"
+        " internet"
     )

@@ -88,8 +88,8 @@ def findings(google: Google, stack: str, needs: Requirements, processors: Mappin
             yield problem(message)
         elif total + extra > quota.limit:
             yield note(
-                f"the quota is enough to deploy the stack, but a node upgrade briefly needs {extra} more of"
-                f" this quota. {message}"
+                "the quota is enough to deploy the stack, but too low for a node upgrade, which briefly"
+                f" needs {extra} more. {message}"
             )
 
 

@@ -88,7 +88,7 @@ def test_node_range_is_authorised_to_reach_the_api() -> None:
             rf"nodes: subnetwork gke belongs to another network, {HOST}/global/networks/other\. Use a subnetwork of",
         ),
         ({"privateIpGoogleAccess": False}, r"nodes: Private Google Access is disabled on gke"),
-        ({"ipCidrRange": "172.20.0.0/29"}, r"nodes: gke has 4 addresses, but the stack needs up to 8"),
+        ({"ipCidrRange": "172.20.0.0/29"}, r"nodes: subnetwork gke has 4 addresses, but the stack needs up to 8"),
         (
             {"secondaryIpRanges": [PODS]},
             r"serviceRange: subnetwork gke has no secondary range named 'services'\. Create that range, or choose an"

@@ -68,7 +68,7 @@ def test_eks_findings_are_part_of_the_account_check(region: Aws, monkeypatch: py
     found = list(check.findings("prod-eks", settings_of("prod-eks", kubernetesVersion="1.32"), {}))
     problems = finding_texts(found, Kind.PROBLEM)
     assert problems[0].startswith(
-        "the AWS CLI (`aws`) is not installed. kubectl needs it to log in to EKS. Install it from http"
+        "the AWS CLI (`aws`) is not installed, so kubectl cannot log in to EKS. Install the AWS CLI from http"
     )
     assert problems[1].startswith(
         "EKS is not available in eu-west-1b, eu-west-1c for this account. In kube-ha:zones, use only these zones:"

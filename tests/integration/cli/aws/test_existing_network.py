@@ -34,7 +34,8 @@ def test_address_in_use_is_reported_with_its_network_interface(aws: Aws, monkeyp
         for finding in check.findings(STACK, settings_with_subnet(subnet), {})
         if finding.kind is Kind.PROBLEM
     ] == [
-        f"{ADDRESS}, the fixed address of master-1, is in use by {interface}. Release the address, or choose"
+        f"master-1 needs the IP address {ADDRESS}, but network interface {interface} already uses that address."
+        " Release the address, or choose"
         f" another subnet in kube-ha:network.existing.privateSubnets.{ZONE}"
     ]
 

@@ -103,7 +103,7 @@ def test_quota_too_low_only_for_an_upgrade_is_a_note(ready: Project) -> None:
     assert not finding_texts(findings, Kind.PROBLEM)
     (line,) = (text for text in finding_texts(findings, Kind.NOTE) if "SSD" in text)
     assert line.startswith(
-        "the quota is enough to deploy the stack, but a node upgrade briefly needs 50 more of this quota."
+        "the quota is enough to deploy the stack, but too low for a node upgrade, which briefly needs 50 more."
     )
     assert "the stack needs 240, other resources use 2, and the quota is 250. Request a quota of at least 292" in line
 
@@ -226,7 +226,11 @@ def test_suitable_existing_network_has_no_problems_and_no_nat_cost(shared: Proje
     ("where", "answer", "expected"),
     [
         (f"GET {REGIONAL}/subnetworks/gke", (404, error_body("gone")), f"privateSubnets.nodes: {NODES} not found"),
-        (f"POST {REGIONAL}/subnetworks/gke/testIamPermissions", {}, "ann@example.com lacks compute.subnetworks.use"),
+        (
+            f"POST {REGIONAL}/subnetworks/gke/testIamPermissions",
+            {},
+            "ann@example.com lacks the permission compute.subnetworks.use",
+        ),
         (USABLE, {}, "service-42@container-engine-robot.iam.gserviceaccount.com"),
         (
             USABLE,
