@@ -32,9 +32,8 @@ def open_member(package: Path, name: str) -> Iterator[tarfile.TarFile]:
                         yield tar
                 except (tarfile.ReadError, EOFError, lzma.LZMAError) as error:
                     raise InstallMethodError(
-                        f"cannot unpack the `{name}` archive of the Debian package {package.name}: {error}."
-                        " The package may be damaged, or this Python installation may not support its"
-                        " compression format"
+                        f"{package.name} is damaged, or this Python installation cannot unpack its `{name}` archive:"
+                        f" {error}"
                     ) from error
                 return
             # Members start at even offsets.

@@ -117,7 +117,7 @@ def no_requests_alarm(cluster: dict[str, Any]) -> Alarm:
         comparison="LessThanThreshold",
         threshold=1,
         minutes=3,
-        description="the API of the cluster takes no requests",
+        description="the API server is not serving requests",
     )
 
 
@@ -149,8 +149,7 @@ def etcd_size_alarm(cluster: dict[str, Any]) -> Alarm:
         dimensions=cluster,
         threshold=STORAGE_BYTES,
         minutes=5,
-        description=f"the cluster's objects take {STORAGE_BYTES // 1024**3} GiB or more: at its limit it"
-        " takes no writes",
+        description=f"etcd stores {STORAGE_BYTES // 1024**3} GiB or more, and rejects writes when it is full",
     )
 
 
@@ -164,7 +163,7 @@ def unschedulable_pods_alarm(cluster: dict[str, Any]) -> Alarm:
         metric="scheduler_pending_pods_UNSCHEDULABLE",
         dimensions=cluster,
         minutes=10,
-        description="pods find no node for ten minutes",
+        description="pods have been unschedulable for ten minutes",
     )
 
 
@@ -177,7 +176,7 @@ def node_count_alarm(cluster: dict[str, Any], nodes: int) -> Alarm:
         comparison="LessThanThreshold",
         threshold=nodes,
         minutes=10,
-        description=f"fewer than {nodes} nodes for ten minutes: EKS does not replace what is gone",
+        description=f"fewer than {nodes} nodes for ten minutes: EKS has not replaced the missing nodes",
     )
 
 
@@ -194,5 +193,5 @@ def missing_backup_alarm(vault: pulumi.Input[str], tier: Tier) -> Alarm:
         minutes=period // MINUTE,
         period=period,
         description=f"no backup of the cluster for {period // MINUTE} minutes: a restore would lose more"
-        " than it should",
+        " data than planned",
     )

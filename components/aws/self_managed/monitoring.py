@@ -95,7 +95,7 @@ class Monitoring(pulumi.ComponentResource):
             threshold=1,
             minutes=period // MINUTE,
             period=period,
-            description=f"no snapshot of etcd for {period // MINUTE} minutes: a restore would lose more than it should",
+            description=f"no etcd snapshot for {period // MINUTE} minutes: a restore would lose more data than planned",
         )
 
     def create_alarm(self, name: str, alarm: Alarm) -> None:
@@ -104,9 +104,9 @@ class Monitoring(pulumi.ComponentResource):
     def graphs(self) -> dict[str, list[list[Any]]]:
         graphs = {
             "Machines in service": in_service_series(self.args.groups),
-            "Agents that are not well": agent_series("Unwell", self.name),
-            "What agents want people to know": agent_series("Concerns", self.name),
-            "Days until the first certificate ends": agent_series("CertificateDays", self.name),
+            "Unhealthy agents": agent_series("Unwell", self.name),
+            "Agent warnings": agent_series("Concerns", self.name),
+            "Days until the first certificate expires": agent_series("CertificateDays", self.name),
         }
         if self.args.load_balancer:
             graphs["Control plane nodes behind the load balancer"] = target_series(self.args.load_balancer)
@@ -159,7 +159,7 @@ def group_size_alarm(group: MachineGroup | WorkerGroup) -> Alarm:
         threshold=group.count,
         # A worker is in service only after its Node is Ready.
         minutes=JOIN_SECONDS // 60 if isinstance(group, WorkerGroup) else 5,
-        description=f"{group.name} has fewer than {group.count} machines and does not get them back by itself",
+        description=f"{group.name} has fewer than {group.count} machines and cannot replace them",
     )
 
 
@@ -182,7 +182,7 @@ def stalled_volume_alarm(machine: str, volume: pulumi.Input[str]) -> Alarm:
         metric="VolumeStalledIOCheck",
         dimensions={"VolumeId": volume},
         minutes=2,
-        description=f"the volume of {machine} has stopped answering",
+        description=f"the volume of {machine} has stopped responding",
     )
 
 
@@ -208,7 +208,7 @@ def agent_metric_alarm(
 
 def unhealthy_agents_alarm(cluster: str) -> Alarm:
     """Return an alarm for agents that stay unhealthy, for example because an etcd member cannot join."""
-    description = "a machine's agent is not well for ten minutes, or no agent speaks"
+    description = "an agent has been unhealthy for ten minutes, or no agent is reporting"
     return agent_metric_alarm(cluster, "Unwell", 10, description, missing="breaching")
 
 
@@ -223,8 +223,7 @@ def certificate_expiry_alarm(cluster: str) -> Alarm:
         minutes=10,
         # `unhealthy_agents_alarm` covers missing data.
         missing="notBreaching",
-        description=f"a certificate of a machine ends in less than {CERTIFICATE_DAYS} days, and should"
-        " have been renewed",
+        description=f"a certificate expires in less than {CERTIFICATE_DAYS} days and has not been renewed",
     )
 
 
@@ -233,9 +232,7 @@ def agent_warning_alarm(cluster: str) -> Alarm:
 
     These problems do not make a machine unready, but an operator must fix them.
     """
-    description = (
-        "a machine's agent has a concern, such as a snapshot that could not be restored; its status says which"
-    )
+    description = "an agent reports a warning, such as a failed restore test: run kube-ha status"
     return agent_metric_alarm(cluster, "Concerns", WARNING_MINUTES, description)
 
 
@@ -245,7 +242,7 @@ def outage_alarm(cluster: str) -> Alarm:
     The alarm fires when cluster DNS or Services do not work. It also fires when the Kubernetes controllers have no
     leader. A user's changes inside the cluster can cause these outages.
     """
-    description = "controllers, the name service or Services of the cluster do not work; a machine's status says why"
+    description = "controllers, cluster DNS or Services are not working: run kube-ha status"
     return agent_metric_alarm(cluster, "Outages", 2, description)
 
 

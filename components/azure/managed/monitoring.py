@@ -31,12 +31,12 @@ ALERTS: Final[Mapping[str, Alert]] = {
     "api-server-cpu": Alert(
         metric="apiserver_cpu_usage_percentage",
         threshold=90,
-        description="the API server is out of CPU: who lists so much, so often?",
+        description="the API server is out of CPU: look for clients with large or frequent list requests",
     ),
     "api-server-memory": Alert(
         metric="apiserver_memory_usage_percentage",
         threshold=90,
-        description="the API server is near its memory's end, and is restarted there",
+        description="the API server is close to its memory limit, at which it is restarted",
     ),
     "etcd-size": Alert(
         metric="etcd_database_usage_percentage",
@@ -50,7 +50,7 @@ ALERTS: Final[Mapping[str, Alert]] = {
         aggregation="Average",
         window="PT30M",
         dimensions={"condition": "Ready", "status2": "NotReady"},
-        description="a node is not ready, and AKS, which repairs one after ten minutes, could not",
+        description="a node is not ready, and AKS's automatic repair has not fixed it",
     ),
 }
 

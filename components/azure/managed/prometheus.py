@@ -40,7 +40,7 @@ RULES: Final = (
         ),
         duration="PT5M",
         severity=1,
-        description="no node of a zone is ready: the next loss is felt",
+        description="a zone has no ready node: another failure may cause an outage",
     ),
     Rule(
         name="SystemPodsMissing",
@@ -50,7 +50,7 @@ RULES: Final = (
         ),
         duration="PT15M",
         severity=2,
-        description="DNS, metrics or another part of the cluster has fewer pods than it should",
+        description="DNS, metrics or another system component has fewer pods than desired",
     ),
 )
 

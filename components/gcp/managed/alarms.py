@@ -52,7 +52,7 @@ def cluster_alarms(location: str, nodes: int, metrics: Sequence[str], scenario: 
         query=f"absent(apiserver_request_total{{{selector}}})",
         seconds=5 * MINUTE,
         severity="CRITICAL",
-        description="the API tells nothing about itself: it is down, or nobody would notice if it were",
+        description="the API server reports no metrics: either it or its monitoring is down",
     )
     yield Alarm(
         name="nodes",
@@ -69,7 +69,7 @@ def cluster_alarms(location: str, nodes: int, metrics: Sequence[str], scenario: 
             query=f'sum(scheduler_pending_pods{{{selector},queue="unschedulable"}}) > 0',
             seconds=15 * MINUTE,
             severity="WARNING",
-            description="pods wait for a node that is not there: the other zones have no room for those of a lost one",
+            description="pods are unschedulable: the remaining zones may lack capacity after a zone failure",
         )
 
 

@@ -46,7 +46,10 @@ class Monitoring(pulumi.ComponentResource):
         for alarm in alarms.cluster_alarms(args.location, args.nodes, args.metrics, args.scenario):
             self.create_alert_policy(alarm.name, alarm.description, alarm.severity, self.query_condition(alarm))
         self.create_alert_policy(
-            "backups", "a backup failed: a restore would lose more than it should", "ERROR", failed_backup_condition()
+            "backups",
+            "a backup failed: a restore would lose more data than planned",
+            "ERROR",
+            failed_backup_condition(),
         )
         self.register_outputs({"topic": self.topic})
 

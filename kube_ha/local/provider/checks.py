@@ -137,7 +137,7 @@ def _check_slots(spec: MachineGroup, network: specs.Network, others: Sequence[Re
             yield (
                 f"{path}.machine",
                 f"the machine name {slot.machine!r} is already used in network {network.name!r}. Choose a"
-                " name that no other machine or zone has",
+                " name that neither a machine nor a zone has",
             )
         if addresses[slot.address] > 1:
             yield (

@@ -61,9 +61,8 @@ class MockAwsProvider(Plugin):
 
     def Diff(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind, names = self.kind(request.type, context), changed_inputs(request)
-        if self.only_moves_tags(request):
-            return diff_response(names)
-        return diff_response(names, replaces=[name for name in names if kind.update is None or name in kind.replaces])
+        visible = self.visible_changes(request)
+        return diff_response(names, replaces=[name for name in visible if kind.update is None or name in kind.replaces])
 
     def Create(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind, inputs = self.kind(request.type, context), to_dict(request.properties)
@@ -74,7 +73,7 @@ class MockAwsProvider(Plugin):
 
     def Update(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind, inputs, before = self.kind(request.type, context), to_dict(request.news), to_dict(request.olds)
-        if self.only_moves_tags(request):
+        if changed_inputs(request) == ["tags"] and not self.visible_changes(request):
             return provider_pb2.UpdateResponse(properties=to_struct({**before, "tags": inputs.get("tags", {})}))
         update = kind.update
         assert update is not None
@@ -106,12 +105,11 @@ class MockAwsProvider(Plugin):
         lookup = require_supported(LOOKUPS, request.tok, context, "not covered;")
         return invoke_response(self.run_or_abort(context, lambda: lookup(self.aws, to_dict(request.args))))
 
-    def only_moves_tags(self, request: Any) -> bool:
-        """Return whether tags only move between the provider's defaults and the resource. AWS sees no change then."""
-        before = to_dict(request.olds).get("tagsAll")
-        if before is None or changed_inputs(request) != ["tags"]:
-            return False
-        return bool(before == {**self.default_tags, **to_dict(request.news).get("tags", {})})
+    def visible_changes(self, request: Any) -> list[str]:
+        """Return the changed inputs, without tags that only move between the provider's defaults and the resource."""
+        tags = {**self.default_tags, **to_dict(request.news).get("tags", {})}
+        same_tags = to_dict(request.olds).get("tagsAll") == tags
+        return [name for name in changed_inputs(request) if not (name == "tags" and same_tags)]
 
     def request(self, kind: Kind, inputs: Properties) -> Request:
         resource_inputs = {name: value for name, value in inputs.items() if name[:2] != "__"}
