@@ -1,0 +1,27 @@
+"""Loads the generated tables. `python -m kube_ha.offline.tools.component_tables` writes them."""
+
+import json
+from functools import cache
+from pathlib import Path
+from typing import Any, Final
+
+from kube_ha.releases import ETCD, RELEASES
+
+DATA: Final = Path(__file__).parent / "data"
+
+FLAG_COMPONENTS: Final = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
+GATE_COMPONENTS: Final = (*FLAG_COMPONENTS, "kubelet")
+MINOR_VERSIONS: Final = {"Kubernetes": tuple(release.minor for release in RELEASES), "etcd": tuple(ETCD)}
+"""Supported minor versions of each product, newest first."""
+
+
+def minor(version: str) -> str:
+    return ".".join(version.split(".")[:2])
+
+
+@cache
+def load(product: str, version: str) -> dict[str, Any]:
+    """Return the table of "Kubernetes" or "etcd". Callers share the result, so they must not change it."""
+    if minor(version) not in MINOR_VERSIONS[product]:
+        raise ValueError(f"kube-ha does not support {product} {version}. Use {' or '.join(MINOR_VERSIONS[product])}")
+    return dict(json.loads((DATA / f"{product.lower()}-{minor(version)}.json").read_text()))
