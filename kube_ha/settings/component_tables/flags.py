@@ -23,6 +23,10 @@ COMMA_TYPES: Final = MAP_TYPES | {"stringSlice", "int32Slice", "commaSeparated"}
 REPEATABLE_TYPES: Final = COMMA_TYPES | {"stringArray", "namedCertKey"}
 ALIASES: Final = {"Level": "uint31", "int32Slice": "int32"}
 """Scalar type of the values of some flag types. A log level is an int32 that must not be negative."""
+PATTERNS: Final = {
+    "portRange": ("[0-9]+([-+][0-9]+)?", "a range of ports, such as 30000-32767"),
+    "namedCertKey": ("[^,:]+,[^,:]+(:.+)?", "two files and optional domains, such as /a.crt,/a.key:example.com"),
+}
 
 
 def check_flag(component: str, version: str, name: str, values: tuple[str, ...]) -> tuple[str, ...]:
@@ -92,10 +96,8 @@ def check_scalar(flag_type: str, value: str) -> str:
             return str(ipaddress.ip_address(value.strip()))
         except ValueError:
             raise ValueError("expected an IP address, such as 10.0.0.1") from None
-    if flag_type == "portRange":
-        if not re.fullmatch("[0-9]+([-+][0-9]+)?", value):
-            raise ValueError("expected a range of ports, such as 30000-32767")
-        return value
+    if flag_type in PATTERNS and not re.fullmatch(PATTERNS[flag_type][0], value):
+        raise ValueError(f"expected {PATTERNS[flag_type][1]}")
     return scalars.text(scalars.convert(value, ALIASES.get(flag_type, flag_type)))
 
 

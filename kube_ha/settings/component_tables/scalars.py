@@ -80,6 +80,8 @@ def quantity(value: object) -> str:
 
 def convert(value: object, go_type: str) -> bool | int | float | str:
     """Return the JSON value that Go decodes as `go_type`. A type without a rule here is a string."""
+    if go_type == "durationOrNanoseconds":
+        go_type = "int64" if text(value).isdecimal() else "duration"
     if INTEGER_TYPE.fullmatch(go_type):
         return integer(value, go_type)
     match go_type:
@@ -89,9 +91,7 @@ def convert(value: object, go_type: str) -> bool | int | float | str:
             return real(value)
         case "quantity":
             return quantity(value)
-        case "durationOrNanoseconds" if re.fullmatch("[0-9]+", text(value)):
-            return integer(value, "int64")
-        case "duration" | "durationOrNanoseconds":
+        case "duration":
             nanoseconds(value)
             return text(value).strip()
     return text(value)

@@ -39,7 +39,10 @@ func write(table object) {
 
 func flags(command *cobra.Command) object {
 	types := object{}
-	command.Flags().VisitAll(func(flag *pflag.Flag) { types[flag.Name] = flag.Value.Type() })
+	command.Flags().VisitAll(func(flag *pflag.Flag) {
+		// The binaries replace underscores in the same way when they start.
+		types[strings.ReplaceAll(flag.Name, "_", "-")] = flag.Value.Type()
+	})
 	return types
 }
 
