@@ -107,8 +107,8 @@ class MockAwsProvider(Plugin):
 
     def visible_changes(self, request: Any) -> list[str]:
         """Return the changed inputs, without tags that only move between the provider's defaults and the resource."""
-        tags = {**self.default_tags, **to_dict(request.news).get("tags", {})}
-        same_tags = to_dict(request.olds).get("tagsAll") == tags
+        before = to_dict(request.olds).get("tagsAll")
+        same_tags = before is not None and before == {**self.default_tags, **to_dict(request.news).get("tags", {})}
         return [name for name in changed_inputs(request) if not (name == "tags" and same_tags)]
 
     def request(self, kind: Kind, inputs: Properties) -> Request:
