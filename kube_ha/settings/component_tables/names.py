@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
-from kube_ha.settings.component_tables.tables import DATA, MINOR_VERSIONS, load, minor
+from kube_ha.settings.component_tables.tables import MINOR_VERSIONS, load, minor
 
 Names = Callable[[Mapping[str, Any]], Collection[str]]
 """Function that returns the valid names in a table."""
@@ -24,7 +24,7 @@ def letters(name: str) -> str:
 
 def other_version(product: str, version: str, name: str, names: Names) -> str:
     """Return "was removed in …" or "needs … or newer" if another supported version has the name, or ""."""
-    versions = [other for other in MINOR_VERSIONS[product] if (DATA / f"{product.lower()}-{other}.json").exists()]
+    versions = MINOR_VERSIONS[product]
     having = [index for index, other in enumerate(versions) if name in names(load(product, other))]
     if not having:
         return ""
