@@ -1,7 +1,7 @@
 """The arguments of the typed components. Generated from the settings by `python -m kube_ha.components.generate`."""
 
 from collections.abc import Mapping, Sequence
-from typing import Literal, Required, TypedDict
+from typing import Any, Literal, Required, TypedDict
 
 import pulumi
 
@@ -23,6 +23,105 @@ class EtcdSettings(TypedDict, total=False):
     changes: bool
     """Copy every write to the backup bucket within seconds, for point-in-time restores (docs/snapshots.md). This costs
     about 4 USD a month on S3. Default: true."""
+    extra_args: Mapping[str, Any]
+    """Flags of etcd, such as `max-request-bytes: 3145728`."""
+    quota_gb: int
+    """Maximum size of etcd's database in GiB. At this size, etcd rejects writes. Default: 8."""
+    disk_gb: int
+    """Size of each member's volume in GiB. A volume can grow, but cannot shrink. Default: large enough for the
+    quota."""
+
+
+class ApiServerSettings(TypedDict, total=False):
+    """Flags, certificate names and configuration files of the API server."""
+
+    extra_args: Mapping[str, Any]
+    """Flags of kube-apiserver, such as `max-requests-inflight: 800`."""
+    cert_sans: Sequence[pulumi.Input[str]]
+    """Additional DNS names and IP addresses for the API server's certificate."""
+    audit_policy: pulumi.Input[str]
+    """Path or content of an audit Policy. It replaces kube-ha's policy."""
+    audit_webhook: pulumi.Input[str]
+    """Path or content of a kubeconfig for a webhook that also receives the audit events. It may be a secret."""
+    admission_config: pulumi.Input[str]
+    """Path or content of an AdmissionConfiguration."""
+    authentication_config: pulumi.Input[str]
+    """Path or content of an AuthenticationConfiguration, for several OIDC issuers or a private CA."""
+    authorization_config: pulumi.Input[str]
+    """Path or content of an AuthorizationConfiguration. It must include the Node and RBAC authorizers."""
+
+
+class ControllerManagerSettings(TypedDict, total=False):
+    """Flags of the controller manager."""
+
+    extra_args: Mapping[str, Any]
+    """Flags of kube-controller-manager, such as `concurrent-deployment-syncs: 10`."""
+
+
+class SchedulerSettings(TypedDict, total=False):
+    """Flags and configuration file of the scheduler."""
+
+    extra_args: Mapping[str, Any]
+    """Flags of kube-scheduler, such as `v: 2`."""
+    config: pulumi.Input[str]
+    """Path or content of a KubeSchedulerConfiguration."""
+
+
+class FileSettings(TypedDict, total=False):
+    """A file for the API server, the controller manager or the scheduler."""
+
+    name: Required[str]
+    """File name. Flags and other files refer to the file as /etc/kubernetes/files/NAME."""
+    path: str
+    """Path of the file on your workstation, relative to the Pulumi project."""
+    content: pulumi.Input[str]
+    """Content of the file, instead of `path`. It may be a secret."""
+
+
+class RegistrySettings(TypedDict, total=False):
+    """Mirrors, login and CA of one container registry."""
+
+    host: Required[str]
+    """Registry host with an optional port, such as docker.io. With `*`, the mirrors apply to all other registries."""
+    mirrors: Sequence[pulumi.Input[str]]
+    """URLs of mirrors to try in order before the registry. For a mirror's login or CA, add an entry with its host."""
+    username: pulumi.Input[str]
+    """User name for the registry."""
+    password: pulumi.Input[str]
+    """Password or token for the registry. In a stack file it must be a secret."""
+    ca: pulumi.Input[str]
+    """Path or content of the CA certificates that the registry's certificate is verified with."""
+
+
+class ProxySettings(TypedDict, total=False):
+    """The HTTP proxy for image pulls and for the API server's outbound requests."""
+
+    http: pulumi.Input[str]
+    """URL of the proxy for HTTP, such as http://proxy.example.com:3128. A URL with a login must be a secret."""
+    https: pulumi.Input[str]
+    """URL of the proxy for HTTPS. Default: the proxy for HTTP."""
+    no_proxy: Sequence[str]
+    """Hosts, domains and address ranges to reach directly. The cluster's own ranges and domain are always included."""
+
+
+class RetentionSettings(TypedDict, total=False):
+    """A retention rule for etcd snapshots."""
+
+    every: Required[str]
+    """Keep one snapshot from each period of this length, such as 1h."""
+    keep: Required[str]
+    """Age at which these snapshots are deleted, such as 7d."""
+
+
+class BackupSettings(TypedDict, total=False):
+    """Schedule, retention and second copy of the etcd snapshots."""
+
+    interval: str
+    """Time between snapshots, from 1m to 1d. Default: depends on the scenario."""
+    retention: Sequence[RetentionSettings]
+    """Retention rules. Every snapshot is kept for at least one day. Default: depends on the scenario."""
+    copy_region: str
+    """On AWS: a second region to which S3 copies the backups."""
 
 
 class NetworkSettings(TypedDict, total=False):
@@ -35,6 +134,8 @@ class NetworkSettings(TypedDict, total=False):
     from the machines' range. Default: 10.244.0.0/16."""
     service_cidr: str
     """Address range of the Services, from /12 to /24. Default: 10.96.0.0/16."""
+    dns_domain: str
+    """DNS domain of the cluster's Services. It cannot change later. Default: cluster.local."""
 
 
 class AddOnSettings(TypedDict, total=False):
@@ -93,6 +194,10 @@ class MachineSettings(TypedDict, total=False):
     or the next best type that all zones offer."""
     image: pulumi.Input[str]
     """ID of a Debian 12 AMI. Default: the newest image at the first update. Later updates keep that image."""
+    worker_policy_arns: Sequence[pulumi.Input[str]]
+    """ARNs of additional IAM managed policies for the workers' role."""
+    permissions_boundary: pulumi.Input[str]
+    """ARN of an IAM policy to set as the permissions boundary of every role that the stack creates."""
 
 
 class OidcSettings(TypedDict, total=False):
@@ -148,6 +253,12 @@ class WorkerGroup(TypedDict, total=False):
     """Labels of the group's nodes."""
     taints: Sequence[str]
     """Taints of the group's nodes, such as dedicated=batch:NoSchedule."""
+    kubelet: Mapping[str, Any]
+    """Fields of KubeletConfiguration for this group. They override the cluster's `kubelet` setting."""
+    disk_gb: int
+    """Size of each machine's disk in GiB."""
+    security_group_ids: Sequence[pulumi.Input[str]]
+    """IDs of up to four additional security groups for the group's machines."""
 
 
 class MonitoringSettings(TypedDict, total=False):
@@ -229,6 +340,28 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     """Number of control plane nodes. Default: depends on the scenario."""
     etcd: EtcdSettings
     """Version, size and timing of etcd."""
+    api_server: ApiServerSettings
+    """Flags, certificate names and configuration files of the API server (docs/configuration.md)."""
+    controller_manager: ControllerManagerSettings
+    """Flags of the controller manager."""
+    scheduler: SchedulerSettings
+    """Flags and configuration file of the scheduler."""
+    feature_gates: Mapping[str, bool]
+    """Kubernetes feature gates for the API server, the controller manager, the scheduler and the kubelets."""
+    files: Sequence[FileSettings]
+    """Files that flags or other configuration files name."""
+    kubelet: Mapping[str, Any]
+    """Fields of KubeletConfiguration for all nodes, such as `maxPods: 200`."""
+    registries: Sequence[RegistrySettings]
+    """Mirrors, logins and CAs of container registries."""
+    proxy: ProxySettings
+    """HTTP proxy for image pulls and for the API server's outbound requests."""
+    trusted_certificates: Sequence[pulumi.Input[str]]
+    """Paths or contents of CA certificates that containerd and the control plane trust, besides the system's."""
+    backups: BackupSettings
+    """Schedule, retention and second copy of the etcd snapshots."""
+    schedule_on_control_plane: bool
+    """Run applications on the control plane nodes. Default: only in a development stack without workers."""
     network: NetworkSettings
     """Address ranges of machines, pods and Services."""
     network_plugin: Literal["reference", "none"]
@@ -426,6 +559,28 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     """Number of control plane nodes. Default: depends on the scenario."""
     etcd: EtcdSettings
     """Version, size and timing of etcd."""
+    api_server: ApiServerSettings
+    """Flags, certificate names and configuration files of the API server (docs/configuration.md)."""
+    controller_manager: ControllerManagerSettings
+    """Flags of the controller manager."""
+    scheduler: SchedulerSettings
+    """Flags and configuration file of the scheduler."""
+    feature_gates: Mapping[str, bool]
+    """Kubernetes feature gates for the API server, the controller manager, the scheduler and the kubelets."""
+    files: Sequence[FileSettings]
+    """Files that flags or other configuration files name."""
+    kubelet: Mapping[str, Any]
+    """Fields of KubeletConfiguration for all nodes, such as `maxPods: 200`."""
+    registries: Sequence[RegistrySettings]
+    """Mirrors, logins and CAs of container registries."""
+    proxy: ProxySettings
+    """HTTP proxy for image pulls and for the API server's outbound requests."""
+    trusted_certificates: Sequence[pulumi.Input[str]]
+    """Paths or contents of CA certificates that containerd and the control plane trust, besides the system's."""
+    backups: BackupSettings
+    """Schedule, retention and second copy of the etcd snapshots."""
+    schedule_on_control_plane: bool
+    """Run applications on the control plane nodes. Default: only in a development stack without workers."""
     network: NetworkSettings
     """Address ranges of machines, pods and Services."""
     network_plugin: Literal["reference", "none"]

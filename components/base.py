@@ -13,6 +13,7 @@ from kube_ha.components import protection
 from kube_ha.components.inputs import NetworkSource, wait
 from kube_ha.components.registry import CLOUDS
 from kube_ha.control_plane import downloads
+from kube_ha.control_plane.configuration.build import SUMMARY, UserConfiguration
 from kube_ha.control_plane.declaration import declaration
 from kube_ha.control_plane.topology import Topology
 from kube_ha.settings.stack import Settings, SettingsError
@@ -36,6 +37,10 @@ class ControlPlaneArgs:
     """Kubernetes version of the workers, or empty if it equals the control plane's version."""
     saved: Mapping[str, Any] = field(default_factory=dict)
     """Values that the last successful Pulumi update saved in the stack's state, such as checksums of downloads."""
+    configuration: UserConfiguration = field(default_factory=UserConfiguration)
+    """The settings that the machines of a self-managed control plane apply in place."""
+    attempted_revision: str = ""
+    """Revision of `configuration` that the last update started to apply, whether or not that update succeeded."""
     account: str = ""
     """ID of the cloud account in which the control plane is already deployed, or empty for a new control plane."""
     network: NetworkSource = NetworkSource.LITERAL
@@ -116,6 +121,8 @@ class ControlPlane(pulumi.ComponentResource):
         if not settings.deletion_protection:
             opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(transformations=[protection.unprotect]))
         declared = declaration(settings, topology, args.workers_version)
+        if args.configuration.summary:
+            declared[SUMMARY] = dict(args.configuration.summary)
         super().__init__(f"kube-ha:{settings.cloud}:ControlPlane", name, declared, opts)
         self.name, self.args = name, args
         self.settings, self.topology = settings, topology

@@ -27,7 +27,7 @@ COMPONENTS: Final = {
 HEADER: Final = f'''"""The arguments of the typed components. Generated from the settings by `{COMMAND}`."""
 
 from collections.abc import Mapping, Sequence
-from typing import Literal, Required, TypedDict
+from typing import Any, Literal, Required, TypedDict
 
 import pulumi
 '''

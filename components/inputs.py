@@ -19,6 +19,7 @@ import pulumi
 from pulumi.runtime.sync_await import _sync_await
 
 from kube_ha.components.platform_spec import UNKNOWN
+from kube_ha.settings.secret_settings import SECRET, pattern
 from kube_ha.settings.stack import NAMESPACE, SettingsError
 
 T = TypeVar("T")
@@ -26,6 +27,9 @@ Path = tuple[str | int, ...]
 
 PLACEHOLDERS: Final[Mapping[str, str]] = {
     "administrators.*": UNKNOWN,
+    **dict.fromkeys(SECRET, UNKNOWN),
+    **{f"{group}.extraArgs.*": UNKNOWN for group in ("apiServer", "controllerManager", "scheduler", "etcd")},
+    "apiServer.certSANs.*": f"{UNKNOWN}.invalid",
     "authentication.oidc.clientId": UNKNOWN,
     "authentication.oidc.issuerUrl": f"https://{UNKNOWN}.invalid",
     "dns.failover.target": f"{UNKNOWN}.invalid",
@@ -35,12 +39,21 @@ PLACEHOLDERS: Final[Mapping[str, str]] = {
     "loadBalancer.certificate": "arn:aws:acm:{region}:000000000000:certificate/0",
     "loadBalancer.endpoint": f"{UNKNOWN}.invalid",
     "machines.image": f"ami-{UNKNOWN}",
+    "machines.permissionsBoundary": f"arn:aws:iam::000000000000:policy/{UNKNOWN}",
+    "machines.workerPolicyArns.*": f"arn:aws:iam::000000000000:policy/{UNKNOWN}-{{key}}",
     "network.existing.podRange": f"{UNKNOWN}-pods",
     "network.existing.privateSubnets.*": f"{UNKNOWN}-{{key}}",
     "network.existing.publicSubnets.*": f"{UNKNOWN}-public-{{key}}",
     "network.existing.serviceRange": f"{UNKNOWN}-services",
     "network.existing.vpc": UNKNOWN,
+    "proxy.http": f"http://{UNKNOWN}.invalid",
+    "proxy.https": f"http://{UNKNOWN}.invalid",
+    "registries.*.ca": UNKNOWN,
+    "registries.*.mirrors.*": f"https://{UNKNOWN}.invalid",
+    "registries.*.username": UNKNOWN,
     "tags.*": UNKNOWN,
+    "trustedCertificates.*": UNKNOWN,
+    "workers.*.securityGroupIds.*": f"sg-{UNKNOWN}-{{key}}",
 }
 """Maps setting names to dummy values. Only these settings accept a Pulumi Output.
 
@@ -151,10 +164,10 @@ class Resolver:
         return int(raw) if isinstance(raw, float) and raw.is_integer() else raw
 
     def output(self, output: pulumi.Output[Any], path: Path) -> Any:
-        template = self.placeholders.get(dotted(path)) or self.placeholders.get(dotted((*path[:-1], "*")))
+        template = self.placeholders.get(pattern(path)) or self.placeholders.get(pattern((*path[:-1], "*")))
         if template is None:
             raise setting_error(path, self.output_not_allowed_reason(path))
-        if wait(output.is_secret()):
+        if pattern(path) not in SECRET and wait(output.is_secret()):
             raise setting_error(
                 path,
                 "got a secret value, but kube-ha stores this setting unencrypted. To allow unencrypted"
@@ -181,7 +194,7 @@ class Resolver:
         return placeholder
 
     def output_not_allowed_reason(self, path: Path) -> str:
-        if any(name.startswith(f"{dotted(path)}.") for name in self.placeholders):
+        if any(name.startswith(f"{pattern(path)}.") for name in self.placeholders):
             return (
                 "got an Output for the whole argument, which is not supported. Pass a plain dict or list"
                 " instead. Its items may be Outputs"
@@ -189,8 +202,15 @@ class Resolver:
         return "got an Output, but this setting must already be known during a preview. Pass a plain value instead"
 
 
-def dotted(path: Path) -> str:
-    return ".".join(map(str, path))
+def without_secrets(value: Any, path: Path = ()) -> Any:
+    """Return a copy of the settings with a dummy value in place of each setting that may be a secret."""
+    if pattern(path) in SECRET:
+        return PLACEHOLDERS[pattern(path)]
+    if isinstance(value, Mapping):
+        return {key: without_secrets(item, (*path, key)) for key, item in value.items()}
+    if isinstance(value, list):
+        return [without_secrets(item, (*path, index)) for index, item in enumerate(value)]
+    return value
 
 
 def value_at(settings: Any, path: Path) -> Any:

@@ -6,8 +6,10 @@ from pathlib import Path
 import pulumi
 
 from kube_ha.components.base import ControlPlane, report_settings_errors
+from kube_ha.components.configuration import APPLIED, Configuration, ConfigurationArgs
 from kube_ha.components.pki import Pki, PkiArgs
 from kube_ha.control_plane import machine_document, probe
+from kube_ha.control_plane.configuration.build import SUMMARY, UserConfiguration, saved_summary
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.artifacts import Artifact
 
@@ -54,11 +56,43 @@ class SelfManaged(ControlPlane):
             topology=self.topology,
         )
 
+    def put_object(self, key: str, content: pulumi.Output[str], opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
+        """Create an object with secret content in the stack's bucket. Machines must not be able to write `key`."""
+        raise NotImplementedError
+
+    def get_object(self, bucket: str, key: str) -> bytes | None:
+        """Return the current content of a JSON object that an agent writes, or None if it does not exist."""
+        raise NotImplementedError
+
+    def apply_configuration(self, host: pulumi.Output[str]) -> pulumi.Output[str]:
+        """Roll out the settings that machines apply in place. Return `host`, with its value delayed until then."""
+        args, applied = self.args, self.args.saved.get(APPLIED, "")
+        if args.configuration == UserConfiguration() and not (applied or args.attempted_revision):
+            return host
+        rollout = Configuration(
+            self.name,
+            ConfigurationArgs(
+                configuration=args.configuration,
+                topology=self.topology,
+                uid=self.pki.uid,
+                secret=self.pki.secrets["bootstrap-token"],
+                attempted=args.attempted_revision,
+                applied=applied,
+                bucket=host.apply(lambda _: self.attachments()["bucket_name"]),
+                put=self.put_object,
+                get=self.get_object,
+            ),
+            opts=self.child,
+        )
+        self.to_save |= {APPLIED: rollout.applied, SUMMARY: saved_summary(args.configuration)}
+        return rollout.applied.apply(lambda _: host)
+
     def finish(self, host: pulumi.Output[str], backups: pulumi.Output[str]) -> None:
         """Set the component's outputs.
 
         `host` is the API server's host:port. This Output should get its value only after the API server responds.
         """
+        host = self.apply_configuration(host)
         self.endpoint = pulumi.Output.concat("https://", host)
         self.kubeconfig = self.pki.kubeconfig(self.name, host)
         self.backups = backups

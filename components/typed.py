@@ -20,6 +20,8 @@ from kube_ha.settings.stack import NAMESPACE, Settings
 
 SETTING: Final = re.compile(rf"\b{NAMESPACE}:([a-z][\w.\[\]]*\w)")
 EXISTING: Final = "network.existing"
+IRREGULAR: Final = dict.fromkeys(("cert_sans", "certSans", "certSANs"), "certSANs")
+"""Maps argument names to the settings whose name is not plain camelCase."""
 
 
 class TypedComponent(control_plane.Component):
@@ -77,7 +79,8 @@ def camel_case(value: Any, path: tuple[str, ...]) -> Any:
     if isinstance(value, list | tuple):
         return [camel_case(item, path) for item in value]
     if isinstance(value, Mapping) and group_at(Settings, path):
-        return {to_camel(key): camel_case(item, (*path, to_camel(key))) for key, item in value.items()}
+        renamed = {IRREGULAR.get(key, to_camel(key)): item for key, item in value.items()}
+        return {key: camel_case(item, (*path, key)) for key, item in renamed.items()}
     return value
 
 
@@ -93,6 +96,8 @@ def with_argument_names(message: str, platform: Platform) -> str:
             if f"{setting[1]}.".startswith(f"{key}."):
                 return name + setting[1].removeprefix(key)
         group = [name for key, name in names.items() if key.startswith(f"{setting[1]}.")]
-        return ", ".join(group) or re.sub(r"[A-Za-z]+", lambda word: to_snake(word[0]), setting[1])
+        return ", ".join(group) or re.sub(
+            r"[A-Za-z]+", lambda word: to_snake(word[0].replace("SAN", "San")), setting[1]
+        )
 
     return SETTING.sub(argument, message)

@@ -12,9 +12,11 @@ import pulumi
 from pulumi.runtime import config as stack_configuration
 
 from kube_ha.components import base, providers
-from kube_ha.components.inputs import NetworkSource, Resolved
+from kube_ha.components.configuration import attempted_revision
+from kube_ha.components.inputs import NetworkSource, Resolved, without_secrets
 from kube_ha.components.registry import PLATFORMS, Management
 from kube_ha.control_plane import downloads
+from kube_ha.control_plane.configuration import build
 from kube_ha.load_balancers import citrix, f5
 from kube_ha.load_balancers.front import Front
 from kube_ha.node.boot.machine import Peer
@@ -25,10 +27,11 @@ from kube_ha.settings import (
     immutable,
     kubernetes_version,
     saved_settings,
+    secret_settings,
     stack_name,
     state_secrets,
 )
-from kube_ha.settings.stack import Settings, load
+from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, load
 
 ERROR_SHOWN: Final = 32
 """Exit status that tells Pulumi's language host not to add a line about an unhandled error."""
@@ -111,6 +114,10 @@ def control_plane(
         stack_name.check(name, settings.cloud)
         own_backend = pulumi.get_organization() == state_secrets.NO_ORGANIZATION
         state_secrets.check(pulumi.get_stack(), config, file, os.environ, service=not own_backend)
+        if inputs is None:
+            secret_errors = secret_settings.stack_file_errors(state_secrets.read(file).get("config") or {}, NAMESPACE)
+            if lines := "\n".join(secret_errors):
+                raise SettingsError(lines)
         downloads.refuse_mock_providers(settings)
         state = saved_settings.read_state(saved_settings.current_stack()) if state is None else state
         saved = saved_settings.load(name, state)
@@ -121,12 +128,14 @@ def control_plane(
         immutable.validate_changes(to_save, saved)
         if warning := end_of_life.check(settings):
             pulumi.warn(adapt_commands(warning))
-        workers_version = ""
+        workers_version, configuration = "", build.UserConfiguration()
         if settings.control_plane is Management.SELF_MANAGED:
             versions = kubernetes_version.versions_to_deploy(settings, saved)
             settings = settings.model_copy(update={"kubernetes_version": versions.control_plane})
             workers_version = versions.workers
             to_save |= kubernetes_version.versions_to_save(versions, saved)
+            configuration = build.build(settings, workers_version)
+            build.reject_change_during_upgrade(settings, configuration, saved)
     except ValueError as error:
         raise pulumi.RunError(adapt_commands(f"stack {name}:\n{error}")) from None
     if guard and target:
@@ -139,13 +148,15 @@ def control_plane(
         topology=topology,
         workers_version=workers_version,
         saved=saved,
+        configuration=configuration,
+        attempted_revision=attempted_revision(state, name),
         account=providers.account_in(state, name, platform.cloud.account),
         network=inputs.network if inputs else NetworkSource.LITERAL,
         parent=parent,
     )
     component = platform.component()(name, args, opts)
     if inputs:
-        to_save[saved_settings.SETTINGS] = json.dumps(inputs.settings, sort_keys=True, default=str)
+        to_save[saved_settings.SETTINGS] = json.dumps(without_secrets(inputs.settings), sort_keys=True, default=str)
     saved_settings.save(
         {**to_save, **component.to_save}, component, name, parent=parent, protect=settings.deletion_protection
     )

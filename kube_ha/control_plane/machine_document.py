@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from kube_ha.control_plane.scenarios import SnapshotPlan
+from kube_ha.control_plane.scenarios import SHAPES, SnapshotPlan
 from kube_ha.control_plane.topology import Topology
 from kube_ha.node.boot.machine import (
     Artifact,
@@ -83,6 +83,7 @@ def document(
             endpoint=cluster.endpoint,
             pod_cidr=str(settings.network.pod_cidr),
             service_cidr=str(settings.network.service_cidr),
+            dns_domain=settings.network.dns_domain,
             masters=len(topology.masters),
             certificate_names=cluster.certificate_names,
             zones=topology.zones,
@@ -98,7 +99,8 @@ def document(
         authorities=authorities(settings, identity),
         keys=keys(settings, identity),
         balancing=balancing,
-        snapshots=snapshots(topology.snapshots, changes=settings.etcd.changes),
+        # The user's own plan is in the cluster configuration, so that a change of the plan replaces no machine.
+        snapshots=snapshots(SHAPES[topology.scenario].snapshots, changes=settings.etcd.changes),
     )
 
 
@@ -125,6 +127,7 @@ def size(settings: Settings, topology: Topology, addresses: Mapping[str, str]) -
         masters=len(topology.masters),
         members={member.name: addresses[member.name] for member in topology.members},
         etcd=settings.etcd.version,
+        schedulable=settings.runs_applications_on_control_plane,
     )
 
 

@@ -31,7 +31,7 @@ def worker_config(
         ca_certificate: Kubernetes CA certificate, as PEM.
         host: Properties of the worker machines, such as the cgroup version.
         secret: Name of the secret with the bootstrap token.
-        bucket: Bucket from which a worker downloads `files`, which its machine image lacks.
+        bucket: Bucket from which a worker downloads its settings and `files`, which its machine image lacks.
         lifecycle_hook: Name of the Auto Scaling group's lifecycle hook.
         drain_program: The program that drains a worker before it stops, unless it is downloaded as one of `files`.
     """
@@ -48,5 +48,6 @@ def worker_config(
         lifecycle_hook=lifecycle_hook,
         labels={REGION_LABEL: settings.region, ZONE_LABEL: "$ZONE", GROUP_LABEL: group.name, **group.labels},
         taints=group.taints,
+        group=group.name,
         host=host,
     )

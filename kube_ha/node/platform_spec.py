@@ -44,5 +44,7 @@ class Platform:
     """Whether kube-ha assigns and routes the external IPs of LoadBalancer Services, because the cloud does not."""
     has_ebs: bool = False
     """Whether pods get EBS volumes. Otherwise their volumes are directories on a node."""
+    has_ecr: bool = False
+    """Whether kubelets log in to Amazon ECR with their machine's role."""
     has_session_manager: bool = False
     has_pod_identity: bool = False

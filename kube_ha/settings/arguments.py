@@ -83,8 +83,8 @@ def annotation_of(hint: Any, path: str, groups: Groups) -> str:
     if issubclass(hint, Group):
         groups[hint] = list(group_arguments(hint, f"{path}.", groups))
         return str(hint.__name__)
-    plain = hint.__name__ if hint in (bool, int) else "str"
-    return f"pulumi.Input[{plain}]" if path in PLACEHOLDERS else plain
+    plain = hint.__name__ if hint in (bool, int, Any) else "str"
+    return f"pulumi.Input[{plain}]" if path in PLACEHOLDERS and hint is not Any else plain
 
 
 def docstrings(cls: type) -> dict[str, str]:

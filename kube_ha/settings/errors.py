@@ -9,6 +9,7 @@ from pydantic import BaseModel, ValidationError
 from pydantic.fields import FieldInfo
 
 from kube_ha.settings.group import Group
+from kube_ha.settings.secret_settings import may_hold_secret
 
 
 def format_errors(error: ValidationError, settings: type[Group], namespace: str) -> list[str]:
@@ -32,6 +33,8 @@ def format_error(problem: Any, settings: type[Group], namespace: str) -> str:
 def describe_problem(problem: Any, settings: type[Group]) -> str:
     path = problem["loc"]
     message = str(problem["msg"]).removeprefix("Value error, ")
+    # A mirror's URL may contain a login by mistake.
+    hidden = may_hold_secret(path) or path[-1:] == ("mirrors",)
     match problem["type"]:
         case "missing":
             return f"this setting is required. {describe_accepted(path, settings)}"
@@ -39,6 +42,8 @@ def describe_problem(problem: Any, settings: type[Group]) -> str:
             return (
                 dotted_key_hint(path, settings) or f"no such setting. Use one of: {setting_names(settings, path[:-1])}"
             )
+        case "string_type" if hidden:
+            message = "this setting must be a string. Put the value in quotes"
         case "string_type" if not isinstance(problem["input"], dict | list):
             return describe_unquoted(problem["input"])
         case "tuple_type" if isinstance(problem["input"], dict):
@@ -50,13 +55,13 @@ def describe_problem(problem: Any, settings: type[Group]) -> str:
         case "dict_type":
             message = "expected a map of names to values"
         case "tuple_type":
-            message = f"expected a list, such as [{problem['input']}]"
+            message = "expected a list" if hidden else f"expected a list, such as [{problem['input']}]"
         case "too_short":
             message = "expected at least one item; remove the setting to use the default"
         case "ip_v4_network":
             message = "expected an IPv4 CIDR range that starts at its network address, such as 10.77.0.0/16"
     got = json.dumps(problem["input"]) if isinstance(problem["input"], bool) else repr(problem["input"])
-    return f"got {got}; {message[0].lower()}{message[1:]}"
+    return ("" if hidden else f"got {got}; ") + message[0].lower() + message[1:]
 
 
 def describe_unquoted(value: Any) -> str:

@@ -8,10 +8,12 @@ from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.topology import Topology
 from kube_ha.settings import etcd_version
 from kube_ha.settings.kubernetes_version import VERSION, configured_version, version_change_error
+from kube_ha.settings.network import DEFAULT_DNS_DOMAIN
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 
 RESTORE_HINT: Final = "create another stack and restore a snapshot of this stack into it (docs/snapshots.md)"
 MOVE_HINT: Final = "create another stack and deploy the workloads there"
+DNS_DOMAIN: Final = "network.dnsDomain"
 STORED_IN_ETCD: Final = ("network.podCidr", "network.serviceCidr")
 """Names of the settings for the pod and Service address ranges.
 
@@ -60,6 +62,7 @@ def settings_to_save(settings: Settings, topology: Topology) -> dict[str, Any]:
         **{f"network.{key}": str(block) for key, block in settings.network.ranges.items()},
         "network.existing.vpc": existing.vpc if existing else "",
         **network_placement(settings),
+        **({DNS_DOMAIN: settings.network.dns_domain} if settings.network.dns_domain != DEFAULT_DNS_DOMAIN else {}),
         "networkPlugin": str(settings.network_plugin),
         ENDPOINT: settings.load_balancer.endpoint or "",
         POD_IDENTITY: settings.add_ons.pod_identity,
@@ -109,6 +112,8 @@ def validate_changes(now: SavedSettings, before: SavedSettings) -> None:
         SettingsError: An immutable setting changed. The message has one line per setting, with a workaround.
     """
     before = {ENDPOINT: "", **before} if before else before  # Older kube-ha releases did not save the endpoint.
+    if before:  # The default domain is not saved.
+        now, before = ({DNS_DOMAIN: DEFAULT_DNS_DOMAIN, **saved} for saved in (now, before))
     managed = before.get("controlPlane") == Management.MANAGED
     lines = [
         f"{NAMESPACE}:{key}: got {reason}: {MOVE_HINT if managed or key in STORED_IN_ETCD else RESTORE_HINT}."

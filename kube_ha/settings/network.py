@@ -1,5 +1,6 @@
 """Settings of a stack's network."""
 
+import re
 from collections.abc import Mapping
 from ipaddress import IPv4Network
 from itertools import combinations
@@ -7,8 +8,10 @@ from typing import Annotated, Final, Self
 
 from pydantic import AfterValidator, Field, field_validator, model_validator
 
+from kube_ha.settings.components import DNS_NAME
 from kube_ha.settings.group import Group
 
+DEFAULT_DNS_DOMAIN: Final = "cluster.local"
 UNUSABLE: Final = {
     "this host": IPv4Network("0.0.0.0/8"),
     "loopback": IPv4Network("127.0.0.0/8"),
@@ -61,6 +64,16 @@ class NetworkSettings(Group):
     """
     service_cidr: Range = IPv4Network("10.96.0.0/16")
     """Address range of the Services, from /12 to /24."""
+    dns_domain: str = DEFAULT_DNS_DOMAIN
+    """DNS domain of the cluster's Services. It cannot change later."""
+
+    @field_validator("dns_domain")
+    @classmethod
+    def validate_dns_domain(cls, value: str) -> str:
+        domain = value.strip().lower().strip(".")
+        if not re.fullmatch(DNS_NAME, domain) or len(domain) > 100:
+            raise ValueError("expected a DNS name of up to 100 characters, such as cluster.local")
+        return domain
 
     @field_validator("cidr")
     @classmethod

@@ -31,6 +31,10 @@ RESTRICTED: Final[Mapping[str, tuple[str, ...]]] = {
     **{f"loadBalancer.{key}": NOT_LOCAL for key in ("public", "cidrs")},
     **{f"network.existing.{key}": ("GKE",) for key in ("podRange", "serviceRange")},
     **{f"workers[N].{key}": NOT_LOCAL for key in ("types", "min", "max", "spot")},
+    **{f"workers[N].{key}": ("aws",) for key in ("diskGb", "securityGroupIds")},
+    "workers[N].kubelet": SELF_MANAGED,
+    "backups.copyRegion": ("aws",),
+    "network.dnsDomain": SELF_MANAGED,
     "loadBalancer.kind": ("local",),
     "loadBalancer.certificate": ("aws",),
     "network.existing": NOT_LOCAL,
@@ -44,6 +48,7 @@ validators.
 """
 
 TYPE_NAMES: Final = {
+    Any: "value",
     str: "string",
     int: "integer",
     bool: "boolean",

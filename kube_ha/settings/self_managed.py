@@ -6,6 +6,7 @@ from typing import Any, Self
 from pydantic import Field, field_validator, model_validator
 
 from kube_ha.releases import ETCD, NEWEST_ETCD
+from kube_ha.settings.extra_args import ExtraArgs
 from kube_ha.settings.group import Group
 
 
@@ -29,6 +30,13 @@ class EtcdSettings(Group):
     changes: bool = True
     """Copy every write to the backup bucket within seconds, for point-in-time restores (docs/snapshots.md). This costs
     about 4 USD a month on S3.
+    """
+    extra_args: ExtraArgs = Field(default_factory=dict)
+    """Flags of etcd, such as `max-request-bytes: 3145728`."""
+    quota_gb: int = Field(default=8, ge=1, le=100)
+    """Maximum size of etcd's database in GiB. At this size, etcd rejects writes."""
+    disk_gb: int | None = Field(default=None, ge=2, le=16_384)
+    """Size of each member's volume in GiB. A volume can grow, but cannot shrink. Default: large enough for the quota.
     """
 
     @field_validator("version", mode="before")
@@ -64,6 +72,10 @@ class MachineSettings(Group):
     """
     image: str | None = Field(default=None, min_length=1)
     """ID of a Debian 12 AMI. Default: the newest image at the first update. Later updates keep that image."""
+    worker_policy_arns: tuple[str, ...] = ()
+    """ARNs of additional IAM managed policies for the workers' role."""
+    permissions_boundary: str | None = None
+    """ARN of an IAM policy to set as the permissions boundary of every role that the stack creates."""
 
 
 class AddOnSettings(Group):

@@ -30,11 +30,20 @@ from kube_ha.releases import RELEASES
 from kube_ha.settings import errors as setting_errors
 from kube_ha.settings import existing_network, load_balancer, node_pools
 from kube_ha.settings.authorities import AuthoritySettings
+from kube_ha.settings.backups import BackupSettings
+from kube_ha.settings.components import (
+    ApiServerSettings,
+    ControllerManagerSettings,
+    File,
+    FileSettings,
+    SchedulerSettings,
+)
 from kube_ha.settings.group import Group
 from kube_ha.settings.load_balancer import LoadBalancerSettings
 from kube_ha.settings.managed import DnsSettings, NodeSettings
 from kube_ha.settings.monitoring import MonitoringSettings
 from kube_ha.settings.network import NetworkSettings
+from kube_ha.settings.registries import ProxySettings, RegistrySettings
 from kube_ha.settings.self_managed import (
     AddOnSettings,
     AuthenticationSettings,
@@ -63,8 +72,13 @@ class SettingsError(ValueError):
 
 SELF_MANAGED_ONLY: Final = (
     "masters", "etcd", "machines", "authentication", "authorities", "keys", "network_plugin", "network_policies",
-    "add_ons", "allow_end_of_life",
+    "add_ons", "allow_end_of_life", "api_server", "controller_manager", "scheduler", "feature_gates", "files",
+    "kubelet", "registries", "proxy", "trusted_certificates", "backups", "schedule_on_control_plane",
 )  # fmt: skip
+VERBATIM: Final = ("files", "registries")
+"""Settings that hold passwords or file contents, whose characters must not change."""
+NESTED_SELF_MANAGED_ONLY: Final = ("dns_domain", "kubelet")
+NESTED_EC2_ONLY: Final = ("copy_region", "disk_gb", "security_group_ids")
 MANAGED_ONLY: Final = ("nodes", "administrators", "dns")
 
 
@@ -117,6 +131,28 @@ class Settings(Group):
     """Number of control plane nodes. Default: depends on the scenario."""
     etcd: EtcdSettings = EtcdSettings()
     """Version, size and timing of etcd."""
+    api_server: ApiServerSettings = ApiServerSettings()
+    """Flags, certificate names and configuration files of the API server (docs/configuration.md)."""
+    controller_manager: ControllerManagerSettings = ControllerManagerSettings()
+    """Flags of the controller manager."""
+    scheduler: SchedulerSettings = SchedulerSettings()
+    """Flags and configuration file of the scheduler."""
+    feature_gates: Mapping[str, bool] = Field(default_factory=dict)
+    """Kubernetes feature gates for the API server, the controller manager, the scheduler and the kubelets."""
+    files: tuple[FileSettings, ...] = ()
+    """Files that flags or other configuration files name."""
+    kubelet: Mapping[str, Any] = Field(default_factory=dict)
+    """Fields of KubeletConfiguration for all nodes, such as `maxPods: 200`."""
+    registries: tuple[RegistrySettings, ...] = ()
+    """Mirrors, logins and CAs of container registries."""
+    proxy: ProxySettings = ProxySettings()
+    """HTTP proxy for image pulls and for the API server's outbound requests."""
+    trusted_certificates: tuple[File, ...] = ()
+    """Paths or contents of CA certificates that containerd and the control plane trust, besides the system's."""
+    backups: BackupSettings = BackupSettings()
+    """Schedule, retention and second copy of the etcd snapshots."""
+    schedule_on_control_plane: bool | None = None
+    """Run applications on the control plane nodes. Default: only in a development stack without workers."""
     network: NetworkSettings = NetworkSettings()
     """Address ranges of machines, pods and Services."""
     network_plugin: NetworkPlugin = NetworkPlugin.REFERENCE
@@ -207,6 +243,18 @@ class Settings(Group):
             value = getattr(self, name)
             if name in self.model_fields_set and (value.model_fields_set if isinstance(value, Group) else True):
                 raise ValueError(f"{to_camel(name)}: this setting does not apply to {platform}. Remove it")
+        return self
+
+    @model_validator(mode="after")
+    def reject_inapplicable_nested_settings(self) -> Self:
+        platform = self.inapplicable_settings[0]
+        self_managed = self.control_plane is Management.SELF_MANAGED
+        on_ec2 = self_managed and self.cloud is Cloud.AWS
+        groups = {"network": self.network, "backups": self.backups}
+        for path, group in (*groups.items(), *((f"workers[{i}]", group) for i, group in enumerate(self.workers))):
+            for name in sorted(group.model_fields_set):
+                if (name in NESTED_SELF_MANAGED_ONLY and not self_managed) or (name in NESTED_EC2_ONLY and not on_ec2):
+                    raise ValueError(f"{path}.{to_camel(name)}: this setting does not apply to {platform}. Remove it")
         return self
 
     @model_validator(mode="after")
@@ -396,6 +444,11 @@ class Settings(Group):
         return self.zones or REGIONS[self.cloud][self.region][: MANAGED_PLANS[self.cloud][self.scenario].zones]
 
     @property
+    def runs_applications_on_control_plane(self) -> bool:
+        default = self.scenario is Scenario.DEVELOPMENT and not self.workers
+        return default if self.schedule_on_control_plane is None else self.schedule_on_control_plane
+
+    @property
     def managed_version(self) -> str | None:
         """Minor version to request for a managed control plane, or None for the cloud's default."""
         return self.kubernetes_version if "kubernetes_version" in self.model_fields_set else None
@@ -411,6 +464,7 @@ class Settings(Group):
             plane = MANAGED_PLANS[self.cloud][self.scenario]
             return managed(self.scenario, self.used_zones, plane.zones, plane.survives)
         topology = plan(self.scenario, self.chosen_zones, masters=self.masters, members=self.etcd.members)
+        topology = replace(topology, snapshots=self.backups.plan(topology.snapshots))
         return topology if self.load_balancer.endpoint is None else replace(topology, load_balancer=False)
 
 
@@ -425,16 +479,17 @@ def load(config: Mapping[str, str]) -> Settings:
         SettingsError: The settings are invalid. The message has one line per problem.
     """
     prefix = f"{NAMESPACE}:"
-    # Pasted text may contain decomposed characters (é as two code points) or no-break spaces. Clouds reject both.
-    raw = {
-        key.removeprefix(prefix): decode_value(normalize("NFC", value).replace("\N{NO-BREAK SPACE}", " "))
-        for key, value in config.items()
-        if key.startswith(prefix)
-    }
+    texts = {key.removeprefix(prefix): value for key, value in config.items() if key.startswith(prefix)}
+    raw = {key: decode_value(text if key in VERBATIM else clean_pasted(text)) for key, text in texts.items()}
     try:
         return Settings.model_validate(raw)
     except ValidationError as error:
         raise SettingsError("\n".join(setting_errors.format_errors(error, Settings, NAMESPACE))) from None
+
+
+def clean_pasted(text: str) -> str:
+    """Replace decomposed characters (é as two code points) and no-break spaces. Clouds reject both."""
+    return normalize("NFC", text).replace("\N{NO-BREAK SPACE}", " ")
 
 
 def decode_value(value: str) -> Any:

@@ -59,7 +59,11 @@ def read(path: Path) -> str:
 
 def read_yaml(path: Path) -> Any:
     """Return a YAML file's content. Raise the same errors as `read`, and UnreadableError for invalid YAML."""
-    text = read(path)
+    return parse_yaml(read(path), path)
+
+
+def parse_yaml(text: str, path: Path | str) -> Any:
+    """Return the content of YAML text. Errors name `path` as the text's origin."""
     try:
         loader = Loader(text)
         node = loader.get_single_node()

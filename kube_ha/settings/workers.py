@@ -3,7 +3,7 @@
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from typing import Final, Self
+from typing import Any, Final, Self
 
 from pydantic import Field, field_validator, model_validator
 
@@ -54,6 +54,12 @@ class WorkerGroup(Group):
     """Labels of the group's nodes."""
     taints: tuple[str, ...] = ()
     """Taints of the group's nodes, such as dedicated=batch:NoSchedule."""
+    kubelet: Mapping[str, Any] = Field(default_factory=dict)
+    """Fields of KubeletConfiguration for this group. They override the cluster's `kubelet` setting."""
+    disk_gb: int | None = Field(default=None, ge=20, le=16_384)
+    """Size of each machine's disk in GiB."""
+    security_group_ids: tuple[str, ...] = ()
+    """IDs of up to four additional security groups for the group's machines."""
 
     @field_validator("types", "zones")
     @classmethod

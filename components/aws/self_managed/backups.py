@@ -71,8 +71,7 @@ class Backups(pulumi.ComponentResource):
         # If the bucket is retained, retain its security settings too.
         self.bucket_child = pulumi.ResourceOptions(parent=bucket, retain_on_delete=self.retain)
         versioning = self.enable_versioning()
-        self.enable_encryption()
-        self.restrict_access()
+        self.protections = [versioning, self.enable_encryption(), self.restrict_access()]
         self.configure_lifecycle(versioning)
         for key, upload in args.uploads.items():
             # The file may be missing in a preview. The key and the checksum then show whether the object changes.
@@ -100,11 +99,11 @@ class Backups(pulumi.ComponentResource):
             opts=self.bucket_child,
         )
 
-    def enable_encryption(self) -> None:
+    def enable_encryption(self) -> pulumi.Resource:
         default = s3.BucketServerSideEncryptionConfigurationRuleApplyServerSideEncryptionByDefaultArgs(
             sse_algorithm="aws:kms", kms_master_key_id=self.args.key_arn
         )
-        s3.BucketServerSideEncryptionConfiguration(
+        return s3.BucketServerSideEncryptionConfiguration(
             self.name,
             bucket=self.bucket,
             rules=[
@@ -115,7 +114,7 @@ class Backups(pulumi.ComponentResource):
             opts=self.bucket_child,
         )
 
-    def restrict_access(self) -> None:
+    def restrict_access(self) -> pulumi.Resource:
         block = s3.BucketPublicAccessBlock(
             self.name,
             bucket=self.bucket,
@@ -131,7 +130,7 @@ class Backups(pulumi.ComponentResource):
             rule=s3.BucketOwnershipControlsRuleArgs(object_ownership="BucketOwnerEnforced"),
             opts=self.bucket_child,
         )
-        s3.BucketPolicy(
+        return s3.BucketPolicy(
             self.name,
             bucket=self.bucket,
             policy=pulumi.Output.json_dumps(policies.tls_only(self.arn)),

@@ -10,7 +10,7 @@ import pulumi
 from kube_ha.components.aws import addresses, endpoints, existing_network, machine_types, policies
 from kube_ha.components.aws.foundation import ControlPlaneOnAws
 from kube_ha.components.aws.network import Network, NetworkArgs
-from kube_ha.components.aws.self_managed import user_data
+from kube_ha.components.aws.self_managed import objects, user_data
 from kube_ha.components.aws.self_managed.backups import Backups, BackupsArgs, Upload
 from kube_ha.components.aws.self_managed.balancers import create_balancers
 from kube_ha.components.aws.self_managed.dns import Alias, Dns, DnsArgs
@@ -89,6 +89,12 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             "load_balancer_dns_name": balancer.dns_name if balancer else "",
             "alarm_topic_arn": self.monitoring.topic_arn,
         }
+
+    def put_object(self, key: str, content: pulumi.Output[str], opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
+        return objects.put(f"{self.name}-{key}", self.store, key, content, opts)
+
+    def get_object(self, bucket: str, key: str) -> bytes | None:
+        return objects.get(bucket, key, self.invoke_options)
 
     def provide_files(self) -> None:
         """Collect the binaries and other files that machines download from the S3 bucket.

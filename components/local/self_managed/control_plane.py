@@ -18,6 +18,8 @@ from kube_ha.components.self_managed import SelfManaged
 from kube_ha.control_plane import downloads, machine_document, machine_groups
 from kube_ha.control_plane.machine_document import Identity, document
 from kube_ha.local.provider import resources as local
+from kube_ha.local.provider.bucket_client import BucketClient
+from kube_ha.local.provider.client import Client
 from kube_ha.node.agent.base.files import sha256_of
 from kube_ha.node.boot import bundle, cloud_init, size
 from kube_ha.node.boot.machine import Balancing, Peer, Proxy, Role
@@ -96,6 +98,14 @@ class ControlPlane(SelfManaged):
     def attachments(self) -> Mapping[str, Any]:
         return {"cluster_name": self.name, "network_id": self.network.id, "bucket_name": self.store.bucket}
 
+    def put_object(self, key: str, content: pulumi.Output[str], opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
+        args = local.BucketObjectArgs(bucket=self.store.bucket, key=key, content=content)
+        return local.BucketObject(f"{self.name}-{key}", args, opts)
+
+    def get_object(self, bucket: str, key: str) -> bytes | None:
+        objects = BucketClient(Client(), pulumi.get_stack(), bucket)
+        return objects.get(key)[0] if objects.list(key) else None
+
     def uploads(self) -> Mapping[str, Upload]:
         size_file = self.size_file()
         return {
@@ -166,6 +176,7 @@ class ControlPlane(SelfManaged):
                 network=self.network.id,
                 image=self.workers_image,
                 settings=self.settings,
+                bucket=self.name,
                 endpoint=self.host,
                 authorities=self.pki.cas["kubernetes-ca"].trusted,
                 machines=addresses.workers(self.settings.network.cidr, self.topology.zones, self.settings.workers),

@@ -25,6 +25,7 @@ class WorkersArgs:
     network: pulumi.Input[str]
     image: Path
     settings: Settings
+    bucket: str = ""
     endpoint: str
     """Address of the Kubernetes API, as host:port."""
     authorities: pulumi.Input[str]
@@ -70,6 +71,7 @@ class Workers(pulumi.ComponentResource):
                     ca_certificate=authorities.encode(),
                     host=host.container(),
                     secret=SECRET,
+                    bucket=args.bucket,
                     drain_program=draining.program(),
                 )
             )

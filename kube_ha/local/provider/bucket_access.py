@@ -1,25 +1,33 @@
-"""Access rules for the kube-ha agent on a load balancer machine to the stack's bucket.
-
-The agent may read its boot files. It may also use the files that coordinate rolling updates
-(`node/agent/health/rolling.py`).
-"""
+"""Access rules for the machines of a local stack to the stack's bucket. They follow the IAM policies on AWS."""
 
 import re
 from typing import Final, Literal
+
+from kube_ha.local.provider.specs import BALANCER, WORKER
 
 Action = Literal["list", "read", "write", "delete"]
 
 CLUSTER: Final = "clusters/[^/]+"
 
 
+def is_allowed(role: str, machine: str, action: Action, key: str) -> bool:
+    if role == WORKER:
+        return action == "read" and key.startswith("artifacts/configuration/")
+    if role == BALANCER:
+        return is_balancer_allowed(machine, action, key)
+    # Only the deployer writes the machines' programs and configuration.
+    return action in ("list", "read") or not key.startswith(("agent/", "artifacts/"))
+
+
 def is_balancer_allowed(machine: str, action: Action, key: str) -> bool:
     """Return whether the load balancer `machine` may perform `action` on a bucket object.
 
+    A load balancer may read its boot files, and use the files that coordinate rolling updates.
     `key` is the object's key. For the `list` action, it is the prefix to list.
     """
     allowed = {
         "list": rf"{CLUSTER}/machines/",
-        "read": rf"(agent|artifacts)/.+|{CLUSTER}/(record|lock|machines/[^/]+)\.json",
+        "read": rf"(agent|artifacts)/(?!configuration/).+|{CLUSTER}/(record|lock|machines/[^/]+)\.json",
         "write": rf"{CLUSTER}/(lock|machines/{re.escape(machine)})\.json",
         # The agent deletes the records of machines that were removed from the stack.
         "delete": rf"{CLUSTER}/(machines|healed)/[^/]+\.json",

@@ -150,6 +150,9 @@ class Hardware:
         bucket = self.buckets.get(spec.bucket)
         if bucket is None:
             raise MissingError(f"bucket {spec.bucket!r} not found")
+        if spec.source is None:
+            bucket.put(spec.key, iter([(spec.content or "").encode()]))
+            return
         actual_sha256 = sha256(Path(spec.source))
         if actual_sha256 != spec.sha256:
             raise MissingError(

@@ -86,7 +86,7 @@ def unmet_requirements(
                 f"the volumes need {needed} MiB of disk space, but this host has only {host.disk_mb} MiB"
                 " free. Free some disk space",
             )
-    elif isinstance(spec, specs.BucketObject) and not Path(spec.source).is_file():
+    elif isinstance(spec, specs.BucketObject) and spec.source and not Path(spec.source).is_file():
         yield (
             "source",
             f"cannot upload {spec.source} to the bucket, because the file does not exist. Run `kube-ha tools`",

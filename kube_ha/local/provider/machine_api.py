@@ -32,8 +32,8 @@ Only for control plane nodes:
     PUT /v1/blackholes
         Drop packets to {"cidr"} that match no pod route, so that they do not leave the network.
 
-Workers cannot access objects, and load balancers only those listed in `bucket_access` (otherwise 403). Errors are
-{"error"}. A request body needs a Content-Length (otherwise 411).
+Each role can access only the objects listed in `bucket_access` (otherwise 403). Errors are {"error"}.
+A request body needs a Content-Length (otherwise 411).
 """
 
 import socket
@@ -44,7 +44,7 @@ from typing import Protocol
 
 from kube_ha.local.provider import netns, network, specs, volumes
 from kube_ha.local.provider.addresses import Addresses
-from kube_ha.local.provider.bucket_access import Action, is_balancer_allowed
+from kube_ha.local.provider.bucket_access import Action, is_allowed
 from kube_ha.local.provider.keeper import Keeper, Order, Status
 from kube_ha.local.provider.network import METADATA_ADDRESS
 from kube_ha.local.provider.object_api import ObjectApi
@@ -265,13 +265,11 @@ class MachineApi:
 
     def _permit(self, request: Request, action: Action, key: str) -> None:
         group, slot, _ = self._caller(request)
-        if group.role == BALANCER and not is_balancer_allowed(slot.machine, action, key):
-            raise HttpError(
-                403, f"{slot.machine} is a load balancer and is not allowed to {action} {key!r} in the bucket"
-            )
+        if not is_allowed(group.role, slot.machine, action, key):
+            role = {BALANCER: "a load balancer", WORKER: "a worker"}.get(group.role, "a control plane machine")
+            raise HttpError(403, f"{slot.machine} is {role} and is not allowed to {action} {key!r} in the bucket")
 
     def _bucket(self, request: Request, name: str) -> Bucket:
-        self._reject_worker(request)
         for resource in self._cloud.state.of_kind(Kind.BUCKET):
             if (
                 resource.network == self._name

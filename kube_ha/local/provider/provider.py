@@ -38,6 +38,8 @@ THREADS = 64
 It is high because the engine sends all independent requests at once, and each request may wait for machines to boot.
 """
 
+SECRET_PROPERTIES = {Kind.SECRET: "value", Kind.BUCKET_OBJECT: "content"}
+
 Context = grpc.ServicerContext
 
 
@@ -154,7 +156,7 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
             if live is None:
                 return provider_pb2.ReadResponse()
             spec = specs.parse(kind, {name: live[name] for name in live if name not in _outputs_only(kind)})
-            secret_names = frozenset({"value"}) if kind is Kind.SECRET else frozenset()
+            secret_names = frozenset({SECRET_PROPERTIES[kind]}) if kind in SECRET_PROPERTIES else frozenset()
             return provider_pb2.ReadResponse(
                 id=request.id,
                 properties=to_struct(live, secret_names),
@@ -231,10 +233,11 @@ def _outputs_only(kind: Kind) -> list[str]:
 
 
 def _mark_secrets(kind: Kind, properties: struct_pb2.Struct) -> struct_pb2.Struct:
-    """Return a resource's properties. For a `Secret` resource, mark the `value` property as a Pulumi secret."""
-    if kind is not Kind.SECRET or not isinstance(value := to_dict(properties).get("value"), str):
+    """Return a resource's properties. Mark the property in `SECRET_PROPERTIES` as a Pulumi secret."""
+    name = SECRET_PROPERTIES.get(kind, "")
+    if not isinstance(value := to_dict(properties).get(name), str):
         return properties
-    return merge_properties(properties, {"value": value}, frozenset({"value"}))
+    return merge_properties(properties, {name: value}, frozenset({name}))
 
 
 def serve(engine_address: str) -> None:

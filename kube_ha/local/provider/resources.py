@@ -119,10 +119,12 @@ class BucketArgs:
 class BucketObjectArgs:
     bucket: pulumi.Input[str]
     key: pulumi.Input[str]
-    source: pulumi.Input[str]
+    source: pulumi.Input[str] | None = None
     """Path of a file on this host."""
-    sha256: pulumi.Input[str]
+    sha256: pulumi.Input[str] | None = None
     """SHA-256 of the file, in hexadecimal. A mismatch is an error."""
+    content: pulumi.Input[str] | None = None
+    """Text to store instead of a file. It is always a secret in Pulumi's state."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -147,8 +147,15 @@ class Bucket(Spec):
 class BucketObject(Spec):
     bucket: Name
     key: Key
-    source: str
-    sha256: Sha256
+    source: str | None = None
+    sha256: Sha256 | None = None
+    content: str | None = Field(default=None, repr=False)
+
+    @model_validator(mode="after")
+    def _has_one_source(self) -> Self:
+        if (self.source is None) is (self.content is None) or (self.source is None) is not (self.sha256 is None):
+            raise ValueError("a bucket object needs either `source` and `sha256`, or `content`")
+        return self
 
 
 class Readiness(Spec):

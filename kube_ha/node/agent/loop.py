@@ -34,6 +34,7 @@ class Loop:
         self._reporter = reporter
         self._done: list[Step] = []
         self._last_healthy_at = time.monotonic()
+        context.announce = lambda phase, message: reporter.publish(ready=False, phase=phase, message=message)
 
     def forever(self, rolling: Rolling) -> None:
         """Run the loop.

@@ -1,5 +1,6 @@
 """The base class of the agent's steps, and the context that they receive."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import ClassVar
@@ -9,6 +10,7 @@ from kube_ha.node.agent.base.metrics import Metrics
 from kube_ha.node.agent.base.systemd import Services
 from kube_ha.node.agent.cloud import Cloud, Instance
 from kube_ha.node.boot.machine import Machine
+from kube_ha.node.configuration import Configuration
 from kube_ha.node.etcd.lock import ClusterLock
 from kube_ha.node.etcd.record import Keys
 
@@ -95,9 +97,16 @@ class Context:
     """Reason why this unhealthy machine must be replaced, or None. A changed instance template also causes a
     replacement, but is not recorded here.
     """
+    configuration: Configuration = field(default_factory=Configuration)
+    """The user's settings that this machine runs. `machine` includes their etcd and backup settings."""
+    announce: Callable[[str, str], None] = lambda phase, message: None
+    """Function that reports this machine as not ready, for a step that is about to block the main loop."""
+    booted_with: Machine = field(init=False)
+    """The machine configuration from the user data."""
     lock: ClusterLock = field(init=False)
 
     def __post_init__(self) -> None:
+        self.booted_with = self.machine
         self.lock = ClusterLock(self.cloud, Keys(self.machine.uid).lock, self.machine.name)
 
 

@@ -6,6 +6,7 @@ from kube_ha.node.agent.backup.restore import Restore
 from kube_ha.node.agent.backup.restore_drill import RestoreDrill
 from kube_ha.node.agent.backup.snapshots import Snapshots
 from kube_ha.node.agent.backup.undelete import Undelete
+from kube_ha.node.agent.configuration.rollout import Configure
 from kube_ha.node.agent.etcd.leader_check import LeaderCheck
 from kube_ha.node.agent.etcd.local_proxy import LocalEtcdProxy
 from kube_ha.node.agent.etcd.member import Etcd
@@ -50,6 +51,7 @@ def all_steps() -> tuple[Step, ...]:
         Secrets(),  # Fetch the etcd CAs with the machine's own role.
         Artifacts(),  # Download binaries, pinned by version and SHA-256.
         Packages(),  # Install OS packages that the image lacks.
+        Configure(),  # Load the user's settings, and apply changes to them in place.
         Restore(),  # Stop this node's control plane during an etcd restore, then start it again.
         Etcd(),  # Join the etcd cluster and start etcd.
         Peers(),  # Close stalled connections to other members.

@@ -22,6 +22,7 @@ _PROJECT = _PACKAGE.parents[1]
 EXCLUDED: Final = (
     *("boot/bare_source.py", "boot/bundle.py"),
     *("boot/worker.py", "boot/worker_files.py", "kubernetes/draining.py", "kubernetes/worker_drain.py"),
+    "kubernetes/configuring.py",
 )
 """Source files that are left out of the agent's archive: build tools and code that only workers run. Changing them
 therefore does not replace control plane nodes.

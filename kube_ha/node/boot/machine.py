@@ -6,9 +6,9 @@ the agent reads it. Both sides use these classes, so the agent can read every co
 
 from enum import StrEnum
 from pathlib import Path
-from typing import Final, Self
+from typing import Any, Final, Self
 
-from pydantic import BaseModel, ConfigDict, model_validator
+from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from kube_ha.node import platforms
 from kube_ha.node.platform_spec import Platform
@@ -58,6 +58,8 @@ class Etcd(Document):
     heartbeat_ms: int
     election_ms: int
     quota_bytes: int = 8 * 1024**3
+    options: dict[str, Any] = Field(default_factory=dict)
+    """The user's additional keys for etcd's configuration file. They come from the cluster configuration."""
 
     def member(self, name: str) -> Peer | None:
         return next((member for member in self.members if member.name == name), None)

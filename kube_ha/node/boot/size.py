@@ -30,6 +30,12 @@ class Size(Stored):
     etcd: str | None = None
     """Desired etcd minor version, such as 3.7. None if an older kube-ha version wrote this data to the bucket."""
 
+    schedulable: bool = False
+    """Whether applications may run on control plane nodes."""
+
+    def encode(self) -> bytes:
+        return self.model_dump_json(exclude=None if self.schedulable else {"schedulable"}).encode()
+
     def write(self, folder: Path) -> Path:
         content = self.encode()
         file = folder / f"size-{hashlib.sha256(content).hexdigest()[:16]}.json"

@@ -19,7 +19,7 @@ from kube_ha.node.boot import worker_files
 from kube_ha.node.boot.bare_source import bare
 from kube_ha.node.boot.machine import Artifact
 from kube_ha.node.boot.worker_files import OBTAIN
-from kube_ha.node.kubernetes import cni, containerd, draining, failover, kubelet
+from kube_ha.node.kubernetes import cni, configuring, containerd, draining, failover, host_configuration, kubelet
 from kube_ha.node.kubernetes.kernel import MODULES, SYSCTLS
 from kube_ha.node.kubernetes.kubeadm import API_VERSION
 from kube_ha.node.kubernetes.kubelet import Host
@@ -90,6 +90,8 @@ class Worker:
     """
     lifecycle_hook: str = ""
     """Name of the Auto Scaling lifecycle hook that delays termination until the Node is drained."""
+    group: str = ""
+    """Name of the worker group. Only a worker in a group applies the stack's kubelet, registry and proxy settings."""
     host: Host
 
 
@@ -105,6 +107,7 @@ def render(worker: Worker) -> str:
         _unit(JOIN_UNIT): join_service(worker),
         _unit(failover.UNIT): failover.service(worker.service_cidr),
         **{_unit(name): text for name, text in group_units(worker).items()},
+        **({host_configuration.WORKER_FILE: configuration_source(worker)} if worker.group else {}),
         **({_unit(draining.UNIT): draining.service(worker.endpoint, worker.lifecycle_hook)} if drains(worker) else {}),
     }
     programs = {
@@ -135,7 +138,7 @@ def render(worker: Worker) -> str:
 
 
 def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
-    """Yield cloud-init `write_files` entries for the API failover program and the Node drain program.
+    """Yield cloud-init `write_files` entries for the worker's Python programs.
 
     A program is omitted if the worker downloads it from the bucket.
     """
@@ -143,6 +146,15 @@ def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
         yield packed(failover.PROGRAM, failover.program(), compressed=bool(worker.files))
     if worker.drain_program:
         yield packed(draining.PROGRAM, worker.drain_program)
+    if worker.group and not fetches(worker, configuring.PROGRAM):
+        yield packed(configuring.PROGRAM, configuring.program())
+
+
+def configuration_source(worker: Worker) -> str:
+    """Return the JSON file that tells the worker where to find its settings."""
+    platform = platforms.get_platform(worker.cloud)
+    source = {"endpoint": worker.endpoint, "group": worker.group, "bucket": worker.bucket}
+    return json.dumps({**source, "fetch": platform.fetch, "ecr": platform.has_ecr}, separators=(",", ":"))
 
 
 def drains(worker: Worker) -> bool:
@@ -166,7 +178,8 @@ def group_units(worker: Worker) -> dict[str, str]:
     if not worker.secret:
         return {}
     ready = {READY_UNIT: ready_service(worker)} if worker.cloud == "local" else {}
-    return {**ready, REGISTER_UNIT: register_service(worker)}
+    settings = {configuring.UNIT: configuring.service(PATH)} if worker.group else {}
+    return {**ready, **settings, REGISTER_UNIT: register_service(worker)}
 
 
 def packed(path: str, source: str, *, compressed: bool = False) -> dict[str, str]:
@@ -285,6 +298,7 @@ for module in {" ".join(MODULES)}; do modprobe --quiet "$module" || true; done
 while read -r file value; do if [ -e "$file" ]; then echo "$value" > "$file"; fi; done <<END
 {settings}
 END
+{f"python3 {configuring.PROGRAM} boot" if worker.group else ""}
 """
 
 

@@ -124,6 +124,11 @@ def configuration(member: machine.Peer, etcd: machine.Etcd, files: Files, start:
         "log-level": "info",
         "log-outputs": ["stderr"],
     }
+    for key, value in etcd.options.items():
+        if key == "feature-gates":
+            options[key] += f",{value}"
+        else:
+            options[key] = {**options.get(key, {}), **value} if isinstance(value, dict) else value
     return json.dumps(options, indent=1, sort_keys=True) + "\n"
 
 

@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from kube_ha.node.kubernetes import cni
+from kube_ha.node.kubernetes.host_configuration import CONTAINERD_ENVIRONMENT, REGISTRIES
 from kube_ha.node.kubernetes.kubelet import Host
 
 UNIT: Final = "containerd.service"
@@ -33,6 +34,9 @@ version = 3
   sandbox = "{SANDBOX_IMAGE}"
 {pinned}\
 
+[plugins."io.containerd.cri.v1.images".registry]
+  config_path = "{REGISTRIES}"
+
 [plugins."io.containerd.cri.v1.runtime"]
   restrict_oom_score_adj = {restrict}
 
@@ -59,6 +63,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=notify
 Environment=PATH=/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+EnvironmentFile=-{CONTAINERD_ENVIRONMENT}
 ExecStartPre=-/sbin/modprobe overlay
 # Also after a reboot no pod runs without them.
 ExecStartPre=/usr/bin/env nft --file {cni.RULES}

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from kube_ha.node.boot.machine import Machine
+from kube_ha.node.configuration import Configuration
 from kube_ha.node.etcd.local_proxy import ENDPOINT
 from kube_ha.node.health import (
     API_PORT,
@@ -14,7 +15,7 @@ from kube_ha.node.health import (
     grace_period_seconds,
     shutdown_delay_seconds,
 )
-from kube_ha.node.kubernetes import addons, audit, kubelet, pod_identity
+from kube_ha.node.kubernetes import addons, audit, kubelet, pod_identity, user_additions
 from kube_ha.node.kubernetes.kubelet import CIPHERS, Host
 
 API_VERSION: Final = "kubeadm.k8s.io/v1beta4"
@@ -52,14 +53,16 @@ only after an hour, because each probe would wait 15 s.
 Document = dict[str, Any]
 
 
-def render(machine: Machine, host: Host, bootstrap_token: str | None = None) -> str:
+def render(
+    machine: Machine, host: Host, bootstrap_token: str | None = None, configuration: Configuration | None = None
+) -> str:
     """Render all kubeadm documents for a control plane node as a YAML stream of JSON documents.
 
     Pass `bootstrap_token` only for the phase that uploads it. Without the token, the file contains no secret.
     """
     documents = (
         init_configuration(machine, bootstrap_token),
-        cluster(machine),
+        user_additions.add(cluster(machine), configuration or Configuration()),
         kubelet.render(machine, host),
         proxy(machine, host),
     )

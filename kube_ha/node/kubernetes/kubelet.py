@@ -6,6 +6,7 @@ from typing import Any, Final
 from kube_ha.node import platforms
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.health import HTTP2_IDLE_SECONDS, NODE_SILENT_SECONDS
+from kube_ha.node.kubernetes.host_configuration import DROP_INS, KUBELET_ENVIRONMENT
 from kube_ha.node.platforms import local
 
 UNIT: Final = "kubelet.service"
@@ -107,8 +108,11 @@ Environment="KUBELET_KUBECONFIG_ARGS=--bootstrap-kubeconfig=/etc/kubernetes/boot
   --kubeconfig=/etc/kubernetes/kubelet.conf"
 Environment=HTTP2_READ_IDLE_TIMEOUT_SECONDS={HTTP2_IDLE_SECONDS} HTTP2_PING_TIMEOUT_SECONDS={HTTP2_IDLE_SECONDS}
 Environment=KUBELET_CONFIG_ARGS=--config={CONFIGURATION}
+EnvironmentFile=-{KUBELET_ENVIRONMENT}
 EnvironmentFile=-/var/lib/kubelet/kubeadm-flags.env
-ExecStart={executable} $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELET_KUBEADM_ARGS
+ExecStartPre=/bin/mkdir -p {DROP_INS}
+ExecStart={executable} --config-dir={DROP_INS} \\
+  $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELET_KUBEADM_ARGS $KUBELET_EXTRA_ARGS
 Restart=always
 RestartSec=1
 # The pods of a kubelet that restarts go on.

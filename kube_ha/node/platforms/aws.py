@@ -33,6 +33,7 @@ PROVIDER_ID=aws:///$ZONE/$(cloud-init query instance_id)
     replaces_workers=True,
     remembers_ended_machines=True,
     has_ebs=True,
+    has_ecr=True,
     has_session_manager=True,
     has_pod_identity=True,
 )

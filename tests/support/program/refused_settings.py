@@ -36,7 +36,7 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"etcd": {"member": 3}},
-        "kube-ha:etcd.member: no such setting. Use one of: changes, electionMs, heartbeatMs, members, version",
+        "kube-ha:etcd.member: no such setting. Use one of: changes, diskGb, electionMs, extraArgs, heartbeatMs",
     ),
     ({"zones": ["zone-a", "zone-x"]}, "kube-ha:zones: region local has no zone zone-x. Choose from: zone-a, zone-b"),
     ({"region": "mars"}, "kube-ha:region: got 'mars'. On local, set it to one of: local"),
@@ -253,8 +253,8 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"zones": "zone-a"}, "kube-ha:zones: got 'zone-a'; expected a list, such as [zone-a]."),
     (
         {"etcd": 3},
-        "kube-ha:etcd: got 3; expected a map with some of these keys: changes, electionMs, heartbeatMs, members,"
-        " version.",
+        "kube-ha:etcd: got 3; expected a map with some of these keys: changes, diskGb, electionMs, extraArgs,"
+        " heartbeatMs, members, quotaGb, version.",
     ),
     ({"tags": "red"}, "kube-ha:tags: got 'red'; expected a map of names to values."),
     (

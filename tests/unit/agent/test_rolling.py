@@ -8,6 +8,7 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.node.agent.cloud import CloudError
+from kube_ha.node.agent.health import other_machines
 from kube_ha.node.agent.health import rolling as rolling_module
 from kube_ha.node.agent.health.rolling import LOCK_SECONDS, PURPOSE, Rolling
 from kube_ha.node.agent.loop import Loop
@@ -33,10 +34,11 @@ def others(context: Context, monkeypatch: pytest.MonkeyPatch) -> set[str]:
         presence = {"machine": member.name, "role": "master", "address": member.address}
         context.cloud.put(Keys("u1").presence(member.name), json.dumps(presence).encode())
     names = {member.address: member.name for member in MEMBERS}
-    monkeypatch.setattr(rolling_module, "_ready", lambda entry: entry["machine"] not in unhealthy)
-    monkeypatch.setattr(
-        rolling_module, "responds_ok", lambda url, timeout: names[url.split("/")[2].split(":")[0]] not in unhealthy
-    )
+    monkeypatch.setattr(other_machines, "_ready", lambda entry: entry["machine"] not in unhealthy)
+    for module in (rolling_module, other_machines):
+        monkeypatch.setattr(
+            module, "responds_ok", lambda url, timeout: names[url.split("/")[2].split(":")[0]] not in unhealthy
+        )
     monkeypatch.setattr(rolling_module, "TERMINATION_TIMEOUT_SECONDS", 0)
     return unhealthy
 
@@ -91,7 +93,7 @@ def test_no_machine_is_replaced_while_a_member_is_a_learner(
 ) -> None:
     """A learner passes health checks, but does not count for quorum."""
     change_template(context)
-    monkeypatch.setattr(rolling_module, "responds_ok", lambda url, timeout: not url.endswith("non_learner"))
+    monkeypatch.setattr(other_machines, "responds_ok", lambda url, timeout: not url.endswith("non_learner"))
     assert not replaced(context)
 
 
@@ -121,7 +123,7 @@ def test_two_machines_with_a_broken_template_do_not_wait_for_each_other(
     context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch, *, booted, api, away, goes
 ) -> None:
     monkeypatch.setattr(rolling_module, "BOOT_SECONDS", 0)
-    monkeypatch.setattr(rolling_module, "_ready", lambda entry: entry["machine"] != "master-2")
+    monkeypatch.setattr(other_machines, "_ready", lambda entry: entry["machine"] != "master-2")
     monkeypatch.setattr(rolling_module, "not_ready", lambda *_: api)
     context.booted = booted
     others.update(away)

@@ -35,10 +35,17 @@ class Objects:
         retain_until: float | None = None,
     ) -> str:  # fmt: skip
         conditions = {"IfNoneMatch": "*"} if if_absent else {} if if_match is None else {"IfMatch": if_match}
+        # Pulumi's AWS provider returns the body of an object only if its type is a text type.
+        kind = {"ContentType": "application/json"} if key.endswith(".json") else {}
         try:
             with translate_errors(key):
                 response = self._s3().put_object(
-                    Bucket=self._bucket, Key=key, Body=content, **conditions, **object_lock_arguments(retain_until)
+                    Bucket=self._bucket,
+                    Key=key,
+                    Body=content,
+                    **kind,
+                    **conditions,
+                    **object_lock_arguments(retain_until),
                 )
                 return str(response["ETag"])
         except NotFoundError as error:

@@ -1,5 +1,6 @@
 """The etcd operations for changing membership: controlling the local etcd process and querying the other members."""
 
+import json
 import shutil
 import subprocess
 import time
@@ -147,6 +148,13 @@ class EtcdCluster:
         self.services.start(UNIT, wait=False)
         self._await_log(data)
         self._configure(Start.with_log(path))
+
+    def reconfigure(self) -> bool:
+        """Rewrite the configuration file with the current options. Return False if etcd has never been configured."""
+        if not self.files.configuration.is_file():
+            return False
+        self._configure(Start.with_log(Path(json.loads(self.files.configuration.read_bytes())["data-dir"])))
+        return True
 
     def _configure(self, start: Start) -> bool:
         """Write the configuration file and return whether it changed."""

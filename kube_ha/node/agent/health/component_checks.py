@@ -4,6 +4,7 @@ import http.client
 import ssl
 import subprocess
 from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -45,10 +46,15 @@ def check_components(context: Context) -> Mapping[Part, str | None]:
         checks[Part.API_SERVER] = lambda: _check_http(
             http.client.HTTPSConnection(address, API_PORT, timeout=TIMEOUT_SECONDS, context=tls), LIVENESS_PATH
         )
-    for part, port in PORTS.items():
+    for part in PORTS:
         if kubelet_active and _has_manifest(context, part):
-            checks[part] = lambda port=port: _check_http(loopback_connection(port, unverified_tls_context()))  # type: ignore[misc]
+            checks[part] = partial(check_controller, part)
     return {part: check() for part, check in checks.items()}
+
+
+def check_controller(name: str) -> str | None:
+    """Return the error of the controller manager's or the scheduler's health check, or None."""
+    return _check_http(loopback_connection(PORTS[Part(name)], unverified_tls_context()))
 
 
 def _has_ca(context: Context) -> bool:

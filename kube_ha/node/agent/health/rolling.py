@@ -7,15 +7,14 @@ rollout after one machine. This module also shuts down gracefully when the cloud
 
 import json
 import time
-import urllib.request
 from collections.abc import Callable
-from typing import Any, Final, NoReturn
+from typing import Final, NoReturn
 
-from kube_ha.node.agent.base.common_objects import read_record
 from kube_ha.node.agent.base.kubectl import KubectlError, local_kubectl
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.etcd import downgrade
 from kube_ha.node.agent.etcd.cluster import LIVENESS_PATH, responds_ok
+from kube_ha.node.agent.health.other_machines import describe_unhealthy, is_healthy_voter, recorded_members
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.kubernetes.api_server import not_ready
 from kube_ha.node.agent.step import Context, NotYetError
@@ -24,7 +23,6 @@ from kube_ha.node.boot.machine import Role
 from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.etcd.lock import LockedError
 from kube_ha.node.etcd.record import Keys
-from kube_ha.node.health import AGENT_PORT
 
 PURPOSE: Final = "replacement"
 
@@ -147,7 +145,7 @@ class Rolling:
         The cloud delays the termination only briefly.
         """
         context = self._context
-        if self._is_removed() and ((members := self._members()) is None or context.machine.name in members):
+        if self._is_removed() and ((members := recorded_members(context)) is None or context.machine.name in members):
             context.log.changed(
                 "rolling",
                 "the cloud is terminating this machine. Waiting for the other etcd members to remove this member first",
@@ -228,7 +226,7 @@ class Rolling:
     def _must_wait_for_others(self) -> bool:
         if self._never_served():
             return False
-        if others := self._unhealthy_machines() or self._without_network():
+        if others := describe_unhealthy(self._context) or self._without_network():
             self._context.log.changed(
                 "rolling",
                 f"this machine must be replaced because {self._reason()}. It is waiting until all other"
@@ -252,85 +250,6 @@ class Rolling:
         lacking = [nodes.name(node) for node in listed if nodes.lacks_network(node)]
         return "" if machine.name in lacking else ", ".join(f"{name} has no pod network yet" for name in lacking)
 
-    def _unhealthy_machines(self) -> str:
-        """Describe the other machines that are not ready. Return an empty string if all are ready."""
-        context, machine = self._context, self._context.machine
-        stack = size.read(context.cloud)
-        if stack is not None and (listed := [name for name in self._members() or () if stack.is_removed(name)]):
-            return f"etcd still lists members that were removed from the stack: {', '.join(listed)}"
-        registrations = self._registrations(stack)
-        ready = {entry["machine"]: entry["machine"] == machine.name or _ready(entry) for entry in registrations}
-        desired_count = machine.kubernetes.masters if stack is None else stack.masters
-        masters = {entry["machine"] for entry in registrations if entry["role"] == Role.MASTER}
-        if len(masters) > desired_count and sum(ready[name] for name in masters) >= desired_count:
-            # Enough nodes are ready, so the rest were removed in a scale-down. Never drop a node with an etcd member.
-            removed = {name for name in masters if not ready[name] and machine.etcd.member(name) is None}
-            masters -= removed
-            for name in removed:
-                self._delete_records(name)
-                del ready[name]
-        problems = [f"{name} is not ready" for name, is_ready in ready.items() if not is_ready]
-        if len(masters) < desired_count:
-            problems.append(
-                f"only {len(masters)} of {desired_count} control plane nodes have registered their address in the"
-                " bucket"
-            )
-        for member in machine.etcd.members:
-            stays = member.name != machine.name and not (stack and stack.is_removed(member.name))
-            if stays and not is_healthy_voter(member.address):
-                problems.append(f"etcd member {member.name} is unhealthy or still a learner")
-        return ", ".join(problems)
-
-    def _registrations(self, stack: size.Size | None) -> list[dict[str, Any]]:
-        """Return each machine's registration (name, role and address), which its agent wrote to the bucket.
-
-        First delete the registrations of etcd members that the stack no longer includes.
-        """
-        prefix = Keys(self._context.machine.uid).presence("").removesuffix(".json")
-        registrations = [
-            json.loads(self._context.cloud.get(entry.key)[0]) for entry in self._context.cloud.list(prefix)
-        ]
-        removed = [
-            entry["machine"]
-            for entry in registrations
-            if stack and entry.get("member") and stack.is_removed(entry["machine"])
-        ]
-        for name in removed:
-            self._delete_records(name)
-        return [entry for entry in registrations if entry["machine"] not in removed]
-
-    def _members(self) -> list[str] | None:
-        record, _ = read_record(self._context.cloud, self._context.machine.uid)
-        return None if record is None else sorted(record.members)
-
     def _is_removed(self) -> bool:
         machine, stack = self._context.machine, size.read(self._context.cloud)
         return stack is not None and machine.carries_member and stack.is_removed(machine.name)
-
-    def _delete_records(self, name: str) -> None:
-        """Delete a removed machine's registered address and the record of its last replacement from the bucket.
-
-        If the machine is in fact still running, its agent registers the address again.
-        """
-        keys = Keys(self._context.machine.uid)
-        for key in (keys.presence(name), keys.healed(name)):
-            self._context.cloud.delete(key)
-        self._context.log(
-            "rolling",
-            f"machine {name} is no longer in the stack, so the agent deleted its address and replacement history"
-            " from the bucket",
-        )
-
-
-def is_healthy_voter(address: str) -> bool:
-    """Return whether the member at `address` is healthy and not a learner. Learners also pass `/health`."""
-    return all(responds_ok(metrics_url(address, path), timeout=2) for path in ("/health", "/readyz/non_learner"))
-
-
-def _ready(entry: dict[str, str]) -> bool:
-    try:
-        with urllib.request.urlopen(f"http://{entry['address']}:{AGENT_PORT}/status", timeout=2) as response:
-            status = json.loads(response.read())
-            return bool(status["ready"] and status.get("fit", True))
-    except (OSError, ValueError, KeyError):
-        return False

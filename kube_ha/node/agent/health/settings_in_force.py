@@ -16,9 +16,10 @@ from typing import Any, Final
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.base.kubectl import ReadError, local_kubectl
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.kubernetes.static_pods import processes
+from kube_ha.node.agent.kubernetes.static_pods import API_SERVER, processes
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Role
+from kube_ha.node.configuration import document_name
 from kube_ha.node.etcd.etcd import Files
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes import kubeadm
@@ -95,6 +96,8 @@ class SettingsInForce(Step):
 
 def gather(context: Context) -> dict[str, Any]:
     root = context.paths.root
+    own_policy = context.configuration.component(API_SERVER).files.get(document_name("audit-policy-file"))
+    audit_policy = json.loads(own_policy) if own_policy else read(root / kubeadm.AUDIT_FILE.lstrip("/"))
     return {
         "role": context.machine.role,
         "flags": {name: flags(name, root / "proc") for name in PROGRAMS},
@@ -102,7 +105,7 @@ def gather(context: Context) -> dict[str, Any]:
         "etcd": read(Files(context.paths.etcd_configuration).configuration),
         "kubelet": kubelet_config(context) if context.machine.role is Role.MASTER else {},
         "kube-proxy": kube_proxy_config() if context.machine.role is Role.MASTER else {},
-        "audit": read(root / kubeadm.AUDIT_FILE.lstrip("/")).get("rules", []),
+        "audit": audit_policy.get("rules", []),
         "encryption": [
             # Report only the provider names, because their values contain keys.
             [next(iter(provider)) for provider in entry["providers"]]

@@ -11,7 +11,7 @@ from typing import Any, Final
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, local_kubectl
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.kubernetes import aws_addons, dns_version, metrics, nodes, storage
+from kube_ha.node.agent.kubernetes import aws_addons, dns_version, metrics, nodes, storage, taint
 from kube_ha.node.agent.kubernetes.master_keys import secret
 from kube_ha.node.agent.kubernetes.phases import KubeadmError, kubeadm_init
 from kube_ha.node.agent.kubernetes.pod_network import configure
@@ -334,3 +334,4 @@ def mark_control_plane(context: Context, node: nodes.Node) -> None:
     """
     if not nodes.has_agent(node):
         kubeadm_init(context, ("mark-control-plane",))
+    taint.follow_setting(context, node)

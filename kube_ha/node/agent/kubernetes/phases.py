@@ -2,22 +2,27 @@
 
 import hashlib
 import json
+import os
 import subprocess
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Final
 
-from kube_ha.node.agent.base.files import write
+from kube_ha.node.agent.base.files import sync_folder, write
 from kube_ha.node.agent.kubernetes.master_keys import PKI, encryption_configuration, renewal_due
+from kube_ha.node.agent.kubernetes.static_pods import MANIFESTS
 from kube_ha.node.agent.kubernetes.verified_kubelets import verification_enabled
+from kube_ha.node.agent.machine.host import detect
 from kube_ha.node.agent.step import Context
-from kube_ha.node.kubernetes import audit, authentication, kubeadm, kubelet
+from kube_ha.node.kubernetes import audit, authentication, kubeadm, kubelet, user_additions
 from kube_ha.node.kubernetes.kubelet import Host
 
 LOCAL: Final = (("certs", "all"), ("kubeconfig", "all"), ("control-plane", "all"), ("kubelet-start",))
 """The `kubeadm init` phases that set up this node, from certificates to starting the kubelet. Each takes about 50 ms.
 """
 TIMEOUT_SECONDS: Final = 120
+CHANGING: Final = "changing"
+"""Content of the fingerprint file while single phases run. If the agent restarts meanwhile, all phases run again."""
 
 KUBECONFIGS: Final = ("admin", "super-admin", "kubelet", "controller-manager", "scheduler")
 
@@ -38,14 +43,18 @@ def files(context: Context, host: Host) -> Mapping[str, str]:
 
     Certificates and their keys are not included.
     """
+    return {**_manifest_inputs(context, host), kubeadm.ENCRYPTION_FILE: json.dumps(encryption_configuration(context))}
+
+
+def _manifest_inputs(context: Context, host: Host) -> Mapping[str, str]:
     machine = context.machine
     path, patch = kubeadm.VERIFYING_KUBELETS
     return {
-        kubeadm.CONFIGURATION: kubeadm.render(machine, host),
+        kubeadm.CONFIGURATION: kubeadm.render(machine, host, configuration=context.configuration),
+        **user_additions.files(context.configuration),
         **{f"{kubeadm.PATCHES}/{name}": json.dumps(patch) for name, patch in kubeadm.patches(machine).items()},
         kubeadm.AUTHENTICATION_FILE: json.dumps(authentication.render(machine.kubernetes.oidc)),
         kubeadm.AUDIT_FILE: json.dumps(audit.render()),
-        kubeadm.ENCRYPTION_FILE: json.dumps(encryption_configuration(context)),
         **({path: json.dumps(patch)} if verification_enabled(context) else {}),
     }
 
@@ -91,8 +100,49 @@ def run_local(context: Context, host: Host) -> bool:
             trust_every_generation(context)
     # kubeadm creates this file world-readable.
     (context.paths.root / kubelet.CONFIGURATION.lstrip("/")).chmod(0o600)
+    _flush_results(context)
     write(marker, expected.encode())
     return True
+
+
+def write_manifest(context: Context, component: str) -> bool:
+    """Generate one component's static pod manifest from the current configuration. Return whether it changed."""
+    manifest = context.paths.root / MANIFESTS / f"{component}.yaml"
+    before = manifest.read_bytes()
+    _begin_change(context)
+    kubeadm_init(context, ("control-plane", component.removeprefix("kube-")))
+    return manifest.read_bytes() != before
+
+
+def reissue_serving_certificate(context: Context) -> None:
+    _begin_change(context)
+    for suffix in ("crt", "key"):
+        (context.paths.root / PKI / f"apiserver.{suffix}").unlink(missing_ok=True)
+    kubeadm_init(context, ("certs", "apiserver"))
+
+
+def mark_current(context: Context) -> None:
+    """Record that the single phases have brought this node up to date."""
+    marker = fingerprint_file(context)
+    if marker.is_file() and marker.read_text() == CHANGING:
+        _flush_results(context)
+        write(marker, fingerprint(context, _manifest_inputs(context, detect(context.paths.root))).encode())
+
+
+def _begin_change(context: Context) -> None:
+    write(fingerprint_file(context), CHANGING.encode())
+    for path, content in _manifest_inputs(context, detect(context.paths.root)).items():
+        write(context.paths.root / path.lstrip("/"), content.encode())
+
+
+def _flush_results(context: Context) -> None:
+    """Flush kubeadm's files to disk. kubeadm does not, so a power failure could leave them empty."""
+    root = context.paths.root
+    for path in (*(root / MANIFESTS).glob("*.yaml"), *(root / leaf for leaf in _LEAVES)):
+        if path.is_file():
+            with path.open("rb") as file:
+                os.fsync(file.fileno())
+            sync_folder(path.parent)
 
 
 def trust_every_generation(context: Context) -> None:

@@ -36,6 +36,10 @@ def kill(component: str) -> None:
     _signal(processes(component), signal.SIGKILL)
 
 
+def freeze(component: str) -> None:
+    _signal(processes(component), signal.SIGSTOP)
+
+
 def stop_pods(proc: Path = Path("/proc")) -> None:
     """Stop all pod processes. The kubelet must already be stopped."""
     _signal(pod_processes(proc), signal.SIGTERM)

@@ -1,0 +1,132 @@
+"""Check the settings that agents apply in place, and build the cluster configuration from them."""
+
+import json
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from kube_ha.components.platform_spec import UNKNOWN
+from kube_ha.control_plane import machine_document
+from kube_ha.control_plane.configuration import hosts, static_pods, user_files
+from kube_ha.control_plane.configuration.problems import Problems
+from kube_ha.control_plane.scenarios import SHAPES
+from kube_ha.node.configuration import Configuration, Part
+from kube_ha.node.kubernetes.user_additions import SECTIONS
+from kube_ha.settings import component_tables, etcd_version, kubernetes_version
+from kube_ha.settings.self_managed import EtcdSettings
+from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
+
+SUMMARY: Final = "configuration"
+"""Key of `UserConfiguration.summary` in the control plane component's inputs and in the saved settings."""
+
+
+@dataclass(frozen=True)
+class UserConfiguration:
+    control_plane: Configuration = field(default_factory=Configuration)
+    """The configuration of the machines that run an agent. It does not have a revision yet."""
+    worker_files: Mapping[str, str] = field(default_factory=dict, repr=False)
+    group_files: Mapping[str, Mapping[str, str]] = field(default_factory=dict, repr=False)
+    """Maps the names of worker groups to the files that replace those in `worker_files`."""
+    summary: Mapping[str, Any] = field(default_factory=dict)
+    """Flags, feature gates and kubelet fields. It holds no secrets, so previews show it and policies check it."""
+
+
+def build(settings: Settings, workers_version: str = "") -> UserConfiguration:
+    """Return the cluster configuration of a self-managed stack.
+
+    Raises:
+        SettingsError: A flag, feature gate, field or file is invalid. The message has one line for each.
+    """
+    problems, version = Problems(), settings.kubernetes_version
+    flags = static_pods.user_flags(settings, problems)
+    etcd_flags = static_pods.checked_flags("etcd", Part.ETCD, settings.etcd.version, settings.etcd.extra_args, problems)
+    gates = feature_gates(settings, version, problems)
+    trusted = trusted_certificates(settings, problems)
+    components = static_pods.components(settings, flags, gates, trusted, problems)
+    shared = hosts.shared_files(settings, trusted, problems)
+
+    kubelet_gates = {"featureGates": gates[Part.KUBELET]} if gates[Part.KUBELET] else {}
+    kubelet = hosts.merge(kubelet_gates, hosts.kubelet_fields("kubelet", settings.kubelet, version, problems))
+    groups = {
+        group.name: hosts.kubelet_fields(f"workers[{index}].kubelet", group.kubelet, version, problems)
+        for index, group in enumerate(settings.workers)
+        if group.kubelet
+    }
+    if workers_version not in ("", version) and not problems.lines:
+        # During an upgrade, workers run the previous version.
+        for fields in (kubelet, *groups.values()):
+            hosts.kubelet_fields("kubelet", fields, workers_version, problems)
+    problems.raise_if_any()
+
+    plan = settings.topology.snapshots
+    is_default_plan = plan == SHAPES[settings.scenario].snapshots
+    host_files = {**shared, **hosts.kubelet_files(kubelet)}
+    summary = {
+        **{key: _joined(flags[part]) for part, key in SECTIONS.items()},
+        "etcd": _joined(etcd_flags),
+        "featureGates": dict(settings.feature_gates),
+        "kubelet": kubelet,
+        "workerKubelets": groups,
+    }
+    return UserConfiguration(
+        control_plane=Configuration(
+            components=components,
+            certificate_names=settings.api_server.cert_sans,
+            etcd_options=etcd_options(settings.etcd, etcd_flags),
+            host_files=host_files,
+            snapshots=None if is_default_plan else machine_document.snapshots(plan, changes=True),
+        ),
+        worker_files=host_files,
+        group_files={name: hosts.kubelet_files(hosts.merge(kubelet, fields)) for name, fields in groups.items()},
+        summary={key: value for key, value in summary.items() if value},
+    )
+
+
+def feature_gates(settings: Settings, version: str, problems: Problems) -> dict[str, dict[str, bool]]:
+    """Return a map from each component to the user's feature gates that it has."""
+    gates: dict[str, dict[str, bool]] = defaultdict(dict)
+    for name, enabled in settings.feature_gates.items():
+        with problems.of(f"featureGates.{name}"):
+            for component in component_tables.components_with_gate(version, name, enabled):
+                gates[component][name] = enabled
+    return gates
+
+
+def trusted_certificates(settings: Settings, problems: Problems) -> str:
+    bundle = ""
+    for index, value in enumerate(settings.trusted_certificates):
+        with problems.of(f"trustedCertificates[{index}]"):
+            bundle += user_files.certificates(value)
+    return bundle
+
+
+def etcd_options(etcd: EtcdSettings, flags: static_pods.Flags) -> dict[str, Any]:
+    options = component_tables.etcd_options(etcd.version, flags) if flags else {}
+    is_default_quota = etcd.quota_gb == EtcdSettings().quota_gb
+    return options if is_default_quota else {**options, "quota-backend-bytes": etcd.quota_gb * 1024**3}
+
+
+def _joined(flags: static_pods.Flags) -> dict[str, str]:
+    return {name: ",".join(values) for name, values in flags.items()}
+
+
+def saved_summary(configuration: UserConfiguration) -> str:
+    return json.dumps(configuration.summary, sort_keys=True)
+
+
+def reject_change_during_upgrade(settings: Settings, new: UserConfiguration, saved: Mapping[str, Any]) -> None:
+    """Refuse to change flags and a minor version in the same update.
+
+    New machines boot with the flags of the last update, which were checked only against the old version.
+    """
+    running = str(saved.get(kubernetes_version.VERSION) or settings.kubernetes_version)
+    same_kubernetes = running.split(".")[:2] == settings.kubernetes_version.split(".")[:2]
+    same_etcd = saved.get(etcd_version.VERSION, settings.etcd.version) == settings.etcd.version
+    summary = saved_summary(new)
+    if not (same_kubernetes and same_etcd) and UNKNOWN not in summary and summary != saved.get(SUMMARY, "{}"):
+        raise SettingsError(
+            f"{NAMESPACE}:{etcd_version.VERSION if same_kubernetes else kubernetes_version.VERSION}: this update"
+            " changes the version and also flags, feature gates or kubelet fields. Deploy those changes with the"
+            " running version first, or after the upgrade."
+        )

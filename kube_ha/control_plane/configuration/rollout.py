@@ -1,0 +1,69 @@
+"""Number the revisions of the cluster configuration, and judge the progress of a rollout."""
+
+import hashlib
+import hmac
+import json
+from dataclasses import dataclass
+
+from kube_ha.control_plane.configuration.build import UserConfiguration
+from kube_ha.control_plane.topology import Topology
+from kube_ha.node.configuration import Failure, Progress
+from kube_ha.node.kubernetes.host_configuration import DEFAULT
+
+
+@dataclass(frozen=True)
+class Revision:
+    name: str
+    control_plane: str
+    """Content of the bucket object for the machines that run an agent."""
+    workers: str
+
+
+def revision(configuration: UserConfiguration, secret: str, *, attempted: str, applied: str) -> Revision:
+    """Return the revision to deploy. Its name is new unless the same content was applied completely.
+
+    Agents try each revision only once, so another `pulumi up` after a failure must get a new name.
+
+    Args:
+        secret: Key for the digests. They are not secret, and a plain hash would let anyone test guesses of a password.
+        attempted: Name of the revision that the last update started to apply.
+        applied: Name of the revision of the last successful update.
+    """
+
+    def digest(content: str) -> str:
+        return hmac.new(secret.encode(), content.encode(), hashlib.sha256).hexdigest()[:12]
+
+    workers = {"files": configuration.worker_files, "groups": configuration.group_files}
+    workers_digest = digest(json.dumps(workers, sort_keys=True)) if any(workers.values()) else DEFAULT
+    control_plane = configuration.control_plane.model_copy(update={"workers": workers_digest})
+    content = digest(json.dumps(control_plane.model_dump(mode="json"), sort_keys=True))
+    number, _, attempted_content = (attempted or applied or "0").partition("-")
+    is_applied = attempted_content == content and attempted in ("", applied)
+    name = f"{int(number) + (not is_applied)}-{content}"
+    return Revision(
+        name=name,
+        control_plane=json.dumps({**control_plane.model_dump(mode="json"), "revision": name}, sort_keys=True),
+        workers=json.dumps({**workers, "digest": workers_digest}, sort_keys=True),
+    )
+
+
+def is_done(progress: Progress, topology: Topology) -> bool:
+    members = len(topology.members) if topology.external_etcd else 0
+    return progress.workers_done and progress.control_plane_done(len(topology.masters), members)
+
+
+def describe(progress: Progress, topology: Topology) -> str:
+    total = len(topology.masters) + (len(topology.members) if topology.external_etcd else 0)
+    notes = [f"{machine}: {text}" for machine, text in sorted(progress.notes.items())]
+    active = [note for note in notes if ": waiting" not in note]
+    return "; ".join(
+        [f"{min(len(progress.applied), total)} of {total} machines have the new settings", *(active or notes)]
+    )
+
+
+def describe_failure(failure: Failure) -> str:
+    return (
+        f"{failure.machine} rejected the new settings and returned to its last working configuration.\n"
+        f"{failure.message}\n"
+        "No further machine will try these settings. Correct or revert them, and run `pulumi up` again."
+    )

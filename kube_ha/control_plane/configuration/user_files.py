@@ -1,0 +1,62 @@
+"""Read the files that settings name. Errors never quote a file's content, which may be a secret."""
+
+import re
+from pathlib import Path
+from typing import Any, Final
+
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from kube_ha.components.platform_spec import UNKNOWN
+from kube_ha.settings import text_files
+
+LIMIT_KIB: Final = 512
+
+
+def is_content(value: str) -> bool:
+    """Return whether a setting's value is the content of a file. Any other value is a path."""
+    return "\n" in value.strip() or value.lstrip().startswith("{") or value == UNKNOWN
+
+
+def read(path: str) -> str:
+    file = Path(path.strip()).expanduser()
+    name = repr(path) if re.fullmatch(r"[-\w./~\\ ]{1,200}", path) else "the value"
+    try:
+        if not file.is_file():
+            raise ValueError(f"{name} is not the path of a file. Relative paths start at {Path.cwd()}")
+        if file.stat().st_size > LIMIT_KIB * 1024:
+            raise ValueError(f"{name} is larger than the limit of {LIMIT_KIB} KiB")
+        return re.sub(r"\r\n?", "\n", text_files.read(file))
+    except OSError as error:
+        raise ValueError(f"{name} cannot be read: {error.strerror}") from None
+
+
+def inline(content: str) -> str:
+    if len(content.encode()) > LIMIT_KIB * 1024:
+        raise ValueError(f"the content is larger than the limit of {LIMIT_KIB} KiB")
+    return content
+
+
+def text(value: str) -> str:
+    return inline(value) if is_content(value) else read(value)
+
+
+def document(value: str) -> dict[str, Any]:
+    """Return the YAML or JSON object in a file."""
+    name = "the content" if is_content(value) else value
+    content = text_files.parse_yaml(text(value), name)
+    if not isinstance(content, dict):
+        raise ValueError(f"{name} must be a YAML map, such as one that starts with `apiVersion:`")
+    return content
+
+
+def certificates(value: str) -> str:
+    """Return the certificates in a PEM file, without anything else that the file contains."""
+    if value == UNKNOWN:
+        return value
+    lines = "\n".join(line.strip() for line in text(value).splitlines())
+    try:
+        found = x509.load_pem_x509_certificates(lines.encode())
+    except ValueError:
+        raise ValueError("expected PEM certificates, which start with -----BEGIN CERTIFICATE-----") from None
+    return "".join(certificate.public_bytes(Encoding.PEM).decode() for certificate in found)

@@ -1,0 +1,167 @@
+"""Restart one part of this machine with the current configuration, and check that it works."""
+
+import re
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Final
+
+from kube_ha.node.agent.base.kubectl import KubectlError, local_kubectl
+from kube_ha.node.agent.configuration import leadership
+from kube_ha.node.agent.etcd.cluster import responds_ok
+from kube_ha.node.agent.etcd.member import cluster
+from kube_ha.node.agent.etcd.metrics_page import fetch
+from kube_ha.node.agent.health.component_checks import check_controller
+from kube_ha.node.agent.kubernetes import phases
+from kube_ha.node.agent.kubernetes.api_server import not_ready
+from kube_ha.node.agent.kubernetes.leaders import lease_write_error
+from kube_ha.node.agent.kubernetes.leases import UNRELEASED_LEASES, release_lease
+from kube_ha.node.agent.kubernetes.static_pods import processes
+from kube_ha.node.agent.step import Context
+from kube_ha.node.configuration import Part
+from kube_ha.node.etcd.etcd import UNIT, metrics_url
+from kube_ha.node.health import LOAD_BALANCER, grace_period_seconds
+from kube_ha.node.kubernetes import host_configuration
+from kube_ha.node.kubernetes.host_configuration import START_SECONDS, error_line
+
+POLL_SECONDS: Final = 0.25
+STANDBY_SECONDS: Final = 2.0
+LEADING_SECONDS: Final = 15.0
+"""Time for which a new controller manager must survive as the leader. It starts its controllers within this time."""
+QUOTA_SHARE: Final = 0.9
+"""Largest share of a new etcd quota that the database may already use."""
+
+Check = Callable[[], str | None]
+
+
+def apply(context: Context, part: Part, /, *, testing: bool) -> str | None:
+    match part:
+        case Part.ETCD:
+            return (testing and _quota_error(context)) or _restart_etcd(context)
+        case Part.CONTAINERD | Part.KUBELET:
+            return host_configuration.restart(part)
+        case Part.CERTIFICATE:
+            # The API server reloads its certificate.
+            phases.reissue_serving_certificate(context)
+            return None
+        case _:
+            return _replace_static_pod(context, part, testing=testing)
+
+
+def _quota_error(context: Context) -> str | None:
+    """Reject a quota that the database already fills, because one full member makes the whole cluster read-only."""
+    page = fetch(context.machine.address, 2) or ""
+    size = re.search(r"^etcd_mvcc_db_total_size_in_bytes (\S+)", page, re.MULTILINE)
+    running = re.search(r"^etcd_server_quota_backend_bytes (\S+)", page, re.MULTILINE)
+    quota = context.machine.etcd.quota_bytes
+    if size and running and quota < float(running[1]) and float(size[1]) > QUOTA_SHARE * quota:
+        return f"the database already has {float(size[1]) / 1024**3:.1f} GiB. Set a larger `etcd.quotaGb`"
+    return None
+
+
+def _restart_etcd(context: Context) -> str | None:
+    health = metrics_url(context.machine.address, "/health?exclude=NOSPACE")
+    if not cluster(context).reconfigure():
+        return None
+    return host_configuration.restart_unit(UNIT, lambda: responds_ok(health, timeout=1.5))
+
+
+def _replace_static_pod(context: Context, part: Part, *, testing: bool) -> str | None:
+    is_api_server = part is Part.API_SERVER
+    # A request that fails already, for example because of a webhook, says nothing about the new configuration.
+    requests = [check for check in _api_requests(context) if check() is None] if testing and is_api_server else []
+    old_processes, pod = set(processes(part)), _Pod(context, part)
+    if not phases.write_manifest(context, part):
+        return None
+    stopped = pod.wait(
+        lambda: "the old process is still running" if old_processes.intersection(processes(part)) else None,
+        grace_period_seconds(context.machine.cloud) + 30,
+    )
+    if stopped is None and part in UNRELEASED_LEASES:
+        release_lease(UNRELEASED_LEASES[part])
+    pod.fails_on_exit = testing
+
+    def health() -> str | None:
+        return not_ready(context.machine.address, context.paths.authority) if is_api_server else check_controller(part)
+
+    if (error := stopped or pod.wait(health, START_SECONDS)) is not None:
+        return error
+    for request in requests:
+        if (error := pod.wait(request, 5)) is not None:
+            return error
+    if is_api_server and context.machine.kubernetes.masters > 1:
+        # The load balancer must use this node again before the next node stops.
+        return pod.stay(LOAD_BALANCER[context.machine.cloud].detection_seconds)
+    if testing and part is Part.CONTROLLER_MANAGER and leadership.is_first_node(context):
+        with leadership.requested(context):
+            pod.wait(lambda: None if leadership.is_leader(context) else "not the leader", leadership.REQUEST_SECONDS)
+        return pod.stay(LEADING_SECONDS)
+    return pod.stay(0 if is_api_server else STANDBY_SECONDS)
+
+
+def _api_requests(context: Context) -> list[Check]:
+    """Return checks of what a ready API server can still refuse: writes, and the access of nodes and controllers."""
+
+    def access(user: str, *request: str) -> Check:
+        def check() -> str | None:
+            try:
+                local_kubectl(context, 5)("auth", "can-i", f"--as={user}", *request)
+            except KubectlError as error:
+                return f"{user} would lose its access to the API ({error})"
+            return None
+
+        return check
+
+    name = context.machine.name
+    return [
+        lambda: lease_write_error(context),
+        access(f"system:node:{name}", "get", f"nodes/{name}", "--as-group=system:nodes"),
+        access("system:kube-scheduler", "list", "nodes"),
+    ]
+
+
+class _Pod:
+    """Watches a static pod from the moment at which its manifest changed. The kubelet writes one log for each start."""
+
+    def __init__(self, context: Context, part: Part) -> None:
+        self._pattern = context.paths.root / "var/log/pods", f"kube-system_{part}-*/{part}/*.log"
+        self._old_logs = self._logs()
+        self._new_logs: list[Path] = []
+        self.fails_on_exit = False
+
+    def wait(self, check: Check, seconds: float) -> str | None:
+        """Wait until `check` passes. Return an error if the time runs out or the new container exits."""
+        deadline = time.monotonic() + seconds
+        while (problem := check()) is not None:
+            if (error := self._exit_error()) is not None:
+                return error
+            if time.monotonic() > deadline:
+                return f"{problem}. Last error in its log: {self._error_line(-1) or 'none'}"
+            time.sleep(POLL_SECONDS)
+        return None
+
+    def stay(self, seconds: float) -> str | None:
+        """Wait for `seconds`. Return an error if the new container exits meanwhile."""
+        deadline = time.monotonic() + seconds
+        while (error := self._exit_error()) is None and time.monotonic() < deadline:
+            time.sleep(POLL_SECONDS)
+        return error
+
+    def _exit_error(self) -> str | None:
+        self._new_logs += sorted(self._logs() - self._old_logs - set(self._new_logs))
+        # Each pod has its own directory. The old pod may also restart before the kubelet notices the new manifest.
+        starts = [log for log in self._new_logs if log.parent == self._new_logs[-1].parent]
+        if self.fails_on_exit and len(starts) > 1:
+            return self._error_line(-2) or "it exited without an error message"
+        return None
+
+    def _logs(self) -> set[Path]:
+        return set(self._pattern[0].glob(self._pattern[1]))
+
+    def _error_line(self, index: int) -> str:
+        try:
+            text = self._new_logs[index].read_text(errors="replace")
+        except (OSError, IndexError):
+            return ""
+        # The container runtime puts a time, the stream and a flag before each line.
+        return error_line(re.sub(r"(?m)^\S+ std\w+ \w ", "", text))

@@ -1,0 +1,206 @@
+"""The `configuration` step: boot with the working cluster configuration, and apply new revisions in place.
+
+A background thread follows the rollout. The change itself runs in the agent's main loop, so that no other step repairs
+or replaces the parts that are restarting.
+"""
+
+import time
+from contextlib import suppress
+from typing import Final
+
+from kube_ha.node.agent.base.background import Background
+from kube_ha.node.agent.base.kubectl import KubectlError, ReadError
+from kube_ha.node.agent.cloud import CloudError
+from kube_ha.node.agent.configuration import leadership, parts, state, trial, workers
+from kube_ha.node.agent.configuration.readiness import reason_to_wait
+from kube_ha.node.agent.configuration.shared import note, read_configuration, read_progress, update_progress
+from kube_ha.node.agent.configuration.state import State
+from kube_ha.node.agent.etcd.member import cluster
+from kube_ha.node.agent.health.rolling import PURPOSE as REPLACEMENT
+from kube_ha.node.agent.kubernetes import phases
+from kube_ha.node.agent.step import Context, Step
+from kube_ha.node.boot import size
+from kube_ha.node.boot.machine import Machine, Role
+from kube_ha.node.configuration import DESIRED, WORKING, Configuration, Failure, Part, Progress
+from kube_ha.node.etcd import etcd
+from kube_ha.node.etcd.lock import LockedError
+from kube_ha.node.kubernetes import containerd, host_configuration, kubelet
+
+PURPOSE: Final = "configuration"
+REJECTED: Final = "configuration-rejected"
+LOCK_SECONDS: Final = 60.0
+BUSY_SECONDS: Final = 1.0
+IDLE_SECONDS: Final = 4.0
+"""Interval between checks for a new revision. Each check is a billed request."""
+REVIEW_SECONDS: Final = 60.0
+"""Interval between checks of a finished rollout, which find workers that booted with another revision."""
+BOOT_SECONDS: Final = 120.0
+"""Time after which a machine that has not finished booting tries a new revision anyway, which may be the repair."""
+UNITS: Final = {Part.ETCD: etcd.UNIT, Part.CONTAINERD: containerd.UNIT, Part.KUBELET: kubelet.UNIT}
+
+
+class Configure(Step):
+    name = "configuration"
+
+    def __init__(self, apply: trial.Apply = parts.apply) -> None:
+        self._apply = apply
+        self._background: Background | None = None
+        self._started_at = time.monotonic()
+        self._pending = False
+        self._finished: tuple[str, float] = ("", 0.0)
+        """The last revision whose rollout has ended, and when that was checked."""
+        self._stepped_aside: tuple[str, str] = ("", "")
+
+    def applies(self, machine: Machine) -> bool:
+        return machine.role is not Role.BALANCER
+
+    def run(self, context: Context) -> None:
+        self.restore(context)
+        self._background = self._background or Background(
+            context, self.name, lambda: time.sleep(BUSY_SECONDS if self.follow(context) else IDLE_SECONDS), 0.1
+        )
+        self._background.start()
+
+    def restore(self, context: Context) -> None:
+        """Use the working configuration, and undo a change that a crash or a power failure interrupted."""
+        saved = state.load(context) or State(working=read_configuration(context, WORKING) or Configuration())
+        trial.switch(context, saved.working)
+        if context.machine.role is Role.MASTER:
+            host_configuration.forget_old_policies(context.paths.root)
+            if context.machine.platform.has_ecr:
+                host_configuration.enable_ecr(context.paths.root)
+        if Part.ETCD in saved.touched:
+            cluster(context).reconfigure()
+        # The `kubernetes` step rewrites the static pods.
+        for part in saved.touched:
+            if part in UNITS:
+                context.services.restart(UNITS[part], wait=False)
+        state.save(context, State(working=saved.working, failure=saved.failure))
+        if not context.machine.carries_member:
+            # On other machines, the `etcd` step does this.
+            with suppress(CloudError):
+                context.lock.release_stale(REPLACEMENT)
+
+    def follow(self, context: Context) -> bool:
+        """Take part in the rollout of the desired revision. Return whether the rollout is in progress."""
+        # Other steps report a bucket or an API server that does not respond.
+        with suppress(CloudError, ReadError, KubectlError):
+            if (desired := read_configuration(context, DESIRED)) is None:
+                return False
+            revision, (finished, checked_at) = desired.revision, self._finished
+            if revision == finished and time.monotonic() - checked_at < REVIEW_SECONDS:
+                return False
+            progress = report(context, revision)
+            self._pending = target(context, desired, progress) is not None
+            self._step_aside(context, revision, progress)
+            if self._pending or not advance_workers(context, revision, progress):
+                return True
+            self._finished = (revision, time.monotonic())
+        return False
+
+    def tick(self, context: Context) -> str | None:
+        if self._pending and (context.booted or time.monotonic() - self._started_at > BOOT_SECONDS):
+            self._pending = False
+            with suppress(CloudError, LockedError):
+                self._change(context)
+        return None
+
+    def _step_aside(self, context: Context, revision: str, progress: Progress) -> None:
+        request = (revision, progress.lease_request)
+        is_foreign = progress.lease_request not in ("", context.machine.name) and request != self._stepped_aside
+        if not is_foreign or context.machine.role is not Role.MASTER:
+            return
+        self._stepped_aside = request
+        # A node that died during its test has left its request behind, but no longer holds the lock.
+        lock, _ = context.lock.read()
+        if lock is not None and lock.holder == progress.lease_request:
+            leadership.step_aside(context, revision)
+
+    def _change(self, context: Context) -> None:
+        if (desired := read_configuration(context, DESIRED)) is None:
+            return
+        revision = desired.revision
+        if (new := target(context, desired, read_progress(context, revision))) is None:
+            return
+        changed = context.configuration.changed_parts(new, context.machine)
+        if not changed:
+            trial.attempt(context, new, self._apply)
+            return
+        if reason := reason_to_wait(context, changed):
+            note(context, revision, f"waiting, because {reason}")
+            return
+        with context.lock.hold_while_alive(PURPOSE, LOCK_SECONDS):
+            # The previous holder may have rejected the revision, or left a machine unhealthy.
+            if target(context, desired, read_progress(context, revision)) != new or reason_to_wait(context, changed):
+                return
+            message = f"reconfiguring {', '.join(changed)}"
+            note(context, revision, message)
+            context.announce(self.name, message)
+            failure = trial.attempt(context, new, self._apply)
+            phases.mark_current(context)
+            outcome = f"rejected it and rolled back. {failure.message}" if failure else "applied it"
+            context.log(self.name, f"tried revision {new.revision or 'default'}, {outcome}")
+            report(context, revision)
+
+
+def target(context: Context, desired: Configuration, progress: Progress) -> Configuration | None:
+    """Return the configuration that this machine must switch to, or None.
+
+    If any machine has rejected the desired revision, the machines that already run it return to the working one.
+    """
+    saved = state.load(context)
+    if saved is None or saved.touched:
+        return None
+    new = desired
+    if progress.failure is not None:
+        if saved.working.revision != desired.revision:
+            return None
+        new = read_configuration(context, WORKING) or Configuration()
+    is_rejected = saved.failure is not None and saved.failure.revision == new.revision
+    return None if is_rejected or new.revision == saved.working.revision else new
+
+
+def report(context: Context, revision: str) -> Progress:
+    """Record this machine's result for a revision in the bucket, and return the progress of all machines."""
+    saved, name = state.load(context), context.machine.name
+
+    def changes(old: Progress) -> dict[str, object]:
+        if saved is None or saved.touched:
+            return {}
+        applied = {machine: role for machine, role in old.applied.items() if machine != name}
+        if saved.working.revision == revision:
+            notes = {machine: text for machine, text in old.notes.items() if machine != name}
+            return {"applied": {**applied, name: context.machine.role}, "notes": notes}
+        own_failure = saved.failure if saved.failure and saved.failure.revision == revision else None
+        return {"applied": applied, "failure": old.failure or own_failure}
+
+    progress = update_progress(context, revision, changes)
+    if progress.failure is None:
+        context.warnings.pop(REJECTED, None)
+    else:
+        context.warnings[REJECTED] = f"{progress.failure.machine} rejected the new settings. {progress.failure.message}"
+    return progress
+
+
+def advance_workers(context: Context, revision: str, progress: Progress) -> bool:
+    """Bring the workers to this node's configuration once the control plane is done. Return whether all is done."""
+    machine = context.machine
+    if machine.role is not Role.MASTER:
+        return True
+    if progress.failure is None:
+        masters = stack.masters if (stack := size.read(context.cloud)) else machine.kubernetes.masters
+        members = len(stack.members or ()) if stack else len(machine.etcd.members)
+        is_done = progress.control_plane_done(masters, 0 if machine.carries_member else members)
+        if not is_done or machine.name not in progress.applied:
+            return False
+    plan = workers.advance(context)
+    if progress.failure is not None:
+        return not plan.pending
+    if plan.failure is not None:
+        failure = Failure(revision=revision, machine=plan.failure[0], message=plan.failure[1])
+        update_progress(context, revision, lambda old: {"failure": old.failure or failure})
+    elif plan.pending:
+        note(context, revision, f"{len(plan.pending)} left, next is {plan.pending[0]}", "workers")
+    else:
+        update_progress(context, revision, lambda _: {"workers_done": True})
+    return plan.failure is None and not plan.pending

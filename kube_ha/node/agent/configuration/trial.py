@@ -1,0 +1,65 @@
+"""Try a new configuration on this machine, and return to the working configuration if a part fails."""
+
+from collections.abc import Sequence
+from typing import Protocol
+
+from kube_ha.node.agent.configuration import state
+from kube_ha.node.agent.configuration.state import State
+from kube_ha.node.agent.step import Context
+from kube_ha.node.boot.machine import Role
+from kube_ha.node.configuration import Configuration, Failure, Part
+from kube_ha.node.kubernetes import host_configuration
+
+
+class Apply(Protocol):
+    def __call__(self, context: Context, part: Part, /, *, testing: bool) -> str | None:
+        """Make one part run `context.configuration`. Return the part's error if it does not become healthy.
+
+        `testing` is False when the part returns to the working configuration.
+        """
+
+
+def switch(context: Context, configuration: Configuration) -> None:
+    state.use(context, configuration)
+    if context.machine.role is Role.MASTER:
+        host_configuration.sync(context.paths.root, configuration.host_files)
+
+
+def attempt(context: Context, new: Configuration, apply: Apply) -> Failure | None:
+    """Apply `new` one part at a time. If a part fails, undo all changes and return the failure."""
+    working = context.configuration
+    parts = working.changed_parts(new, context.machine)
+    state.save(context, State(working=working, touched=tuple(parts)))
+    done: list[Part] = []
+    try:
+        switch(context, new)
+        for part in parts:
+            done.append(part)
+            if (error := apply(context, part, testing=True)) is not None:
+                break
+        else:
+            state.save(context, State(working=new))
+            state.delete_unused_files(context)
+            return None
+    except Exception as exception:
+        # Whatever went wrong, such as a full disk, the machine must not stay on a half-applied configuration.
+        error = str(exception) or type(exception).__name__
+    message = f"{done[-1]}: {error}" if done else error
+    failure = Failure(revision=new.revision, machine=context.machine.name, message=message)
+    try:
+        state.save(context, State(working=working, touched=tuple(parts), failure=failure))
+    finally:
+        _roll_back(context, working, done, apply)
+    state.save(context, State(working=working, failure=failure))
+    return failure
+
+
+def _roll_back(context: Context, working: Configuration, parts: Sequence[Part], apply: Apply) -> None:
+    try:
+        switch(context, working)
+        for part in parts:
+            if (error := apply(context, part, testing=False)) is not None:
+                context.log("configuration", f"{part} is unhealthy with the working configuration too: {error}")
+    except Exception as exception:
+        raise SystemExit(f"the agent restarts to finish its return to the working configuration: {exception}") from None
+    state.delete_unused_files(context)

@@ -1,0 +1,66 @@
+"""Keep secret settings out of error messages, saved settings and plain stack files."""
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+SECRET: Final = frozenset(
+    {
+        "apiServer.admissionConfig",
+        "apiServer.auditPolicy",
+        "apiServer.auditWebhook",
+        "apiServer.authenticationConfig",
+        "apiServer.authorizationConfig",
+        "files.*.content",
+        "proxy.http",
+        "proxy.https",
+        "registries.*.password",
+        "scheduler.config",
+    }
+)
+"""Names of the settings that may be secrets. `*` stands for any index of a list."""
+
+SettingPath = Sequence[str | int]
+
+
+def pattern(path: SettingPath) -> str:
+    """Return a setting's dotted name, with `*` in place of list indexes."""
+    return ".".join("*" if isinstance(part, int) else part for part in path)
+
+
+def may_hold_secret(path: SettingPath) -> bool:
+    """Return whether the setting at `path` may be a secret, or is a group that may contain one."""
+    return any(f"{name}.".startswith(f"{pattern(path)}.") for name in SECRET)
+
+
+def stack_file_errors(config: Mapping[str, Any], namespace: str) -> Iterator[str]:
+    """Yield an error for each login that a stack file has in plain text, and for each secret that would be exposed.
+
+    `config` is the `config` section of the file, where Pulumi writes a secret as `secure: <ciphertext>`.
+    """
+    for key, group in config.items():
+        name = key.removeprefix(f"{namespace}:")
+        for path, value in _leaves(group, (name,)):
+            setting = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in path)[1:]
+            is_login = pattern(path) == "registries.*.password" or (name == "proxy" and "@" in json.dumps(value))
+            if is_login and not isinstance(value, Mapping):
+                yield (
+                    f"{namespace}:{setting}: this login is in plain text. Encrypt it with `pulumi config set --secret"
+                    f" --path '{namespace}:{setting}'`."
+                )
+            elif isinstance(value, Mapping) and "extraArgs" in path:
+                yield (
+                    f"{namespace}:{setting}: a flag cannot be a secret, because command lines are public on a machine."
+                    " Put the secret in `files`, and use a flag that names a file."
+                )
+
+
+def _leaves(value: Any, path: tuple[str | int, ...]) -> Iterator[tuple[tuple[str | int, ...], Any]]:
+    if isinstance(value, Mapping) and value.keys() != {"secure"}:
+        for key, item in value.items():
+            yield from _leaves(item, (*path, str(key)))
+    elif isinstance(value, list):
+        for index, item in enumerate(value):
+            yield from _leaves(item, (*path, index))
+    else:
+        yield path, value
