@@ -1,12 +1,16 @@
 """Commands that create, inspect, upgrade and delete clusters."""
 
 from pathlib import Path
+from typing import Annotated
+
+from cyclopts import Parameter
 
 from kube_ha.commands.base import (
     CLUSTERS,
     DEFAULT_STACK,
     Cluster,
     Count,
+    File,
     Flag,
     Json,
     Stack,
@@ -36,6 +40,22 @@ def new(example: str, /) -> int:
             "`kube-ha new` is not needed in a git clone of kube-ha. Use one of the example stacks in stacks/"
         )
     return main([example], Path.cwd())
+
+
+@command(CLUSTERS, "import")
+def import_kubeadm(source: Annotated[File, Parameter(allow_leading_hyphen=True)], /, *, as_json: Json = False) -> int:
+    """Print the stack settings for a kubeadm configuration, and name every field that is not carried over.
+
+    Needs no stack and changes nothing. Tokens and keys are never printed.
+
+    Parameters
+    ----------
+    source
+        A kubeadm configuration file, or the kubeadm-config ConfigMap as YAML. Use `-` for standard input.
+    """
+    from kube_ha.cli.kubeadm_import.command import run
+
+    return run(source, as_json=as_json)
 
 
 @command(CLUSTERS)

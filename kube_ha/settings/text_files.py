@@ -1,6 +1,8 @@
 """Read text and YAML files that users write. Handle byte order marks and limit YAML alias expansion."""
 
 import codecs
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
@@ -41,6 +43,14 @@ class Loader(yaml.SafeLoader):
 Loader.add_constructor("tag:yaml.org,2002:timestamp", lambda _, node: node.value)
 
 
+class TextLoader(Loader):
+    """A loader that keeps every scalar except null as it is written. For example, 1.30 and 0123 keep their zeros."""
+
+
+for _tag in ("bool", "int", "float", "binary", "set", "omap", "pairs"):
+    TextLoader.add_constructor(f"tag:yaml.org,2002:{_tag}", TextLoader.construct_yaml_str)
+
+
 def read(path: Path) -> str:
     """Return a file's text.
 
@@ -48,7 +58,10 @@ def read(path: Path) -> str:
         UnreadableError: The file cannot be decoded.
         OSError: The file cannot be read.
     """
-    content = path.read_bytes()
+    return decode(path.read_bytes(), path)
+
+
+def decode(content: bytes, path: Path | str) -> str:
     encoding = next((name for mark, name in BYTE_ORDER_MARKS.items() if content.startswith(mark)), "utf-8")
     try:
         return content.decode(encoding)
@@ -64,17 +77,35 @@ def read_yaml(path: Path) -> Any:
 
 def parse_yaml(text: str, path: Path | str) -> Any:
     """Return the content of YAML text. Errors name `path` as the text's origin."""
-    try:
+    with _yaml_errors(text, path):
         loader = Loader(text)
-        node = loader.get_single_node()
-        if node is None:
-            return None
-        if count_values(node, {}) > MAX_VALUES:
-            raise yaml.YAMLError(
-                f"the file's YAML aliases expand to more than {MAX_VALUES} values, which is too many. Remove the"
-                " aliases"
-            )
-        return loader.construct_document(node)
+        return _construct(loader, loader.get_single_node())
+
+
+def parse_documents(text: str, path: Path | str) -> list[Any]:
+    """Return the content of each document in YAML text. Numbers and booleans stay strings."""
+    with _yaml_errors(text, path):
+        loader = TextLoader(text)
+        documents = []
+        while loader.check_node():
+            documents.append(_construct(loader, loader.get_node()))
+        return documents
+
+
+def _construct(loader: Loader, node: yaml.Node | None) -> Any:
+    if node is None:
+        return None
+    if count_values(node, {}) > MAX_VALUES:
+        raise yaml.YAMLError(
+            f"the file's YAML aliases expand to more than {MAX_VALUES} values, which is too many. Remove the aliases"
+        )
+    return loader.construct_document(node)
+
+
+@contextmanager
+def _yaml_errors(text: str, path: Path | str) -> Iterator[None]:
+    try:
+        yield
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark
         position = f"line {mark.line + 1}, column {mark.column + 1}: " if mark else ""

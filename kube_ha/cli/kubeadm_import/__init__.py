@@ -1,0 +1,1 @@
+"""`kube-ha import`: convert a kubeadm configuration to stack settings."""
