@@ -46,17 +46,20 @@ def build(settings: Settings, workers_version: str = "") -> UserConfiguration:
     components = static_pods.components(settings, flags, gates, trusted, problems)
     shared = hosts.shared_files(settings, trusted, problems)
 
+    all_gates = settings.feature_gates
     kubelet_gates = {"featureGates": gates[Part.KUBELET]} if gates[Part.KUBELET] else {}
-    kubelet = hosts.merge(kubelet_gates, hosts.kubelet_fields("kubelet", settings.kubelet, version, problems))
+    kubelet = hosts.merge(
+        kubelet_gates, hosts.kubelet_fields("kubelet", settings.kubelet, version, problems, all_gates)
+    )
     groups = {
-        group.name: hosts.kubelet_fields(f"workers[{index}].kubelet", group.kubelet, version, problems)
+        group.name: hosts.kubelet_fields(f"workers[{index}].kubelet", group.kubelet, version, problems, all_gates)
         for index, group in enumerate(settings.workers)
         if group.kubelet
     }
     if workers_version not in ("", version) and not problems.lines:
         # During an upgrade, workers run the previous version.
         for fields in (kubelet, *groups.values()):
-            hosts.kubelet_fields("kubelet", fields, workers_version, problems)
+            hosts.kubelet_fields("kubelet", fields, workers_version, problems, all_gates)
     problems.raise_if_any()
 
     plan = settings.topology.snapshots
@@ -88,7 +91,7 @@ def feature_gates(settings: Settings, version: str, problems: Problems) -> dict[
     gates: dict[str, dict[str, bool]] = defaultdict(dict)
     for name, enabled in settings.feature_gates.items():
         with problems.of(f"featureGates.{name}"):
-            for component in component_tables.components_with_gate(version, name, enabled):
+            for component in component_tables.components_with_gate(version, name, enabled, settings.feature_gates):
                 gates[component][name] = enabled
     return gates
 

@@ -83,7 +83,9 @@ def _login(registry: RegistrySettings) -> str:
     return base64.b64encode(f"{registry.username}:{registry.password}".encode()).decode()
 
 
-def kubelet_fields(setting: str, fields: Mapping[str, Any], version: str, problems: Problems) -> dict[str, Any]:
+def kubelet_fields(
+    setting: str, fields: Mapping[str, Any], version: str, problems: Problems, cluster_gates: Mapping[str, bool]
+) -> dict[str, Any]:
     """Return checked fields of KubeletConfiguration, without `apiVersion` and `kind`."""
     for name in fields:
         with problems.of(f"{setting}.{name}"):
@@ -91,9 +93,12 @@ def kubelet_fields(setting: str, fields: Mapping[str, Any], version: str, proble
     checked: dict[str, Any] = {}
     with problems.of(setting):
         checked = component_tables.check_document("KubeletConfiguration", version, fields) if fields else {}
-    for gate, enabled in checked.get("featureGates", {}).items():
+    gates = checked.get("featureGates") or {}
+    for gate, enabled in gates.items():
         with problems.of(f"{setting}.featureGates.{gate}"):
-            if "kubelet" not in component_tables.components_with_gate(version, gate, enabled):
+            if "kubelet" not in component_tables.components_with_gate(
+                version, gate, enabled, {**cluster_gates, **gates}
+            ):
                 raise ValueError("the kubelet does not have this feature gate. Move it to the `featureGates` setting")
     return {name: value for name, value in checked.items() if name not in paths.KUBELET_HEADER}
 

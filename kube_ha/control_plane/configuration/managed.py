@@ -58,6 +58,7 @@ MANAGED: Final[Mapping[str, Mapping[str, str]]] = {
         "listen-* advertise-client-urls": ADDRESSES,
         "name initial-advertise-peer-urls initial-cluster* discovery* force-new-cluster": MEMBERSHIP,
         "max-learners pre-vote strict-reconfig-check logger log-format log-outputs": MEMBERSHIP,
+        "experimental-initial-corrupt-check experimental-compact-hash-check-enabled": "It is always on, so remove it",
         "*cert-file *key-file *ca-file *crl-file *cert-auth *auto-tls *cert-allowed-*": CERTIFICATES,
     },
     "kubelet": {
