@@ -7,6 +7,7 @@ from typing import Final
 from kube_ha.policy.rule import Rule
 from kube_ha.policy.rules import (
     backups,
+    configuration,
     encryption,
     exposure,
     identity,
@@ -30,6 +31,7 @@ GROUPS: Final[Mapping[str, ModuleType]] = {
     "Identity": identity,
     "Load balancing": load_balancing,
     "Recovery": recovery,
+    "Flags and kubelet fields": configuration,
     "Versions": versions,
     "Observation": observation,
     "Workloads": workloads,

@@ -8,6 +8,7 @@ from kube_ha.policy.iam_document import document, statements
 from kube_ha.policy.resources import CONTROL_PLANE, Resource, Stack
 from kube_ha.policy.rule import ALWAYS, Config, Severity, checkov, resource_rule, stack_rule
 
+DAY_SECONDS: Final = 86_400
 LOCAL_BUCKET: Final = "local:index:Bucket"
 S3: Final = ("aws:s3/bucket:Bucket", "aws:s3/bucketV2:BucketV2")
 GCS: Final = "gcp:storage/bucket:Bucket"
@@ -36,7 +37,7 @@ def keeps_snapshots(bucket: Resource) -> bool:
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.CRITICAL,
-    satisfy="Do not increase the snapshot interval beyond the default of the stack's scenario.",
+    satisfy="Do not set kube-ha:backups.interval to more than the default of the stack's scenario.",
     schema={
         "seconds": {
             "type": "integer",
@@ -55,28 +56,38 @@ def snapshots_keep_the_pace(control_plane: Resource, config: Config) -> Iterator
     if not interval:
         yield (
             f"the control plane takes no etcd snapshots, but its scenario requires one every {required:g} s."
-            " Enable snapshots."
+            " Set kube-ha:backups.interval."
         )
     elif interval > required:
         yield (
-            f"the control plane takes an etcd snapshot every {interval:g} s, but its scenario requires one every"
-            f" {required:g} s. Shorten the interval."
+            f"the control plane takes an etcd snapshot every {interval / 60:g} minutes, but the limit is"
+            f" {required / 60:g} minutes. Set kube-ha:backups.interval to {max(required // 60, 1):g}m or less. To"
+            f" accept the longer interval, set this rule's `seconds` to {interval:.0f}."
         )
 
 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Keep snapshots for at least the default retention time of the stack's scenario.",
+    satisfy="In kube-ha:backups.retention, keep some snapshots for at least the default time of the stack's scenario.",
+    schema={
+        "days": {
+            "type": "integer",
+            "minimum": 0,
+            "default": 0,
+            "description": "Minimum days to keep some etcd snapshots. 0 means the default of the stack's scenario.",
+        }
+    },
 )
 def snapshots_are_kept(control_plane: Resource, config: Config) -> Iterator[str]:
     """Keep etcd snapshots long enough. If data loss is noticed late, only a snapshot from before the loss helps."""
-    required = max(tier.keep.total_seconds() for tier in declared.shape(control_plane).snapshots.tiers)
+    days = config["days"] or max(tier.keep.days for tier in declared.shape(control_plane).snapshots.tiers)
     kept = control_plane.properties.number("snapshots.keptSeconds")
-    if declared.self_managed(control_plane) and kept is not None and kept < required:
+    if declared.self_managed(control_plane) and kept is not None and kept < days * DAY_SECONDS:
         yield (
-            f"etcd snapshots are kept for {kept / 86400:g} days, but the stack's scenario requires"
-            f" {required / 86400:g} days. Keep them longer."
+            f"etcd snapshots are kept for {kept / DAY_SECONDS:g} days, but the minimum is {days} days. Add"
+            f" {{every: 1d, keep: {days}d}} to kube-ha:backups.retention. To accept the shorter time, set this rule's"
+            f" `days` to {kept // DAY_SECONDS:g}."
         )
 
 

@@ -3,11 +3,16 @@
 import json
 from typing import Any
 
+from kube_ha.control_plane.configuration.build import SUMMARY, build
 from kube_ha.control_plane.declaration import declaration
 from kube_ha.settings.stack import load
 from tests.support.policy.good_forms import forms
 from tests.support.policy.programs import Declared, Program, Ref, program
 
+OWN_FLAGS = {
+    "kube-ha:scheduler": json.dumps({"extraArgs": {"leader-elect": True}}),
+    "kube-ha:kubelet": json.dumps({"readOnlyPort": 0}),
+}
 EKS_SUBNETS = [
     Declared("aws:ec2/subnet:Subnet", f"private-{letter}", {"availabilityZone": f"eu-west-1{letter}"})
     for letter in "abc"
@@ -93,7 +98,8 @@ def gke() -> Program:
 def declared(cloud: str, scenario: str, **settings: str) -> dict[str, Any]:
     """Return the declaration of a kube-ha control plane with these settings."""
     loaded = load({"kube-ha:cloud": cloud, "kube-ha:scenario": scenario, **settings})
-    return declaration(loaded, loaded.topology)
+    summary = build(loaded).summary
+    return {**declaration(loaded, loaded.topology), **({SUMMARY: summary} if summary else {})}
 
 
 def local() -> Program:
@@ -129,7 +135,9 @@ READ_SNAPSHOTS = {
 def aws() -> Program:
     """Return the main resources of a self-managed control plane on AWS."""
     plane = Declared(
-        "kube-ha:aws:ControlPlane", "plane", declared("aws", "production", **{"kube-ha:region": "eu-west-1"})
+        "kube-ha:aws:ControlPlane",
+        "plane",
+        declared("aws", "production", **{"kube-ha:region": "eu-west-1"}, **OWN_FLAGS),
     )
     parent = plane.key
     bucket = Declared("aws:s3/bucket:Bucket", "plane", {}, parent, protect=True)
