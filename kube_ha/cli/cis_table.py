@@ -204,9 +204,26 @@ def has_dedicated_etcd_ca(facts: Facts) -> bool:
 
 
 def has_complete_audit_policy(facts: Facts) -> bool:
+    """Return whether the last rule logs all remaining requests, and Secrets are logged without their content."""
     rules = facts["audit"]
-    secrets = [rule for rule in rules if any("secrets" in entry["resources"] for entry in rule.get("resources", ()))]
-    return bool(rules) and rules[-1] == {"level": "Metadata"} and [entry["level"] for entry in secrets] == ["Metadata"]
+    if not rules or rules[-1]["level"] == "None" or rules[-1].keys() - {"level", "omitStages", "omitManagedFields"}:
+        return False
+    secrets = [
+        rule
+        for rule in rules
+        if any("secrets" in (entry.get("resources") or ()) for entry in rule.get("resources") or ())
+    ]
+    return {rule["level"] for rule in secrets} == {"Metadata"}
+
+
+def authorizer(mode: str) -> CustomRule:
+    """Return the rule for a required authorizer. kube-ha refuses an authorization file without Node and RBAC."""
+
+    def holds(facts: Facts) -> bool:
+        return any(rule.violation(facts) is None for rule in (flag, api("authorization-config")))
+
+    flag = api("authorization-mode", has(mode))
+    return CustomRule(f"{flag}, or --authorization-config is set", holds)
 
 
 CHECKS: Final = (
@@ -241,8 +258,8 @@ CHECKS: Final = (
     Check("1.2.4", "The API server has a client certificate for kubelets", api("kubelet-client-certificate")),
     Check("1.2.5", "The API server verifies kubelets' certificates", api("kubelet-certificate-authority")),
     Check("1.2.6", "Authorization mode AlwaysAllow is off", api("authorization-mode", lacks("AlwaysAllow"))),
-    Check("1.2.7", "Authorization mode Node is on", api("authorization-mode", has("Node"))),
-    Check("1.2.8", "Authorization mode RBAC is on", api("authorization-mode", has("RBAC"))),
+    Check("1.2.7", "Authorization mode Node is on", authorizer("Node")),
+    Check("1.2.8", "Authorization mode RBAC is on", authorizer("RBAC")),
     Check(
         "1.2.9",
         "Admission plugin EventRateLimit",

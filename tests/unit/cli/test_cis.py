@@ -155,3 +155,27 @@ def test_security_page_lists_every_exception_with_its_reason() -> None:
     page = (Path(__file__).parents[3] / "docs/security.md").read_text()
     rows = [line for line in page.splitlines() if line.startswith("| ") and line[2].isdigit() and line[3] == "."]
     assert rows == [f"| {check.number} | {check.title} | {check.reason} |" for check in CHECKS if check.reason]
+
+
+def test_own_authorization_file_replaces_the_authorization_mode(memory: ClusterStorage) -> None:
+    flags = {name: value for name, value in MASTER["flags"]["kube-apiserver"].items() if name != "authorization-mode"}
+    for extra, status in (({}, 1), ({"authorization-config": "/etc/kubernetes/files/a.json"}, 0)):
+        write_reports(memory, one={**MASTER, "flags": {**MASTER["flags"], "kube-apiserver": flags | extra}})
+        assert cis.print_results(memory) == status
+
+
+@pytest.mark.parametrize(
+    ("last", "status"),
+    [
+        ({"level": "Request", "omitStages": ["RequestReceived"]}, 0),
+        ({"level": "None"}, 1),
+        ({"level": "Metadata", "verbs": ["create"]}, 1),
+    ],
+)
+def test_own_audit_policy_must_end_with_a_rule_for_all_requests(
+    memory: ClusterStorage, last: dict[str, Any], status: int
+) -> None:
+    secrets = {"level": "Metadata", "resources": [{"group": "", "resources": ["secrets"]}]}
+    whole_group = {"level": "Request", "resources": [{"group": "apps"}]}
+    write_reports(memory, one={**MASTER, "audit": [secrets, whole_group, last]})
+    assert cis.print_results(memory) == status
