@@ -3,7 +3,7 @@
 The Kubernetes version is set in the user's code, so the user must edit it and run `pulumi up`.
 """
 
-from kube_ha.cli import cloud_commands, configuration, upgrade
+from kube_ha.cli import cloud_commands, configuration, upgrade, upgrade_settings
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.upgrade_rollout import await_first_step, await_machines
@@ -41,6 +41,7 @@ def upgrade_self_managed(engine: Engine, desired: DesiredVersions, target: str, 
         if not is_unfinished(desired, actual):
             if reason := version_change_error(target, desired.saved, managed=False):
                 raise RefusedError(f"--to {target}: got {reason}")
+            upgrade_settings.check(engine, desired, target)
             upgrade.check_self_managed(engine, desired, actual, target)
         elif target not in involved_versions(desired, actual):
             raise RefusedError(f"--to {target}: {upgrade.describe_unfinished(engine, desired, actual)}")

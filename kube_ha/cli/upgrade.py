@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from kube_ha.cli import check, cloud_commands, configuration, snapshots, upgrade_checks
+from kube_ha.cli import check, cloud_commands, configuration, snapshots, upgrade_checks, upgrade_settings
 from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
@@ -60,6 +60,7 @@ def upgrade(engine: Engine, to: str) -> int:
     elif reason := version_change_error(target, desired.saved, managed=False):
         raise RefusedError(f"--to {to}: got {reason}")
     else:
+        upgrade_settings.check(engine, desired, target)
         check_self_managed(engine, desired, actual, target)
         take_verified_snapshot(engine)
     return roll_out(engine, target, previous)

@@ -47,7 +47,10 @@ class RunningStack(Engine):
         """Run a Pulumi CLI command with the fully qualified stack name, and return its output.
 
         The command can fail because the running update is writing the Pulumi state. It is then retried.
+        Secret settings come from the running program, because a new process may not know the passphrase.
         """
+        if arguments[:2] == ("config", "get") and (value := pulumi.runtime.get_config(arguments[2])) is not None:
+            return str(value)
         qualified = (
             saved_settings.current_stack() if previous == "--stack" else argument
             for previous, argument in pairwise(("", *arguments))

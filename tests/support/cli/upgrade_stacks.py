@@ -2,6 +2,7 @@
 
 import json
 from contextlib import nullcontext
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, Final
 
@@ -31,6 +32,7 @@ class FakeStack:
     """Fake stack that uses the program's version rules and replaces one machine at each poll of the nodes."""
 
     stack = "s"
+    repository = Path()
 
     def __init__(self, version: str, *, cloud: str = "aws") -> None:
         region = {"region": "eu-west-1"} if cloud == "aws" else {}

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 from pulumi.runtime.rpc import _special_secret_sig, _special_sig_key
 
-from kube_ha.cli import component_upgrade, configuration, upgrade
+from kube_ha.cli import component_upgrade, configuration, upgrade, upgrade_settings
 from kube_ha.cli.__main__ import main
 from kube_ha.cli.component_engine import ComponentEngine, is_own_program
 from kube_ha.cli.refused import RefusedError
@@ -104,6 +104,7 @@ def test_an_upgrade_checks_or_waits_and_names_the_next_step(versions, action, ne
     done = []
     monkeypatch.setattr(DesiredVersions, "from_state", lambda _: desired)
     monkeypatch.setattr(upgrade, "validate_version", lambda _, to: to)
+    monkeypatch.setattr(upgrade_settings, "check", lambda *_: None)
     monkeypatch.setattr(upgrade, "read_node_versions", lambda *_: NodeVersions.from_nodes([]))
     for module, name in (
         (upgrade, "check_self_managed"),

@@ -65,3 +65,10 @@ def test_stack_named_like_a_pulumi_command_is_read_correctly(monkeypatch: pytest
     monkeypatch.setattr("kube_ha.settings.saved_settings.current_stack", lambda: "acme/kube-ha/export")
     monkeypatch.setattr("kube_ha.cli.engine.Engine.read", lambda _, *arguments, typed: " ".join(arguments))
     assert running.read("stack", "export", "--stack", "export") == "stack export --stack acme/kube-ha/export"
+
+
+def test_secret_settings_are_read_without_a_second_pulumi_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    running = upgrade_guard.RunningStack.__new__(upgrade_guard.RunningStack)
+    monkeypatch.setattr("pulumi.runtime.get_config", {"kube-ha:registries": '[{"password":"clear"}]'}.get)
+    monkeypatch.setattr("kube_ha.cli.engine.Engine.read", lambda *_, typed: pytest.fail("needs the passphrase"))
+    assert running.read("config", "get", "kube-ha:registries") == '[{"password":"clear"}]'
