@@ -22,6 +22,8 @@ class KeyArgs:
     account: str
     outlives_the_stack: bool
     """Whether to keep the KMS key when the stack is destroyed. Backups need the key to stay readable."""
+    in_other_region: bool = False
+    """Whether `region` differs from the region of the Pulumi provider."""
 
 
 class Key(pulumi.ComponentResource):
@@ -31,8 +33,10 @@ class Key(pulumi.ComponentResource):
 
     def __init__(self, name: str, args: KeyArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:Key", name, None, opts)
+        region = args.region if args.in_other_region else None
         key = kms.Key(
             name,
+            region=region,
             description=f"kube-ha: volumes, secrets and snapshots of {name}",
             enable_key_rotation=True,
             deletion_window_in_days=DELETION_DAYS,
@@ -41,6 +45,7 @@ class Key(pulumi.ComponentResource):
         )
         kms.Alias(
             name,
+            region=region,
             name=f"alias/kube-ha/{name}",
             target_key_id=key.id,
             # Always delete the alias. A retained alias would conflict when the stack is created again.

@@ -48,6 +48,7 @@ def create_launch_template(
     launched_tags: Callable[[str], Mapping[str, pulumi.Input[str]]],
     tags_in_metadata: bool = False,
     machine_type: str | None = None,
+    more_security_groups: Sequence[str] = (),
     opts: pulumi.ResourceOptions,
 ) -> ec2.LaunchTemplate:
     """Create the launch template for machines that configure themselves from their user data.
@@ -62,7 +63,7 @@ def create_launch_template(
         image_id=args.image,
         instance_type=machine_type,
         iam_instance_profile=ec2.LaunchTemplateIamInstanceProfileArgs(arn=args.instance_profile_arn),
-        vpc_security_group_ids=[args.security_group],
+        vpc_security_group_ids=[args.security_group, *more_security_groups],
         user_data=args.user_data.apply(lambda text: b64encode(text.encode()).decode()),
         update_default_version=True,
         instance_initiated_shutdown_behavior="terminate",

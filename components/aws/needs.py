@@ -10,7 +10,7 @@ from typing import Final
 
 from kube_ha.components.aws import endpoints, prices
 from kube_ha.components.aws.managed.availability_settings import AVAILABILITY_SETTINGS
-from kube_ha.components.aws.sizes import DEFAULT_TYPES, DEFAULT_WORKER_TYPES, ROOT_GIB, VOLUME_GIB, WORKER_GIB
+from kube_ha.components.aws.sizes import DEFAULT_TYPES, DEFAULT_WORKER_TYPES, ROOT_GIB, WORKER_GIB
 from kube_ha.components.registry import Management
 from kube_ha.control_plane import machine_groups
 from kube_ha.control_plane.bill import Bill, Item
@@ -48,6 +48,7 @@ class Requirements:
     """
     disk_gib: int
     secrets: int
+    keys: int = 1
     managed: str | None
     """EKS control plane tier, or None for a self-managed control plane."""
 
@@ -126,11 +127,12 @@ def requirements(
     else:
         groups = machine_groups.groups(topology)
         machines = Counter(chosen[TYPE_SETTINGS[group.role]] for group in groups for _ in group.machines)
-        disk = sum(ROOT_GIB[group.role] * len(group.machines) + VOLUME_GIB * group.durable for group in groups)
+        volume_gib = settings.etcd.volume_gb(settings.cloud)
+        disk = sum(ROOT_GIB[group.role] * len(group.machines) + volume_gib * group.durable for group in groups)
         for workers, (setting, (_, group_zones)) in zip(settings.workers, worker_types(settings).items(), strict=True):
             size = workers.sizes(len(group_zones))[at_max_size]
             (spot if workers.spot else machines)[chosen[setting]] += size
-            disk += WORKER_GIB * size
+            disk += (workers.disk_gb or WORKER_GIB) * size
         # The extra secret holds the workers' join token.
         secrets = len(readers(external_etcd=topology.external_etcd)) + 1
         services = endpoints.SELF_MANAGED[settings.scenario]
@@ -145,6 +147,7 @@ def requirements(
         public_zones=len(zones) * public,
         disk_gib=disk,
         secrets=secrets,
+        keys=2 if settings.backups.copy_region else 1,
         managed=eks_tier(settings),
     )
 
@@ -194,7 +197,7 @@ def monthly_cost(needs: Requirements, region: str, *, extended: bool = False) ->
         "public addresses of the load balancer": (needs.public_zones, price.address * hours),
         "GiB of disk": (needs.disk_gib, price.disk),
         "secrets": (needs.secrets, prices.SECRET_MONTH),
-        "keys": (1, prices.KEY_MONTH),
+        "keys": (needs.keys, prices.KEY_MONTH),
     }
     items += [
         Item(f"{label}: {count}", count * unit_price) for label, (count, unit_price) in counted_items.items() if count

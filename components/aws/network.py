@@ -31,6 +31,7 @@ class NetworkArgs:
     endpoints: Sequence[str]
     """AWS services that get an interface endpoint, so that machines keep working without internet access."""
     key_arn: pulumi.Input[str]
+    permissions_boundary: str | None = None
 
 
 class Network(pulumi.ComponentResource):
@@ -216,6 +217,7 @@ class Network(pulumi.ComponentResource):
         role = iam.Role(
             f"{self.name}-flow",
             assume_role_policy=policies.trust_policy("vpc-flow-logs.amazonaws.com"),
+            permissions_boundary=self.args.permissions_boundary,
             opts=self.child,
         )
         iam.RolePolicy(

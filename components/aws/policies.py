@@ -56,8 +56,11 @@ SCALING: Final = (
 )
 """Additional read-only IAM actions that control plane nodes need to run cluster-autoscaler."""
 LOG_GROUPS: Final = ("logs:DescribeLogGroups",)
+REGISTRY_LOGIN: Final = ("ecr:GetAuthorizationToken",)
 READ_ONLY: Final = tuple(
-    dict.fromkeys((*OWN_GROUP, *OWN_VOLUME, *ROUTES, *INSTANCES, *VOLUMES, *BALANCERS, *SCALING, *LOG_GROUPS))
+    dict.fromkeys(
+        (*OWN_GROUP, *OWN_VOLUME, *ROUTES, *INSTANCES, *VOLUMES, *BALANCERS, *SCALING, *LOG_GROUPS, *REGISTRY_LOGIN)
+    )
 )
 """Read-only actions that AWS cannot restrict by resource or condition."""
 
@@ -68,6 +71,9 @@ SESSION_MANAGER: Final = (
     "ssmmessages:OpenControlChannel",
     "ssmmessages:OpenDataChannel",
 )
+
+COPIED_RECOVERY_KEYS: Final = "recovery/keys.json"
+"""Object key of the recovery keys in the backup copy. It is outside `clusters/`, so replication cannot overwrite it."""
 
 OWNED: Final = "owned"
 METRICS_NAMESPACE: Final = "kube-ha"
@@ -110,6 +116,8 @@ class MachineAccess:
     """ARNs of the VPC route tables in which the machine manages routes for pod traffic. May be empty."""
     worker_token_arn: Text | None
     """ARN of the secret to which the machine writes the workers' join token, or None."""
+    worker_security_groups: Sequence[str] = ()
+    """IDs of the user's additional security groups for workers."""
 
     def arn(self, service: str, resource: str) -> str:
         return f"arn:{self.partition}:{service}:{self.region}:{self.account}:{resource}"
@@ -163,6 +171,7 @@ def machine_policy(access: MachineAccess) -> dict[str, Any]:
         *(own_volume(access) if access.runs_etcd else ()),
         *(pod_route_statements(access) if access.route_table_arns else ()),
         *((allow(INSTANCES, "*"),) if access.runs_controllers else ()),
+        *(image_pull_statements(access.partition, access.account) if access.runs_controllers else ()),
         *(persistent_volume_statements(access) if access.creates_volumes else ()),
         *(load_balancer_statements(access) if access.creates_load_balancers else ()),
         *(autoscaler_statements(access) if access.scales_workers else ()),
@@ -189,6 +198,12 @@ def bucket_statements(access: MachineAccess) -> list[Statement]:
         allow(["s3:GetObjectVersion"], under("clusters")),
         allow(write_actions, under("clusters")),
     ]
+
+
+def image_pull_statements(partition: str, account: str) -> list[Statement]:
+    """Return IAM statements that let a kubelet pull images from the account's ECR repositories, in any region."""
+    actions = ["ecr:BatchCheckLayerAvailability", "ecr:BatchGetImage", "ecr:GetDownloadUrlForLayer"]
+    return [allow(REGISTRY_LOGIN, "*"), allow(actions, f"arn:{partition}:ecr:*:{account}:repository/*")]
 
 
 def secret_statements(access: MachineAccess) -> list[Statement]:
@@ -375,10 +390,12 @@ def pod_route_statements(access: MachineAccess) -> list[Statement]:
     """
     # IAM may also evaluate a change of an interface against its instance and its security groups.
     interfaces = [access.arn("ec2", f"{kind}/*") for kind in ("network-interface", "instance", "security-group")]
+    untagged = [access.arn("ec2", f"security-group/{group}") for group in access.worker_security_groups]
     return [
         allow(ROUTES, "*"),
         allow(["ec2:CreateRoute", "ec2:DeleteRoute", "ec2:ReplaceRoute"], list(access.route_table_arns)),
         allow(["ec2:ModifyNetworkInterfaceAttribute"], interfaces, cluster_tag_condition(access)),
+        *([allow(["ec2:ModifyNetworkInterfaceAttribute"], untagged)] if untagged else []),
     ]
 
 

@@ -5,6 +5,7 @@ from typing import Final
 
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.node.boot.machine import Role
+from kube_ha.settings.self_managed import DISK_GB
 
 DEFAULT_TYPES: Final[Mapping[str, Mapping[tuple[Scenario, Role], tuple[str, ...]]]] = {
     "amd64": {
@@ -67,9 +68,9 @@ up to 1.1 GB of audit logs (kube_ha/node/kubernetes/audit.py). An etcd machine a
 transfers them.
 """
 WORKER_GIB: Final = 50
-"""Root volume size of a worker: enough for the images of a few dozen pods, as on an EKS node."""
-VOLUME_GIB: Final = 20
-"""Size of an etcd data volume: etcd's 8 GiB database quota, plus space for defragmentation and restores."""
+"""Default root volume size of a worker: enough for the images of a few dozen pods, as on an EKS node."""
+VOLUME_GIB: Final = DISK_GB
+"""Default size of an etcd data volume: etcd's 8 GiB database quota, plus space for defragmentation and restores."""
 VOLUME_IOPS: Final = 3000
 """Provisioned IOPS of an etcd data volume. gp3 volumes include 3,000 IOPS at no extra cost.
 

@@ -1,6 +1,7 @@
 """Settings for the schedule and retention of etcd snapshots."""
 
 import re
+from collections.abc import Collection
 from dataclasses import replace
 from datetime import timedelta
 from typing import Annotated, Final, Self
@@ -56,7 +57,9 @@ class BackupSettings(Group):
     retention: tuple[RetentionSettings, ...] = Field(default=(), min_length=1)
     """Retention rules. Every snapshot is kept for at least one day. Default: depends on the scenario."""
     copy_region: str | None = None
-    """On AWS: a second region to which S3 copies the backups."""
+    """On AWS: a second region to which S3 copies all new backups. To change or remove this setting later, first
+    deploy with `deletionProtection: false`.
+    """
 
     @field_validator("interval")
     @classmethod
@@ -64,6 +67,13 @@ class BackupSettings(Group):
         if value is not None and duration(value) > DAY:
             raise ValueError("expected at most 1d")
         return value
+
+    def copy_region_error(self, own: str, regions: Collection[str]) -> str | None:
+        others = [region for region in regions if region != own]
+        if self.copy_region is None or self.copy_region in others:
+            return None
+        problem = "the stack's own region" if self.copy_region == own else "not a supported region of the aws partition"
+        return f"copyRegion: got {self.copy_region!r}, which is {problem}. Set it to one of: {', '.join(others)}"
 
     def plan(self, default: SnapshotPlan) -> SnapshotPlan:
         """Return the scenario's plan `default` with these settings applied."""

@@ -9,11 +9,13 @@ from kube_ha.control_plane.topology import Topology
 from kube_ha.settings import etcd_version
 from kube_ha.settings.kubernetes_version import VERSION, configured_version, version_change_error
 from kube_ha.settings.network import DEFAULT_DNS_DOMAIN
+from kube_ha.settings.self_managed import default_disk_gb
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 
 RESTORE_HINT: Final = "create another stack and restore a snapshot of this stack into it (docs/snapshots.md)"
 MOVE_HINT: Final = "create another stack and deploy the workloads there"
 DNS_DOMAIN: Final = "network.dnsDomain"
+DISK: Final = "etcd.diskGb"
 STORED_IN_ETCD: Final = ("network.podCidr", "network.serviceCidr")
 """Names of the settings for the pod and Service address ranges.
 
@@ -49,7 +51,7 @@ SavedSettings = Mapping[str, Any]
 
 def settings_to_save(settings: Settings, topology: Topology) -> dict[str, Any]:
     """Return the settings to save in the stack's state, as plain values and including defaults."""
-    existing = settings.network.existing
+    existing, disk_gb = settings.network.existing, settings.etcd.volume_gb(settings.cloud)
     return {
         "cloud": str(settings.cloud),
         "controlPlane": str(settings.control_plane),
@@ -68,6 +70,7 @@ def settings_to_save(settings: Settings, topology: Topology) -> dict[str, Any]:
         POD_IDENTITY: settings.add_ons.pod_identity,
         VERSION: configured_version(settings),
         **etcd_settings(settings),
+        **({} if disk_gb == default_disk_gb(settings.cloud) else {DISK: disk_gb}),
     }
 
 
@@ -118,7 +121,7 @@ def validate_changes(now: SavedSettings, before: SavedSettings) -> None:
     lines = [
         f"{NAMESPACE}:{key}: got {reason}: {MOVE_HINT if managed or key in STORED_IN_ETCD else RESTORE_HINT}."
         for key, value in now.items()
-        if key not in (VERSION, etcd_version.VERSION)
+        if key not in (VERSION, etcd_version.VERSION, DISK)
         and key in before
         and (reason := change_error(key, value, before[key]))
     ]
@@ -135,6 +138,8 @@ def validate_changes(now: SavedSettings, before: SavedSettings) -> None:
     lines.extend(
         f"{NAMESPACE}:{key}: got {reason}." for key in COUNTS if (reason := scale_down_error(key, now, before))
     )
+    if reason := shrink_error(now, before):
+        lines.append(f"{NAMESPACE}:{DISK}: {reason}.")
     if before and now[POD_IDENTITY] and POD_IDENTITY not in before:
         lines.append(
             f"{NAMESPACE}:{POD_IDENTITY}: cannot be enabled yet, because the control plane nodes run an older"
@@ -158,6 +163,17 @@ def change_error(key: str, now: Any, before: Any) -> str | None:
     if key in (*COUNTS, MEMBER_NAMES, POD_IDENTITY):
         return None
     return f"{now or 'none'}, but the running stack has {before or 'none'}, which cannot change. To use another value"
+
+
+def shrink_error(now: SavedSettings, before: SavedSettings) -> str | None:
+    """Return an error if the etcd volumes would shrink. The default size is not saved."""
+    wanted, current = (saved.get(DISK, default_disk_gb(now["cloud"])) for saved in (now, before))
+    if not before or wanted >= current:
+        return None
+    return (
+        f"the etcd volumes would shrink from {current:.0f} to {wanted} GiB, but a volume can only grow. Set this"
+        f" setting to at least {current:.0f}. For smaller volumes, {RESTORE_HINT}"
+    )
 
 
 def scale_down_error(key: str, now: SavedSettings, before: SavedSettings) -> str | None:

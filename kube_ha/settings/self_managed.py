@@ -1,13 +1,37 @@
 """Settings that apply only to self-managed control planes."""
 
+import re
 from enum import StrEnum
-from typing import Any, Self
+from math import ceil
+from typing import Annotated, Any, Final, Self
 
-from pydantic import Field, field_validator, model_validator
+from pydantic import AfterValidator, Field, field_validator, model_validator
 
+from kube_ha.components.registry import Cloud
 from kube_ha.releases import ETCD, NEWEST_ETCD
 from kube_ha.settings.extra_args import ExtraArgs
 from kube_ha.settings.group import Group
+
+QUOTA_GB: Final = 8
+DISK_GB: Final = 20
+LOCAL_DISK_GB: Final = 10
+"""Default size of a local etcd volume for a quota of up to `QUOTA_GB`. `DISK_GB` is the same for a cloud."""
+MIN_DISK_PER_QUOTA: Final = LOCAL_DISK_GB / QUOTA_GB
+
+POLICY_ARN: Final = re.compile(r"arn:aws:iam::(aws|\d{12}):policy/([!-~]+/)?[\w+=,.@-]{1,128}", re.ASCII)
+
+
+def _validate_policy_arn(text: str) -> str:
+    if not POLICY_ARN.fullmatch(text):
+        raise ValueError("expected the ARN of an IAM policy, such as arn:aws:iam::123456789012:policy/example")
+    return text
+
+
+PolicyArn = Annotated[str, AfterValidator(_validate_policy_arn)]
+
+
+def default_disk_gb(cloud: str) -> int:
+    return LOCAL_DISK_GB if cloud == Cloud.LOCAL else DISK_GB
 
 
 class EtcdSettings(Group):
@@ -33,10 +57,11 @@ class EtcdSettings(Group):
     """
     extra_args: ExtraArgs = Field(default_factory=dict)
     """Flags of etcd, such as `max-request-bytes: 3145728`."""
-    quota_gb: int = Field(default=8, ge=1, le=100)
+    quota_gb: int = Field(default=QUOTA_GB, ge=1, le=100)
     """Maximum size of etcd's database in GiB. At this size, etcd rejects writes."""
     disk_gb: int | None = Field(default=None, ge=2, le=16_384)
-    """Size of each member's volume in GiB. A volume can grow, but cannot shrink. Default: large enough for the quota.
+    """Size of each member's volume in GiB. It must be at least a quarter larger than the quota. A volume grows in
+    place, but cannot shrink. Default: 2.5 times the quota and at least 20, or half of that in a local stack.
     """
 
     @field_validator("version", mode="before")
@@ -57,6 +82,21 @@ class EtcdSettings(Group):
             )
         return self
 
+    @model_validator(mode="after")
+    def validate_disk_size(self) -> Self:
+        """Require room for the write-ahead log and for defragmentation."""
+        minimum = ceil(self.quota_gb * MIN_DISK_PER_QUOTA)
+        if self.disk_gb is not None and self.disk_gb < minimum:
+            raise ValueError(
+                f"`diskGb` is {self.disk_gb}, which is too small for a `quotaGb` of {self.quota_gb}. Set `diskGb` to at"
+                f" least {minimum}, or lower `quotaGb`"
+            )
+        return self
+
+    def volume_gb(self, cloud: str) -> int:
+        """Return the size of each member's volume: `disk_gb`, or else the default for the quota."""
+        return self.disk_gb or ceil(default_disk_gb(cloud) * max(1, self.quota_gb / QUOTA_GB))
+
 
 class MachineSettings(Group):
     """Instance types and image of the machines."""
@@ -72,10 +112,17 @@ class MachineSettings(Group):
     """
     image: str | None = Field(default=None, min_length=1)
     """ID of a Debian 12 AMI. Default: the newest image at the first update. Later updates keep that image."""
-    worker_policy_arns: tuple[str, ...] = ()
-    """ARNs of additional IAM managed policies for the workers' role."""
-    permissions_boundary: str | None = None
+    worker_policy_arns: tuple[PolicyArn, ...] = ()
+    """ARNs of additional IAM managed policies for the workers' role. By default, AWS allows ten per role."""
+    permissions_boundary: PolicyArn | None = None
     """ARN of an IAM policy to set as the permissions boundary of every role that the stack creates."""
+
+    @field_validator("worker_policy_arns")
+    @classmethod
+    def reject_duplicate_policies(cls, arns: tuple[str, ...]) -> tuple[str, ...]:
+        if duplicates := [arn for arn in arns if arns.count(arn) > 1]:
+            raise ValueError(f"{duplicates[0]} is listed more than once; remove the duplicate")
+        return arns
 
 
 class AddOnSettings(Group):

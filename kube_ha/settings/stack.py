@@ -258,6 +258,12 @@ class Settings(Group):
         return self
 
     @model_validator(mode="after")
+    def validate_copy_region(self) -> Self:
+        if error := self.backups.copy_region_error(self.region, REGIONS[self.cloud]):
+            raise ValueError(f"backups.{error}")
+        return self
+
+    @model_validator(mode="after")
     def validate_network_policies(self) -> Self:
         if self.network_plugin is NetworkPlugin.NONE and "network_policies" in self.model_fields_set:
             raise ValueError(

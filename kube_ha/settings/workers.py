@@ -7,6 +7,7 @@ from typing import Any, Final, Self
 
 from pydantic import Field, field_validator, model_validator
 
+from kube_ha.components.platform_spec import UNKNOWN
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.managed import NODE_TYPES
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
@@ -18,6 +19,9 @@ MAX_GROUP_SIZE: Final = 1000
 """Maximum number of machines in a worker group. This is the limit for a node pool on AKS and GKE."""
 LOCAL_WORKERS: Final = 100
 """Maximum number of workers in a local stack. The limit comes from the number of IP addresses in a zone's subnet."""
+MAX_SECURITY_GROUPS: Final = 4
+"""AWS allows five security groups per network interface by default, and the stack's own group is one of them."""
+SECURITY_GROUP: Final = re.compile(rf"sg-(\w+|{UNKNOWN}-\d+)")
 
 SEGMENT: Final = r"[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?"
 PART: Final = r"[a-z0-9](?:[-a-z0-9]*[a-z0-9])?"
@@ -57,9 +61,9 @@ class WorkerGroup(Group):
     kubelet: Mapping[str, Any] = Field(default_factory=dict)
     """Fields of KubeletConfiguration for this group. They override the cluster's `kubelet` setting."""
     disk_gb: int | None = Field(default=None, ge=20, le=16_384)
-    """Size of each machine's disk in GiB."""
+    """On AWS: size of each machine's disk in GiB. A change replaces the group's machines. Default: 50."""
     security_group_ids: tuple[str, ...] = ()
-    """IDs of up to four additional security groups for the group's machines."""
+    """On AWS: IDs of up to four additional security groups. A change replaces the group's machines."""
 
     @field_validator("types", "zones")
     @classmethod
@@ -70,6 +74,16 @@ class WorkerGroup(Group):
         """
         _reject_duplicates(names)
         return names
+
+    @field_validator("security_group_ids")
+    @classmethod
+    def validate_security_groups(cls, ids: tuple[str, ...]) -> tuple[str, ...]:
+        if invalid := [text for text in ids if not SECURITY_GROUP.fullmatch(text)]:
+            raise ValueError(f"{invalid[0]!r} is not a security group ID; expected an ID such as sg-0123456789abcdef0")
+        if len(ids) > MAX_SECURITY_GROUPS:
+            raise ValueError(f"a worker can have at most {MAX_SECURITY_GROUPS} additional security groups. Remove some")
+        _reject_duplicates(ids)
+        return ids
 
     @field_validator("labels")
     @classmethod

@@ -3,7 +3,7 @@
 It stores the files that machines download, the record of the cluster's etcd membership, and etcd snapshots.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from pathlib import Path
@@ -15,6 +15,7 @@ from pulumi_aws import s3
 from kube_ha.components.aws import policies
 from kube_ha.components.inputs import unknown
 from kube_ha.control_plane.scenarios import SnapshotPlan
+from kube_ha.node.etcd.snapshots import SnapshotKeys
 from kube_ha.toolchain.artifacts import NOT_DOWNLOADED
 
 UNTAGGED: Final = s3.BucketObjectv2OverrideProviderArgs(
@@ -40,6 +41,10 @@ class BackupsArgs:
     This prefix gets its own S3 lifecycle rule, because thousands of the log's files are deleted each day.
     """
     outlives_the_stack: bool
+    region: str | None = None
+    """Region of the bucket. Default: the region of the Pulumi provider."""
+    lifecycle_rules: Sequence[s3.BucketLifecycleConfigurationRuleArgs] = ()
+    """Rules to use instead of the default rules, for a bucket in which no machine deletes old backups."""
 
 
 class Backups(pulumi.ComponentResource):
@@ -60,6 +65,7 @@ class Backups(pulumi.ComponentResource):
         self.retain = args.outlives_the_stack
         bucket = s3.Bucket(
             name,
+            region=args.region,
             # This only enables Object Lock. The machines lock each snapshot for its retention period.
             object_lock_enabled=args.snapshots.locked,
             # A development stack does not keep its snapshots, so the provider empties the bucket before deleting it.
@@ -78,6 +84,7 @@ class Backups(pulumi.ComponentResource):
             missing = upload.source == NOT_DOWNLOADED
             s3.BucketObjectv2(
                 f"{name}-{key}",
+                region=args.region,
                 bucket=self.bucket,
                 key=key,
                 source=unknown() if missing else pulumi.FileAsset(str(upload.source)),
@@ -94,6 +101,7 @@ class Backups(pulumi.ComponentResource):
     def enable_versioning(self) -> s3.BucketVersioning:
         return s3.BucketVersioning(
             self.name,
+            region=self.args.region,
             bucket=self.bucket,
             versioning_configuration=s3.BucketVersioningVersioningConfigurationArgs(status="Enabled"),
             opts=self.bucket_child,
@@ -105,6 +113,7 @@ class Backups(pulumi.ComponentResource):
         )
         return s3.BucketServerSideEncryptionConfiguration(
             self.name,
+            region=self.args.region,
             bucket=self.bucket,
             rules=[
                 s3.BucketServerSideEncryptionConfigurationRuleArgs(
@@ -117,6 +126,7 @@ class Backups(pulumi.ComponentResource):
     def restrict_access(self) -> pulumi.Resource:
         block = s3.BucketPublicAccessBlock(
             self.name,
+            region=self.args.region,
             bucket=self.bucket,
             block_public_acls=True,
             block_public_policy=True,
@@ -126,12 +136,14 @@ class Backups(pulumi.ComponentResource):
         )
         s3.BucketOwnershipControls(
             self.name,
+            region=self.args.region,
             bucket=self.bucket,
             rule=s3.BucketOwnershipControlsRuleArgs(object_ownership="BucketOwnerEnforced"),
             opts=self.bucket_child,
         )
         return s3.BucketPolicy(
             self.name,
+            region=self.args.region,
             bucket=self.bucket,
             policy=pulumi.Output.json_dumps(policies.tls_only(self.arn)),
             # AWS rejects concurrent changes to the bucket policy and the public access block.
@@ -147,8 +159,10 @@ class Backups(pulumi.ComponentResource):
         longest = max((tier.keep for tier in self.args.snapshots.tiers), default=timedelta(days=7))
         s3.BucketLifecycleConfiguration(
             self.name,
+            region=self.args.region,
             bucket=self.bucket,
-            rules=[
+            rules=self.args.lifecycle_rules
+            or [
                 s3.BucketLifecycleConfigurationRuleArgs(
                     id="deleted",
                     status="Enabled",
@@ -175,3 +189,12 @@ class Backups(pulumi.ComponentResource):
             ],
             opts=pulumi.ResourceOptions.merge(self.bucket_child, pulumi.ResourceOptions(depends_on=[versioning])),
         )
+
+
+def snapshot_only_prefix(uid: str) -> str:
+    """Return an S3 key prefix that matches only the cluster's etcd snapshots.
+
+    The alarm for missing snapshots and the replication use this prefix. The folder also holds lock files, which even
+    a failed snapshot writes. To exclude them, the prefix ends in `2`: snapshot names start with the year, such as 2026.
+    """
+    return f"{SnapshotKeys(uid).prefix}2"

@@ -10,8 +10,8 @@ import pulumi
 from kube_ha.components.aws import addresses, endpoints, existing_network, machine_types, policies
 from kube_ha.components.aws.foundation import ControlPlaneOnAws
 from kube_ha.components.aws.network import Network, NetworkArgs
-from kube_ha.components.aws.self_managed import objects, user_data
-from kube_ha.components.aws.self_managed.backups import Backups, BackupsArgs, Upload
+from kube_ha.components.aws.self_managed import backup_copy, objects, user_data
+from kube_ha.components.aws.self_managed.backups import Backups, BackupsArgs, Upload, snapshot_only_prefix
 from kube_ha.components.aws.self_managed.balancers import create_balancers
 from kube_ha.components.aws.self_managed.dns import Alias, Dns, DnsArgs
 from kube_ha.components.aws.self_managed.identity import Identity as MachineIdentity
@@ -32,7 +32,6 @@ from kube_ha.node.agent.base.files import sha256_of
 from kube_ha.node.boot import size, worker
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.etcd.changes import ChangeKeys
-from kube_ha.node.etcd.snapshots import SnapshotKeys
 from kube_ha.node.health import API_PORT
 from kube_ha.node.kubernetes.kubelet import Host
 from kube_ha.settings.self_managed import NetworkPlugin
@@ -53,6 +52,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
         self.create_pki()
         self.create_storage()
+        if region := self.settings.backups.copy_region:
+            self.copy_backups(region)
         self.create_network()
         self.create_identities()
         if self.settings.add_ons.pod_identity:
@@ -180,6 +181,22 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             opts=self.child,
         )
 
+    def copy_backups(self, region: str) -> None:
+        backup_copy.BackupCopy(
+            f"{self.name}-{backup_copy.SUFFIX}",
+            backup_copy.BackupCopyArgs(
+                source=self.store,
+                source_region=self.settings.region,
+                region=region,
+                partition=self.partition,
+                account=self.account,
+                uid=self.pki.uid,
+                secrets=self.pki.secrets,
+                permissions_boundary=self.settings.machines.permissions_boundary,
+            ),
+            opts=self.child,
+        )
+
     def create_network(self) -> None:
         settings, topology = self.settings, self.topology
         self.network = self.create_vpc() if self.existing is None else self.use_existing_network(self.existing)
@@ -241,6 +258,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 has_members=True,
                 endpoints=endpoints.SELF_MANAGED[self.topology.scenario],
                 key_arn=self.key.arn,
+                permissions_boundary=self.settings.machines.permissions_boundary,
             ),
             opts=self.child,
         )
@@ -258,7 +276,12 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 region=region,
                 key_arn=self.key.arn,
                 bucket_arn=self.store.arn,
-                extra_statements=[lifecycle_statement] if self.settings.workers else [],
+                extra_statements=[
+                    *policies.image_pull_statements(self.partition, self.account),
+                    *([lifecycle_statement] if self.settings.workers else []),
+                ],
+                policy_arns=self.settings.machines.worker_policy_arns,
+                permissions_boundary=self.settings.machines.permissions_boundary,
             ),
             opts=self.child,
         )
@@ -288,9 +311,14 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             scales_workers=role is Role.MASTER and self.settings.add_ons.autoscaler,
             worker_token_arn=self.workers.token_arn if role is Role.MASTER else None,
             route_table_arns=self.network.route_tables if role is Role.MASTER and self.routes_pods else (),
+            worker_security_groups=sorted({id_ for group in self.settings.workers for id_ in group.security_group_ids}),
         )
         return MachineIdentity(
-            f"{self.name}-{role}", IdentityArgs(policy=policies.machine_policy(access)), opts=self.child
+            f"{self.name}-{role}",
+            IdentityArgs(
+                policy=policies.machine_policy(access), permissions_boundary=self.settings.machines.permissions_boundary
+            ),
+            opts=self.child,
         )
 
     def create_machine_group(self, group: machine_groups.Group) -> MachineGroup:
@@ -302,7 +330,9 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         subnets = self.network.private_subnets
         if group.durable:
             (machine,) = group.machines
-            durable = Durable(machine=machine.name, zone=machine.zone)
+            durable = Durable(
+                machine=machine.name, zone=machine.zone, gib=self.settings.etcd.volume_gb(self.settings.cloud)
+            )
             subnets = {machine.zone: subnets[machine.zone]}
         return MachineGroup(
             f"{self.name}-{group.name}",
@@ -408,12 +438,3 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             ),
             opts=self.child,
         )
-
-
-def snapshot_only_prefix(uid: str) -> str:
-    """Return an S3 key prefix that matches only the cluster's etcd snapshots.
-
-    The alarm for missing snapshots counts uploads under this prefix. The same folder also holds lock files, which even
-    a failed snapshot writes. To exclude them, the prefix ends in `2`: snapshot names start with the year, such as 2026.
-    """
-    return f"{SnapshotKeys(uid).prefix}2"

@@ -1,6 +1,6 @@
 """Least-privilege IAM role and instance profile for each kind of machine."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -8,12 +8,15 @@ import pulumi
 from pulumi_aws import iam
 
 from kube_ha.components.aws import policies
+from kube_ha.components.aws.self_managed import attached_policies
 
 
 @dataclass(frozen=True, kw_only=True)
 class IdentityArgs:
     policy: Mapping[str, Any]
     """IAM policy document of the role. It may contain ARNs as Pulumi outputs that are not resolved yet."""
+    policy_arns: Sequence[str] = ()
+    permissions_boundary: str | None = None
 
 
 class Identity(pulumi.ComponentResource):
@@ -24,6 +27,7 @@ class Identity(pulumi.ComponentResource):
         role = iam.Role(
             name,
             assume_role_policy=policies.trust_policy("ec2.amazonaws.com"),
+            permissions_boundary=args.permissions_boundary,
             opts=pulumi.ResourceOptions(parent=self),
         )
         policy = iam.RolePolicy(
@@ -32,9 +36,10 @@ class Identity(pulumi.ComponentResource):
             policy=pulumi.Output.json_dumps(args.policy),
             opts=pulumi.ResourceOptions(parent=role),
         )
+        attachments = attached_policies.attach(name, role, args.policy_arns)
         # A machine that boots before its role has permissions would fail its first requests.
         profile = iam.InstanceProfile(
-            name, role=role.name, opts=pulumi.ResourceOptions(parent=role, depends_on=[policy])
+            name, role=role.name, opts=pulumi.ResourceOptions(parent=role, depends_on=[policy, *attachments])
         )
         self.role, self.instance_profile_arn = role, profile.arn
         self.register_outputs({"instanceProfileArn": self.instance_profile_arn})

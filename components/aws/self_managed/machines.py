@@ -36,6 +36,7 @@ class Durable:
 
     machine: str
     zone: str
+    gib: int = VOLUME_GIB
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -128,7 +129,7 @@ class MachineGroup(pulumi.ComponentResource):
             durable.machine,
             availability_zone=durable.zone,
             type="gp3",
-            size=VOLUME_GIB,
+            size=durable.gib,
             iops=VOLUME_IOPS,
             encrypted=True,
             kms_key_id=self.args.key_arn,

@@ -28,6 +28,9 @@ The agent retries most failed tasks every minute, so brief failures raise no ala
 only hourly, so one failed test does raise the alarm.
 """
 
+MIN_SNAPSHOT_ALARM_SECONDS: Final = 600
+"""Shortest period of the alarm for missing snapshots. S3 request metrics can arrive several minutes late."""
+
 
 @dataclass(frozen=True, kw_only=True)
 class MonitoringArgs:
@@ -85,7 +88,7 @@ class Monitoring(pulumi.ComponentResource):
             filter=s3.BucketMetricFilterArgs(prefix=self.args.snapshots_prefix),
             opts=self.child,
         )
-        period = 2 * int(self.args.topology.snapshots.interval.total_seconds())
+        period = max(2 * int(self.args.topology.snapshots.interval.total_seconds()), MIN_SNAPSHOT_ALARM_SECONDS)
         return Alarm(
             namespace="AWS/S3",
             metric="PutRequests",

@@ -205,7 +205,8 @@ class WorkerGroup(pulumi.ComponentResource):
         return launching.create_launch_template(
             self.name,
             self.args,
-            root_gib=WORKER_GIB,
+            root_gib=self.args.settings.disk_gb or WORKER_GIB,
+            more_security_groups=self.args.settings.security_group_ids,
             tags=self.tags,
             launched_tags=self.launched_tags,
             opts=pulumi.ResourceOptions(parent=self, ignore_changes=None if self.args.image_is_chosen else ["imageId"]),

@@ -1,6 +1,6 @@
 """Credentials of worker nodes on AWS: a Secrets Manager secret with the bootstrap token, and an IAM role.
 
-The role lets a worker read the token and download its binaries.
+The role lets a worker read the token, download its binaries and pull images from the account's ECR.
 """
 
 from collections.abc import Sequence
@@ -25,6 +25,8 @@ class WorkersArgs:
     key_arn: pulumi.Output[str]
     bucket_arn: pulumi.Output[str]
     extra_statements: Sequence[policies.Statement] = ()
+    policy_arns: Sequence[str] = ()
+    permissions_boundary: str | None = None
 
 
 class Workers(pulumi.ComponentResource):
@@ -50,6 +52,10 @@ class Workers(pulumi.ComponentResource):
         )
         self.secret, self.token_arn = token.name, token.arn
         policy = policies.worker_policy(args.region, token.arn, args.bucket_arn, args.key_arn, *args.extra_statements)
-        self.identity = Identity(f"{name}-{SUFFIX}", IdentityArgs(policy=policy), opts=child)
+        self.identity = Identity(
+            f"{name}-{SUFFIX}",
+            IdentityArgs(policy=policy, policy_arns=args.policy_arns, permissions_boundary=args.permissions_boundary),
+            opts=child,
+        )
         self.instance_profile_arn = self.identity.instance_profile_arn
         self.register_outputs({"instanceProfileArn": self.instance_profile_arn})

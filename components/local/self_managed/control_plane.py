@@ -131,6 +131,7 @@ class ControlPlane(SelfManaged):
                     for machine in group.machines
                 ],
                 durable=group.durable,
+                volume_mb=self.settings.etcd.volume_gb(self.settings.cloud) * 1024,
                 needs=self.needs,
             ),
             opts=self.child,

@@ -11,6 +11,7 @@ from kube_ha.components.inputs import unknown
 from kube_ha.local.provider import resources as local
 from kube_ha.local.provider.specs import WORKER
 from kube_ha.node.boot.machine import Role
+from kube_ha.settings.self_managed import LOCAL_DISK_GB
 from kube_ha.toolchain.artifacts import NOT_DOWNLOADED
 
 MEMORY_MB: Final[Mapping[str, int]] = {Role.MASTER: 2048, Role.MEMBER: 512, Role.BALANCER: 256, WORKER: 1024}
@@ -19,8 +20,8 @@ MEMORY_MB: Final[Mapping[str, int]] = {Role.MASTER: 2048, Role.MEMBER: 512, Role
 Each limit is at least twice the measured usage (docs/measurements.md).
 """
 
-VOLUME_MB: Final = 10 * 1024
-"""Size of an etcd member's volume: enough for etcd's 8 GiB quota plus defragmentation.
+VOLUME_MB: Final = LOCAL_DISK_GB * 1024
+"""Default size of an etcd member's volume: enough for etcd's 8 GiB quota plus defragmentation.
 
 The volume is a sparse file, so only used space is allocated.
 """
@@ -47,6 +48,7 @@ class MachineGroupArgs:
     more_memory_mb: int = 0
     durable: bool = False
     """Whether each machine has a persistent volume. Machines that run an etcd member need a volume."""
+    volume_mb: int = VOLUME_MB
     needs: Sequence[pulumi.Resource] = ()
     """Resources that the machines depend on. Pulumi creates these resources first and deletes them last.
 
@@ -80,7 +82,7 @@ class MachineGroup(pulumi.ComponentResource):
                         zone=slot.zone,
                         address=slot.address,
                         edge=slot.edge,
-                        volume=self.volume(slot, args.network).name if args.durable else None,
+                        volume=self.volume(slot, args.network, args.volume_mb).name if args.durable else None,
                     )
                     for slot in args.slots
                 ],
@@ -92,9 +94,9 @@ class MachineGroup(pulumi.ComponentResource):
         self.machines = [slot.machine for slot in args.slots]
         self.register_outputs({"template": self.template})
 
-    def volume(self, slot: Slot, network: pulumi.Input[str]) -> local.Volume:
+    def volume(self, slot: Slot, network: pulumi.Input[str], size_mb: int) -> local.Volume:
         return local.Volume(
             f"{slot.machine}",
-            local.VolumeArgs(name=slot.machine, network=network, zone=slot.zone, size_mb=VOLUME_MB),
+            local.VolumeArgs(name=slot.machine, network=network, zone=slot.zone, size_mb=size_mb),
             opts=pulumi.ResourceOptions(parent=self, protect=True),
         )

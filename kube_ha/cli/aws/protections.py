@@ -90,4 +90,4 @@ KEPT: Final = {
 def describe_retained(region: str, resources: Sequence[Resource]) -> Iterator[str]:
     for resource in resources:
         if resource.get("retainOnDelete") and resource["type"] in KEPT:
-            yield KEPT[resource["type"]].format(**{**resource["outputs"], "region": region})
+            yield KEPT[resource["type"]].format(**{"region": region, **resource["outputs"]})

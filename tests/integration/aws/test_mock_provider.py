@@ -207,3 +207,32 @@ def test_to_pascal_case_converts_nested_keys() -> None:
 
 def test_restore_integers_converts_only_whole_numbers() -> None:
     assert restore_integers({"size": 20.0, "threshold": 0.5}) == {"size": 20, "threshold": 0.5}
+
+
+def update(aws: Aws, token: str, resource_id: str, before: dict[str, Any], **changes: Any) -> None:
+    kind = KINDS[token]
+    assert kind.update
+    assert not kind.replaces & set(changes)
+    kind.update(aws, resource_id, before, Request(inputs={**before, **changes}, tags={}))
+
+
+def test_volume_grows_in_place_and_cannot_shrink(aws: Aws) -> None:
+    inputs = {"availabilityZone": "eu-west-1a", "size": 20, "type": "gp3"}
+    volume = make(aws, "Volume", **inputs).id
+    update(aws, "aws:ebs/volume:Volume", volume, inputs, size=30)
+    assert aws("ec2", "describe_volumes", VolumeIds=[volume])["Volumes"][0]["Size"] == 30
+    with pytest.raises(ValueError, match="cannot be smaller"):
+        update(aws, "aws:ebs/volume:Volume", volume, inputs, size=10)
+
+
+def test_role_gets_a_permissions_boundary_in_place(aws: Aws) -> None:
+    inputs, boundary = {"name": "bounded", "assumeRolePolicy": "{}"}, "arn:aws:iam::123456789012:policy/team"
+    update(aws, "aws:iam/role:Role", make(aws, "Role", **inputs).id, inputs, permissionsBoundary=boundary)
+    role = aws("iam", "get_role", RoleName="bounded")["Role"]
+    assert role["PermissionsBoundary"]["PermissionsBoundaryArn"] == boundary
+
+
+def test_resource_with_its_own_region_is_created_there(aws: Aws) -> None:
+    key = make(aws.in_region("eu-north-1"), "Key", region="eu-north-1", description="copy")
+    assert key.outputs["arn"].startswith("arn:aws:kms:eu-north-1:")
+    assert aws.in_region(None) is aws

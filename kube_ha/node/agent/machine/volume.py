@@ -1,13 +1,16 @@
-"""The `volume` step: attach the etcd member's volume, format it only if it is blank, and mount it."""
+"""The `volume` step: attach the etcd member's volume, format it only if it is blank, mount it, and grow it."""
 
 import json
+import os
+import struct
 import subprocess
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.agent.base.background import PeriodicStep
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.step import Context, Step, StepError
+from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.boot.machine import Machine
 
 FILE_SYSTEM: Final = "ext4"
@@ -17,14 +20,32 @@ PROBED_BYTES: Final = 1024 * 1024
 look blank and could be formatted.
 """
 
+SUPERBLOCK: Final = struct.Struct("<1028x I 16x I 308x I")
+"""The start of an ext4 device, with the fields `s_blocks_count_lo`, `s_log_block_size` and `s_blocks_count_hi`."""
 
-class Volume(Step):
+MIN_GROWTH_BYTES: Final = 64 * 1024**2
+"""Smallest unused space for which the file system is grown. ext4 may leave a few MiB at the end of a device unused."""
+
+
+class Volume(PeriodicStep):
     name = "volume"
+    pause_seconds = 10.0
 
     def applies(self, machine: Machine) -> bool:
         return machine.carries_member
 
     def run(self, context: Context) -> None:
+        self.mount(context)
+        super().run(context)
+
+    def look(self, context: Context) -> None:
+        """Grow the mounted file system after `etcd.diskGb` has enlarged the volume."""
+        device = mounted_from(context.paths.etcd_volume)
+        if device and unused_bytes(Path(device)) >= MIN_GROWTH_BYTES:
+            _run("resize2fs", device)
+            context.log(self.name, f"grew the file system to the new size of {device}")
+
+    def mount(self, context: Context) -> None:
         target = context.paths.etcd_volume
         if mounted_from(target):
             return
@@ -62,6 +83,13 @@ def signatures(device: Path) -> list[str]:
     output = _run("wipefs", "--no-act", "--json", str(device))
     entries = json.loads(output)["signatures"] if output.strip() else []
     return sorted({str(entry["type"]) for entry in entries})
+
+
+def unused_bytes(device: Path) -> int:
+    """Return the number of bytes by which a device is larger than its ext4 file system."""
+    with device.open("rb") as file:
+        low, log_block_size, high = SUPERBLOCK.unpack(file.read(SUPERBLOCK.size))
+        return file.seek(0, os.SEEK_END) - int((high << 32 | low) * (1024 << log_block_size))
 
 
 def mounted_from(target: Path) -> str | None:

@@ -47,8 +47,8 @@ def configuration_kind(
         return Created(request.inputs["bucket"])
 
     return Kind(
-        inputs=name_set(f"bucket {input_names}"),
-        replaces=name_set("bucket"),
+        inputs=name_set(f"region bucket {input_names}"),
+        replaces=name_set("region bucket"),
         create=put_configuration,
         update=update_by_create(put_configuration),
         find=by_id("s3", "head_bucket", "Bucket"),
@@ -80,6 +80,15 @@ def lifecycle(inputs: Properties) -> dict[str, Any]:
     return {"LifecycleConfiguration": {"Rules": rules}}
 
 
+def replication(inputs: Properties) -> dict[str, Any]:
+    rules = to_pascal_case(inputs["rules"])
+    for rule in rules:
+        rule["ID"] = rule.pop("Id")
+        key = rule["Destination"]["EncryptionConfiguration"]
+        key["ReplicaKmsKeyID"] = key.pop("ReplicaKmsKeyId")
+    return {"ReplicationConfiguration": {"Role": inputs["role"], "Rules": rules}}
+
+
 def check_metric(aws: Aws, request: Request) -> Created:
     inputs = request.inputs
     parameters = {"Id": inputs["name"], "Filter": to_pascal_case(inputs["filter"])}
@@ -101,6 +110,8 @@ def create_object(aws: Aws, request: Request) -> Created:
         Bucket=inputs["bucket"],
         Key=inputs["key"],
         ContentType=inputs.get("contentType"),
+        ServerSideEncryption=inputs.get("serverSideEncryption"),
+        SSEKMSKeyId=inputs.get("kmsKeyId"),
         **(
             {"Body": inputs["content"].encode()}
             if "content" in inputs
@@ -156,9 +167,9 @@ def update_bucket(aws: Aws, resource_id: str, before: Properties, request: Reque
 
 KINDS: Final = {
     "aws:s3/bucket:Bucket": Kind(
-        inputs=name_set("bucket objectLockEnabled forceDestroy tags"),
+        inputs=name_set("region bucket objectLockEnabled forceDestroy tags"),
         name_property="bucket",
-        replaces=name_set("bucket objectLockEnabled"),
+        replaces=name_set("region bucket objectLockEnabled"),
         create=create_bucket,
         update=update_bucket,
         find=by_id("s3", "head_bucket", "Bucket"),
@@ -178,7 +189,7 @@ KINDS: Final = {
         "blockPublicAcls blockPublicPolicy ignorePublicAcls restrictPublicBuckets",
         lambda inputs: {
             "PublicAccessBlockConfiguration": to_pascal_case(
-                {name: flag for name, flag in inputs.items() if name != "bucket"}
+                {name: flag for name, flag in inputs.items() if name not in ("bucket", "region")}
             )
         },
         "delete_public_access_block",
@@ -195,13 +206,19 @@ KINDS: Final = {
     "aws:s3/bucketLifecycleConfiguration:BucketLifecycleConfiguration": configuration_kind(
         "put_bucket_lifecycle_configuration", "rules", lifecycle, "delete_bucket_lifecycle"
     ),
+    "aws:s3/bucketReplicationConfig:BucketReplicationConfig": configuration_kind(
+        "put_bucket_replication", "role rules", replication, "delete_bucket_replication"
+    ),
     "aws:s3/bucketMetric:BucketMetric": Kind(
         inputs=name_set("bucket name filter"), name_property="name", create=check_metric, emulated=False
     ),
     "aws:s3/bucketObjectv2:BucketObjectv2": Kind(
-        inputs=name_set("bucket key source sourceHash content contentType overrideProvider tags"),
+        inputs=name_set(
+            "region bucket key source sourceHash content contentType serverSideEncryption kmsKeyId"
+            " overrideProvider tags"
+        ),
         default_tags=False,
-        replaces=name_set("bucket key"),
+        replaces=name_set("region bucket key"),
         changing_outputs=name_set("etag versionId"),
         create=create_object,
         update=update_object,

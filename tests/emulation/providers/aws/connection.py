@@ -39,6 +39,15 @@ class Aws:
         self._endpoint, self._account = endpoint, account
         self._lock = threading.RLock()
         self._clients: dict[str, Any] = {}
+        self._regions = {region: self}
+
+    def in_region(self, region: str | None) -> "Aws":
+        """Return the clients for a resource's own `region` argument, or these clients if it has none."""
+        with self._lock:
+            if region and region not in self._regions:
+                self._regions[region] = Aws(self._endpoint, region, self._account)
+                self._regions[region]._lock = self._lock
+            return self._regions[region or self.region]
 
     def __call__(self, service: str, operation: str, **parameters: Any) -> Any:
         """Validate a request against the AWS service model and send it. Parameters that are None are omitted.

@@ -23,9 +23,18 @@ def create_role(aws: Aws, request: Request) -> Created:
         "create_role",
         RoleName=inputs["name"],
         AssumeRolePolicyDocument=inputs["assumeRolePolicy"],
+        PermissionsBoundary=inputs.get("permissionsBoundary"),
         Tags=tag_list(request.tags),
     )["Role"]
     return Created(inputs["name"], {"arn": created["Arn"], "uniqueId": created["RoleId"]})
+
+
+def update_role(aws: Aws, resource_id: str, before: Properties, request: Request) -> Properties:
+    if boundary := request.inputs.get("permissionsBoundary"):
+        aws("iam", "put_role_permissions_boundary", RoleName=resource_id, PermissionsBoundary=boundary)
+    else:
+        aws("iam", "delete_role_permissions_boundary", RoleName=resource_id)
+    return {}
 
 
 def put_policy(aws: Aws, request: Request) -> Created:
@@ -110,9 +119,11 @@ def create_oidc_provider(aws: Aws, request: Request) -> Created:
 
 KINDS: Final = {
     "aws:iam/role:Role": Kind(
-        inputs=name_set("name assumeRolePolicy tags"),
+        inputs=name_set("name assumeRolePolicy permissionsBoundary tags"),
+        replaces=name_set("name assumeRolePolicy tags"),
         name_property="name",
         create=create_role,
+        update=update_role,
         find=by_id("iam", "get_role", "RoleName"),
         delete=by_id("iam", "delete_role", "RoleName"),
     ),
@@ -151,8 +162,8 @@ KINDS: Final = {
         delete=by_id("iam", "delete_open_id_connect_provider", "OpenIDConnectProviderArn"),
     ),
     "aws:kms/key:Key": Kind(
-        inputs=name_set("description policy enableKeyRotation deletionWindowInDays tags"),
-        replaces=name_set("description enableKeyRotation deletionWindowInDays tags"),
+        inputs=name_set("region description policy enableKeyRotation deletionWindowInDays tags"),
+        replaces=name_set("region description enableKeyRotation deletionWindowInDays tags"),
         create=create_key,
         update=update_key,
         find=by_id("kms", "describe_key", "KeyId"),
@@ -161,7 +172,7 @@ KINDS: Final = {
         ),
     ),
     "aws:kms/alias:Alias": Kind(
-        inputs=name_set("name targetKeyId"),
+        inputs=name_set("region name targetKeyId"),
         create=create_alias,
         delete=by_id("kms", "delete_alias", "AliasName"),
     ),

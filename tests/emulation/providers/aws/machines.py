@@ -78,6 +78,13 @@ def create_volume(aws: Aws, request: Request) -> Created:
     return Created(created["VolumeId"], {"arn": arn(aws, f"volume/{created['VolumeId']}")})
 
 
+def update_volume(aws: Aws, resource_id: str, before: Properties, request: Request) -> Properties:
+    if request.inputs["size"] < before["size"]:
+        raise ValueError("size: New size cannot be smaller than existing size")
+    aws("ec2", "modify_volume", VolumeId=resource_id, Size=request.inputs["size"])
+    return {}
+
+
 def group_parameters(inputs: Properties) -> dict[str, Any]:
     template = inputs.get("launchTemplate")
     return {
@@ -162,7 +169,9 @@ KINDS: Final = {
     ),
     "aws:ebs/volume:Volume": Kind(
         inputs=name_set("availabilityZone type size iops encrypted kmsKeyId tags"),
+        replaces=name_set("availabilityZone type iops encrypted kmsKeyId tags"),
         create=create_volume,
+        update=update_volume,
         find=by_id("ec2", "describe_volumes", "VolumeIds", "Volumes"),
         delete=by_id("ec2", "delete_volume", "VolumeId"),
     ),

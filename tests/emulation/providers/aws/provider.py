@@ -51,6 +51,9 @@ class MockAwsProvider(Plugin):
         tags: dict[str, str] = json.loads(self.config.get("defaultTags", "{}")).get("tags", {})
         return tags
 
+    def aws_for(self, properties: Properties) -> Aws:
+        return self.aws.in_region(properties.get("region"))
+
     def kind(self, token: str, context: grpc.ServicerContext) -> Kind:
         return require_supported(KINDS, token, context, "not covered by the mock provider; it has")
 
@@ -68,7 +71,9 @@ class MockAwsProvider(Plugin):
         kind, inputs = self.kind(request.type, context), to_dict(request.properties)
         if request.preview:
             return provider_pb2.CreateResponse(properties=request.properties)
-        created: Created = self.run_or_abort(context, lambda: kind.create(self.aws, self.request(kind, inputs)))
+        created: Created = self.run_or_abort(
+            context, lambda: kind.create(self.aws_for(inputs), self.request(kind, inputs))
+        )
         return provider_pb2.CreateResponse(id=created.id, properties=self.state(kind, inputs, created.outputs))
 
     def Update(self, request: Any, context: grpc.ServicerContext) -> Any:
@@ -81,7 +86,7 @@ class MockAwsProvider(Plugin):
             unknown = dict.fromkeys(kind.changing_outputs, UNKNOWN)
             return provider_pb2.UpdateResponse(properties=self.state(kind, {**before, **inputs}, unknown))
         outputs: Properties = self.run_or_abort(
-            context, lambda: update(self.aws, request.id, before, self.request(kind, inputs))
+            context, lambda: update(self.aws_for(inputs), request.id, before, self.request(kind, inputs))
         )
         kept = {name: value for name, value in before.items() if name not in kind.inputs}
         return provider_pb2.UpdateResponse(properties=self.state(kind, {**kept, **inputs}, outputs))
@@ -89,7 +94,8 @@ class MockAwsProvider(Plugin):
     def Read(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind = self.kind(request.type, context)
         try:
-            resource = kind.find(self.aws, request.id, to_dict(request.properties))
+            state = to_dict(request.properties)
+            resource = kind.find(self.aws_for(state), request.id, state)
         except ClientError:
             resource = None
         if not resource:
@@ -98,7 +104,8 @@ class MockAwsProvider(Plugin):
 
     def Delete(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind = self.kind(request.type, context)
-        self.run_or_abort(context, lambda: kind.delete(self.aws, request.id, to_dict(request.properties)))
+        state = to_dict(request.properties)
+        self.run_or_abort(context, lambda: kind.delete(self.aws_for(state), request.id, state))
         return empty_pb2.Empty()
 
     def Invoke(self, request: Any, context: grpc.ServicerContext) -> Any:

@@ -46,6 +46,7 @@ CALLS: dict[str, Call] = {
 """Map from an IAM action to an agent call that requires it."""
 
 VOLUME_CHANGES = ("ec2:CreateTags", "ec2:CreateVolume", "ec2:DeleteVolume", "ec2:DetachVolume", "ec2:ModifyVolume")
+IMAGE_PULLS = ("BatchCheckLayerAvailability", "BatchGetImage", "GetAuthorizationToken", "GetDownloadUrlForLayer")
 OTHER_ACTIONS = {
     "ec2:ReplaceRoute": "asked for only when a route goes to another machine: test_machine.py",
     "kms:Decrypt": "AWS asks for it when S3 or the secret store opens what is under the stack's key",
@@ -56,6 +57,7 @@ OTHER_ACTIONS = {
     **dict.fromkeys(VOLUMES, "called by the EBS CSI driver"),
     **dict.fromkeys(VOLUME_CHANGES, "called by the EBS CSI driver, of its own volumes: test_volumes_of_pods.py"),
     **dict.fromkeys(INSTANCES, "called by the cloud controller manager: test_cloud_controller.py"),
+    **{f"ecr:{action}": "called by the kubelet and containerd" for action in IMAGE_PULLS},
     **dict.fromkeys(SESSION_MANAGER, "called by the SSM agent, not by ours"),
 }
 """Actions that no call in CALLS requires, each with the reason why the role has it."""

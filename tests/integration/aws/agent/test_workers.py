@@ -10,6 +10,7 @@ import boto3
 import pytest
 from botocore.exceptions import ClientError
 
+from kube_ha.components.aws.policies import image_pull_statements
 from kube_ha.node.agent.cloud import AccessDeniedError
 from kube_ha.node.agent.kubernetes.worker_token import renew, token_secret
 from kube_ha.node.kubernetes import bootstrap_token, worker_drain
@@ -18,7 +19,7 @@ from tests.support.api_server import ApiServer
 from tests.support.aws.agent import world as worlds
 from tests.support.aws.agent.fixtures import Machine, boot
 from tests.support.aws.agent.world import EmulatedAccount
-from tests.support.aws.stacks import NAMES, of
+from tests.support.aws.stacks import ACCOUNT, NAMES, of
 
 NOW = datetime.now(UTC)
 
@@ -100,9 +101,10 @@ def test_worker_can_complete_its_lifecycle_hook_but_not_change_its_group(
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_worker_policy_covers_only_the_token_and_artifacts(stack: str) -> None:
+def test_worker_policy_covers_only_the_token_artifacts_and_images(stack: str) -> None:
     policy = json.loads(of(stack, "iam.RolePolicy")[f"{stack}-worker"].inputs["policy"])
-    token, decrypt_token, files, decrypt_files = policy["Statement"]
+    token, decrypt_token, files, decrypt_files, login, images = policy["Statement"]
+    assert [login, images] == image_pull_statements("aws", ACCOUNT)
     assert (token["Action"], files["Action"]) == (["secretsmanager:GetSecretValue"], ["s3:GetObject"])
     assert token["Resource"].endswith(f"{stack}-worker-token")
     assert files["Resource"].endswith(f":{stack}/artifacts/*")

@@ -34,7 +34,7 @@ def schema_violations(stack: str) -> Iterator[Violation]:
         spelling = translate(resource, region)
         if spelling.counterpart:
             kind = spelling.counterpart.type
-            for error in schemas.schema_errors(kind, region, spelling.properties):
+            for error in schemas.schema_errors(kind, resource.inputs.get("region", region), spelling.properties):
                 yield Violation(resource, error.json_path, error.instance, error.message, f"schema of {kind}")
 
 

@@ -159,6 +159,7 @@ COUNTERPARTS = {
     "s3:BucketOwnershipControls": Counterpart(BUCKET, "OwnershipControls", {"rule": "OwnershipControls.Rules"}),
     "s3:BucketPolicy": Counterpart("AWS::S3::BucketPolicy", spelt={"policy": "PolicyDocument"}),
     "s3:BucketPublicAccessBlock": Counterpart(BUCKET, "PublicAccessBlockConfiguration"),
+    "s3:BucketReplicationConfig": Counterpart(BUCKET, "ReplicationConfiguration"),
     "s3:BucketServerSideEncryptionConfiguration": Counterpart(
         BUCKET,
         "BucketEncryption",

@@ -92,6 +92,21 @@ def health_checks(asked: RecordedResource) -> Iterator[Violation]:
         yield Violation(asked, "healthCheck.timeout", check["timeout"], accepted, "ELB, CreateTargetGroup")
 
 
+def alarm_periods(asked: RecordedResource) -> Iterator[Violation]:
+    if asked.type == "cloudwatch:MetricAlarm" and (period := asked.inputs.get("period")):
+        longest = 86_400 if period < 3600 else 604_800
+        if period % 60 or period * asked.inputs["evaluationPeriods"] > longest:
+            accepted = f"whole minutes, and up to {longest} seconds in all periods"
+            yield Violation(asked, "period", period, accepted, "CloudWatch, PutMetricAlarm")
+
+
+def lifecycle_days(asked: RecordedResource) -> Iterator[Violation]:
+    for rule in asked.inputs["rules"] if asked.type == "s3:BucketLifecycleConfiguration" else ():
+        days = min(rule.get("expiration", {}).get("days", 1), rule["noncurrentVersionExpiration"]["noncurrentDays"])
+        if days < 1:
+            yield Violation(asked, "rules", days, "a positive number of days", "S3, LifecycleExpiration")
+
+
 def clusters(asked: RecordedResource) -> Iterator[Violation]:
     if asked.type != "eks:Cluster":
         return
@@ -156,6 +171,8 @@ RESOURCE_CHECKS = (
     user_data,
     automatic_names,
     health_checks,
+    alarm_periods,
+    lifecycle_days,
     clusters,
 )
 STACK_CHECKS = (rules, role_policies)

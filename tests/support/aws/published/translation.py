@@ -13,7 +13,8 @@ from tests.support.aws.published.schemas import Schema, resolved, schema_of
 def translate(asked: RecordedResource, region: str) -> "Translation":
     """Translate a resource to its CloudFormation form."""
     spelling = Translation(COUNTERPARTS.get(asked.type))
-    given = {**asked.inputs, "tags": asked.tags} if asked.tags else asked.inputs
+    given = {**asked.inputs, "tags": asked.tags} if asked.tags else dict(asked.inputs)
+    region = given.pop("region", region)  # This argument selects the endpoint and the schema. It is not sent to AWS.
     if spelling.counterpart is None:
         spelling.unchecked.update(given)
     else:

@@ -15,6 +15,7 @@ TAGS = {f"Cost centre {number}".ljust(127, "x"): "é" * 255 for number in range(
 """The maximum number of tags. Keys have 127 characters, because the EKS schemas allow one less than its API."""
 
 CERTIFICATE = "arn:aws:acm:eu-west-1:123456789012:certificate/0123abcd-0123-0123-0123-0123456789ab"
+POLICY = "arn:aws:iam::123456789012:policy/team"
 SCRIPT = Path(__file__).resolve().parents[4] / ".ci/run"
 """Any existing script."""
 
@@ -57,6 +58,19 @@ STACKS: Mapping[str, tuple[str, Settings]] = {
     ),
     "with a probe of the user's, and public for tokens too": varied(
         "small-aws", loadBalancer={**clients(3), "probe": str(SCRIPT), "certificate": CERTIFICATE}
+    ),
+    "with a copy of the backups, the longest schedule, large disks and the user's IAM policies": varied(
+        "prod-aws",
+        backups={"copyRegion": "us-east-1", "interval": "1d", "retention": [{"every": "1d", "keep": "3650d"}]},
+        etcd={"diskGb": 16_384},
+        machines={"workerPolicyArns": [f"{POLICY}-a", f"{POLICY}-b"], "permissionsBoundary": POLICY},
+        addOns={"loadBalancers": True, "autoscaler": True},
+        workers=[{"name": "large", "diskGb": 16_384, "securityGroupIds": [f"sg-{n:017x}" for n in range(4)]}],
+    ),
+    "with a copy of the backups, the shortest schedule and the smallest disk": varied(
+        "dev-aws",
+        backups={"copyRegion": "eu-north-1", "interval": "1m", "retention": [{"every": "1m", "keep": "1d"}]},
+        etcd={"quotaGb": 1, "diskGb": 2},
     ),
     "in an existing network": varied("prod-aws", network={"existing": {"vpc": "vpc-1", "privateSubnets": SUBNETS}}),
     "EKS, in an existing network": varied(
