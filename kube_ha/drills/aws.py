@@ -20,7 +20,7 @@ from kube_ha.drills import aws_cut, kubeconfig
 from kube_ha.drills.api import Api, ApiError
 from kube_ha.drills.aws_cut import DRILL_TAG, tags
 from kube_ha.drills.conditions import user_data_hash
-from kube_ha.drills.fault import Cut, Define, Drain, Inject, Kill, Machine, PowerOff, Roll, TargetSelector
+from kube_ha.drills.fault import Configure, Cut, Define, Drain, Inject, Kill, Machine, PowerOff, Roll, TargetSelector
 from kube_ha.drills.injector import InjectionError
 from kube_ha.node.agent.clouds.aws import CLUSTER_TAG, MACHINE_TAG
 from kube_ha.node.agent.clouds.aws_routes import filters, node_address
@@ -116,6 +116,8 @@ class AwsInjector:
                     "needs a kind of network failure that drills cannot inject on AWS. On AWS, a drill can"
                     " only drop all packets of a whole zone"
                 )
+            case Configure():
+                return "needs to write to the stack's bucket, which drills do only on local stacks"
             case _:
                 return "needs to run commands on machines, which the EC2 API does not support"
 
@@ -146,6 +148,12 @@ class AwsInjector:
 
     def slow(self, machine: str, what: str) -> None:
         raise self._unsupported(f"slow {what}", machine)
+
+    def change_flag(self, *, broken: bool) -> None:
+        raise InjectionError(f"cannot change a flag of {self._cluster}: drills do this only on local stacks")
+
+    def rollout_problems(self, *, broken: bool) -> list[str]:
+        return []
 
     def run(self, machine: str, *command: str, timeout: float = 20) -> str:
         raise self._unsupported(" ".join(command), machine)

@@ -50,11 +50,16 @@ def user_data_hash(user_data: Iterable[str]) -> str:
     return _hash(sorted(_without_uid(text) for text in user_data))
 
 
-def _without_uid(user_data: str) -> str:
+def cluster_uids(user_data: str) -> list[str]:
+    """Return the cluster UID of each machine document in the user data."""
     config = yaml.safe_load(user_data)
     documents = [file["content"] for file in config.get("write_files", ()) if file["path"] == str(MACHINE_FILE)]
-    for document in documents:
-        user_data = user_data.replace(str(json.loads(document)["uid"]), "")
+    return [str(json.loads(document)["uid"]) for document in documents]
+
+
+def _without_uid(user_data: str) -> str:
+    for uid in cluster_uids(user_data):
+        user_data = user_data.replace(uid, "")
     return user_data
 
 

@@ -143,6 +143,19 @@ class Drill:
             UnreadyError: The control plane is unhealthy, or the drill may not write ConfigMaps. No fault was injected.
             DrillError, InjectionError: A step of the fault failed. Earlier steps are reverted.
         """
+        if not fault.changes_flags:
+            return self._measure(fault, folder)
+        # Undoing a flag restarts API servers, so it must follow all measurements and checks.
+        try:
+            result = self._measure(fault, folder)
+            self.log("restoring the stack's configuration")
+            self._heal(fault)
+        except BaseException:
+            self._heal(fault)
+            raise
+        return result
+
+    def _measure(self, fault: Fault, folder: Path) -> DrillResult:
         self._require_redundancy()
         run_conditions = self.conditions(fault)
         registers.prepare(self.cluster.api)
@@ -169,7 +182,7 @@ class Drill:
                 # Give the last requests time to finish.
                 time.sleep(TIMEOUTS[Connection.NEW])
                 # Heal after the measurement, because the CPU load of healing would affect clients.
-                if not isinstance(fault.steps[-1], faults.Heal):
+                if not isinstance(fault.steps[-1], faults.Heal) and not fault.changes_flags:
                     self._heal(fault)
             except BaseException:
                 self._heal(fault)
@@ -178,6 +191,9 @@ class Drill:
         trace.probe_cpu, trace.probe_late = usage["cpu"], usage["late_seconds"]
         served = server_latency.served_between(counters_before, self.cluster.request_counters())
         run = self._result(trace, records, load, served)
+        for step in fault.steps:
+            if isinstance(step, faults.Configure):
+                run = replace(run, rollout_problems=tuple(self.injector.rollout_problems(broken=step.broken)))
         return DrillResult(run, trace, records, run_conditions, time.time(), scenario(self.cluster.machines))
 
     def conditions(self, fault: Fault) -> Conditions:

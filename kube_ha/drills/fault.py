@@ -145,6 +145,14 @@ class Define(Inject):
     count: int = Field(gt=0)
 
 
+class Configure(Inject):
+    """Change an API server flag in place, and wait until all nodes run it or one has rejected it."""
+
+    do: Literal["configure"]
+    broken: bool = False
+    """Whether the flag makes the API server exit."""
+
+
 class Heal(Step):
     """Revert all faults: network cuts, paused programs, full disks, drained nodes, created CRDs and throttling."""
 
@@ -165,7 +173,7 @@ class Wait(Step):
 
 
 AnyStep = Annotated[
-    Kill | PowerOff | Drain | Roll | Cut | Isolate | Signal | Wipe | Fill | Slow | Define | Heal | Wait,
+    Kill | PowerOff | Drain | Roll | Cut | Isolate | Signal | Wipe | Fill | Slow | Define | Configure | Heal | Wait,
     Field(discriminator="do"),
 ]
 
@@ -233,6 +241,10 @@ class Fault(Declared):
         """
         targets = {step.target for step in self.steps if isinstance(step, Inject)}
         return APPLICATION if targets & WORKER_TARGETS else ENDPOINT
+
+    @property
+    def changes_flags(self) -> bool:
+        return any(isinstance(step, Configure) for step in self.steps)
 
 
 @dataclass(frozen=True)

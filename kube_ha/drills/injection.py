@@ -6,7 +6,20 @@ from concurrent.futures import ThreadPoolExecutor
 from kube_ha.drills.api import Api
 from kube_ha.drills.crds import create_crds
 from kube_ha.drills.drain import drain
-from kube_ha.drills.fault import Cut, Define, Drain, Fill, Inject, Isolate, Kill, PowerOff, Signal, Slow, Wipe
+from kube_ha.drills.fault import (
+    Configure,
+    Cut,
+    Define,
+    Drain,
+    Fill,
+    Inject,
+    Isolate,
+    Kill,
+    PowerOff,
+    Signal,
+    Slow,
+    Wipe,
+)
 from kube_ha.drills.injector import Injector
 
 
@@ -22,6 +35,8 @@ def step_label(step: Inject, targets: Sequence[str]) -> str:
             action = f"slow {resource} of"
         case Define(count=count):
             return f"{count} CustomResourceDefinitions"
+        case Configure(broken=broken):
+            return "set a broken flag" if broken else "change a flag"
         case Fill():
             action = "fill the disk of"
         case _:
@@ -37,6 +52,9 @@ def inject_step(step: Inject, targets: Sequence[str], injector: Injector, api: A
     """
     if isinstance(step, Define):
         create_crds(api, step.count)
+        return
+    if isinstance(step, Configure):
+        injector.change_flag(broken=step.broken)
         return
     action = _action_for(step, injector, api)
     with ThreadPoolExecutor(max_workers=len(targets)) as pool:

@@ -59,6 +59,12 @@ class Injector(Protocol):
     def slow(self, machine: str, what: str) -> None:
         """Slow down the machine's network link (`link`) or its etcd data disk (`disk`)."""
 
+    def change_flag(self, *, broken: bool) -> None:
+        """Change an API server flag, and wait for the rollout to end. A `broken` flag makes the API server exit."""
+
+    def rollout_problems(self, *, broken: bool) -> list[str]:
+        """Return what went wrong in the rollout that `change_flag` started."""
+
     def heal(self) -> None:
         """Revert all reversible faults. This is safe to call when no fault is active."""
 

@@ -79,6 +79,8 @@ class Run:
     """Requests per second of the background load."""
     served: tuple[Served, ...] = ()
     """Requests that the API servers handled during the drill, by verb."""
+    rollout_problems: tuple[str, ...] = ()
+    """Ways in which the rollout of a changed flag went wrong."""
 
     def windows(self, via: str, connection: str, operation: str) -> tuple[Window, ...]:
         """Return the request statistics of one test client, with one item per period of the drill.
@@ -150,6 +152,7 @@ def _check_run(fault: Fault, run: Run, floor: SloLimits | None) -> Iterator[Find
         yield Finding(Verdict.FAILED, f"the reads and writes of the test ConfigMap {register} are not linearizable")
     for problem in run.missing:
         yield Finding(Verdict.FAILED, f"the control plane did not fully recover: {problem}")
+    yield from (Finding(Verdict.FAILED, problem) for problem in run.rollout_problems)
     # Skip the outage limits if requests already failed before the fault. Lost writes always count.
     if floor and not fault.outage and fault.clients == ENDPOINT and not problems:
         yield from _check_slos(run, floor)
@@ -263,7 +266,9 @@ def _check_targets(fault: Fault, runs: Sequence[Run]) -> Iterator[Finding]:
         windows = [run.windows_after(index, fault.clients, Connection.NEW, Connection.KEPT) for run in runs]
         consecutive = max(window.in_a_row for measured in windows for window in measured)
         failed = max(sum(window.failed for window in measured) for measured in windows)
+        seconds = max(run.marks[index].done - run.marks[index].at for run in runs)
         for metric, measured, limit in (
+            ("the step's duration in seconds", seconds, target.seconds),
             (
                 "the median outage for new connections (seconds until the last failed request)",
                 median(last),

@@ -11,13 +11,16 @@ from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.drills import disk
-from kube_ha.drills.conditions import user_data_hash
+from kube_ha.drills.conditions import cluster_uids, user_data_hash
+from kube_ha.drills.deployer import Deployer
 from kube_ha.drills.fault import Inject, Machine
 from kube_ha.drills.injector import InjectionError
+from kube_ha.local.provider.bucket_client import BucketClient
 from kube_ha.local.provider.client import Client, CloudRefusalError, UnreachableError
 from kube_ha.local.provider.cuts import CutKind
 from kube_ha.local.provider.faults import Faults, NotRunningError
 from kube_ha.local.provider.processors import is_overloaded
+from kube_ha.local.provider.specs import Kind
 from kube_ha.local.provider.view import MachineView
 from kube_ha.node.agent.step import Paths
 from kube_ha.node.balancers.keepalived import INTERFACE
@@ -61,6 +64,7 @@ class LocalInjector:
 
         None means all machines. The value starts as None, because an earlier drill may have left faults behind.
         """
+        self._may_have_changed_flags = True
 
     def machines(self) -> Sequence[Machine]:
         views = self._views()
@@ -85,11 +89,7 @@ class LocalInjector:
                 f"cannot run drills while stack {self._stack} is still updating these machines:"
                 f" {', '.join(rolling)}. Wait for the update to finish."
             )
-        with _as_injection_error():
-            specs = [
-                resource["spec"] for resource in self._client.resources() if resource["owner"]["stack"] == self._stack
-            ]
-        return user_data_hash(spec["user_data"] for spec in specs if "user_data" in spec)
+        return user_data_hash(spec["user_data"] for spec in self._specs(Kind.MACHINE_GROUP))
 
     def incarnation(self, machine: str) -> str:
         return next((view.instance for view in self._views() if view.machine == machine and view.init_pid), "")
@@ -133,6 +133,13 @@ class LocalInjector:
         with _as_injection_error():
             disk.throttle(_etcd_volume_path(pid), pid, disk.SLOW_WRITES)
 
+    def change_flag(self, *, broken: bool) -> None:
+        self._may_have_changed_flags = True
+        self._deployer().change_flag(broken=broken)
+
+    def rollout_problems(self, *, broken: bool) -> list[str]:
+        return self._deployer().problems(broken=broken)
+
     def heal(self) -> None:
         views = self._views()
         if not views:
@@ -148,6 +155,9 @@ class LocalInjector:
         if affected:
             with ThreadPoolExecutor(max_workers=len(affected)) as pool:
                 list(pool.map(self._heal_inside, affected))
+        if self._may_have_changed_flags and self._specs(Kind.BUCKET):
+            self._deployer().restore()
+        self._may_have_changed_flags = False
 
     def run(self, machine: str, *command: str, timeout: float = 20) -> str:
         with _as_injection_error():
@@ -165,6 +175,19 @@ class LocalInjector:
     def _mark_affected(self, machine: str) -> None:
         if self._affected is not None:
             self._affected.add(machine)
+
+    def _deployer(self) -> Deployer:
+        buckets, groups = self._specs(Kind.BUCKET), self._specs(Kind.MACHINE_GROUP)
+        uid = next((uid for group in groups for uid in cluster_uids(group["user_data"])), "")
+        if not buckets:
+            raise InjectionError(f"stack {self._stack} has no bucket. Run `kube-ha up --stack {self._stack}` first.")
+        machines = [machine for machine in self.machines() if machine.role in {"master", "member"}]
+        return Deployer(BucketClient(self._client, self._stack, buckets[0]["name"]), uid, machines)
+
+    def _specs(self, kind: Kind) -> list[dict[str, Any]]:
+        with _as_injection_error():
+            resources = self._client.resources()
+        return [item["spec"] for item in resources if item["owner"]["stack"] == self._stack and item["kind"] == kind]
 
     def _views(self) -> list[MachineView]:
         # Querying an empty local cloud would start its supervisor.

@@ -22,7 +22,7 @@ from kube_ha.drills.injector import InjectionError
 from kube_ha.drills.judge import Verdict
 from kube_ha.drills.location import ClusterLocation, resolve_location
 from kube_ha.drills.store import StoreError
-from kube_ha.drills.summary import summarize
+from kube_ha.drills.summary import rollout_lines, summarize
 from kube_ha.drills.table import table
 from kube_ha.drills.thresholds import slo_limits
 from kube_ha.toolchain.progress import print_json
@@ -215,6 +215,8 @@ def _write_reports(output_dir: Path) -> int:
     page.write_text(pages.page(results, summaries, newest.conditions.stack, newest.scenario, limit), encoding="utf-8")
     (output_dir / "report.md").write_text(markdown.page(summaries), encoding="utf-8")
     console.print(table(summaries, console.width))
+    for line in rollout_lines(summaries):
+        console.print(line, soft_wrap=True, markup=False)
     for summary in summaries:
         for finding in summary.findings:
             console.print(f"{summary.fault.name}: {finding.verdict}: {finding.text}", soft_wrap=True, markup=False)

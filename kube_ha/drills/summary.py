@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from itertools import product
 from statistics import median
 
-from kube_ha.drills.fault import Fault
+from kube_ha.drills.fault import Configure, Fault, Roll
 from kube_ha.drills.judge import Finding, Run, Verdict, common_label, is_inconclusive, judge, worst_verdict
 from kube_ha.drills.outage import MarkKind, Window, percentile
 from kube_ha.drills.record import APPLICATION, Connection, Operation
@@ -112,6 +112,8 @@ class Summary:
 
     The time starts when the drill last injected or reverted a fault.
     """
+    rollout: Spread | None = None
+    """Seconds that a whole roll took, or until a flag was applied everywhere or rolled back. None for other faults."""
 
     @property
     def p99(self) -> float:
@@ -124,6 +126,7 @@ def summarize(fault: Fault, runs: Sequence[Run], floor: SloLimits | None) -> Sum
     conclusive = [run for run in runs if not is_inconclusive(run)]
     measured_runs = conclusive or runs
     times = [run.redundancy_seconds for run in measured_runs if run.redundancy_seconds is not None]
+    has_rollout = any(isinstance(step, Roll | Configure) for step in fault.steps)
     return Summary(
         fault=fault,
         runs=len(conclusive),
@@ -137,11 +140,20 @@ def summarize(fault: Fault, runs: Sequence[Run], floor: SloLimits | None) -> Sum
         used=spread([max((item.budget_used for item in run.latency.values()), default=0.0) for run in measured_runs]),
         served=merge_runs(run.served for run in measured_runs),
         redundancy=spread(times) if len(times) == len(measured_runs) else None,
+        rollout=spread([run.marks[-1].done - run.marks[0].at for run in measured_runs]) if has_rollout else None,
     )
 
 
 def format_run_count(summary: Summary) -> str:
     return f"{summary.runs} and {summary.inconclusive} inconclusive" if summary.inconclusive else str(summary.runs)
+
+
+def rollout_lines(summaries: Sequence[Summary]) -> list[str]:
+    return [
+        f"{summary.fault.name}: rollout time in seconds (min / median / p95 / max): {summary.rollout}"
+        for summary in summaries
+        if summary.rollout
+    ]
 
 
 def _latency(runs: Sequence[Run]) -> Iterator[tuple[str, Spread, Spread]]:

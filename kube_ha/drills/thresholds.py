@@ -62,6 +62,8 @@ class Target(BaseModel):
 
     With a limit of 1, a client that retries once sees no error.
     """
+    seconds: float | None = None
+    """Limit for the duration of the step itself, such as a rollout."""
 
 
 SLO_LIMITS: Final = {

@@ -212,6 +212,8 @@ def test_only_faults_that_ec2_can_inject_are_supported(injector: AwsInjector) ->
     }
     assert {"master-kill", "leader-kill", "master-power-off", "roll", "drain", "zone-silent"} <= possible
     assert possible.isdisjoint({"zone-cut", "master-silent", "leader-isolated", "etcd-paused", "disk-full"})
+    for name in ("flag-change", "broken-flag"):
+        assert "only on local stacks" in str(injector.unsupported_reason(fault.load()[name].steps[0]))
 
 
 def test_unknown_cluster_error_lists_the_existing_clusters(account: Account) -> None:

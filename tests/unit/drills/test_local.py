@@ -24,6 +24,7 @@ class Cloud:
         self.injector = LocalInjector("local")
         views = [SimpleNamespace(machine=name, init_pid=number) for number, name in enumerate(MACHINES, start=100)]
         monkeypatch.setattr(self.injector, "_views", lambda: views)
+        monkeypatch.setattr(self.injector, "_client", SimpleNamespace(resources=list))
         monkeypatch.setattr(self.injector, "run", self.run)
         monkeypatch.setattr(self.injector, "_faults", SimpleNamespace(heal=lambda: [], cut=lambda target, how: None))
         monkeypatch.setattr(local, "_run", lambda command, **_: "")
