@@ -28,8 +28,8 @@ class EtcdSettings(TypedDict, total=False):
     quota_gb: int
     """Maximum size of etcd's database in GiB. At this size, etcd rejects writes. Default: 8."""
     disk_gb: int
-    """Size of each member's volume in GiB. A volume can grow, but cannot shrink. Default: large enough for the
-    quota."""
+    """Size of each member's volume in GiB. It must be at least a quarter larger than the quota. A volume grows in
+    place, but cannot shrink. Default: 2.5 times the quota and at least 20, or half of that in a local stack."""
 
 
 class ApiServerSettings(TypedDict, total=False):
@@ -121,7 +121,8 @@ class BackupSettings(TypedDict, total=False):
     retention: Sequence[RetentionSettings]
     """Retention rules. Every snapshot is kept for at least one day. Default: depends on the scenario."""
     copy_region: str
-    """On AWS: a second region to which S3 copies the backups."""
+    """On AWS: a second region to which S3 copies all new backups. To change or remove this setting later, first deploy
+    with `deletionProtection: false`."""
 
 
 class NetworkSettings(TypedDict, total=False):
@@ -195,7 +196,7 @@ class MachineSettings(TypedDict, total=False):
     image: pulumi.Input[str]
     """ID of a Debian 12 AMI. Default: the newest image at the first update. Later updates keep that image."""
     worker_policy_arns: Sequence[pulumi.Input[str]]
-    """ARNs of additional IAM managed policies for the workers' role."""
+    """ARNs of additional IAM managed policies for the workers' role. By default, AWS allows ten per role."""
     permissions_boundary: pulumi.Input[str]
     """ARN of an IAM policy to set as the permissions boundary of every role that the stack creates."""
 
@@ -256,9 +257,9 @@ class WorkerGroup(TypedDict, total=False):
     kubelet: Mapping[str, Any]
     """Fields of KubeletConfiguration for this group. They override the cluster's `kubelet` setting."""
     disk_gb: int
-    """Size of each machine's disk in GiB."""
+    """On AWS: size of each machine's disk in GiB. A change replaces the group's machines. Default: 50."""
     security_group_ids: Sequence[pulumi.Input[str]]
-    """IDs of up to four additional security groups for the group's machines."""
+    """On AWS: IDs of up to four additional security groups. A change replaces the group's machines."""
 
 
 class MonitoringSettings(TypedDict, total=False):

@@ -24,11 +24,7 @@ from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 
 SECRET: Final = ("aws:secretsmanager/secret:Secret", f"-{bootstrap_token.SECRET}")
 PROFILE: Final = ("aws:iam/instanceProfile:InstanceProfile", "-worker")
-BUCKET: Final = ("aws:s3/bucket:Bucket", "")
-"""How to find the stack's S3 bucket in the Pulumi state: its resource type, and the suffix of its name.
-
-AWS workers download their binaries from this bucket.
-"""
+BUCKET: Final = "aws:s3/bucket:Bucket"
 OBJECT: Final = "aws:s3/bucketObjectv2:BucketObjectv2"
 
 
@@ -69,7 +65,7 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
             cloud=declaration["cloud"],
             secret="" if local else resource_output(resources, SECRET, "name"),
             authority_hash=public_key_hash(kubeconfig.ca_certificates(admin_config)),
-            bucket="" if local else resource_output(resources, BUCKET, "bucket"),
+            bucket="" if local else resource_output(resources, (BUCKET, f"::{engine.cluster}"), "bucket"),
             files=() if local else worker_artifacts(resources),
             pod_cidr=cluster["networking"]["podSubnet"] if declaration.get("networkPlugin") != "none" else None,
             service_cidr=cluster["networking"]["serviceSubnet"],

@@ -95,6 +95,24 @@ def fetch_snapshot(
 
 
 @command(BACKUPS)
+def fetch_copy(*, bucket: Text, region: Text, folder: File, at: At = None) -> int:
+    """Download a snapshot and the recovery keys from the backup copy in a second AWS region.
+
+    Parameters
+    ----------
+    bucket
+        Name of the copy's bucket. It contains `backup-copy`.
+    region
+        Region of that bucket.
+    folder
+        Directory to create, for `snapshot.db` and `keys.json`.
+    """
+    from kube_ha.cli.aws.fetch_copy import fetch_copy as fetch
+
+    return fetch(bucket, region, writable(folder, "--folder"), at)
+
+
+@command(BACKUPS)
 def restore(
     *,
     stack: Stack = DEFAULT_STACK,

@@ -149,13 +149,13 @@ def open_cluster(stack: str, cluster: str, *, kubectl: bool = False) -> "Engine"
     return engine
 
 
-def writable(file: Path) -> Path:
+def writable(file: Path, option: str = "--file") -> Path:
     """Return `file`, or raise `UsageError` if its directory is missing or not writable."""
     if not file.parent.is_dir():
-        raise UsageError(f"--file {file}: the directory {file.parent} does not exist. Create it first")
+        raise UsageError(f"{option} {file}: the directory {file.parent} does not exist. Create it first")
     if not os.access(file.parent, os.W_OK):
         raise UsageError(
-            f"--file {file}: you do not have permission to write to the directory {file.parent}. Choose another"
+            f"{option} {file}: you do not have permission to write to the directory {file.parent}. Choose another"
             " directory"
         )
     return file

@@ -105,6 +105,8 @@ class Progress(Stored):
     """Maps the name of each machine that runs the revision to its role."""
     notes: dict[str, str] = Field(default_factory=dict)
     """Maps a machine's name to what it is doing or waiting for."""
+    unfinished: int = 0
+    """Number of attempts that have started since a machine last finished one."""
     lease_request: str = ""
     """Name of the node whose new controller manager must become the leader for a test, or an empty string."""
     workers_done: bool = False

@@ -59,7 +59,7 @@ class EtcdSettings(Group):
     """Flags of etcd, such as `max-request-bytes: 3145728`."""
     quota_gb: int = Field(default=QUOTA_GB, ge=1, le=100)
     """Maximum size of etcd's database in GiB. At this size, etcd rejects writes."""
-    disk_gb: int | None = Field(default=None, ge=2, le=16_384)
+    disk_gb: int | None = Field(default=None, ge=10, le=16_384)
     """Size of each member's volume in GiB. It must be at least a quarter larger than the quota. A volume grows in
     place, but cannot shrink. Default: 2.5 times the quota and at least 20, or half of that in a local stack.
     """

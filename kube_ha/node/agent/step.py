@@ -99,6 +99,8 @@ class Context:
     """
     configuration: Configuration = field(default_factory=Configuration)
     """The user's settings that this machine runs. `machine` includes their etcd and backup settings."""
+    reconfiguring: bool = False
+    """Whether components are restarting to apply new settings, so that a failed health check is no fault."""
     announce: Callable[[str, str], None] = lambda phase, message: None
     """Function that reports this machine as not ready, for a step that is about to block the main loop."""
     booted_with: Machine = field(init=False)

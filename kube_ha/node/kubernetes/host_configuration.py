@@ -145,8 +145,9 @@ def restart_unit(
 
 def error_line(log: str) -> str:
     """Return the line of a Kubernetes component's or etcd's log that best explains why the program failed."""
-    lines = [line.strip() for line in log.splitlines() if line.strip()]
-    fatal = r'^(Error:|panic:|F\d{4} )|"command failed"|"level":"(fatal|panic)"|failed to verify flags'
+    # A controller manager that fails as the leader also reports the loss of its lease, which is not the cause.
+    lines = [line.strip() for line in log.splitlines() if line.strip() and "leaderelection lost" not in line]
+    fatal = r'^(Error:|panic:|F\d{4} )|"command failed"|"level":"(fatal|panic)"|failed to verify flags|"Error building'
     for pattern in (fatal, r'^E\d{4} |"level":"error"|level=(error|fatal)', r"."):
         if matches := [line for line in lines if re.search(pattern, line)]:
             line = re.sub(r"^[IWEF]\d{4} [^\]]*\] ", "", matches[-1])

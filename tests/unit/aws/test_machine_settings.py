@@ -21,7 +21,7 @@ GROUP = "sg-0123456789abcdef0"
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        ({"etcd": {"diskGb": 9}}, "Set `diskGb` to at least 10"),
+        ({"etcd": {"quotaGb": 16, "diskGb": 19}}, "Set `diskGb` to at least 20"),
         ({"etcd": {"diskGb": 20, "quotaGb": 20}}, "Set `diskGb` to at least 25"),
         ({"machines": {"permissionsBoundary": "team"}}, "permissionsBoundary.*ARN of an IAM policy"),
         ({"machines": {"workerPolicyArns": [A.replace("policy/", "role/")]}}, "ARN of an IAM policy"),

@@ -114,8 +114,10 @@ class Kubectl:
 
     def apply(self, objects: Iterable[dict[str, Any]]) -> None:
         """Apply objects with server-side apply, which preserves fields set by other managers."""
+        # The API server validates the objects. For its own validation, kubectl would download the whole OpenAPI schema.
         self(
             "apply", "--server-side", "--force-conflicts", "--field-manager=kube-ha", "--filename=-",
+            "--validate=false",
             stdin=as_json_list(objects),
         )  # fmt: skip
 

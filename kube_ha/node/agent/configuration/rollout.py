@@ -36,6 +36,8 @@ REVIEW_SECONDS: Final = 60.0
 """Interval between checks of a finished rollout, which find workers that booted with another revision."""
 BOOT_SECONDS: Final = 120.0
 """Time after which a machine that has not finished booting tries a new revision anyway, which may be the repair."""
+MAX_INTERRUPTIONS: Final = 3
+"""Number of attempts in a row that may end in a crash or a power failure, before the revision counts as the cause."""
 UNITS: Final = {Part.ETCD: etcd.UNIT, Part.CONTAINERD: containerd.UNIT, Part.KUBELET: kubelet.UNIT}
 
 
@@ -133,14 +135,34 @@ class Configure(Step):
             # The previous holder may have rejected the revision, or left a machine unhealthy.
             if target(context, desired, read_progress(context, revision)) != new or reason_to_wait(context, changed):
                 return
-            message = f"reconfiguring {', '.join(changed)}"
-            note(context, revision, message)
-            context.announce(self.name, message)
+            if new is not desired or begin_attempt(context, revision):
+                self._attempt(context, revision, new, changed)
+
+    def _attempt(self, context: Context, revision: str, new: Configuration, changed: list[Part]) -> None:
+        message = f"reconfiguring {', '.join(changed)}"
+        note(context, revision, message)
+        context.announce(self.name, message)
+        context.reconfiguring = True
+        try:
             failure = trial.attempt(context, new, self._apply)
-            phases.mark_current(context)
-            outcome = f"rejected it and rolled back. {failure.message}" if failure else "applied it"
-            context.log(self.name, f"tried revision {new.revision or 'default'}, {outcome}")
-            report(context, revision)
+        finally:
+            context.reconfiguring = False
+        phases.mark_current(context)
+        outcome = f"rejected it and rolled back. {failure.message}" if failure else "applied it"
+        context.log(self.name, f"tried revision {new.revision or 'default'}, {outcome}")
+        report(context, revision)
+        update_progress(context, revision, lambda _: {"unfinished": 0})
+
+
+def begin_attempt(context: Context, revision: str) -> bool:
+    """Count this machine's attempt, or reject a revision that keeps crashing machines. Return whether to go ahead."""
+    message = f"machines or their agents failed {MAX_INTERRUPTIONS} times while they applied these settings"
+    failure = Failure(revision=revision, machine=context.machine.name, message=message)
+
+    def changes(old: Progress) -> dict[str, object]:
+        return {"failure": failure} if old.unfinished >= MAX_INTERRUPTIONS else {"unfinished": old.unfinished + 1}
+
+    return update_progress(context, revision, changes).failure is None
 
 
 def target(context: Context, desired: Configuration, progress: Progress) -> Configuration | None:

@@ -71,6 +71,8 @@ class Healing(Step):
         If a component stays unhealthy, restart it, and finally request a replacement machine.
         """
         problems, now = check_components(context), time.monotonic()
+        if context.reconfiguring:
+            return
         unhealthy = [part for part in Part if problems.get(part) is not None]
         if not unhealthy:
             self._cancel_replacement(context)

@@ -70,7 +70,7 @@ STACKS: Mapping[str, tuple[str, Settings]] = {
     "with a copy of the backups, the shortest schedule and the smallest disk": varied(
         "dev-aws",
         backups={"copyRegion": "eu-north-1", "interval": "1m", "retention": [{"every": "1m", "keep": "1d"}]},
-        etcd={"quotaGb": 1, "diskGb": 2},
+        etcd={"quotaGb": 1, "diskGb": 10},
     ),
     "in an existing network": varied("prod-aws", network={"existing": {"vpc": "vpc-1", "privateSubnets": SUBNETS}}),
     "EKS, in an existing network": varied(

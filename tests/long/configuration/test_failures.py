@@ -1,0 +1,80 @@
+"""On three nodes, a broken value harms at most one node, also if that node loses power or its agent crashes."""
+
+import pytest
+
+from tests.support.machines.clone import PRODUCTION
+from tests.support.machines.configuring import edit, flags, nodes, restarted_for, up_command, update
+from tests.support.machines.stack import UP_SECONDS, Stack, eventually
+from tests.support.machines.steady_writer import PAUSE_SECONDS, writing
+
+pytestmark = pytest.mark.timeout(1800)
+
+WORKING = {"max-requests-inflight": 800}
+MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
+
+
+@pytest.fixture(scope="module")
+def stack(clone, bring_up):
+    """Yield a stack that has its settings from its first update on."""
+    edit(Stack(PRODUCTION, clone), apiServer={"extraArgs": WORKING}, etcd={"extraArgs": {"max-txn-ops": 256}})
+    with bring_up(PRODUCTION) as stack:
+        yield stack
+
+
+def test_the_first_update_applies_the_settings_to_every_node(stack):
+    for node in nodes(stack):
+        assert "--max-requests-inflight=800" in flags(stack, node)
+        assert '"max-txn-ops": 256' in stack.injector.run(node, "cat", "/etc/kube-ha/etcd/etcd.json")
+
+
+@pytest.mark.parametrize(
+    ("settings", "error"),
+    [
+        # A standby controller manager accepts this value. Only the leader fails.
+        ({"controllerManager": {"extraArgs": {"node-cidr-mask-size": 8}}}, "mask size of cluster CIDR"),
+        # This API server is ready, but no node could use it.
+        ({"apiServer": {"extraArgs": {**WORKING, "authorization-mode": "RBAC"}}}, "would lose its access"),
+    ],
+)
+def test_a_value_that_passes_the_health_check_stops_at_the_first_node(stack, settings, error):
+    stack.wait_for_redundancy()
+    tried = {node: restarted_for(stack, node) for node in nodes(stack)}
+    try:
+        assert error in update(stack, fails=True, **settings).output
+    finally:
+        edit(stack, controllerManager=None, apiServer={"extraArgs": WORKING})
+    assert sorted(restarted_for(stack, node) - count for node, count in tried.items()) == [0, 0, 1]
+
+
+@pytest.mark.parametrize("fault", ["power failure", "agent crash"])
+def test_a_node_that_fails_with_a_broken_value_returns_with_the_working_one(stack, fault):
+    stack.wait_for_redundancy()
+    edit(stack, apiServer={"extraArgs": {**WORKING, "goaway-chance": 0.5}})
+
+    def broken():
+        return [node for node in nodes(stack) if "goaway-chance=0.5" in stack.injector.run(node, "cat", MANIFEST)]
+
+    with writing(stack, pause=PAUSE_SECONDS):
+        process = stack.start(*up_command(stack))
+        eventually(lambda: len(broken()) == 1, stack.problems, 300)
+        (node,) = broken()
+        if fault == "power failure":
+            stack.injector.kill(node)
+        else:
+            stack.injector.run(node, "systemctl", "kill", "--signal=KILL", "kube-ha-agent")
+        output, _ = process.communicate(timeout=UP_SECONDS)
+        stack.wait_for_redundancy()
+    assert process.returncode != 0
+    assert "--goaway-chance can not be" in output
+    for node in nodes(stack):
+        assert {"--max-requests-inflight=800", "--goaway-chance=0.001"} <= set(flags(stack, node))
+
+
+def test_a_machine_that_boots_after_a_rejection_gets_the_working_settings(stack):
+    boots, tried = stack.incarnations()["master-2"], restarted_for(stack, "master-2")
+    stack.injector.kill("master-2")
+    eventually(lambda: stack.incarnations()["master-2"] > boots, stack.problems, 120)
+    stack.wait_for_redundancy()
+    assert {"--max-requests-inflight=800", "--goaway-chance=0.001"} <= set(flags(stack, "master-2"))
+    assert restarted_for(stack, "master-2") == tried
+    assert "rejected the new settings" in stack.machines()["master-2"].message
