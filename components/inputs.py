@@ -165,7 +165,8 @@ class Resolver:
 
     def output(self, output: pulumi.Output[Any], path: Path) -> Any:
         template = self.placeholders.get(pattern(path)) or self.placeholders.get(pattern((*path[:-1], "*")))
-        if template is None:
+        # An item in a list of flags includes the flag's name, which a preview must check.
+        if template is None or (path[-2:-1] == ("extraArgs",) and isinstance(path[-1], int)):
             raise setting_error(path, self.output_not_allowed_reason(path))
         if pattern(path) not in SECRET and wait(output.is_secret()):
             raise setting_error(

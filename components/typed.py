@@ -96,8 +96,16 @@ def with_argument_names(message: str, platform: Platform) -> str:
             if f"{setting[1]}.".startswith(f"{key}."):
                 return name + setting[1].removeprefix(key)
         group = [name for key, name in names.items() if key.startswith(f"{setting[1]}.")]
-        return ", ".join(group) or re.sub(
-            r"[A-Za-z]+", lambda word: to_snake(word[0].replace("SAN", "San")), setting[1]
-        )
+        return ", ".join(group) or snake_case(setting[1])
 
     return SETTING.sub(argument, message)
+
+
+def snake_case(setting: str) -> str:
+    """Return a dotted name in snake_case. User-defined keys, such as feature gates, are unchanged."""
+    parts = setting.split(".")
+    path = tuple(part.partition("[")[0] for part in parts)
+    return ".".join(
+        to_snake(part.replace("SAN", "San")) if group_at(Settings, path[:index]) else part
+        for index, part in enumerate(parts)
+    )

@@ -33,8 +33,8 @@ def format_error(problem: Any, settings: type[Group], namespace: str) -> str:
 def describe_problem(problem: Any, settings: type[Group]) -> str:
     path = problem["loc"]
     message = str(problem["msg"]).removeprefix("Value error, ")
-    # A mirror's URL may contain a login by mistake.
-    hidden = may_hold_secret(path) or path[-1:] == ("mirrors",)
+    # A registry's host, user name or mirror may contain a password by mistake.
+    hidden = may_hold_secret(path) or path[:1] == ("registries",)
     match problem["type"]:
         case "missing":
             return f"this setting is required. {describe_accepted(path, settings)}"

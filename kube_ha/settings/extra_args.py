@@ -36,7 +36,8 @@ def _entries(raw: Any) -> Iterator[tuple[Any, Any]]:
     for entry in raw:
         if isinstance(entry, str):
             name, *value = re.split(r"=|\s+", entry.strip(), maxsplit=1)
-            yield name, value[0] if value else True
+            # A shell would remove the quotes around a value.
+            yield name, re.sub(r"""^(["'])([^"']*)\1$""", r"\2", value[0]) if value else True
         elif isinstance(entry, Mapping) and entry.keys() == {"name", "value"}:
             yield entry["name"], entry["value"]
         elif isinstance(entry, Mapping) and len(entry) == 1:

@@ -1,6 +1,6 @@
 """Keep secret settings out of error messages, saved settings and plain stack files."""
 
-import json
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
@@ -19,6 +19,9 @@ SECRET: Final = frozenset(
     }
 )
 """Names of the settings that may be secrets. `*` stands for any index of a list."""
+
+PUBLIC: Final = re.compile(r"(apiServer|controllerManager|scheduler|etcd)(\.extraArgs.*)?|(workers\.\*\.)?kubelet.*")
+"""Pattern of the settings with flags or kubelet fields, which previews show and the stack's state holds unencrypted."""
 
 SettingPath = Sequence[str | int]
 
@@ -42,17 +45,22 @@ def stack_file_errors(config: Mapping[str, Any], namespace: str) -> Iterator[str
         name = key.removeprefix(f"{namespace}:")
         for path, value in _leaves(group, (name,)):
             setting = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in path)[1:]
-            is_login = pattern(path) == "registries.*.password" or (name == "proxy" and "@" in json.dumps(value))
-            if is_login and not isinstance(value, Mapping):
+            if not isinstance(value, Mapping) and _is_login(path, str(value)):
                 yield (
                     f"{namespace}:{setting}: this login is in plain text. Encrypt it with `pulumi config set --secret"
                     f" --path '{namespace}:{setting}'`."
                 )
-            elif isinstance(value, Mapping) and "extraArgs" in path:
+            elif isinstance(value, Mapping) and PUBLIC.fullmatch(pattern(path)):
                 yield (
-                    f"{namespace}:{setting}: a flag cannot be a secret, because command lines are public on a machine."
-                    " Put the secret in `files`, and use a flag that names a file."
+                    f"{namespace}:{setting}: flags and kubelet fields cannot be secrets, because they are stored"
+                    " unencrypted. Put the secret in `files`, and use a flag that names a file."
                 )
+
+
+def _is_login(path: SettingPath, text: str) -> bool:
+    if pattern(path) == "registries":  # The whole list is one string of JSON.
+        return '"password"' in text
+    return pattern(path) == "registries.*.password" or (path[0] == "proxy" and "@" in text)
 
 
 def _leaves(value: Any, path: tuple[str | int, ...]) -> Iterator[tuple[tuple[str | int, ...], Any]]:

@@ -24,14 +24,16 @@ def _with_health_checks(content: Content, settings: Settings) -> Content:
             f"kube-ha allows anonymous access only to {', '.join(authentication.ANONYMOUS_PATHS)}, which health"
             " checks and joining nodes need. Remove `anonymous`, or enable it with `conditions` for further paths"
         )
-    paths = [*authentication.ANONYMOUS_PATHS, *(entry.get("path") for entry in (anonymous or {}).get("conditions", ()))]
-    conditions = [{"path": path} for path in dict.fromkeys(paths)]
+    paths = [(entry or {}).get("path") for entry in (anonymous or {}).get("conditions", ())]
+    if not all(paths):
+        raise ValueError("each entry of `anonymous.conditions` needs a `path`")
+    conditions = [{"path": path} for path in dict.fromkeys((*authentication.ANONYMOUS_PATHS, *paths))]
     issuers = [*own.get("jwt", ()), *(content.get("jwt") or ())]
     return {**content, "anonymous": {"enabled": True, "conditions": conditions}, "jwt": issuers}
 
 
 def _with_authorizers(content: Content, settings: Settings) -> Content:
-    types = {authorizer.get("type") for authorizer in content.get("authorizers") or ()}
+    types = {authorizer.get("type") for authorizer in content.get("authorizers") or () if authorizer}
     if missing := [name for name in ("Node", "RBAC") if name not in types]:
         raise ValueError(f"nodes and controllers need the {missing[0]} authorizer. Add it to `authorizers`")
     flags = settings.api_server.extra_args

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 from urllib.parse import urlsplit
 
+from kube_ha.components.platform_spec import UNKNOWN
 from kube_ha.control_plane.configuration import managed, user_files
 from kube_ha.control_plane.configuration.problems import Problems
 from kube_ha.node.kubernetes import host_configuration as paths
@@ -49,7 +50,8 @@ def registry_files(registries: Sequence[RegistrySettings], problems: Problems) -
             with problems.of(f"registries[{index}].ca"):
                 files[f"{_folder(registry)}/ca.crt"] = user_files.certificates(registry.ca)
     for registry in by_host.values():
-        if registry.mirrors or registry.ca:
+        # Without its own file, a registry would use the mirrors of `*`, and containerd would send them its login.
+        if registry.mirrors or registry.ca or ALL_REGISTRIES in by_host:
             files[f"{_folder(registry)}/hosts.toml"] = _hosts_toml(registry, by_host)
     logins = {
         "https://index.docker.io/v1/" if registry.host == DOCKER_HUB else registry.host: {"auth": _login(registry)}
@@ -80,7 +82,8 @@ def _folder(registry: RegistrySettings) -> str:
 
 
 def _login(registry: RegistrySettings) -> str:
-    return base64.b64encode(f"{registry.username}:{registry.password}".encode()).decode()
+    login = f"{registry.username}:{registry.password}"
+    return UNKNOWN if UNKNOWN in login else base64.b64encode(login.encode()).decode()
 
 
 def kubelet_fields(

@@ -17,23 +17,25 @@ from kube_ha.settings.stack import Settings
 Flags = dict[str, tuple[str, ...]]
 
 REFERENCE: Final = re.compile(rf"{FILES}/([-\w.]*\w)")
-NAMES_A_FILE: Final = re.compile(r"(?!runtime-config$).*(-file|-config|kubeconfig)|tls-sni-cert-key")
+NAMES_A_FILE: Final = re.compile(r"(?!runtime-config$).*(-file|-filepath-.*|-config|kubeconfig)|tls-sni-cert-key")
 MOUNTED: Final = (f"{FILES}/", "/etc/kubernetes/pki/", "/etc/ssl/certs/")
+"""Directories in the pods of the API server and the controller manager. The scheduler has only the first."""
 TRUSTED: Final = "_trusted-certificates.pem"
 KEPT_ITEMS: Final = {
     "enable-admission-plugins": ("NodeRestriction",),
-    "controllers": ("bootstrapsigner", "tokencleaner"),
+    "controllers": ("*", "bootstrapsigner", "tokencleaner"),
 }
 """Maps list flags to the items that kubeadm puts in them. The user's value adds to these, unless it disables them."""
 
 
 def checked_flags(setting: str, component: str, version: str, flags: Mapping[str, Any], problems: Problems) -> Flags:
     checked: Flags = {}
+    mounted = MOUNTED[:1] if component == Part.SCHEDULER else MOUNTED
     for name, values in flags.items():
         with problems.of(f"{setting}.extraArgs.{name}"):
             managed.reject(component, name)
             checked[name] = component_tables.check_flag(component, version, name, values)
-            if NAMES_A_FILE.fullmatch(name) and not all(v.startswith(MOUNTED) or UNKNOWN in v for v in values):
+            if NAMES_A_FILE.fullmatch(name) and not all(v.startswith(mounted) or UNKNOWN in v for v in values):
                 raise ValueError(
                     f"{component} cannot read this file. Add the file to the `files` setting, and set the flag to"
                     f" {FILES}/NAME"
@@ -80,6 +82,9 @@ def components(
 def _with_defaults(own_flags: Flags, gates: Mapping[str, bool]) -> Flags:
     flags = dict(own_flags)
     disabled = _items(flags.get("disable-admission-plugins", ()))
+    if set(disabled) & set(KEPT_ITEMS["enable-admission-plugins"]):
+        # The API server exits if a plugin is in both lists, so kubeadm's list must be replaced.
+        flags.setdefault("enable-admission-plugins", ())
     for name in flags.keys() & KEPT_ITEMS.keys():
         items = _items(flags[name])
         kept = [item for item in KEPT_ITEMS[name] if item not in disabled and f"-{item}" not in items]

@@ -1,5 +1,6 @@
 """Read the files that settings name. Errors never quote a file's content, which may be a secret."""
 
+import os
 import re
 from pathlib import Path
 from typing import Any, Final
@@ -11,15 +12,17 @@ from kube_ha.components.platform_spec import UNKNOWN
 from kube_ha.settings import text_files
 
 LIMIT_KIB: Final = 512
+QUOTED: Final = re.compile(r"""(?:(?<=alias)|(?<=tag)|(?<=handle)|(?<=boolean)) (?:'.*'|".*"|\(.*\))""")
+"""The parts of YAML errors that quote a value. YAML reads a password that starts with * or ! as an alias or a tag."""
 
 
 def is_content(value: str) -> bool:
     """Return whether a setting's value is the content of a file. Any other value is a path."""
-    return "\n" in value.strip() or value.lstrip().startswith("{") or value == UNKNOWN
+    return "\n" in value.strip() or value.lstrip().startswith(("{", "-----BEGIN")) or value == UNKNOWN
 
 
 def read(path: str) -> str:
-    file = Path(path.strip()).expanduser()
+    file = Path(os.path.expanduser(path.strip()))  # noqa: PTH111 - Path.expanduser raises for an unknown user
     name = repr(path) if re.fullmatch(r"[-\w./~\\ ]{1,200}", path) else "the value"
     try:
         if not file.is_file():
@@ -44,7 +47,13 @@ def text(value: str) -> str:
 def document(value: str) -> dict[str, Any]:
     """Return the YAML or JSON object in a file."""
     name = "the content" if is_content(value) else value
-    content = text_files.parse_yaml(text(value), name)
+    source = re.sub(r"\n---\s*\Z", "\n", text(value))
+    try:
+        # JSON may be indented with tabs, which YAML does not allow.
+        content = text_files.parse_yaml(source.replace("\t", " ") if source.lstrip().startswith("{") else source, name)
+    except text_files.UnreadableError as error:
+        message = str(error).replace("but found another document", "a second document starts here. Keep only one")
+        raise ValueError(QUOTED.sub("", message)) from None
     if not isinstance(content, dict):
         raise ValueError(f"{name} must be a YAML map, such as one that starts with `apiVersion:`")
     return content
