@@ -64,11 +64,14 @@ class SelfManaged(ControlPlane):
         """Return the current content of a JSON object that an agent writes, or None if it does not exist."""
         raise NotImplementedError
 
-    def apply_configuration(self, host: pulumi.Output[str]) -> pulumi.Output[str]:
-        """Roll out the settings that machines apply in place. Return `host`, with its value delayed until then."""
+    def apply_configuration(self, host: pulumi.Output[str]) -> pulumi.Output[str] | None:
+        """Roll out the settings that machines apply in place. Return an Output that resolves after the rollout.
+
+        Return None if the stack has never used such settings.
+        """
         args, applied = self.args, self.args.saved.get(APPLIED, "")
         if args.configuration == UserConfiguration() and not (applied or args.attempted_revision):
-            return host
+            return None
         rollout = Configuration(
             self.name,
             ConfigurationArgs(
@@ -85,15 +88,19 @@ class SelfManaged(ControlPlane):
             opts=self.child,
         )
         self.to_save |= {APPLIED: rollout.applied, SUMMARY: saved_summary(args.configuration)}
-        return rollout.applied.apply(lambda _: host)
+        return rollout.applied
 
     def finish(self, host: pulumi.Output[str], backups: pulumi.Output[str]) -> None:
         """Set the component's outputs.
 
         `host` is the API server's host:port. This Output should get its value only after the API server responds.
         """
-        host = self.apply_configuration(host)
         self.endpoint = pulumi.Output.concat("https://", host)
         self.kubeconfig = self.pki.kubeconfig(self.name, host)
         self.backups = backups
+        # The state gets these outputs even if the new settings are rejected, because commands need them then.
         self.complete()
+        if (applied := self.apply_configuration(host)) is not None:
+            # Unlike a nested `apply`, `all` keeps the dependencies and the secrecy of a value that is still unknown.
+            self.endpoint = pulumi.Output.all(self.endpoint, applied).apply(lambda values: str(values[0]))
+            self.kubeconfig = pulumi.Output.all(self.kubeconfig, applied).apply(lambda values: str(values[0]))

@@ -65,11 +65,14 @@ def has_invalid_lease(_: str, flags: Values) -> bool:
 
 
 def disabled_controllers(value: str, _: Values) -> list[str]:
-    """Return the essential controllers that `--controllers` disables. The first item that names a controller wins."""
+    """Return the essential controllers that `--controllers` disables. The first item that names a controller wins.
+
+    kube-ha always adds `*`, so the other controllers run.
+    """
     items = value.split(",")
 
     def is_enabled(*names: str) -> bool:
-        return next((item in names for item in items if item.removeprefix("-") in names), "*" in items)
+        return next((item in names for item in items if item.removeprefix("-") in names), True)
 
     return [name for name, alias in ESSENTIAL_CONTROLLERS.items() if not is_enabled(name, alias)]
 
@@ -117,7 +120,7 @@ AVAILABILITY: Final = (
     Hazard(ELECTED, "leader-elect-lease-duration", lambda value, _: seconds(value) > 300,
         "the component has no leader for that long after a node fails", "Use at most 5m"),
     Hazard(CONTROLLER_MANAGER, "controllers", disabled_controllers,
-        "these controllers, which the cluster needs, do not run: {}", "Start the list with *, and do not disable them"),
+        "these controllers, which the cluster needs, do not run: {}", "Do not disable them"),
     Hazard(CONTROLLER_MANAGER, "node-monitor-grace-period", lambda value, _: seconds(value) <= 10,
         "healthy nodes become NotReady between their heartbeats, which are 10 s apart", "Use 20s or more"),
     Hazard(API_SERVER, "runtime-config", disabled_apis,

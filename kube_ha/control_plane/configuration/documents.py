@@ -36,6 +36,8 @@ def _with_authorizers(content: Content, settings: Settings) -> Content:
     types = {authorizer.get("type") for authorizer in content.get("authorizers") or () if authorizer}
     if missing := [name for name in ("Node", "RBAC") if name not in types]:
         raise ValueError(f"nodes and controllers need the {missing[0]} authorizer. Add it to `authorizers`")
+    if "AlwaysAllow" in types:
+        raise ValueError("the AlwaysAllow authorizer gives every pod full control of the cluster. Remove it")
     flags = settings.api_server.extra_args
     if conflicts := [name for name in flags if name.startswith("authorization-")]:
         raise ValueError(f"the API server does not accept the flag {conflicts[0]} with this file. Remove the flag")

@@ -121,8 +121,8 @@ def render(worker: Worker) -> str:
     services += group_units(worker)
     config: dict[str, list[Any]] = {
         "write_files": [
-            *({"path": path, "permissions": "0600", "content": content} for path, content in files.items()),
-            *({"path": path, "permissions": "0755", "content": content} for path, content in programs.items()),
+            *(file_entry(path, text) for path, text in files.items()),
+            *({"path": path, "permissions": "0755", "content": condensed(text)} for path, text in programs.items()),
             *inline_programs(worker),
         ],
         **({"packages": list(worker_files.PACKAGES)} if worker.files else {}),
@@ -133,8 +133,24 @@ def render(worker: Worker) -> str:
         ],
     }
     # Write one line per entry, because indentation would use 1 kB of the 16 kB that clouds allow.
-    parts = (f'"{key}": [\n' + ",\n".join(map(json.dumps, entries)) + "]" for key, entries in config.items())
+    parts = (f'"{key}": [\n' + ",\n".join(map(compact_json, entries)) + "]" for key, entries in config.items())
     return "#cloud-config\n{" + ",\n".join(parts) + "}\n"
+
+
+def file_entry(path: str, text: str) -> dict[str, str]:
+    # Any user can read a unit through systemd. Security audits still require a private file for the kubelet's.
+    is_public = path.startswith(_unit("")) and path != _unit(kubelet.UNIT)
+    return {"path": path, **({} if is_public else {"permissions": "0600"}), "content": condensed(text)}
+
+
+def compact_json(value: Any) -> str:
+    return json.dumps(value, separators=(",", ":"))
+
+
+def condensed(text: str) -> str:
+    """Remove indentation, comments and empty lines from a unit, a shell script, JSON or TOML, to save user data."""
+    lines = (line.strip() for line in text.splitlines())
+    return "".join(f"{line}\n" for line in lines if line and not line.startswith("# "))
 
 
 def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
@@ -154,7 +170,7 @@ def configuration_source(worker: Worker) -> str:
     """Return the JSON file that tells the worker where to find its settings."""
     platform = platforms.get_platform(worker.cloud)
     source = {"endpoint": worker.endpoint, "group": worker.group, "bucket": worker.bucket}
-    return json.dumps({**source, "fetch": platform.fetch, "ecr": platform.has_ecr}, separators=(",", ":"))
+    return compact_json({**source, "fetch": platform.fetch, "ecr": platform.has_ecr})
 
 
 def drains(worker: Worker) -> bool:
@@ -208,7 +224,7 @@ def pod_network(worker: Worker) -> dict[str, str]:
         return {containerd.CONFIGURATION: containerd.render(worker.host), **rules}
     return {
         containerd.CONFIGURATION: containerd.render(worker.host, pod_network=cni.TEMPLATE),
-        cni.TEMPLATE: json.dumps(cni.template(), indent=2) + "\n",
+        cni.TEMPLATE: compact_json(cni.template()),
         **rules,
     }
 
@@ -273,13 +289,13 @@ SECRET={worker.secret}
 {SECRET_STORES[worker.cloud]}\
 mkdir --parents "$(dirname {JOIN})"
 cat > {JOIN} <<END
-{json.dumps(join(worker), indent=2)}
+{compact_json(join(worker))}
 END
 """
 
 
 UNLOCK: Final = """\
-# In a container what the kubelet and runc write to is read-only at first.
+# In a container, these paths start read-only. The kubelet and runc must write to them.
 awk '$2 ~ "^/(sys|proc/sys)(/|$)" && $4 ~ "(^|,)ro(,|$)" { print $2 }' /proc/self/mounts |
   while read -r point; do mount -o remount,bind,rw "$point"; done
 mount --make-rshared /
@@ -307,7 +323,7 @@ def prepare_service(worker: Worker) -> str:
     first = f"ExecStartPre={OBTAIN}\n" if worker.files else ""
     return f"""\
 [Unit]
-Description=kube-ha: the kernel as a worker needs it
+Description=Prepare worker
 Before={containerd.UNIT}
 {network}
 [Service]
@@ -329,7 +345,7 @@ def join_service(worker: Worker) -> str:
     first = worker_files.imports(worker.files) + (f"ExecStartPre={COMPLETE}\n" if worker.secret else "")
     return f"""\
 [Unit]
-Description=kube-ha: kubeadm join
+Description=kubeadm join
 Requires={containerd.UNIT}
 After={containerd.UNIT} network-online.target
 Wants=network-online.target
@@ -358,10 +374,10 @@ def ready_service(worker: Worker) -> str:
     """
     wait = "kubectl wait --for=condition=Ready node/%H --kubeconfig=/etc/kubernetes/kubelet.conf"
     waiting = f"ExecStart=/usr/bin/env {wait}\n" if worker.pod_cidr else ""
-    report = json.dumps({"ready": True, "phase": "Ready"}, separators=(",", ":"))
+    report = compact_json({"ready": True, "phase": "Ready"})
     return f"""\
 [Unit]
-Description=kube-ha: tells the cloud that this worker is Ready
+Description=Report readiness
 After={JOIN_UNIT}
 StartLimitIntervalSec=0
 
@@ -390,7 +406,7 @@ def register_service(worker: Worker) -> str:
     wait = f'gone() {{ [ "$$({ask})" = 404 ]; }}; until gone && sleep 10 && gone; do sleep 10; done'
     return f"""\
 [Unit]
-Description=kube-ha: this worker has a Node
+Description=Register Node
 After={JOIN_UNIT}
 StartLimitIntervalSec=0
 

@@ -58,8 +58,8 @@ obtain() {{
   echo "$SHA256  $FILE" | sha256sum --check --quiet || return 1
   chmod 0755 "$FILE" && mv "$FILE" "$TARGET"
 }}
-everything() {{
+files() {{
 {everything}
 }}
-until everything; do sleep 5; done
+until files; do sleep 5; done
 """

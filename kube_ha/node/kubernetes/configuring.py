@@ -16,13 +16,12 @@ def program() -> str:
 def service(path: str) -> str:
     return f"""\
 [Unit]
-Description=kube-ha: applies settings
+Description=Apply settings
 After={kubelet.UNIT}
-StartLimitIntervalSec=0
 
 [Service]
 Environment=PATH={path}
-ExecStart=/usr/bin/env python3 -u {PROGRAM} watch
+ExecStart=python3 -u {PROGRAM} watch
 Restart=always
 RestartSec=5
 

@@ -56,7 +56,7 @@ def service(executable: str = "/opt/kube-ha/bin/containerd") -> str:
     """Render containerd's upstream unit, adapted to kube-ha's binary paths."""
     return f"""\
 [Unit]
-Description=containerd: runs containers
+Description=containerd
 After=network.target local-fs.target
 StartLimitIntervalSec=0
 
@@ -65,10 +65,10 @@ Type=notify
 Environment=PATH=/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 EnvironmentFile=-{CONTAINERD_ENVIRONMENT}
 ExecStartPre=-/sbin/modprobe overlay
-# Also after a reboot no pod runs without them.
+# No pod may run without these rules, also after a reboot.
 ExecStartPre=/usr/bin/env nft --file {cni.RULES}
 ExecStart={executable} --config {CONFIGURATION}
-# Containers outlive it, in cgroups of their own.
+# Containers have their own cgroups, and keep running while containerd restarts.
 Delegate=yes
 KillMode=process
 Restart=always

@@ -19,7 +19,7 @@ def program() -> str:
 def service(endpoint: str, lifecycle_hook: str) -> str:
     return f"""\
 [Unit]
-Description=kube-ha: pods leave this worker before it ends
+Description=Drain at shutdown
 After=network-online.target {containerd.UNIT} {kubelet.UNIT}
 Wants=network-online.target
 StartLimitIntervalSec=0

@@ -27,7 +27,7 @@ def address(service_cidr: str) -> str:
 def service(service_cidr: str) -> str:
     return f"""\
 [Unit]
-Description=kube-ha: clients on this node leave an API server that is gone
+Description=API failover
 After=network.target {containerd.UNIT}
 StartLimitIntervalSec=0
 

@@ -97,7 +97,7 @@ def service(executable: str = "/opt/kube-ha/bin/kubelet") -> str:
     """Render the kubelet's systemd unit, which uses the arguments that kubeadm writes."""
     return f"""\
 [Unit]
-Description=kubelet: runs this machine's pods
+Description=kubelet
 Wants=containerd.service
 After=containerd.service
 StartLimitIntervalSec=0
@@ -115,7 +115,7 @@ ExecStart={executable} --config-dir={DROP_INS} \\
   $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELET_KUBEADM_ARGS $KUBELET_EXTRA_ARGS
 Restart=always
 RestartSec=1
-# The pods of a kubelet that restarts go on.
+# Pods keep running while the kubelet restarts.
 KillMode=process
 
 [Install]

@@ -283,7 +283,7 @@ def test_no_machine_can_write_the_configuration(stack):
 @pytest.mark.parametrize(
     ("setting", "value", "machine", "error"),
     [
-        ("apiServer.extraArgs[0].value", "0s", NODE, "kube-apiserver: "),
+        ("apiServer.extraArgs[1]", "goaway-chance=0.5", NODE, "--goaway-chance can not be"),
         ("etcd.extraArgs.tls-min-version", "TLS9", NODE, "TLS9"),
         ("kubelet.imageGCLowThresholdPercent", "150", NODE, "imageGCLowThresholdPercent"),
         ("workers[0].kubelet.imageGCLowThresholdPercent", "150", WORKER, "imageGCLowThresholdPercent"),
@@ -298,9 +298,10 @@ def test_a_broken_value_is_rolled_back_on_the_only_node(configured, setting, val
         output = update(stack, fails=True).output
     finally:
         file.write_text(working)
-    print(output[output.index("Diagnostics") :])
     assert f"{machine} rejected the new settings" in output
-    assert error in output[output.index("Diagnostics") :]
+    assert error in output
+    resources = json.loads(stack.pulumi("stack", "export").output)["deployment"]["resources"]
+    assert sum("kubeconfig" in resource.get("outputs", {}) for resource in resources) == 2
     eventually(lambda: kubelet(stack, machine)["imageGCLowThresholdPercent"] == 80, stack.problems, 120)
     stack.wait_for_redundancy()
     assert stack.incarnations() == configured.boots

@@ -96,6 +96,11 @@ def file(**settings):
             "needs a `path`",
         ),
         (
+            api_server(authorizationConfig={"authorizers": [*AUTHORIZERS["authorizers"], {"type": "AlwaysAllow"}]}),
+            "apiServer.authorizationConfig",
+            "gives every pod full control",
+        ),
+        (
             api_server(authorizationConfig={"authorizers": [None, {"type": "Node"}]}),
             "apiServer.authorizationConfig",
             "RBAC authorizer",

@@ -120,7 +120,8 @@ def test_stack_without_the_settings_gets_nothing_new(cloud):
 
 
 def test_worker_with_every_setting_and_many_labels_fits_the_user_data_limit_on_aws():
-    labels = {f"example.com/label-{number:02}": "v" * 20 for number in range(30)}
+    # Release 0.2.0 had room for this many labels.
+    labels = {f"example.com/label-{number:02}": "v" * 20 for number in range(78)}
     registered = from_stack_file("aws", {**everything(), "workers": [{"name": "a", "labels": labels}]})
     (data,) = (item.inputs["userData"] for item in registered if "-workers-" in item.name and "userData" in item.inputs)
     assert len(base64.b64decode(data)) < LIMIT_BYTES
