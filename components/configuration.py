@@ -51,7 +51,7 @@ class Configuration(pulumi.ComponentResource):
     def __init__(self, name: str, args: ConfigurationArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(TYPE, name, None, opts)
         self._name, self._args = name, args
-        revision = pulumi.Output.secret(args.secret).apply(
+        revision = args.secret.apply(
             lambda secret: rollout.revision(args.configuration, secret, attempted=args.attempted, applied=args.applied)
         )
         revision_name = pulumi.Output.unsecret(revision.apply(lambda value: value.name))
@@ -65,7 +65,8 @@ class Configuration(pulumi.ComponentResource):
         self._write(self.applied.apply(lambda _: revision), host_configuration.WORKING, configuration.WORKING)
 
     def _write(self, revision: pulumi.Output[rollout.Revision], workers_key: str, key: str) -> pulumi.CustomResource:
-        put, secret = self._args.put, pulumi.Output.secret(revision)
+        put = self._args.put
+        secret: pulumi.Output[rollout.Revision] = pulumi.Output.secret(revision)
         workers = put(workers_key, secret.apply(lambda value: value.workers), pulumi.ResourceOptions(parent=self))
         after_workers = pulumi.ResourceOptions(parent=self, depends_on=[workers])
         return put(key, secret.apply(lambda value: value.control_plane), after_workers)
@@ -99,5 +100,5 @@ class Configuration(pulumi.ComponentResource):
 
 def attempted_revision(state: Mapping[str, Any], name: str) -> str:
     """Return the revision that the last update of the control plane `name` started to apply, or an empty string."""
-    found = (item for urn, item in state.items() if item["type"] == TYPE and urn.endswith(f"::{name}"))
-    return str(next(found, {"outputs": {}})["outputs"].get("revision", ""))
+    found = (item["outputs"] for urn, item in state.items() if item["type"] == TYPE and urn.endswith(f"::{name}"))
+    return next((str(outputs.get("revision", "")) for outputs in found), "")

@@ -1,7 +1,8 @@
 """The Kubernetes and etcd versions that a self-managed control plane supports, and the matching component versions.
 
 To add a version, add an entry to `RELEASES`, its checksums and digests (`toolchain/checksums.py`,
-`toolchain/cloud_images.py`), and its Go modules under `offline/tools/go`. The tests report anything that is missing.
+`toolchain/cloud_images.py`), and its Go modules under `offline/tools/go`. Then generate its table of flags with
+`python -m kube_ha.offline.tools.component_tables`. The tests report anything that is missing.
 """
 
 from dataclasses import dataclass, replace

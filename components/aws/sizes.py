@@ -40,7 +40,7 @@ DEFAULT_WORKER_TYPES: Final[Mapping[str, Mapping[Scenario, tuple[str, ...]]]] = 
         Scenario.CRITICAL: ("m7g.large", "m6g.large"),
     },
 }
-"""Default worker instance types. Each has 2 vCPUs and 8 GiB of memory, of which the system uses 1 GiB.
+"""Default worker instance types. Each has 2 vCPUs and 8 GiB of memory, of which the kubelet reserves 1.8 GiB.
 
 A group prefers the first type and falls back to the next when AWS has no capacity. The types have the same size because
 an autoscaler assumes that all machines in a group are alike.

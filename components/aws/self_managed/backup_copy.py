@@ -133,7 +133,7 @@ class BackupCopy(pulumi.ComponentResource):
             region=self.args.region,
             bucket=self.store.bucket,
             key=policies.COPIED_RECOVERY_KEYS,
-            content=pulumi.Output.secret(pulumi.Output.json_dumps(keys)),
+            content=pulumi.Output[str].secret(pulumi.Output.json_dumps(keys)),
             content_type="application/json",
             # A new bucket's default encryption may not be in effect yet.
             server_side_encryption="aws:kms",

@@ -94,7 +94,7 @@ class Plan:
             accepted, pending = pending, []
         # A setting can depend on a later one, such as etcd's heartbeat on its election timeout.
         while pending:
-            rejected = []
+            rejected: list[Proposal] = []
             for proposal in pending:
                 (rejected if _problem([*accepted, proposal]) else accepted).append(proposal)
             if len(rejected) == len(pending):

@@ -23,6 +23,7 @@ NEXT_STEPS: Final = {
     "clock": "Repair time synchronization on {machine}",
     "disk": "Free disk space on {machine}, or give it a larger disk",
     "disk-speed": "Check what else writes to the disk of {machine}, and the disk's IOPS limit",
+    "configuration-rejected": "Correct or revert the settings, then run `kube-ha up --stack {stack}`",
     "dns": LIST_PODS,
     "kube-proxy": LIST_PODS,
     "leaders": "Check `kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations` for a webhook that"

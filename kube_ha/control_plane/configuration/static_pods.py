@@ -44,12 +44,12 @@ def checked_flags(setting: str, component: str, version: str, flags: Mapping[str
 
 
 def user_flags(settings: Settings, problems: Problems) -> dict[Part, Flags]:
-    groups = (settings.api_server, settings.controller_manager, settings.scheduler)
+    groups = (settings.api_server.extra_args, settings.controller_manager.extra_args, settings.scheduler.extra_args)
     if settings.add_ons.pod_identity and ISSUER in settings.api_server.extra_args:
         problems.add(f"apiServer.extraArgs.{ISSUER}", "`addOns.podIdentity` sets the issuer. Remove one of the two")
     return {
-        part: checked_flags(key, part, settings.kubernetes_version, group.extra_args, problems)
-        for (part, key), group in zip(SECTIONS.items(), groups, strict=True)
+        part: checked_flags(key, part, settings.kubernetes_version, flags, problems)
+        for (part, key), flags in zip(SECTIONS.items(), groups, strict=True)
     }
 
 

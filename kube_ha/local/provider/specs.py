@@ -150,12 +150,7 @@ class BucketObject(Spec):
     source: str | None = None
     sha256: Sha256 | None = None
     content: str | None = Field(default=None, repr=False)
-
-    @model_validator(mode="after")
-    def _has_one_source(self) -> Self:
-        if (self.source is None) is (self.content is None) or (self.source is None) is not (self.sha256 is None):
-            raise ValueError("a bucket object needs either `source` and `sha256`, or `content`")
-        return self
+    """Text to store if there is no `source`."""
 
 
 class Readiness(Spec):
