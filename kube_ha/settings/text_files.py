@@ -48,7 +48,7 @@ class TextLoader(Loader):
 
 
 for _tag in ("bool", "int", "float", "binary", "set", "omap", "pairs"):
-    TextLoader.add_constructor(f"tag:yaml.org,2002:{_tag}", lambda loader, node: loader.construct_yaml_str(node))
+    TextLoader.add_constructor(f"tag:yaml.org,2002:{_tag}", lambda loader, node: loader.construct_scalar(node))
 
 
 def read(path: Path) -> str:

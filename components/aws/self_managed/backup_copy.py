@@ -128,12 +128,13 @@ class BackupCopy(pulumi.ComponentResource):
         The recovery keys that machines store are not enough, because only the first region's KMS can decrypt them.
         """
         keys = {name: pulumi.Output.json_loads(self.args.secrets[name]) for name in recovery.FIELDS}
+        content: pulumi.Output[str] = pulumi.Output.secret(pulumi.Output.json_dumps(keys))
         s3.BucketObjectv2(
             f"{self.name}-{policies.COPIED_RECOVERY_KEYS}",
             region=self.args.region,
             bucket=self.store.bucket,
             key=policies.COPIED_RECOVERY_KEYS,
-            content=pulumi.Output[str].secret(pulumi.Output.json_dumps(keys)),
+            content=content,
             content_type="application/json",
             # A new bucket's default encryption may not be in effect yet.
             server_side_encryption="aws:kms",

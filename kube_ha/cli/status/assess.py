@@ -69,6 +69,7 @@ def assess(observed: Observations) -> Report:
         certificate_expiry=min(filter(None, (beat.certificate_expiry for beat in heartbeats.values())), default=None),
         updating=[
             *(machine.name for machine in machines if machine.outdated),
+            *(name for name, beat in heartbeats.items() if beat.message.startswith("reconfiguring")),
             *outdated_workers,
             *(part.name for part in observed.parts if part.updating),
         ],

@@ -250,6 +250,21 @@ def test_images_come_from_the_users_registries(stack, node, registry):
     stack.kubectl("delete", "pod", name, "--wait=false")
 
 
+def test_the_kubelet_asks_the_ecr_provider_for_a_login(stack):
+    """Only AWS enables the provider, so this test does. The pull itself ends at the test's proxy."""
+    aws = f'#!/bin/sh\necho "$@" | tee {FOLDER}-aws\n'
+    setup = (
+        "import pathlib, runpy, sys; program = runpy.run_path('/usr/local/sbin/kube-ha-configure');"
+        "program['write'](pathlib.Path('/opt/kube-ha/bin/aws'), sys.argv[1], 0o755);"
+        "program['enable_ecr'](pathlib.Path('/')); print(program['restart']('kubelet'))"
+    )
+    assert stack.injector.run(WORKER, "python3", "-c", setup, aws, timeout=180).strip() == "None"
+    image = "123456789012.dkr.ecr.eu-west-1.amazonaws.com/shop:1"
+    stack.kubectl("run", "ecr", f"--image={image}", f"--overrides={json.dumps({'spec': {'nodeName': WORKER}})}")
+    eventually(lambda: "--region eu-west-1" in stack.injector.run(WORKER, "cat", f"{FOLDER}-aws"), str, 120)
+    stack.kubectl("delete", "pod", "ecr", "--wait=false")
+
+
 def test_snapshots_follow_the_users_schedule(stack):
     def listed():
         return stack.make("snapshots").output

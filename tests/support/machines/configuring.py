@@ -1,5 +1,6 @@
 """Change a stack's settings as a user does, and observe the components that run on its machines."""
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -46,5 +47,5 @@ def nodes(stack: Stack) -> list[str]:
 
 
 def restarted_for(stack: Stack, machine: str) -> int:
-    """Return how often a machine has started to restart components for new settings."""
-    return stack.console(machine).count("not ready, configuration: reconfiguring")
+    """Return the number of revisions for which a machine has restarted components."""
+    return len(set(re.findall(r"configuration: revision (\S+): reconfiguring", stack.console(machine))))

@@ -6,18 +6,22 @@ from unittest.mock import Mock
 
 import pytest
 
+from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.configuration import rollout, state
+from kube_ha.node.agent.configuration import readiness, rollout, state
 from kube_ha.node.agent.configuration.rollout import REJECTED, Configure
 from kube_ha.node.agent.configuration.shared import read_progress
 from kube_ha.node.agent.configuration.workers import Plan, plan
+from kube_ha.node.agent.health import other_machines
+from kube_ha.node.agent.kubernetes import phases
 from kube_ha.node.boot.machine import Role, Snapshots
 from kube_ha.node.configuration import DESIRED, WORKING, Component, Configuration, Part
+from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes.host_configuration import ERROR, KUBELET_SETTINGS, LABEL, REGISTRIES, REQUEST
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from tests.support.agent.fixtures import context_of, document
 from tests.support.agent.memory_cloud import MemoryCloud
-from tests.support.agent.recorded import MEMBERS
+from tests.support.agent.recorded import MEMBERS, first_master
 
 
 def configuration(revision, value):
@@ -169,6 +173,33 @@ def test_a_reboot_needs_no_bucket_and_a_missing_object_changes_nothing(nodes, mo
     nodes[0].boot()
     nodes[0].act()
     assert nodes[0].values == {"2"}
+
+
+@pytest.mark.parametrize(
+    ("part", "working", "waits"),
+    [
+        (Part.API_SERVER, ("123", "123", "123"), False),
+        (Part.API_SERVER, ("12", "123", "123"), True),
+        (Part.API_SERVER, ("", "123", "123"), False),
+        (Part.API_SERVER, ("", "1", "123"), True),
+        (Part.API_SERVER, ("", "", "123"), False),
+        (Part.API_SERVER, ("", "", ""), True),
+        (Part.ETCD, ("", "", "12"), True),
+        (Part.ETCD, ("", "", ""), False),
+    ],
+)
+def test_a_node_restarts_only_what_the_cluster_can_spare(tmp_path, monkeypatch, part, working, waits):
+    """The strings list the numbers of the machines, API servers and etcd members that work. This is node 1."""
+    context, (healthy, api_servers, members) = first_master(tmp_path), working
+    for member in MEMBERS:
+        presence = {"machine": member.name, "role": "master", "address": member.address}
+        context.cloud.put(Keys("u1").presence(member.name), json.dumps(presence).encode())
+    write(phases.fingerprint_file(context), b"")
+    monkeypatch.setattr(other_machines, "_ready", lambda entry: entry["address"].split(".")[2] in healthy)
+    monkeypatch.setattr(readiness, "not_ready", lambda address, _: None if address.split(".")[2] in api_servers else "")
+    for module in (readiness, other_machines):
+        monkeypatch.setattr(module, "responds_ok", lambda url, timeout: url.split(".")[2] in members)
+    assert bool(readiness.reason_to_wait(context, [part])) is waits
 
 
 def worker(name, digest="old", ready="True", **annotations):

@@ -84,7 +84,7 @@ def _replace_static_pod(context: Context, part: Part, *, testing: bool) -> str |
     def health() -> str | None:
         return not_ready(context.machine.address, context.paths.authority) if is_api_server else check_controller(part)
 
-    if (error := stopped or pod.wait(health, START_SECONDS)) is not None:
+    if (error := stopped or pod.wait(health, START_SECONDS, quote_log=True)) is not None:
         return error
     for request in requests:
         if (error := pod.wait(request, 5)) is not None:
@@ -106,8 +106,8 @@ def _api_requests(context: Context) -> list[Check]:
         def check() -> str | None:
             try:
                 local_kubectl(context, 5)("auth", "can-i", f"--as={user}", *request)
-            except KubectlError as error:
-                return f"{user} would lose its access to the API ({error})"
+            except KubectlError:
+                return f"{user} would lose its access to the API. Keep the Node and RBAC authorizers in force"
             return None
 
         return check
@@ -129,14 +129,15 @@ class _Pod:
         self._new_logs: list[Path] = []
         self.fails_on_exit = False
 
-    def wait(self, check: Check, seconds: float) -> str | None:
+    def wait(self, check: Check, seconds: float, *, quote_log: bool = False) -> str | None:
         """Wait until `check` passes. Return an error if the time runs out or the new container exits."""
         deadline = time.monotonic() + seconds
         while (problem := check()) is not None:
             if (error := self._exit_error()) is not None:
                 return error
             if time.monotonic() > deadline:
-                return f"{problem}. Last error in its log: {self._error_line(-1) or 'none'}"
+                line = self._error_line(-1) if quote_log else ""
+                return f"{problem}. Last error in its log: {line}" if line else problem
             time.sleep(POLL_SECONDS)
         return None
 

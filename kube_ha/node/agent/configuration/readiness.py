@@ -16,8 +16,8 @@ from kube_ha.node.etcd.etcd import metrics_url
 def reason_to_wait(context: Context, parts: Sequence[Part]) -> str:
     """Return why a restart of `parts` must wait, or an empty string.
 
-    A machine normally waits until all others are healthy. A part that serves nobody need not wait, because the new
-    configuration may be the repair.
+    A machine normally waits until all others are healthy. An unhealthy machine need not wait, because the new
+    configuration may be the repair that all of them need.
     """
     machine = context.machine
     if Orders().unfinished(context) is not None:
@@ -33,9 +33,19 @@ def reason_to_wait(context: Context, parts: Sequence[Part]) -> str:
     if machine.role is Role.MASTER:
         if reason := _setup_reason(context):
             return reason
-        if Part.ETCD not in parts and not_ready(machine.address, context.paths.authority) is not None:
+        if Part.ETCD not in parts and _needs_repair(context):
             return ""
     return other_machines.describe_unhealthy(context)
+
+
+def _needs_repair(context: Context) -> bool:
+    """Return whether this node is unhealthy, and is not the only one that serves the API."""
+    address, authority = context.machine.address, context.paths.authority
+    if not_ready(address, authority) is not None:
+        return True
+    return not other_machines.is_ready(address) and any(
+        not_ready(other, authority) is None for other in other_machines.control_plane_addresses(context)
+    )
 
 
 def _setup_reason(context: Context) -> str:

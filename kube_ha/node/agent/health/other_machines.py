@@ -31,7 +31,7 @@ def describe_unhealthy(context: Context) -> str:
         for name in removed:
             _delete_records(context, name)
             del ready[name]
-    problems = [f"{name} is not ready" for name, is_ready in ready.items() if not is_ready]
+    problems = [f"{name} is not ready" for name, healthy in ready.items() if not healthy]
     if len(masters) < desired_count:
         problems.append(
             f"only {len(masters)} of {desired_count} control plane nodes have registered their address in the bucket"
@@ -41,6 +41,16 @@ def describe_unhealthy(context: Context) -> str:
         if stays and not is_healthy_voter(member.address):
             problems.append(f"etcd member {member.name} is unhealthy or still a learner")
     return ", ".join(problems)
+
+
+def is_ready(address: str) -> bool:
+    return _ready({"address": address})
+
+
+def control_plane_addresses(context: Context) -> list[str]:
+    """Return the addresses of the other control plane nodes."""
+    entries = (entry for entry in _registrations(context, None) if entry["machine"] != context.machine.name)
+    return [entry["address"] for entry in entries if entry["role"] == Role.MASTER]
 
 
 def _registrations(context: Context, stack: size.Size | None) -> list[dict[str, Any]]:
