@@ -47,8 +47,12 @@ class TextLoader(Loader):
     """A loader that keeps every scalar except null as it is written. For example, 1.30 and 0123 keep their zeros."""
 
 
+def _as_written(loader: Any, node: Any) -> Any:
+    return loader.construct_scalar(node)
+
+
 for _tag in ("bool", "int", "float", "binary", "set", "omap", "pairs"):
-    TextLoader.add_constructor(f"tag:yaml.org,2002:{_tag}", lambda loader, node: loader.construct_scalar(node))
+    TextLoader.add_constructor(f"tag:yaml.org,2002:{_tag}", _as_written)
 
 
 def read(path: Path) -> str:
