@@ -10,7 +10,7 @@ import pytest
 
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.etcd.leader_check import MemberCheck, Watch
-from kube_ha.node.agent.health import rolling
+from kube_ha.node.agent.health import other_machines
 from kube_ha.node.agent.health.probe import ARTIFACT, Probe, run_script
 from kube_ha.node.agent.machine import status
 from kube_ha.node.agent.step import Context, Paths
@@ -114,9 +114,9 @@ def test_step_applies_only_with_a_probe_script() -> None:
 
 def test_rolling_update_waits_for_a_node_whose_probe_fails(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     reporter = status.Reporter(context)
-    monkeypatch.setattr(rolling, "AGENT_PORT", status.serve(context, reporter, 0).server_port)
+    monkeypatch.setattr(other_machines, "AGENT_PORT", status.serve(context, reporter, 0).server_port)
     heard = []
     for context.probe_failure in (None, "exit status 1"):
         reporter.publish(ready=True, phase="ready", message="healthy")
-        heard.append(rolling._ready({"address": "127.0.0.1"}))
+        heard.append(other_machines.is_ready("127.0.0.1"))
     assert heard == [True, False]

@@ -9,7 +9,7 @@ import pytest
 from kube_ha.local.provider.objects import Bucket
 from kube_ha.node.agent.cloud import AccessDeniedError, Instance
 from kube_ha.node.agent.clouds.local import Local
-from kube_ha.node.agent.health import rolling
+from kube_ha.node.agent.health import other_machines, rolling
 from kube_ha.node.boot import size
 from kube_ha.node.boot.machine import Peer, Role
 from kube_ha.node.etcd.record import Keys
@@ -47,7 +47,7 @@ def test_balancer_has_the_access_that_a_rolling_update_needs(
     bucket.put(KEYS.presence("gone"), iter([b'{"machine": "gone", "member": true}']))
     instance = Instance("i-1", "balancers", NAME, "z", "127.0.0.1", "old", "new")
     monkeypatch.setattr(cloud, "instance", lambda: instance)
-    monkeypatch.setattr(rolling, "is_healthy_voter", lambda _: True)
+    monkeypatch.setattr(other_machines, "is_healthy_voter", lambda _: True)
     monkeypatch.setattr(rolling, "TERMINATION_TIMEOUT_SECONDS", 0)
     context = context_of(MASTER.model_copy(update={"name": NAME, "role": Role.BALANCER}), tmp_path, lambda _: cloud)
     context.instance = instance

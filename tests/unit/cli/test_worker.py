@@ -102,7 +102,7 @@ def test_worker_downloads_only_the_binaries_that_it_needs() -> None:
     files = {file["path"]: file["content"] for file in yaml.safe_load(user_data(FakeEngine()))["write_files"]}
     script = files["/usr/local/sbin/kube-ha-obtain"]
     assert "BUCKET=prod-aws-5e6f\n" in script
-    wanted = re.findall(r"^  obtain (.*?)(?: &&)?$", script, re.MULTILINE)
+    wanted = re.findall(r"^obtain (.*?)(?: &&)?$", script, re.MULTILINE)
     assert wanted == [
         "artifacts/0b/cni-bridge /opt/cni/bin/bridge",
         "artifacts/0a/kubelet /opt/kube-ha/bin/kubelet",
