@@ -89,7 +89,7 @@ class LocalInjector:
                 f"cannot run drills while stack {self._stack} is still updating these machines:"
                 f" {', '.join(rolling)}. Wait for the update to finish."
             )
-        return user_data_hash(spec["user_data"] for spec in self._specs(Kind.MACHINE_GROUP))
+        return user_data_hash(spec["userData"] for spec in self._specs(Kind.MACHINE_GROUP))
 
     def incarnation(self, machine: str) -> str:
         return next((view.instance for view in self._views() if view.machine == machine and view.init_pid), "")
@@ -178,7 +178,7 @@ class LocalInjector:
 
     def _deployer(self) -> Deployer:
         buckets, groups = self._specs(Kind.BUCKET), self._specs(Kind.MACHINE_GROUP)
-        uid = next((uid for group in groups for uid in cluster_uids(group["user_data"])), "")
+        uid = next((uid for group in groups for uid in cluster_uids(group["userData"])), "")
         if not buckets:
             raise InjectionError(f"stack {self._stack} has no bucket. Run `kube-ha up --stack {self._stack}` first.")
         machines = [machine for machine in self.machines() if machine.role in {"master", "member"}]

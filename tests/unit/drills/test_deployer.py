@@ -31,7 +31,7 @@ def bucket(monkeypatch: pytest.MonkeyPatch) -> FakeBucket:
     resources = [
         {"owner": {"stack": "other"}, "kind": "Bucket", "spec": {"name": "theirs"}},
         {"owner": {"stack": "local"}, "kind": "Bucket", "spec": {"name": "ours"}},
-        {"owner": {"stack": "local"}, "kind": "MachineGroup", "spec": {"user_data": user_data}},
+        {"owner": {"stack": "local"}, "kind": "MachineGroup", "spec": {"userData": user_data}},
     ]
     views = [
         SimpleNamespace(machine=name, role=name.partition("-")[0], zone="a", address="", init_pid=None)
