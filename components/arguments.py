@@ -358,7 +358,7 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     proxy: ProxySettings
     """HTTP proxy for image pulls and for the API server's outbound requests."""
     trusted_certificates: Sequence[pulumi.Input[str]]
-    """Paths or contents of CA certificates that containerd and the control plane trust, besides the system's."""
+    """Paths or contents of CA certificates that containerd and the API server trust, besides the system's."""
     backups: BackupSettings
     """Schedule, retention and second copy of the etcd snapshots."""
     schedule_on_control_plane: bool
@@ -577,7 +577,7 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     proxy: ProxySettings
     """HTTP proxy for image pulls and for the API server's outbound requests."""
     trusted_certificates: Sequence[pulumi.Input[str]]
-    """Paths or contents of CA certificates that containerd and the control plane trust, besides the system's."""
+    """Paths or contents of CA certificates that containerd and the API server trust, besides the system's."""
     backups: BackupSettings
     """Schedule, retention and second copy of the etcd snapshots."""
     schedule_on_control_plane: bool

@@ -19,6 +19,7 @@ import pulumi
 from pulumi.runtime.sync_await import _sync_await
 
 from kube_ha.components.platform_spec import UNKNOWN
+from kube_ha.settings.dotted import dotted
 from kube_ha.settings.secret_settings import SECRET, pattern
 from kube_ha.settings.stack import NAMESPACE, SettingsError
 
@@ -221,5 +222,4 @@ def value_at(settings: Any, path: Path) -> Any:
 
 
 def setting_error(path: Path, reason: str) -> SettingsError:
-    name = "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in path)[1:]
-    return SettingsError(f"{NAMESPACE}:{name}: {reason}.")
+    return SettingsError(f"{NAMESPACE}:{dotted(path)}: {reason}.")

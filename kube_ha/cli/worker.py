@@ -24,7 +24,7 @@ from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 
 SECRET: Final = ("aws:secretsmanager/secret:Secret", f"-{bootstrap_token.SECRET}")
 PROFILE: Final = ("aws:iam/instanceProfile:InstanceProfile", "-worker")
-BUCKET: Final = "aws:s3/bucket:Bucket"
+BUCKET: Final = ("aws:s3/bucket:Bucket", "")
 OBJECT: Final = "aws:s3/bucketObjectv2:BucketObjectv2"
 
 
@@ -58,6 +58,7 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
         local = stack_state.is_local(resources)
         token = create_token(zone, kubectl.kubeconfig) if local else ""
     cluster = yaml.safe_load(config_map["data"]["ClusterConfiguration"])
+    main_bucket = (BUCKET[0], f"::{engine.cluster}")  # A stack can also have a bucket for copies of its backups.
     text = worker.render(
         worker.Worker(
             endpoint=cluster["controlPlaneEndpoint"],
@@ -65,7 +66,7 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
             cloud=declaration["cloud"],
             secret="" if local else resource_output(resources, SECRET, "name"),
             authority_hash=public_key_hash(kubeconfig.ca_certificates(admin_config)),
-            bucket="" if local else resource_output(resources, (BUCKET, f"::{engine.cluster}"), "bucket"),
+            bucket="" if local else resource_output(resources, main_bucket, "bucket"),
             files=() if local else worker_artifacts(resources),
             pod_cidr=cluster["networking"]["podSubnet"] if declaration.get("networkPlugin") != "none" else None,
             service_cidr=cluster["networking"]["serviceSubnet"],

@@ -16,7 +16,7 @@ from kube_ha.drills.injector import InjectionError
 from kube_ha.local.provider.bucket_client import BucketClient
 from kube_ha.local.provider.client import CloudRefusalError, UnreachableError
 from kube_ha.node.boot.machine import Role
-from kube_ha.node.configuration import DESIRED, WORKING, Configuration, Part, Progress, progress_key
+from kube_ha.node.configuration import DESIRED, RECONFIGURING, WORKING, Configuration, Part, Progress, progress_key
 from kube_ha.waiting import wait_until
 
 REVISION_PREFIX: Final = "drill-"
@@ -25,8 +25,6 @@ HARMLESS_FLAG: Final = "max-requests-inflight"
 HARMLESS_DEFAULT: Final = 400
 BROKEN_FLAGS: Final = {"goaway-chance": ("0.5",)}
 """Flags that pass the preview. The API server exits, because it accepts at most 0.02."""
-TRYING_NOTE: Final = "reconfiguring"
-"""Start of the note that an agent writes before it tries a revision. The note stays if the agent rejects it."""
 SECONDS_PER_MACHINE: Final = 180.0
 POLL_SECONDS: Final = 0.25
 
@@ -59,7 +57,7 @@ def rollout_problems(progress: Progress, machines: Sequence[Machine], *, broken:
     tried = {
         failure.machine,
         *(name for name, role in progress.applied.items() if role is Role.MASTER),
-        *(name for name, note in progress.notes.items() if note.startswith(TRYING_NOTE)),
+        *(name for name, note in progress.notes.items() if note.startswith(RECONFIGURING)),
     }
     return [f"more than one node tried the broken flag: {', '.join(sorted(tried))}"] if len(tried) > 1 else []
 

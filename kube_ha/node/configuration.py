@@ -1,7 +1,7 @@
 """The cluster configuration: the user's settings that agents apply in place, and the progress of applying them.
 
 Only the deployer writes the configuration. It writes `DESIRED` first, and copies it to `WORKING` after every machine
-has applied it. A new machine boots with `WORKING`, so it never starts with a configuration that nobody has tried.
+has applied it. A new machine boots with `WORKING`, so it never starts with an untested configuration.
 """
 
 import hashlib
@@ -19,6 +19,9 @@ DESIRED: Final = f"{PREFIX}desired.json"
 WORKING: Final = f"{PREFIX}working.json"
 FILES: Final = "/etc/kubernetes/files"
 """Directory in which a control plane component finds the user's files."""
+RECONFIGURING: Final = "reconfiguring"
+"""First word of an agent's note and heartbeat message while it tries a revision. The note stays if the agent
+rejects the revision."""
 
 
 class Part(StrEnum):

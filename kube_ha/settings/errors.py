@@ -8,6 +8,7 @@ from typing import Any
 from pydantic import BaseModel, ValidationError
 from pydantic.fields import FieldInfo
 
+from kube_ha.settings.dotted import dotted
 from kube_ha.settings.group import Group
 from kube_ha.settings.secret_settings import may_hold_secret
 
@@ -24,7 +25,7 @@ def format_errors(error: ValidationError, settings: type[Group], namespace: str)
 
 
 def format_error(problem: Any, settings: type[Group], namespace: str) -> str:
-    key = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in problem["loc"])[1:]
+    key = dotted(problem["loc"])
     description = describe_problem(problem, settings)
     # A validator that covers several keys puts the key in its own message.
     return f"{namespace}:{key}: {description}." if key else f"{namespace}:{description}."

@@ -1,5 +1,7 @@
 """Base class for groups of settings."""
 
+from collections import Counter
+from collections.abc import Sequence
 from typing import Any
 
 from pydantic import BaseModel, ConfigDict, ValidationInfo, field_validator
@@ -18,3 +20,9 @@ class Group(BaseModel):
         if isinstance(value, bool) and cls.model_fields[str(info.field_name)].annotation in (int, int | None):
             raise ValueError("expected a number")
         return value
+
+
+def require_unique(names: Sequence[str]) -> None:
+    """Raise ValueError if a list in the settings has the same item more than once."""
+    if duplicates := [name for name, times in Counter(names).items() if times > 1]:
+        raise ValueError(f"{duplicates[0]} is listed more than once; remove the duplicate")

@@ -4,6 +4,8 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from kube_ha.settings.dotted import dotted
+
 SECRET: Final = frozenset(
     {
         "apiServer.admissionConfig",
@@ -44,7 +46,7 @@ def stack_file_errors(config: Mapping[str, Any], namespace: str) -> Iterator[str
     for key, group in config.items():
         name = key.removeprefix(f"{namespace}:")
         for path, value in _leaves(group, (name,)):
-            setting = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in path)[1:]
+            setting = dotted(path)
             if not isinstance(value, Mapping) and _is_login(path, str(value)):
                 yield (
                     f"{namespace}:{setting}: this login is in plain text. Encrypt it with `pulumi config set --secret"

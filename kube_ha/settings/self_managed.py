@@ -10,7 +10,7 @@ from pydantic import AfterValidator, Field, field_validator, model_validator
 from kube_ha.components.registry import Cloud
 from kube_ha.releases import ETCD, NEWEST_ETCD
 from kube_ha.settings.extra_args import ExtraArgs
-from kube_ha.settings.group import Group
+from kube_ha.settings.group import Group, require_unique
 
 QUOTA_GB: Final = 8
 DISK_GB: Final = 20
@@ -120,8 +120,7 @@ class MachineSettings(Group):
     @field_validator("worker_policy_arns")
     @classmethod
     def reject_duplicate_policies(cls, arns: tuple[str, ...]) -> tuple[str, ...]:
-        if duplicates := [arn for arn in arns if arns.count(arn) > 1]:
-            raise ValueError(f"{duplicates[0]} is listed more than once; remove the duplicate")
+        require_unique(arns)
         return arns
 
 

@@ -148,7 +148,7 @@ class Settings(Group):
     proxy: ProxySettings = ProxySettings()
     """HTTP proxy for image pulls and for the API server's outbound requests."""
     trusted_certificates: tuple[File, ...] = ()
-    """Paths or contents of CA certificates that containerd and the control plane trust, besides the system's."""
+    """Paths or contents of CA certificates that containerd and the API server trust, besides the system's."""
     backups: BackupSettings = BackupSettings()
     """Schedule, retention and second copy of the etcd snapshots."""
     schedule_on_control_plane: bool | None = None

@@ -1,7 +1,6 @@
 """Settings of worker groups, the machines that run a cluster's applications. The keys are the same on every cloud."""
 
 import re
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, Self
 
@@ -11,7 +10,7 @@ from kube_ha.components.platform_spec import UNKNOWN
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.managed import NODE_TYPES
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
-from kube_ha.settings.group import Group
+from kube_ha.settings.group import Group, require_unique
 
 NAME: Final = r"^[a-z][a-z0-9]{0,11}$"
 """Pattern of a valid worker group name. It is the pattern for AKS node pools, because AKS is the strictest cloud."""
@@ -72,7 +71,7 @@ class WorkerGroup(Group):
 
         A repeated zone would increase the group's default size.
         """
-        _reject_duplicates(names)
+        require_unique(names)
         return names
 
     @field_validator("security_group_ids")
@@ -82,7 +81,7 @@ class WorkerGroup(Group):
             raise ValueError(f"{invalid[0]!r} is not a security group ID; expected an ID such as sg-0123456789abcdef0")
         if len(ids) > MAX_SECURITY_GROUPS:
             raise ValueError(f"a worker can have at most {MAX_SECURITY_GROUPS} additional security groups. Remove some")
-        _reject_duplicates(ids)
+        require_unique(ids)
         return ids
 
     @field_validator("labels")
@@ -122,7 +121,7 @@ class WorkerGroup(Group):
                     f"taint {taint!r} has the unknown effect {match['effect']!r}. Use one of: {', '.join(EFFECTS)}"
                 )
         # The API server rejects a Node that has two taints with the same key and effect.
-        _reject_duplicates([re.sub(r"=[^:]*", "", taint) for taint in taints])
+        require_unique([re.sub(r"=[^:]*", "", taint) for taint in taints])
         return taints
 
     @model_validator(mode="after")
@@ -191,11 +190,6 @@ def local_group_error(group: WorkerGroup, others: Sequence[WorkerGroup], zones: 
         if total > LOCAL_WORKERS
         else None
     )
-
-
-def _reject_duplicates(names: Sequence[str]) -> None:
-    if duplicates := [name for name, times in Counter(names).items() if times > 1]:
-        raise ValueError(f"{duplicates[0]} is listed more than once; remove the duplicate")
 
 
 def _within(domain: str, domains: tuple[str, ...]) -> bool:

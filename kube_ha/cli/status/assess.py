@@ -8,6 +8,7 @@ from kube_ha.cli.status.model import Instance, Issue, MachineStatus, Observation
 from kube_ha.node.agent.cloud import OUTAGES
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.boot.machine import Role
+from kube_ha.node.configuration import RECONFIGURING
 from kube_ha.node.heartbeat import STALE_SECONDS, Heartbeat
 
 WORKER: Final = "worker"
@@ -69,7 +70,7 @@ def assess(observed: Observations) -> Report:
         certificate_expiry=min(filter(None, (beat.certificate_expiry for beat in heartbeats.values())), default=None),
         updating=[
             *(machine.name for machine in machines if machine.outdated),
-            *(name for name, beat in heartbeats.items() if beat.message.startswith("reconfiguring")),
+            *(name for name, beat in heartbeats.items() if beat.message.startswith(RECONFIGURING)),
             *outdated_workers,
             *(part.name for part in observed.parts if part.updating),
         ],

@@ -14,7 +14,8 @@ from kube_ha.control_plane.scenarios import SHAPES
 from kube_ha.node.configuration import Configuration, Part
 from kube_ha.node.kubernetes.user_additions import SECTIONS
 from kube_ha.settings import component_tables, etcd_version, kubernetes_version
-from kube_ha.settings.self_managed import EtcdSettings
+from kube_ha.settings.component_tables.tables import minor
+from kube_ha.settings.self_managed import QUOTA_GB, EtcdSettings
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 
 SUMMARY: Final = "configuration"
@@ -106,7 +107,7 @@ def trusted_certificates(settings: Settings, problems: Problems) -> str:
 
 def etcd_options(etcd: EtcdSettings, flags: static_pods.Flags) -> dict[str, Any]:
     options = component_tables.etcd_options(etcd.version, flags) if flags else {}
-    is_default_quota = etcd.quota_gb == EtcdSettings().quota_gb
+    is_default_quota = etcd.quota_gb == QUOTA_GB
     return options if is_default_quota else {**options, "quota-backend-bytes": etcd.quota_gb * 1024**3}
 
 
@@ -124,7 +125,7 @@ def reject_change_during_upgrade(settings: Settings, new: UserConfiguration, sav
     New machines boot with the flags of the last update, which were checked only against the old version.
     """
     running = str(saved.get(kubernetes_version.VERSION) or settings.kubernetes_version)
-    same_kubernetes = running.split(".")[:2] == settings.kubernetes_version.split(".")[:2]
+    same_kubernetes = minor(running) == minor(settings.kubernetes_version)
     same_etcd = saved.get(etcd_version.VERSION, settings.etcd.version) == settings.etcd.version
     summary = saved_summary(new)
     if not (same_kubernetes and same_etcd) and UNKNOWN not in summary and summary != saved.get(SUMMARY, "{}"):

@@ -4,6 +4,7 @@ import re
 from typing import Final, Literal
 
 from kube_ha.local.provider.specs import BALANCER, WORKER
+from kube_ha.node.kubernetes import host_configuration
 
 Action = Literal["list", "read", "write", "delete"]
 
@@ -12,7 +13,7 @@ CLUSTER: Final = "clusters/[^/]+"
 
 def is_allowed(role: str, machine: str, action: Action, key: str) -> bool:
     if role == WORKER:
-        return action == "read" and key.startswith("artifacts/configuration/")
+        return action == "read" and key.startswith(host_configuration.PREFIX)
     if role == BALANCER:
         return is_balancer_allowed(machine, action, key)
     # Only the deployer writes the machines' programs and configuration.

@@ -11,6 +11,7 @@ from typing import Any
 from kube_ha.settings.component_tables import names, scalars
 from kube_ha.settings.component_tables.gates import check_gate
 from kube_ha.settings.component_tables.tables import load, minor
+from kube_ha.settings.dotted import dotted
 
 Path = tuple[str | int, ...]
 
@@ -60,10 +61,6 @@ def child(shape: Any, key: str | int) -> Any:
     if isinstance(shape, list):
         return shape[0]
     return shape.get(key, shape.get("*", {})) if isinstance(shape, dict) else {}
-
-
-def dotted(path: Path) -> str:
-    return "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in path).removeprefix(".")
 
 
 def describe_unknown(kind: str, version: str, api_version: str, parent: Path, name: str) -> str:

@@ -5,8 +5,7 @@ import re
 from decimal import Decimal
 from typing import Final
 
-PLACEHOLDER: Final = "knownafterupdate"
-"""Text that marks a value which is unknown during a preview."""
+from kube_ha.components.platform_spec import UNKNOWN
 
 BOOLEANS: Final = {
     **dict.fromkeys(("true", "t", "yes", "on", "1"), True),
@@ -21,7 +20,7 @@ INTEGER_TYPE: Final = re.compile("(u?)int([0-9]*)")
 
 
 def is_placeholder(value: object) -> bool:
-    return isinstance(value, str) and PLACEHOLDER in value
+    return isinstance(value, str) and UNKNOWN in value
 
 
 def text(value: object) -> str:

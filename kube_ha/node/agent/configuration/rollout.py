@@ -21,7 +21,7 @@ from kube_ha.node.agent.kubernetes import phases
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot import size
 from kube_ha.node.boot.machine import Machine, Role
-from kube_ha.node.configuration import DESIRED, WORKING, Configuration, Failure, Part, Progress
+from kube_ha.node.configuration import DESIRED, RECONFIGURING, WORKING, Configuration, Failure, Part, Progress
 from kube_ha.node.etcd import etcd
 from kube_ha.node.etcd.lock import LockedError
 from kube_ha.node.kubernetes import containerd, host_configuration, kubelet
@@ -139,7 +139,7 @@ class Configure(Step):
                 self._attempt(context, revision, new, changed)
 
     def _attempt(self, context: Context, revision: str, new: Configuration, changed: list[Part]) -> None:
-        message = f"reconfiguring {', '.join(changed)}"
+        message = f"{RECONFIGURING} {', '.join(changed)}"
         note(context, revision, message)
         context.announce(self.name, message)
         context.reconfiguring = True
