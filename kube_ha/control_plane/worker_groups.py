@@ -28,7 +28,7 @@ def worker_config(
 
     Args:
         endpoint: host:port of the API server.
-        ca_certificate: Kubernetes CA certificate, as PEM.
+        ca_certificate: Kubernetes CA certificate, as PEM. Empty if the CA does not exist yet and only the size matters.
         host: Properties of the worker machines, such as the cgroup version.
         secret: Name of the secret with the bootstrap token.
         bucket: Bucket from which a worker downloads its settings and `files`, which its machine image lacks.
@@ -41,7 +41,7 @@ def worker_config(
         secret=secret,
         bucket=bucket,
         files=tuple(files),
-        authority_hash=public_key_hash(ca_certificate),
+        authority_hash=public_key_hash(ca_certificate) if ca_certificate else f"sha256:{0:064}",
         pod_cidr=None if settings.network_plugin is NetworkPlugin.NONE else str(settings.network.pod_cidr),
         service_cidr=str(settings.network.service_cidr),
         drain_program=drain_program,

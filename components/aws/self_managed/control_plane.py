@@ -403,7 +403,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
         def render(values: list[str]) -> str:
             endpoint, ca_certificate, secret, bucket, name = values
-            return worker.render(
+            text = worker.render(
                 worker_groups.worker_config(
                     self.settings,
                     group,
@@ -416,7 +416,13 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                     lifecycle_hook=name,
                 )
             )
+            with report_settings_errors(self.name):
+                user_data.check_worker_size(group.name, text)
+            return text
 
+        if not self.args.saved:
+            # The first preview of a stack knows no Output, so the size is checked with the longest likely values.
+            render([user_data.LONG_ENDPOINT, "", *[user_data.LONG_NAME] * 3])
         ca_certificate = self.pki.cas["kubernetes-ca"].certificate
         return pulumi.Output.all(self.host, ca_certificate, self.workers.secret, self.store.bucket, group_name).apply(
             render

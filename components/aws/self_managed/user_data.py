@@ -10,6 +10,7 @@ from kube_ha.control_plane import downloads, machine_document
 from kube_ha.control_plane.machine_document import Cluster, Identity, document
 from kube_ha.node.boot import bundle, cloud_init
 from kube_ha.node.boot.bare_source import bare
+from kube_ha.settings.stack import SettingsError
 from kube_ha.toolchain import artifacts, cache, cloud_artifacts, versions
 from kube_ha.toolchain.image.catalogue import PROGRAMS, WORKER_ARTIFACT_PATHS
 from kube_ha.toolchain.platforms import host_platform
@@ -31,6 +32,10 @@ CHECKSUMS: Final = "checksums"
 
 With the saved checksums, a Pulumi preview does not need to download the files.
 """
+LONG_ENDPOINT: Final = f"{'x' * 80}:6443"
+"""Placeholder with the length of a load balancer's DNS name and port."""
+LONG_NAME: Final = "x" * 63
+"""Placeholder with the length of the longest bucket name."""
 Checksums = Mapping[str, Mapping[str, str]]
 """Checksums of the files that machines download, for each set of software versions.
 
@@ -104,6 +109,15 @@ def provisions(
         agent=bundle.build(cache.root() / "agent"),
         checksums={fingerprint: {file.name: file.sha256 for file in provided}},
     )
+
+
+def check_worker_size(group: str, user_data: str) -> None:
+    """Raise SettingsError if EC2 would refuse the user data of a worker group."""
+    if (excess := len(user_data.encode()) - cloud_init.LIMIT_BYTES) > 0:
+        raise SettingsError(
+            f"kube-ha:workers: the user data of group {group} is {excess} bytes over EC2's limit of"
+            f" {cloud_init.LIMIT_BYTES // 1024} KiB. Give the group fewer or shorter `labels` and `taints`"
+        )
 
 
 def worker_script(name: str) -> artifacts.Artifact:

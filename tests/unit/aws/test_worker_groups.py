@@ -8,9 +8,10 @@ import pytest
 from kube_ha.node.boot import worker, worker_files
 from kube_ha.node.kubernetes import draining, ebs, network_policies, worker_drain
 from kube_ha.toolchain.cloud_images import short_name
-from tests.support.aws.stacks import Aws, user_data
+from tests.support.aws.stacks import Aws, register, user_data
 from tests.support.aws.worker_groups import BATCH, GENERAL, group, named, registered, stack, template
 from tests.support.program.recorder import Registration
+from tests.support.program.stacks import settings_of
 from tests.unit.aws.test_machine_types import aws_without
 
 __all__ = ["stack"]
@@ -158,3 +159,21 @@ def test_service_load_balancers_can_discover_and_reach_workers() -> None:
     for protocol in ("tcp", "udp"):
         rule = named(stack, "SecurityGroupIngressRule", f"workers-services-{protocol}").inputs
         assert (rule["ipProtocol"], rule["fromPort"], rule["toPort"]) == (protocol, 30000, 32767)
+
+
+@pytest.mark.parametrize("preview", [True, False])
+def test_user_data_over_the_ec2_limit_is_refused(preview):
+    crowded = {"name": "crowded", "labels": {f"example.com/label-{number}": "x" * 60 for number in range(40)}}
+    with pytest.raises(pulumi.RunError, match=r"group crowded is \d+ bytes over EC2's limit of 16 KiB.*`labels`"):
+        register("small-aws", settings_of("small-aws", workers=[crowded]), preview=preview, aws=Unknown(preview))
+
+
+class Unknown(Aws):
+    """In a preview, these mocks know no outputs, as in the first preview of a stack."""
+
+    def __init__(self, preview):
+        super().__init__()
+        self.preview = preview
+
+    def new_resource(self, args):
+        return (None, dict(args.inputs)) if self.preview else super().new_resource(args)
