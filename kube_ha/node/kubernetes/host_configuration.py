@@ -53,8 +53,8 @@ KUBELET_HEADER: Final = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": 
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 AUTHORITY: Final = "/etc/kubernetes/pki/ca.crt"
 
-START_SECONDS: Final = 120.0
-"""Time that a restarted program gets to become healthy."""
+START_SECONDS: Final = 240.0
+"""Time that a restarted program gets to become healthy, as in the startup probes. An exit is detected at once."""
 STABLE_SECONDS: Final = 5.0
 """Time for which a restarted program must stay healthy. The kubelet passes its health check before it has started."""
 WATCH_SECONDS: Final = 60
