@@ -421,8 +421,9 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             return text
 
         if not self.args.saved:
-            # The first preview of a stack knows no Output, so the size is checked with the longest likely values.
-            render([user_data.LONG_ENDPOINT, "", *[user_data.LONG_NAME] * 3])
+            # The first preview of a stack knows no Output. Empty values give a lower bound for the size, so this
+            # check never refuses user data that fits.
+            render([""] * 5)
         ca_certificate = self.pki.cas["kubernetes-ca"].certificate
         return pulumi.Output.all(self.host, ca_certificate, self.workers.secret, self.store.bucket, group_name).apply(
             render

@@ -32,10 +32,6 @@ CHECKSUMS: Final = "checksums"
 
 With the saved checksums, a Pulumi preview does not need to download the files.
 """
-LONG_ENDPOINT: Final = f"{'x' * 80}:6443"
-"""Placeholder with the length of a load balancer's DNS name and port."""
-LONG_NAME: Final = "x" * 63
-"""Placeholder with the length of the longest bucket name."""
 Checksums = Mapping[str, Mapping[str, str]]
 """Checksums of the files that machines download, for each set of software versions.
 
