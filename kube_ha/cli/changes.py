@@ -2,11 +2,11 @@
 
 import time
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
 
-from kube_ha.cli import audit_trail, time_parsing
+from kube_ha.cli import audit_trail, resource_names, time_parsing
 from kube_ha.cli.audit_trail import AuditTrail
 from kube_ha.cli.history import History, matches_object
 from kube_ha.cli.object_store import ClusterStorage
@@ -15,7 +15,7 @@ from kube_ha.cli.snapshots import request_and_wait
 from kube_ha.node.agent.backup.change_store import BrokenSegmentError
 from kube_ha.node.etcd.changes import Change
 from kube_ha.node.etcd.snapshots import RequestKind
-from kube_ha.node.kubernetes.stored import Name, is_kind, last_manager, parse_key
+from kube_ha.node.kubernetes.stored import Name, has_kind, last_manager, parse_key
 from kube_ha.toolchain.progress import console, print_json, print_table, step
 
 NOISY_RESOURCES: Final = frozenset(
@@ -42,7 +42,7 @@ class ChangesOptions:
     def matches(self, name: Name) -> bool:
         if self.namespace and self.namespace != (name.name if name.resource == "namespaces" else name.namespace):
             return False
-        return is_kind(name.resource, self.kind) if self.kind else name.resource not in NOISY_RESOURCES
+        return has_kind(name, self.kind) if self.kind else name.resource not in NOISY_RESOURCES
 
 
 @dataclass
@@ -82,7 +82,10 @@ def print_changes(storage: ClusterStorage, options: ChangesOptions) -> int:
     try:
         if options.object:
             return print_diffs(storage, history, options, begin)
-        table_rows = build_rows(history.since(begin), options, load_audit_trail(storage, begin))
+        trail = load_audit_trail(storage, begin)
+        table_rows = build_rows(history.since(begin), options, trail)
+        if not table_rows and (resource := resource_names.resolve(storage, history, options.kind)):
+            table_rows = build_rows(history.since(begin), replace(options, kind=resource), trail)
     except BrokenSegmentError as error:
         raise RefusedError(f"{error}. To skip the damaged part of the history, pass a later time to --since") from None
     if options.as_json:
@@ -152,6 +155,8 @@ def print_diffs(storage: ClusterStorage, history: History, options: ChangesOptio
     matching = [
         change for change in history.since(begin) if matches_object(parse_key(change.key), namespace, f"{kind}/{name}")
     ]
+    if not matching and (full_name := resource_names.resolve(storage, history, kind)) not in ("", kind):
+        return print_diffs(storage, history, replace(options, namespace=namespace, object=f"{full_name}/{name}"), begin)
     if not matching:
         console.print(f"{options.object} has no changes in this period")
         if options.as_json:

@@ -9,7 +9,7 @@ from kube_ha.node.agent.backup.change_store import PARALLEL_DOWNLOADS, BrokenSeg
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
 from kube_ha.node.etcd.changes import Change, following, last_reachable_revision
 from kube_ha.node.etcd.snapshots import Snapshot
-from kube_ha.node.kubernetes.stored import Name, is_kind, is_terminating, parse_key
+from kube_ha.node.kubernetes.stored import Name, has_kind, is_terminating, parse_key
 
 
 class History:
@@ -93,5 +93,5 @@ def matches_object(object_name: Name | None, namespace: str, kind_and_name: str)
     return (
         object_name.name == name
         and object_name.namespace in ("", namespace or "default")
-        and is_kind(object_name.resource, kind)
+        and has_kind(object_name, kind)
     )

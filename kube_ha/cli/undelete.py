@@ -3,7 +3,7 @@
 import time
 from dataclasses import dataclass, replace
 
-from kube_ha.cli import restore_plan
+from kube_ha.cli import resource_names, restore_plan
 from kube_ha.cli.changes import format_time
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine
@@ -11,6 +11,7 @@ from kube_ha.cli.history import History, find_deletion
 from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.snapshots import format_duration, request_and_wait
+from kube_ha.node.agent.backup.recreation import FAILED
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
 from kube_ha.node.etcd.changes import LAG_SECONDS
 from kube_ha.node.etcd.snapshots import RequestKind, Response, Snapshot
@@ -38,7 +39,7 @@ class UndeleteOptions:
         match self.object.split("/"):
             case [kind, namespace, name] if self.namespace in ("", namespace):
                 return replace(self, namespace=namespace, object=f"{kind}/{name}")
-            case [kind, name] if is_kind("namespaces", kind):
+            case [kind, name] if is_kind("namespaces", kind) and "." not in kind:
                 return replace(self, namespace=name, object="")
         return self
 
@@ -77,7 +78,7 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
     result = request_undelete(storage, options, state, "restoring the objects", carry_out=True)
     for line in result.report:
         print_info(line)
-    return int(any(line.startswith("not created") for line in result.report))
+    return int(any(line.startswith(FAILED) for line in result.report))
 
 
 @dataclass(frozen=True)
@@ -111,6 +112,9 @@ def select_state(storage: ClusterStorage, options: UndeleteOptions) -> State:
         return State(base.name, revision, f"the state at {options.at}")
     with step("looking for the deletion"):
         first_change = find_deletion(history.backwards(), options.namespace, options.object)
+        kind, _, name = options.object.partition("/")
+        if first_change is None and (resource := resource_names.resolve(storage, history, kind)):
+            first_change = find_deletion(history.backwards(), options.namespace, f"{resource}/{name}")
     snapshot = history.base_snapshot(first_change.revision - 1) if first_change else None
     if first_change is None or snapshot is None:
         return State()

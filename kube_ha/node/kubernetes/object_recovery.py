@@ -1,55 +1,92 @@
 """Find the objects of a snapshot that are missing from the cluster, and prepare them to be created again.
 
-Objects that a controller creates, such as a Deployment's pods or a CronJob's Jobs, are left to that controller.
+Each missing object is created again, left to its controller, or reported with a reason. An object is left to its
+controller only if it is known to hold no data, such as a Deployment's pods.
 """
 
 import re
-from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import filterfalse
-from typing import Any, Final
+from typing import Final
 
-Object = Mapping[str, Any]
-Identity = tuple[str, str, str]
+from kube_ha.node.kubernetes.object_copies import (
+    ACCOUNT_UID,
+    BOUND,
+    CHANGES,
+    CONTROLLER_UID,
+    REVISION,
+    SERVER_SET_METADATA,
+    claim,
+    content,
+    empty_token,
+    job,
+    namespace,
+    pod,
+    prepare_for_creation,
+    volume,
+)
+from kube_ha.node.kubernetes.objects import (
+    CLAIM,
+    DEFINITION,
+    TOKEN,
+    VOLUME,
+    Identity,
+    Object,
+    count_kinds,
+    full_title,
+    group,
+    identity,
+    is_being_reclaimed,
+    is_finished,
+    is_history,
+    is_retained,
+    is_terminating,
+    is_token,
+    kind,
+    owner_names,
+    owners,
+    title,
+    volume_of,
+    without,
+)
 
-DEFINITION: Final = "CustomResourceDefinition"
-VOLUME: Final = "PersistentVolume"
-CLAIM: Final = "PersistentVolumeClaim"
+__all__ = [
+    "BOUND", "CHANGES", "CLAIM", "CONTROLLER_UID", "DEFINITION", "REVISION", "SERVER_SET_METADATA", "TOKEN",
+    "VOLUME", "Identity", "Object", "claim", "group", "identity", "is_being_reclaimed", "is_finished",
+    "is_retained", "is_terminating", "job", "kind", "namespace", "pod", "prepare_for_creation", "title", "volume",
+    "volume_of", "without",
+]  # fmt: skip
+"""Names that this module exported in earlier releases."""
 
+CUSTOM: Final = "custom resources"
 ORDER: Final = (
     DEFINITION, "Namespace", "PriorityClass", "StorageClass", "ServiceAccount", "Secret", "ConfigMap",
-    "ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding", "LimitRange", "NetworkPolicy",
-    VOLUME, CLAIM, "Service", "PodDisruptionBudget", "*", "ResourceQuota",
+    "ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding", "NetworkPolicy", VOLUME, CLAIM, "LimitRange",
+    "Service", "PodDisruptionBudget", "ReplicaSet", "ControllerRevision", "*", CUSTOM, "ResourceQuota",
 )  # fmt: skip
 """Order in which the kinds of recovered objects are created. `*` stands for all other kinds.
 
-Dependencies come first. ResourceQuotas come last, because a new quota rejects new objects until its usage is computed.
+Dependencies come first. Custom resources come after the Secrets and claims that their operators would otherwise
+generate anew. ResourceQuotas come last, because a new quota rejects new objects until its usage is computed.
 """
-
 IMMUTABLE: Final = frozenset({"Pod", "Job", CLAIM, VOLUME})
 """Kinds whose existing objects are never overwritten with the version from a snapshot."""
-
-AUTO_RECREATED: Final = frozenset({"Event", "Lease", "ControllerRevision", "PodMetrics"})
-
-SERVER_SET_METADATA: Final = (
-    "uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds",
-    "managedFields", "selfLink", "ownerReferences", "finalizers",
+AUTO_RECREATED: Final = frozenset({"Event", "Lease", "PodMetrics"})
+DISPOSABLE: Final = frozenset(
+    {
+        "Pod", "EndpointSlice",
+        # Recreating these would request certificates again. cert-manager's backup guide also excludes them.
+        "CertificateRequest.cert-manager.io", "Order.acme.cert-manager.io", "Challenge.acme.cert-manager.io",
+    }
 )  # fmt: skip
+"""Kinds that are left to their controller, if they have one."""
+PER_POD: Final = frozenset({CLAIM, "ResourceClaim", "CiliumEndpoint.cilium.io"})
+"""Kinds that are created anew for each pod, if a pod owns them. Such a claim is an ephemeral volume."""
 
 NAME: Final = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
-OBJECT: Final = re.compile(r"[A-Za-z0-9.]+/[^/\s]+")
-
-TOKEN: Final = "kubernetes.io/service-account-token"  # noqa: S105 - a Secret type
-CONTROLLER_UID: Final = ("controller-uid", "batch.kubernetes.io/controller-uid")
-BOUND: Final = (
-    "pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller", "volume.kubernetes.io/selected-node",
-)  # fmt: skip
-"""Annotations to remove from a recovered PersistentVolumeClaim.
-
-They mark the claim as already bound. With them, Kubernetes would put the new claim in the phase Lost.
-"""
-REVISION: Final = "deployment.kubernetes.io/revision"
+OBJECT: Final = re.compile(r"[A-Za-z0-9][-A-Za-z0-9.]*/[^/\0]+")
+ACCOUNT_NAME: Final = "kubernetes.io/service-account.name"
 
 
 @dataclass(frozen=True)
@@ -67,12 +104,27 @@ class Revival:
     """
     changed: Sequence[Object] = ()
     """Objects from the snapshot that overwrite their current versions in the cluster."""
+    remade: Sequence[Object] = ()
+    """Missing objects that are left to their controllers."""
+    existing: Sequence[Object] = ()
+    """Objects that are in the cluster already."""
+    unlinked: Sequence[Object] = ()
+    """Existing objects that lack a reference to their recovered owner, for example after an interrupted recovery."""
+    originals: Sequence[Object] = ()
+    """All selected objects as the snapshot has them, with their owner references."""
 
     @property
     def counts(self) -> str:
         """Number of objects of each kind to create or overwrite, as text such as `3 Deployment, 1 Service`."""
-        by_kind = Counter(map(kind, (*self.objects, *self.changed)))
-        return ", ".join(f"{count} {name}" for name, count in sorted(by_kind.items())) or "nothing"
+        if self.unlinked and not (self.objects or self.changed):
+            return f"the owner references of {count_kinds(self.unlinked)}"
+        return count_kinds((*self.objects, *self.changed))
+
+    @property
+    def remarks(self) -> list[str]:
+        """Report lines that account for all objects which are not recovered unchanged."""
+        groups = {"left to their controllers": self.remade, "already in the cluster": self.existing}
+        return [*(f"{label}: {count_kinds(objects)}" for label, objects in groups.items() if objects), *self.left]
 
 
 def selection_error(namespace: str, name: str) -> str:
@@ -92,18 +144,66 @@ def plan(old: Sequence[Object], live: Iterable[Object], volumes: Sequence[Object
 
     `old` has the snapshot's objects, and `live` has the cluster's. `volumes` are the cluster's PersistentVolumes.
     """
-    existing = {identity(obj) for obj in live}
-    available_volumes = {obj["metadata"]["name"]: obj for obj in old if kind(obj) == VOLUME and is_retained(obj)}
-    available_volumes |= {obj["metadata"]["name"]: obj for obj in volumes if not is_being_reclaimed(obj)}
-    objects, left = [], []
-    for obj in user_objects(old, available_volumes):
-        if identity(obj) in existing:
-            continue
-        if reason := describe_loss(obj, available_volumes):
-            left.append(f"{title(obj)}: {reason}")
-        if not (is_finished(obj) or is_terminating(obj)):
-            objects.append(prepare_for_creation(obj, available_volumes))
-    return Revival(sorted(objects, key=rank), left, released(objects, volumes))
+    current = {identity(obj): obj for obj in live}
+    available = available_volumes(old, volumes)
+    returning = {identity(obj) for obj in old} - current.keys()
+    own = {identity(obj) for obj in user_objects(old, available)}
+    objects, left, remade, existing = [], [], [], []
+    for obj in old:
+        if (present := current.get(identity(obj))) is not None:
+            existing.append(obj)
+            reason = describe_conflict(obj, present) if identity(obj) in own else ""
+        elif is_history(obj) and not returning.intersection(owners(obj)):
+            remade.append(obj)
+            reason = ""
+        elif identity(obj) in own:
+            reason = describe_loss(obj, available)
+            if is_token(obj) and not is_terminating(obj) and not has_valid_token(obj, current):
+                objects.append(empty_token(prepare_for_creation(obj, available)))
+                reason = "comes back with a new token. Give the new token to clients outside the cluster"
+            elif not (is_finished(obj) or is_terminating(obj) or kind(obj) == "VolumeSnapshot"):
+                objects.append(prepare_for_creation(obj, available))
+        elif not (reason := describe_unmade(obj, returning | current.keys())):
+            remade.append(obj)
+        if reason:
+            left.append(f"{full_title(obj)}: {reason}")
+    return Revival(in_creation_order(objects, old), left, released(objects, volumes), remade=remade, existing=existing)
+
+
+def is_deletion_unfinished(old: Sequence[Object], live: Mapping[Identity, Object]) -> bool:
+    """Return whether one of the snapshot's objects is being deleted, or waits for the garbage collector."""
+    gone = {obj["metadata"]["uid"] for obj in old} - {obj["metadata"]["uid"] for obj in live.values()}
+    for obj in filter(None, (live.get(identity(obj)) for obj in old)):
+        owner_uids = {owner["uid"] for owner in obj["metadata"].get("ownerReferences", ())}
+        if is_terminating(obj) or (owner_uids and owner_uids <= gone):
+            return True
+    return False
+
+
+def available_volumes(old: Sequence[Object], volumes: Sequence[Object]) -> dict[str, Object]:
+    """Return the PersistentVolumes whose data the claims in `old` can get back, by name."""
+    claims = {volume_of(obj): identity(obj)[1:] for obj in old}
+    available = {obj["metadata"]["name"]: obj for obj in old if kind(obj) == VOLUME and is_retained(obj)}
+    for obj in volumes:
+        name, user = obj["metadata"]["name"], obj.get("spec", {}).get("claimRef")
+        if is_being_reclaimed(obj) or (user and (user.get("namespace"), user.get("name")) != claims.get(name)):
+            available.pop(name, None)
+        else:
+            available[name] = obj
+    return available
+
+
+def in_creation_order(objects: Iterable[Object], old: Sequence[Object]) -> list[Object]:
+    """Sort objects by `ORDER`. Within one rank, an object comes before its owner, whose controller would replace it."""
+    by_uid = {obj["metadata"].get("uid"): obj for obj in old}
+    depths = {}
+    for obj in old:
+        seen, current = set[Identity](), obj
+        while identity(current) not in seen and (references := current["metadata"].get("ownerReferences")):
+            seen.add(identity(current))
+            current = by_uid.get(references[0].get("uid"), current)
+        depths[identity(obj)] = len(seen)
+    return sorted(objects, key=lambda obj: (rank(obj)[0], -depths[identity(obj)], identity(obj)))
 
 
 def changed(old: Sequence[Object], live: Iterable[Object]) -> list[Object]:
@@ -118,35 +218,18 @@ def changed(old: Sequence[Object], live: Iterable[Object]) -> list[Object]:
             current is None
             or kind(obj) in IMMUTABLE
             or is_finished(obj)
-            or (prepared := prepare_for_creation(obj, {})) == prepare_for_creation(current, {})
+            or is_token(obj)
+            or content(obj) == content(current)
         ):
             continue
+        prepared = prepare_for_creation(obj, {})
         kept = {name: current["metadata"].get(name) for name in ("finalizers", "ownerReferences")}
         replacements.append({**prepared, "metadata": {**prepared["metadata"], **kept}})
     return sorted(replacements, key=rank)
 
 
-def group(obj: Object) -> str:
-    """Return the object's API group, or "" for the core group."""
-    return str(obj.get("apiVersion", "")).rpartition("/")[0]
-
-
-def kind(obj: Object) -> str:
-    """Return the object's kind. Third-party kinds include their group, because they can reuse names such as Service."""
-    is_builtin = "." not in group(obj) or group(obj).endswith(".k8s.io")
-    return str(obj["kind"]) if is_builtin else f"{obj['kind']}.{group(obj)}"
-
-
-def title(obj: Object) -> str:
-    return f"{kind(obj)} {obj['metadata']['name']}"
-
-
-def identity(obj: Object) -> Identity:
-    return kind(obj), obj["metadata"].get("namespace", ""), obj["metadata"]["name"]
-
-
 def rank(obj: Object) -> tuple[int, Identity]:
-    return ORDER.index(kind(obj) if kind(obj) in ORDER else "*"), identity(obj)
+    return ORDER.index(kind(obj) if kind(obj) in ORDER else CUSTOM if "." in kind(obj) else "*"), identity(obj)
 
 
 def user_objects(old: Sequence[Object], volumes: Mapping[str, Object]) -> Iterator[Object]:
@@ -162,108 +245,72 @@ def user_objects(old: Sequence[Object], volumes: Mapping[str, Object]) -> Iterat
 def is_controller_managed(obj: Object, volumes: Mapping[str, Object]) -> bool:
     """Return whether a controller would recreate the object, so that it need not be recovered from the snapshot.
 
-    A StatefulSet's PersistentVolumeClaim is an exception while its volume exists. The controller's new claim would get
-    an empty volume instead of that volume.
+    This is never assumed of a kind that can hold data. An operator would generate a new password and an empty volume.
     """
-    owners = [owner["kind"] for owner in obj["metadata"].get("ownerReferences", ()) if owner.get("controller")]
-    if owners == ["StatefulSet"] and volume_of(obj) in volumes:
-        return False
-    return bool(owners) or kind(obj) in AUTO_RECREATED or title(obj) == "ConfigMap kube-root-ca.crt"
+    references = obj["metadata"].get("ownerReferences", ())
+    is_controlled = any(owner.get("controller") for owner in references)
+    if kind(obj) in AUTO_RECREATED or title(obj) == "ConfigMap kube-root-ca.crt":
+        return True
+    if kind(obj) in PER_POD and any(kind(owner) == "Pod" for owner in references):
+        return True
+    if kind(obj) == CLAIM:
+        return is_controlled and volume_of(obj) not in ("", *volumes)
+    return is_controlled and (kind(obj) in DISPOSABLE or (kind(obj) == "ReplicaSet" and not is_history(obj)))
 
 
-def volume_of(obj: Object) -> str:
-    """Return the name of a claim's volume, or "" for other objects."""
-    return str(obj["spec"].get("volumeName", "")) if kind(obj) == CLAIM else ""
-
-
-def is_retained(volume: Object) -> bool:
-    """Return whether a volume's data survives the deletion of its claim and of the PersistentVolume."""
-    return bool(volume.get("spec", {}).get("persistentVolumeReclaimPolicy") != "Delete")
-
-
-def is_being_reclaimed(volume: Object) -> bool:
-    return not is_retained(volume) and volume["status"].get("phase") == "Released"
-
-
-def is_terminating(obj: Object) -> bool:
-    return bool(obj["metadata"].get("deletionTimestamp"))
-
-
-def is_finished(obj: Object) -> bool:
-    """Return whether the object is a finished Job or Pod, or a service account token that is no longer usable."""
-    if kind(obj) == "Job":
-        conditions = obj.get("status", {}).get("conditions", ())
-        return any(
-            condition["type"] in ("Complete", "Failed") and condition["status"] == "True" for condition in conditions
-        )
-    if kind(obj) == "Pod":
-        return obj.get("status", {}).get("phase") in ("Succeeded", "Failed")
-    return kind(obj) == "Secret" and obj.get("type") == TOKEN
+def has_valid_token(secret: Object, live: Mapping[Identity, Object]) -> bool:
+    """Return whether the ServiceAccount for which a token Secret was issued still exists."""
+    annotations = secret["metadata"].get("annotations", {})
+    account = live.get(("ServiceAccount", identity(secret)[1], annotations.get(ACCOUNT_NAME, "")))
+    return account is not None and account["metadata"]["uid"] == annotations.get(ACCOUNT_UID)
 
 
 def describe_loss(obj: Object, volumes: Mapping[str, Object]) -> str:
     """Describe what cannot be recovered of an object, or return "" if it can be recovered completely."""
     if is_finished(obj):
-        return (
-            "this service account token is not recovered, because it is no longer valid. Request a new token"
-            if kind(obj) == "Secret"
-            else "this object is not recovered, because it had already finished running"
-        )
+        return "not recovered, because it had already finished. To run it again, apply its manifest"
     if is_terminating(obj):
+        return "not recovered, because it was already being deleted at the selected time. Pass an earlier --at"
+    if kind(obj) == "VolumeSnapshot":
         return (
-            "this object is not recovered, because it was already being deleted at the selected time. Pass"
-            " an earlier time with --at"
+            "not recovered, because that would take a new snapshot. If its VolumeSnapshotContent was retained, bind a"
+            " new VolumeSnapshot to that content"
         )
     if (name := volume_of(obj)) and name not in volumes:
-        return f"this claim's volume {name} was also deleted, so the recovered claim gets a new, empty volume"
+        return (
+            f"its volume {name} was deleted or has another claim, so this claim gets a new, empty volume. Restore the"
+            " data from the application's backup"
+        )
     return ""
 
 
-def prepare_for_creation(obj: Object, volumes: Mapping[str, Object]) -> Object:
-    metadata = without(obj["metadata"], *SERVER_SET_METADATA)
-    if "annotations" in metadata:
-        metadata["annotations"] = without(metadata["annotations"], *BOUND, REVISION)
-    prepared = {**without(obj, "status"), "metadata": metadata}
-    change = CHANGES.get(kind(obj))
-    return change(prepared, volumes) if change else prepared
+def describe_unmade(obj: Object, present: Container[Identity]) -> str:
+    """Explain why a controller will not bring back an object that is left to it, or return "" if it will."""
+    references = obj["metadata"].get("ownerReferences", ())
+    if kind(obj) == CLAIM and any(kind(owner) != "Pod" for owner in references):
+        return describe_loss(obj, {})
+    if is_finished(obj):
+        return describe_loss(obj, {})
+    for owner in references:
+        if owner.get("controller") and not any(name in present for name in owner_names(obj, owner)):
+            return f"not recovered, because only its owner creates it. Recover {kind(owner)} {owner.get('name')}"
+    return ""
 
 
-def without(fields: Object, *names: str) -> dict[str, Any]:
-    return {name: value for name, value in fields.items() if name not in names}
-
-
-def claim(obj: dict[str, Any], volumes: Mapping[str, Object]) -> Object:
-    """Prepare a PersistentVolumeClaim for recovery. If its volume is gone, remove `volumeName` to get a new one."""
-    return obj if volume_of(obj) in volumes else {**obj, "spec": without(obj["spec"], "volumeName")}
-
-
-def volume(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
-    """Prepare a PersistentVolume for recovery. Reserve it for a new claim with the same name as its old claim."""
-    reference = without(obj["spec"].get("claimRef", {}), "uid", "resourceVersion")
-    return {**obj, "spec": {**obj["spec"], "claimRef": reference or None}}
-
-
-def job(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
-    """Prepare a Job for recovery. Remove the selector and labels that Kubernetes generated."""
-    if obj["spec"].get("manualSelector"):
-        return obj
-    template = obj["spec"]["template"]
-    labels = without(template["metadata"].get("labels", {}), *CONTROLLER_UID)
-    spec = without(obj["spec"], "selector")
-    return {**obj, "spec": {**spec, "template": {**template, "metadata": {**template["metadata"], "labels": labels}}}}
-
-
-def pod(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
-    """Prepare a Pod for recovery. Remove its node name and ephemeral containers, so that it is scheduled again."""
-    return {**obj, "spec": without(obj["spec"], "nodeName", "ephemeralContainers")}
-
-
-def namespace(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
-    """Prepare a Namespace for recovery. Remove its spec, which holds only a finalizer that the API server sets."""
-    return without(obj, "spec")
-
-
-CHANGES: Final = {CLAIM: claim, VOLUME: volume, "Job": job, "Pod": pod, "Namespace": namespace}
+def describe_conflict(obj: Object, live: Object) -> str:
+    """Describe the object that has taken a deleted object's name, or return "" if there is no conflict."""
+    if is_terminating(live):
+        return "not recovered, because it is still being deleted. Run this command again when it is gone"
+    if obj["metadata"].get("uid") == live["metadata"].get("uid") or is_token(obj) or is_terminating(obj):
+        return ""
+    if kind(obj) == CLAIM and volume_of(obj) not in ("", volume_of(live)):
+        return (
+            f"a new claim has this name, and does not use the old volume {volume_of(obj)}. If that volume still exists,"
+            " stop the application, delete the new claim and run this command again"
+        )
+    if kind(obj) not in IMMUTABLE and content(obj) != content(live):
+        return "a new object with other content has this name. Add --overwrite to get the old content back"
+    return ""
 
 
 def released(claims: Iterable[Object], volumes: Iterable[Object]) -> list[str]:

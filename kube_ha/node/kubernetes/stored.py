@@ -1,6 +1,7 @@
 """Parse Kubernetes objects in their etcd storage format, without an API server."""
 
 import json
+import re
 from dataclasses import dataclass
 from typing import Final
 
@@ -14,6 +15,7 @@ LEGACY_NAMES: Final = {"minions": "nodes", "ingress": "ingresses", "controllers"
 """Maps each legacy resource name that etcd keys still use to the current name."""
 
 SHORT_NAMES: Final = {
+    "crds": "customresourcedefinitions", "csr": "certificatesigningrequests", "limits": "limitranges",
     "cj": "cronjobs", "cm": "configmaps", "crd": "customresourcedefinitions", "deploy": "deployments",
     "ds": "daemonsets", "ep": "endpoints", "ev": "events", "hpa": "horizontalpodautoscalers", "ing": "ingresses",
     "netpol": "networkpolicies", "no": "nodes", "ns": "namespaces", "pc": "priorityclasses",
@@ -59,6 +61,20 @@ def is_kind(resource: str, user_input: str) -> bool:
     """Return whether user input such as deployment, Deployments, deploy or deployments.apps refers to `resource`."""
     word = user_input.lower().partition(".")[0]
     return resource in (SHORT_NAMES.get(word, word), f"{word}s", f"{word}es", f"{word.removesuffix('y')}ies")
+
+
+def has_kind(name: Name, user_input: str) -> bool:
+    """Return whether user input such as `deploy` or `carts.v1.example.com` refers to the type of an object.
+
+    As in kubectl, `service` means the built-in type, even if a custom resource has the same name.
+    """
+    typed_group = user_input.lower().partition(".")[2]
+    if name.group and typed_group:
+        # kubectl also accepts the start of a group, such as `certificates.cert-manager`.
+        same_group = any(name.group.startswith(text) for text in (typed_group, re.sub(r"^v\d\w*\.", "", typed_group)))
+    else:
+        same_group = name.group in ("", "apiextensions.k8s.io") or name.resource not in SHORT_NAMES.values()
+    return same_group and is_kind(name.resource, user_input)
 
 
 def is_terminating(value: bytes) -> bool:

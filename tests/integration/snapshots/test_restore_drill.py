@@ -105,10 +105,15 @@ def test_undelete_restores_missing_objects_and_keeps_existing_ones(live: LiveClu
     assert planned.report[0] == "would recover 1 Secret"
     assert live.kubectl.get("secret", "login") is None, "nothing is made before it was confirmed"
     done = undelete.handle_request(context, request.model_copy(update={"carry_out": True}))
-    assert done.report == ("recovered 1 Secret",)
+    assert done.report == (
+        "recovered 1 Secret",
+        "already in the cluster: 1 ConfigMap, 1 Namespace, 1 Service",
+        "ConfigMap default/settings: a new object with other content has this name. Add --overwrite to get the old"
+        " content back",
+    )
     assert live.kubectl("get", "secret", "login", "--output=jsonpath={.data.password}") == "dg=="
     assert live.kubectl("get", "configmap", "settings", "--output=jsonpath={.data.k}") == "mine"
-    assert undelete.handle_request(context, request).report == ("would recover nothing",)
+    assert undelete.handle_request(context, request).report[0] == "would recover nothing"
 
 
 @pytest.mark.parametrize(

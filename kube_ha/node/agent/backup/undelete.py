@@ -5,10 +5,10 @@ handles user requests to show how an object changed over time.
 """
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
 from typing import Final
 
 from kube_ha.node.agent.backup import deleted
+from kube_ha.node.agent.backup.recreation import FAILED
 from kube_ha.node.agent.backup.restore_drill import LOCK_SECONDS, ROUND_SECONDS, control_plane_inputs
 from kube_ha.node.agent.backup.snapshot_file import DamagedError
 from kube_ha.node.agent.backup.state import snapshot_at_revision
@@ -23,11 +23,13 @@ from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.etcd.snapshots import Request, RequestKind, Response
 from kube_ha.node.kubernetes import object_recovery
 from kube_ha.node.kubernetes.object_recovery import Revival
+from kube_ha.node.kubernetes.objects import full_title
 
 MAX_SNAPSHOTS_SEARCHED: Final = 4
 """Maximum number of snapshots, starting with the newest, in which to search for a deleted object."""
 
 MAX_REPORT_LINES: Final = 20
+"""Number of report lines that the agent writes to its own log. The user gets all lines."""
 
 
 class Undelete(PeriodicStep):
@@ -83,15 +85,13 @@ def undelete(context: Context, request: Request) -> Response:
         if plan is None:
             continue
         if request.carry_out:
-            failures = [f"not created: {line}" for line in deleted.write(local_kubectl(context), plan)]
-            report = [
-                f"recovered {plan.counts}{', except for the objects listed below' if failures else ''}",
-                *truncate_lines(failures),
-            ]
+            notes = list(deleted.write(local_kubectl(context), plan))
+            exception = ", except for the objects listed below" * any(line.startswith(FAILED) for line in notes)
+            report = [f"recovered {plan.counts}{exception}", *notes, *plan.remarks]
+            context.log(Undelete.name, "; ".join(truncate_lines(report)))
         else:
-            overwritten = [f"{object_recovery.title(item)}: will be overwritten" for item in plan.changed]
-            report = [f"would recover {plan.counts}", *truncate_lines(overwritten)]
-        report += truncate_lines(plan.left)
+            overwritten = [f"{full_title(item)}: will be overwritten" for item in plan.changed]
+            report = [f"would recover {plan.counts}", *overwritten, *plan.remarks]
         return Response(id=request.id, snapshot=name, report=tuple(report), revision=request.revision)
     target = " ".join(filter(None, (request.object, f"namespace {request.namespace}" if request.namespace else "")))
     raise NotYetError(
@@ -109,15 +109,7 @@ def plan_recovery(context: Context, name: str, request: Request) -> Revival | No
             old, needed = deleted.read(restored, request)
     except DamagedError:
         raise NotYetError(f"snapshot {name} is damaged. Choose another snapshot with --snapshot") from None
-    if not old:
-        return None
-    kubectl = local_kubectl(context)
-    deleted.wait_for_deletion(kubectl, old[0])
-    live = list(deleted.live_objects(kubectl, old + needed))
-    plan = object_recovery.plan(
-        old + needed, live, [item for item in live if object_recovery.kind(item) == object_recovery.VOLUME]
-    )
-    return replace(plan, changed=object_recovery.changed(old, live)) if request.overwrite else plan
+    return deleted.plan(local_kubectl(context), old, needed, overwrite=request.overwrite) if old else None
 
 
 def truncate_lines(lines: Sequence[str]) -> list[str]:

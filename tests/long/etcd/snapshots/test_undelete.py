@@ -62,7 +62,7 @@ def test_crd_is_restored_with_its_objects_and_overwrites_only_on_request(live: L
 
     def done(**fields: Any) -> tuple[str, ...] | str:
         answer = undelete.handle_request(live.context, Request(id="r", snapshot=snapshot, carry_out=True, **fields))
-        return answer.error or answer.report
+        return answer.error or answer.report[:1]
 
     assert done(namespace="default") == ("recovered 1 Cart.example.com, 1 CustomResourceDefinition",)
     live.kubectl("patch", "cart", "first", "--type=merge", '--patch={"spec": {"apples": 0}}')
