@@ -83,7 +83,7 @@ class Loop:
                 message = self._record_failure(step, error)
             if message is not None and unhealthy_step is None:
                 unhealthy_step = step
-                self._reporter.publish(ready=False, phase=step.name, message=message)
+                self._publish_problem(step, message)
         return unhealthy_step
 
     def _run_pending_steps(self) -> Step | None:
@@ -95,13 +95,18 @@ class Loop:
             try:
                 step.run(self._context)
             except Exception as error:
-                self._reporter.publish(ready=False, phase=step.name, message=self._record_failure(step, error))
+                self._publish_problem(step, self._record_failure(step, error))
                 return step
             self._done.append(step)
             elapsed = time.monotonic() - started
             self._context.metrics.set("step_seconds", elapsed, {"step": step.name})
             self._context.log(step.name, f"done in {elapsed:.1f} s")
         return None
+
+    def _publish_problem(self, step: Step, message: str) -> None:
+        """Report the machine as not ready. Add the warnings, because one of them often names the cause."""
+        warnings = [warning for warning in tuple(self._context.warnings.values()) if warning not in message]
+        self._reporter.publish(ready=False, phase=step.name, message="; ".join([message, *warnings]))
 
     def _record_failure(self, step: Step, error: Exception) -> str:
         if not isinstance(error, NotYetError | CloudError):

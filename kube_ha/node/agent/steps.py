@@ -15,6 +15,7 @@ from kube_ha.node.agent.etcd.secrets import Secrets
 from kube_ha.node.agent.etcd.slow_disk import SlowDisk
 from kube_ha.node.agent.etcd.slow_link import SlowLink
 from kube_ha.node.agent.health.cluster_health import ClusterHealth
+from kube_ha.node.agent.health.diagnosis import Diagnosis
 from kube_ha.node.agent.health.healing import Healing
 from kube_ha.node.agent.health.probe import Probe
 from kube_ha.node.agent.health.settings_in_force import SettingsInForce
@@ -45,6 +46,7 @@ def all_steps() -> tuple[Step, ...]:
     return (
         Kernel(),  # Apply the kernel settings that pods and etcd need.
         Healing(),  # Monitor later steps: restart components, set Node conditions, replace the machine.
+        Diagnosis(),  # Name the cause of a failure: a full disk, a component that exits, a wrong clock.
         SessionManager(),  # Give operators shell access, even if a later step is stuck.
         Volume(),  # Attach, check and mount the volume. This proves that the previous instance is off.
         Identity(),  # Take over the IP address of the previous instance.

@@ -118,8 +118,13 @@ def is_current(leaf: KeyPair, issuer: bytes, request: Request, now: datetime | N
         key.public_key() == certificate.public_key()
         and certificate.subject == _subject(request)
         and _alternatives_of(certificate) == set(_alternative_names(request))
-        and now < renewal_time(leaf.certificate)
+        and not needs_renewal(leaf.certificate, now)
     )
+
+
+def needs_renewal(certificate: bytes, now: datetime) -> bool:
+    """Return whether a certificate is due for renewal, or is not valid yet because a wrong clock issued it."""
+    return not x509.load_pem_x509_certificate(certificate).not_valid_before_utc <= now < renewal_time(certificate)
 
 
 def renewal_time(certificate: bytes) -> datetime:

@@ -53,6 +53,10 @@ KUBELET_HEADER: Final = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": 
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 AUTHORITY: Final = "/etc/kubernetes/pki/ca.crt"
 
+FATAL: Final = (
+    r'^(Error:|panic:|F\d{4} )|"command failed"|"level":"(fatal|panic)"|failed to verify flags|"Error building'
+)
+"""Pattern of the log lines with which Kubernetes components and etcd exit."""
 START_SECONDS: Final = 240.0
 """Time that a restarted program gets to become healthy, as in the startup probes. An exit is detected at once."""
 STABLE_SECONDS: Final = 5.0
@@ -147,8 +151,7 @@ def error_line(log: str) -> str:
     """Return the line of a Kubernetes component's or etcd's log that best explains why the program failed."""
     # A controller manager that fails as the leader also reports the loss of its lease, which is not the cause.
     lines = [line.strip() for line in log.splitlines() if line.strip() and "leaderelection lost" not in line]
-    fatal = r'^(Error:|panic:|F\d{4} )|"command failed"|"level":"(fatal|panic)"|failed to verify flags|"Error building'
-    for pattern in (fatal, r'^E\d{4} |"level":"error"|level=(error|fatal)', r"."):
+    for pattern in (FATAL, r'^E\d{4} |"level":"error"|level=(error|fatal)', r"."):
         if matches := [line for line in lines if re.search(pattern, line)]:
             line = re.sub(r"^[IWEF]\d{4} [^\]]*\] ", "", matches[-1])
             with suppress(ValueError, TypeError, KeyError):

@@ -1,5 +1,6 @@
 """Detection and repair of corrupt data, full databases and full disks in a real etcd cluster."""
 
+import json
 import os
 import signal
 import subprocess
@@ -152,7 +153,8 @@ def test_a_full_disk_stops_one_member_until_there_is_space(tmp_path: Path) -> No
     ],
 )
 def test_etcd_corruption_log_lines_are_recognized(line: str) -> None:
-    assert repair.find_corruption_error(f"start\n{line}\ngoroutine 1 [running]:") == line
+    message = ": ".join(list(json.loads(line).values())[1:]) if line.startswith("{") else line
+    assert repair.find_corruption_error(f"start\n{line}\ngoroutine 1 [running]:") == message
 
 
 @pytest.mark.parametrize(

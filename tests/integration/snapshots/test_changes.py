@@ -1,11 +1,13 @@
 """The change log records every write between snapshots. Replays are compared with etcd's own hash."""
 
 import time
+from types import SimpleNamespace
 
 import pytest
 
 from kube_ha.node.agent.backup import change_writer
 from kube_ha.node.agent.backup import changes as step
+from kube_ha.node.agent.backup.change_store import ChangeStore
 from kube_ha.node.agent.backup.changes import Changes
 from kube_ha.node.agent.backup.changes_verification import verify_change_log
 from kube_ha.node.agent.backup.replay import ReplayError, hash_of, replay
@@ -197,3 +199,18 @@ def test_slow_watch_reader_uses_bounded_memory(kept: ChangeLog) -> None:
             peak_bytes = max(peak_bytes, len(read._received) + len(read._message))
     assert values == [bytes((number,)) * size for number in range(count)]
     assert peak_bytes < 3 * size
+
+
+def test_changes_keep_the_right_time_when_a_wrong_clock_is_corrected(
+    kept: ChangeLog, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    clock = SimpleNamespace(time=lambda: time.time() - 36000, monotonic=time.monotonic, sleep=time.sleep)
+    monkeypatch.setattr(change_writer, "time", clock)
+    snapshot = kept.world.snapshot()
+    with kept.written_by("member-1"):
+        for value in ("wrong clock", "right clock"):
+            kept.etcdctl("put", "/registry/clock", value)
+            kept.await_kept(snapshot, kept.revision())
+            clock.time = time.time
+    segments = ChangeStore(kept.world.store_of("member-1"), "u1").segments()
+    assert max(abs(segment.time - time.time()) for segment in segments) < 3600

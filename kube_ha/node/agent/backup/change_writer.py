@@ -44,6 +44,7 @@ The file size limits differ by the same fraction. One member can therefore finis
 starts. If it does not, both members upload the same writes.
 """
 PEER_TIMEOUT_SECONDS: Final = 0.2
+JUMP_SECONDS: Final = 1.0
 CLOCK_SECONDS: Final = 3600.0
 """Interval between comparisons of the local clock with the object store's clock."""
 
@@ -129,6 +130,9 @@ class Writer:
 
     def _upload(self) -> None:
         context, segment_writer = self._context, SegmentWriter()
+        if abs(time.time() - time.monotonic() - self._clock_base) > JUMP_SECONDS:
+            # The offset was measured before the machine's clock was set.
+            self._compare_clocks()
         epoch = time.time() + self._clock_offset - time.monotonic()
         for pending in self._pending:
             segment_writer.add(pending.event, pending.revision, epoch + pending.at)
@@ -148,3 +152,4 @@ class Writer:
     def _compare_clocks(self) -> None:
         self._clock_offset = store_time(self._context) - time.time()
         self._clock_compared_at = time.monotonic()
+        self._clock_base = time.time() - time.monotonic()

@@ -22,6 +22,10 @@ from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.etcd.defragmentation import database_size
 from kube_ha.node.agent.etcd.folders import Folders
 from kube_ha.node.agent.etcd.member import joining
+from kube_ha.node.agent.health.clock import (
+    MAX_CLOCK_OFFSET_SECONDS,  # noqa: F401 - a released name
+    record_offset,
+)
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.etcd.lock import ClusterLock, LockedError, LockLostError
@@ -47,12 +51,6 @@ LEADER_ROUNDS: Final = 2
 """Number of extra check intervals that the etcd leader waits when a snapshot is due.
 
 The delay lets a follower take the snapshot instead.
-"""
-
-MAX_CLOCK_OFFSET_SECONDS: Final = 60.0
-"""Allowed difference between the machine's clock and the object store's clock. A larger difference causes a warning.
-
-Certificates and leases need an accurate clock.
 """
 
 
@@ -177,12 +175,5 @@ class Snapshots(Step):
         snapshot_store = store(context)
         now = snapshot_store.clock(snapshot_store.keys.lock)
         self._clock_offset = now - time.time()
-        context.metrics.set("clock_offset_seconds", -self._clock_offset)
-        if abs(self._clock_offset) > MAX_CLOCK_OFFSET_SECONDS:
-            context.warnings["clock"] = (
-                f"this machine's clock differs from the object store's clock by {-self._clock_offset:+.0f} s."
-                " Check the machine's time synchronization"
-            )
-        else:
-            context.warnings.pop("clock", None)
+        record_offset(context, -self._clock_offset)
         return now

@@ -16,7 +16,7 @@ from kube_ha.node.agent.kubernetes import phases
 from kube_ha.node.agent.kubernetes.api_server import not_ready
 from kube_ha.node.agent.kubernetes.leaders import lease_write_error
 from kube_ha.node.agent.kubernetes.leases import UNRELEASED_LEASES, release_lease
-from kube_ha.node.agent.kubernetes.static_pods import processes
+from kube_ha.node.agent.kubernetes.static_pods import processes, without_prefixes
 from kube_ha.node.agent.step import Context
 from kube_ha.node.configuration import Part
 from kube_ha.node.etcd.etcd import UNIT, metrics_url
@@ -164,5 +164,4 @@ class _Pod:
             text = self._new_logs[index].read_text(errors="replace")
         except (OSError, IndexError):
             return ""
-        # The container runtime puts a time, the stream and a flag before each line.
-        return error_line(re.sub(r"(?m)^\S+ std\w+ \w ", "", text))
+        return error_line(without_prefixes(text))

@@ -18,7 +18,9 @@ from kube_ha.node.agent.etcd.joining import Joining
 from kube_ha.node.agent.etcd.repair import Repair
 from kube_ha.node.agent.etcd.resizing import Resizing
 from kube_ha.node.agent.etcd.secrets import local_peer
+from kube_ha.node.agent.health import exits
 from kube_ha.node.agent.health.rolling import PURPOSE as REPLACEMENT
+from kube_ha.node.agent.machine import reserve
 from kube_ha.node.agent.step import Context, NotYetError, Step
 from kube_ha.node.boot import size
 from kube_ha.node.boot.machine import Machine
@@ -58,6 +60,8 @@ class Etcd(Step):
 
     def run(self, context: Context) -> None:
         self._release_stale_lock(context)
+        if (full := reserve.describe_full(context.paths.etcd_volume)) and not _healthy(context):
+            raise NotYetError(full)
         self._settle(context)
         self._reviewed = time.monotonic()
         self._await_generation(context)
@@ -114,6 +118,10 @@ class Etcd(Step):
         return self._repair.handle_alarms(context, cluster(context))
 
     def _tick_unhealthy(self, context: Context) -> str:
+        if full := reserve.describe_full(context.paths.etcd_volume):
+            # No repair can work without space. systemd keeps restarting etcd, which recovers once there is room.
+            self._unhealthy_since = None
+            return full
         now = time.monotonic()
         if self._unhealthy_since is None:
             self._unhealthy_since = now
@@ -126,7 +134,7 @@ class Etcd(Step):
         if not context.services.active(UNIT):
             self.run(context)
             return "etcd was not running, so the agent started it"
-        return "etcd is not responding or has no quorum"
+        return context.warnings.get(exits.subject("etcd"), "etcd is not responding or has no quorum")
 
     def _handle_restore_order(self, context: Context) -> None:
         """Carry out a pending request to restore etcd from a snapshot. Mark the request as finished when the restored

@@ -19,6 +19,7 @@ from kube_ha.node.agent.etcd.joining import Joining
 from kube_ha.node.agent.step import Context, NotYetError
 from kube_ha.node.etcd.etcd import UNIT, client_url
 from kube_ha.node.etcd.membership import Action, decide
+from kube_ha.node.kubernetes.host_configuration import error_line
 
 REPAIR_SECONDS: Final = 180.0
 """Time for which a repair may hold the cluster-wide lock. It is long enough to defragment the largest etcd database or
@@ -44,11 +45,21 @@ CORRUPTION_PATTERN: Final = re.compile(
 )
 """Pattern of the errors that etcd 3.7 logs when it cannot start on corrupt data."""
 
+HOST_FAULT: Final = re.compile(
+    "no space left on device|disk quota exceeded"
+    # Other programs of the unit, such as sysctl, can print these errors harmlessly.
+    r'|^\{"level".*(read-only file system|too many open files)',
+    re.MULTILINE,
+)
+"""Pattern of errors that make intact data look corrupt. etcd logs them on an earlier line than its fatal error."""
+
 
 def find_corruption_error(output: str) -> str | None:
-    return next(
-        (line.strip()[-200:] for line in reversed(output.splitlines()) if CORRUPTION_PATTERN.search(line)), None
-    )
+    """Return the error in etcd's output that shows corrupt data, without its stack trace, or None."""
+    if HOST_FAULT.search(output):
+        return None
+    line = next((line for line in reversed(output.splitlines()) if CORRUPTION_PATTERN.search(line)), None)
+    return line and error_line(line)[:300]
 
 
 class Repair:

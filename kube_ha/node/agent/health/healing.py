@@ -16,6 +16,7 @@ from kube_ha.node.agent.health.component_checks import check_components
 from kube_ha.node.agent.health.node_conditions import NodeConditions
 from kube_ha.node.agent.kubernetes import static_pods
 from kube_ha.node.agent.kubernetes.leaders import lease_write_error
+from kube_ha.node.agent.machine import reserve
 from kube_ha.node.agent.machine.expiry import days_left
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Role
@@ -59,7 +60,6 @@ class Healing(Step):
             self._background.start()
 
     def round(self, context: Context) -> None:
-        check_disks(context)
         check_certificates(context)
         if context.machine.role is Role.MASTER:
             self.heal(context)
@@ -171,9 +171,11 @@ def check_disks(context: Context) -> None:
             usage = shutil.disk_usage(path)
             context.metrics.set("disk_free_bytes", usage.free, {"path": str(path)})
             if usage.free < FREE_SHARE * usage.total:
+                is_volume = path == context.paths.etcd_volume
                 full.append(
-                    f"the disk at {path} is almost full: it has {usage.free / 1024**3:.1f} of"
-                    f" {usage.total / 1024**3:.1f} GiB free"
+                    f"the disk at {path} is {'full' if usage.free < reserve.FULL_BYTES else 'almost full'}: it has"
+                    f" {usage.free / 1024**3:.1f} of {usage.total / 1024**3:.1f} GiB free"
+                    + (reserve.describe_largest(path) if is_volume else "")
                 )
     if full:
         context.warnings["disk"] = ", ".join(full)

@@ -10,13 +10,14 @@ from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.base.kubectl import KubectlError, local_kubectl
 from kube_ha.node.agent.base.standalone import command
 from kube_ha.node.agent.cloud import CloudError
+from kube_ha.node.agent.health import exits
 from kube_ha.node.agent.kubernetes import phases, pod_network
 from kube_ha.node.agent.kubernetes.api_server import not_ready
 from kube_ha.node.agent.kubernetes.master_keys import ensure_etcd_client_certificate, write_cas
 from kube_ha.node.agent.kubernetes.renewal import Renewal, restart
 from kube_ha.node.agent.kubernetes.service_endpoints import withdraw
 from kube_ha.node.agent.kubernetes.shutdown import leave
-from kube_ha.node.agent.kubernetes.static_pods import ELECTED
+from kube_ha.node.agent.kubernetes.static_pods import API_SERVER, ELECTED
 from kube_ha.node.agent.machine import host, images
 from kube_ha.node.agent.step import Context, NotYetError, Step
 from kube_ha.node.boot.machine import Machine, Role
@@ -95,7 +96,7 @@ class Kubernetes(Step):
         self._renewal.tick(context)
         self._blackhole.ensure(context)
         reason = not_ready(context.machine.address, context.paths.authority)
-        return None if reason is None else f"this node's API server is not ready: {reason}"
+        return None if reason is None else describe_unready(context, reason)
 
     def leave(self, context: Context) -> None:
         # If the machine keeps running, the next run starts the kubelet again, and the kubelet starts the pods.
@@ -108,8 +109,14 @@ class Kubernetes(Step):
         deadline = time.monotonic() + READY_SECONDS
         while (reason := not_ready(context.machine.address, context.paths.authority)) is not None:
             if time.monotonic() > deadline:
-                raise NotYetError(f"this node's API server is not ready: {reason}")
+                raise NotYetError(describe_unready(context, reason))
             time.sleep(0.1)
+
+
+def describe_unready(context: Context, symptom: str) -> str:
+    """Say why the API server is not ready. Prefer the error of a component that exits to the failed request."""
+    causes = (context.warnings.get(exits.subject(name)) for name in ("containerd", "kubelet", API_SERVER))
+    return f"this node's API server is not ready: {next(filter(None, causes), symptom)}"
 
 
 def restart_running(context: Context) -> None:

@@ -2,6 +2,7 @@
 
 import json
 import time
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
 
@@ -16,8 +17,8 @@ from kube_ha.node.kubernetes.certificates import (
     Request,
     is_current,
     issue,
+    needs_renewal,
     parse_ca,
-    renewal_time,
     signing_certificate,
 )
 from kube_ha.node.kubernetes.kubeadm import ENCRYPTION_FILE, SIGNING_CA
@@ -124,11 +125,12 @@ def ensure_etcd_client_certificate(context: Context) -> bool:
 
 
 def renewal_due(pki: Path) -> bool:
-    """Return whether any leaf certificate that kubeadm issued is past two thirds of its lifetime.
+    """Return whether any leaf certificate that kubeadm issued is past two thirds of its lifetime, or not valid yet.
 
     If one is, the agent renews all of them.
     """
-    return any(renewal_time((pki / f"{leaf}.crt").read_bytes()).timestamp() < time.time() for leaf in LEAVES)
+    now = datetime.fromtimestamp(time.time(), UTC)
+    return any(needs_renewal((pki / f"{leaf}.crt").read_bytes(), now) for leaf in LEAVES)
 
 
 def _write_pair(folder: Path, base: str, pair: KeyPair) -> None:

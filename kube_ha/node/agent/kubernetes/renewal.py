@@ -3,6 +3,7 @@
 import time
 from typing import Final
 
+from kube_ha.node.agent.health import clock
 from kube_ha.node.agent.kubernetes.leases import UNRELEASED_LEASES, release_lease
 from kube_ha.node.agent.kubernetes.master_keys import PKI, ensure_etcd_client_certificate, renewal_due
 from kube_ha.node.agent.kubernetes.phases import kubeadm_init, run_kubeadm, trust_every_generation
@@ -36,6 +37,10 @@ class Renewal:
         if self._pending and now - self._restarted > RESTART_SECONDS:
             restart(context, self._pending.pop(0))
             self._restarted = now
+        if clock.SUBJECT in context.warnings:
+            # Other machines would refuse certificates from a wrong clock. Check as soon as the clock is right again.
+            self._checked = now - CHECK_SECONDS
+            return
         if now - self._checked < CHECK_SECONDS:
             return
         self._checked = now

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import signal
 import time
 from collections.abc import Iterable
@@ -24,6 +25,15 @@ class StopError(Exception):
 
 def processes(component: str, proc: Path = Path("/proc")) -> list[int]:
     return [int(folder.name) for folder in proc.iterdir() if folder.name.isdigit() and _program(folder) == component]
+
+
+def running_programs(proc: Path = Path("/proc")) -> set[str]:
+    return {_program(folder) for folder in proc.iterdir() if folder.name.isdigit()}
+
+
+def without_prefixes(log: str) -> str:
+    """Remove the time, the stream and the flag that the container runtime puts before each line of a pod's log."""
+    return re.sub(r"(?m)^\S+ std\w+ \w ", "", log)
 
 
 def terminate(component: str) -> None:

@@ -17,6 +17,9 @@ from kube_ha.node.etcd import sync_times
 from kube_ha.node.etcd.record import Keys
 
 CHECK_SECONDS: Final = 10.0
+"""Interval between checks of the etcd member's state, which cost a request."""
+POLL_SECONDS: Final = 2.0
+"""Interval between checks for a changed status or warning."""
 TIMEOUT_SECONDS: Final = 2.0
 
 
@@ -25,10 +28,18 @@ class HeartbeatWriter:
         self._context = context
         self._reporter = reporter
         self._written: heartbeat.Heartbeat | None = None
+        self._state: object = None
+        self._checked = 0.0
 
     def start(self) -> None:
         """Start a thread that uploads this machine's status, so that a slow bucket cannot delay the main loop."""
-        Background(self._context, "heartbeat", lambda: self.write(time.time()), CHECK_SECONDS).start()
+        Background(self._context, "heartbeat", self.poll, POLL_SECONDS).start()
+
+    def poll(self) -> None:
+        state = (self._reporter.last_status, dict(self._context.warnings))
+        if state != self._state or time.monotonic() - self._checked >= CHECK_SECONDS:
+            self._state, self._checked = state, time.monotonic()
+            self.write(time.time())
 
     def write(self, now: float) -> None:
         context, status, last = self._context, self._reporter.last_status, self._written

@@ -10,6 +10,7 @@ from typing import Final
 from kube_ha.node.agent.base.background import PeriodicStep
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.cloud import CloudError
+from kube_ha.node.agent.machine import reserve
 from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.boot.machine import Machine
 
@@ -22,6 +23,9 @@ look blank and could be formatted.
 
 SUPERBLOCK: Final = struct.Struct("<1028x I 16x I 308x I")
 """The start of an ext4 device, with the fields `s_blocks_count_lo`, `s_log_block_size` and `s_blocks_count_hi`."""
+
+ROOT_BLOCKS: Final = struct.Struct("<1032x I")
+"""The start of an ext4 device, with the field `s_r_blocks_count_lo`."""
 
 MIN_GROWTH_BYTES: Final = 64 * 1024**2
 """Smallest unused space for which the file system is grown. ext4 may leave a few MiB at the end of a device unused."""
@@ -36,7 +40,12 @@ class Volume(PeriodicStep):
 
     def run(self, context: Context) -> None:
         self.mount(context)
+        self.tick(context)
         super().run(context)
+
+    def tick(self, context: Context) -> None:
+        if mounted_from(context.paths.etcd_volume) and (action := reserve.maintain(context.paths.etcd_volume)):
+            context.log(self.name, action)
 
     def look(self, context: Context) -> None:
         """Grow the mounted file system after `etcd.diskGb` has enlarged the volume."""
@@ -53,13 +62,15 @@ class Volume(PeriodicStep):
         device_signatures = signatures(device)
         if not device_signatures:
             context.log(self.name, f"{device} is blank, so the agent is formatting it as {FILE_SYSTEM}")
-            _run("mkfs.ext4", "-q", "-L", "etcd", str(device))
+            _run("mkfs.ext4", "-q", "-L", "etcd", "-m", "0", str(device))
         elif device_signatures != [FILE_SYSTEM]:
             raise StepError(
                 f"device {device} cannot be used as the etcd volume, because it contains"
                 f" {', '.join(device_signatures)}. It must be blank or formatted as {FILE_SYSTEM}. Nothing"
                 " was written. Use another volume, or erase this one with `wipefs`"
             )
+        else:
+            remove_root_share(context, device)
         target.mkdir(parents=True, exist_ok=True)
         _run("mount", "-t", FILE_SYSTEM, "-o", "noatime", str(device), str(target))
         context.log(self.name, f"{device} mounted at {target}")
@@ -67,6 +78,20 @@ class Volume(PeriodicStep):
     def leave(self, context: Context) -> None:
         if mounted_from(context.paths.etcd_volume):
             _run("umount", str(context.paths.etcd_volume))
+
+
+def remove_root_share(context: Context, device: Path) -> None:
+    """Remove the blocks that ext4 keeps for root from a volume that an earlier release formatted.
+
+    etcd does not run as root, so it could not use a released reserve that falls into those blocks.
+    """
+    with device.open("rb") as file:
+        (root_blocks,) = ROOT_BLOCKS.unpack(file.read(ROOT_BLOCKS.size))
+    try:
+        if root_blocks:
+            _run("tune2fs", "-m", "0", str(device))
+    except StepError as error:
+        context.log("volume", f"etcd may be unable to use the volume's reserve: {error}")
 
 
 def signatures(device: Path) -> list[str]:
