@@ -11,6 +11,7 @@ from kube_ha.components.registry import Cloud
 from kube_ha.releases import ETCD, NEWEST_ETCD
 from kube_ha.settings.extra_args import ExtraArgs
 from kube_ha.settings.group import Group, require_unique
+from kube_ha.settings.issuer_url import issuer_url_problem
 
 QUOTA_GB: Final = 8
 DISK_GB: Final = 20
@@ -146,12 +147,21 @@ class OidcSettings(Group):
 
     issuer_url: str = Field(pattern=r"^https://\S+$")
     """HTTPS URL of the issuer."""
-    client_id: str
+    client_id: str = Field(min_length=1)
     """Client ID that tokens must be issued for."""
-    username_claim: str = "sub"
+    username_claim: str = Field(default="sub", min_length=1)
     """Claim with the user name."""
     groups_claim: str | None = None
     """Claim with the user's groups."""
+
+    @field_validator("issuer_url")
+    @classmethod
+    def validate_issuer_url(cls, url: str) -> str:
+        if problem := issuer_url_problem(url):
+            raise ValueError(f"the API server refuses this URL: it {problem}")
+        if url.startswith("https://kubernetes.default.svc."):
+            raise ValueError("this is the issuer of service account tokens. Use the URL of your identity provider")
+        return url
 
 
 class AuthenticationSettings(Group):

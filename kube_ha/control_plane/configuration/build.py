@@ -14,6 +14,7 @@ from kube_ha.control_plane.scenarios import SHAPES
 from kube_ha.node.configuration import Configuration, Part
 from kube_ha.node.kubernetes.user_additions import SECTIONS
 from kube_ha.settings import component_tables, etcd_version, kubernetes_version
+from kube_ha.settings.component_tables import rules
 from kube_ha.settings.component_tables.tables import minor
 from kube_ha.settings.self_managed import QUOTA_GB, EtcdSettings
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
@@ -57,6 +58,8 @@ def build(settings: Settings, workers_version: str = "") -> UserConfiguration:
         for index, group in enumerate(settings.workers)
         if group.kubelet
     }
+    if not problems.lines:
+        check_kubelet_values(settings, kubelet, groups, problems)
     if workers_version not in ("", version) and not problems.lines:
         # During an upgrade, workers run the previous version.
         for fields in (kubelet, *groups.values()):
@@ -85,6 +88,16 @@ def build(settings: Settings, workers_version: str = "") -> UserConfiguration:
         group_files={name: hosts.kubelet_files(hosts.merge(kubelet, fields)) for name, fields in groups.items()},
         summary={key: value for key, value in summary.items() if value},
     )
+
+
+def check_kubelet_values(
+    settings: Settings, shared: Mapping[str, Any], groups: Mapping[str, Mapping[str, Any]], problems: Problems
+) -> None:
+    with problems.of("kubelet"):
+        rules.check("KubeletConfiguration", shared)
+    for index, group in enumerate(() if problems.lines else settings.workers):
+        with problems.of(f"workers[{index}].kubelet"):
+            rules.check("KubeletConfiguration", hosts.merge(shared, groups.get(group.name, {})))
 
 
 def feature_gates(settings: Settings, version: str, problems: Problems) -> dict[str, dict[str, bool]]:

@@ -11,6 +11,7 @@ from kube_ha.control_plane.configuration import user_files
 from kube_ha.node.configuration import Part, document_name
 from kube_ha.node.kubernetes import authentication
 from kube_ha.settings import component_tables
+from kube_ha.settings.component_tables import rules
 from kube_ha.settings.stack import Settings
 
 Content = dict[str, Any]
@@ -71,7 +72,7 @@ class Document:
     part: Part
     flag: str
     kind: str = ""
-    """Kind of the Kubernetes object in the file. If empty, the fields are not checked."""
+    """Kind of the Kubernetes object in the file. Empty for a kubeconfig, whose field names are not checked."""
     complete: Callable[[Content, Settings], Content] = lambda content, settings: content
 
     @property
@@ -84,7 +85,11 @@ class Document:
         content = user_files.document(value)
         if self.kind:
             content = component_tables.check_document(self.kind, settings.kubernetes_version, content)
-        return json.dumps(self.complete(content, settings), indent=1)
+        completed = self.complete(content, settings)
+        # Check the user's own entries first, so that an error has the position that the entry has in their file.
+        for version in (content, completed):
+            rules.check(self.kind or "Config", version)
+        return json.dumps(completed, indent=1)
 
 
 DOCUMENTS: Final = (

@@ -12,14 +12,13 @@ from kube_ha.control_plane.configuration.problems import Problems
 from kube_ha.node.configuration import FILES, Component, Part
 from kube_ha.node.kubernetes.user_additions import ISSUER, SECTIONS
 from kube_ha.settings import component_tables
+from kube_ha.settings.component_tables.rules.api_server import MOUNTED
 from kube_ha.settings.stack import Settings
 
 Flags = dict[str, tuple[str, ...]]
 
 REFERENCE: Final = re.compile(rf"{FILES}/([-\w.]*\w)")
 NAMES_A_FILE: Final = re.compile(r"(?!runtime-config$).*(-file|-filepath-.*|-config|kubeconfig)|tls-sni-cert-key")
-MOUNTED: Final = (f"{FILES}/", "/etc/kubernetes/pki/", "/etc/ssl/certs/")
-"""Directories in the pods of the API server and the controller manager. The scheduler has only the first."""
 TRUSTED: Final = "_trusted-certificates.pem"
 KEPT_ITEMS: Final = {
     "enable-admission-plugins": ("NodeRestriction",),

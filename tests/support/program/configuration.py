@@ -20,7 +20,11 @@ from tests.support.program.stacks import settings_of
 CA, CA_KEY = generate_ca("company")
 FILES = "/etc/kubernetes/files"
 POLICY = {"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{"level": "Metadata"}]}
-WEBHOOK = {"clusters": [{"name": "audit", "cluster": {"server": "https://audit.example.com"}}]}
+WEBHOOK = {
+    "clusters": [{"name": "audit", "cluster": {"server": "https://audit.example.com"}}],
+    "contexts": [{"name": "audit", "context": {"cluster": "audit"}}],
+    "current-context": "audit",
+}
 AUTHORIZERS = {"authorizers": [{"type": "Node", "name": "node"}, {"type": "RBAC", "name": "rbac"}]}
 
 

@@ -129,8 +129,10 @@ def test_document_is_read_from_a_relative_path(content, tmp_path, monkeypatch):
 
 def test_authentication_keeps_health_checks_and_the_oidc_setting():
     own = {"anonymous": {"enabled": True, "conditions": [{"path": "/version"}, {"path": "/livez"}]}}
+    username = {"username": {"claim": "sub", "prefix": "b:"}}
+    issuer = {"issuer": {"url": "https://b.example", "audiences": ["b"]}, "claimMappings": username}
     changes = {
-        "apiServer": {"authenticationConfig": {**own, "jwt": [{"issuer": {"url": "https://b.example"}}]}},
+        "apiServer": {"authenticationConfig": {**own, "jwt": [issuer]}},
         "authentication": {"oidc": {"issuerUrl": "https://a.example", "clientId": "a"}},
     }
     (content,) = map(json.loads, component(changes).files.values())
@@ -149,7 +151,7 @@ def test_only_the_component_that_uses_a_file_gets_it():
         files=[{"name": name, "content": content} for name, content in contents.items()],
         apiServer={
             "extraArgs": {"tracing-config-file": f"{FILES}/a.yaml"},
-            "admissionConfig": {"plugins": [{"path": f"{FILES}/d"}]},
+            "admissionConfig": {"plugins": [{"name": "PodSecurity", "path": f"{FILES}/d"}]},
         },
         **flags("controllerManager", cloud_config=f"{FILES}/c"),
     )
