@@ -1,5 +1,6 @@
 """Gives the workstation access to a stack's API server, directly or through a tunnel."""
 
+import os
 import socket
 import threading
 import time
@@ -14,6 +15,7 @@ from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl, kubectl_for
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.registry import Cloud
+from kube_ha.toolchain.environment import no_proxy_variables
 
 FIRST_PORT: Final = 16443
 PORTS: Final = 1000
@@ -62,6 +64,8 @@ def open_kubeconfig(engine: Engine) -> Iterator[str]:
     if not local and (hint := kubeconfig.missing_plugin_hint(text)):
         raise RefusedError(hint)
     if local or kubeconfig.is_api_reachable(text):
+        # The API is reachable directly. kubectl would use the shell's proxy, which may not reach a private address.
+        os.environ.update(no_proxy_variables(os.environ, [kubeconfig.endpoint(text)[0]]))
         yield text
         return
     with Tunnel(text, forwarding(engine, text), preferred_port(engine.cluster)) as tunnel:

@@ -8,6 +8,7 @@ from kube_ha.cli import (
     add_ons,
     balancer,
     check,
+    held_drains,
     interrupted,
     key_generations,
     leftovers,
@@ -62,7 +63,8 @@ def up(engine: Engine) -> int:
         check_policies(engine)
         removed_resources.unlock_balancers(engine)
         leftovers.sweep(engine)
-        engine.run("up", "--yes", "--skip-preview", "--stack", engine.stack)
+        with held_drains.reported(kubeconfig_path(engine.stack)):
+            engine.run("up", "--yes", "--skip-preview", "--stack", engine.stack)
     local_machines.await_ready(engine)
     outputs = engine.outputs()
     path = kubeconfig_path(engine.stack)

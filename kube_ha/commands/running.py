@@ -61,6 +61,9 @@ def prepare_command(name: str, needs: Command, arguments: BoundArguments) -> int
         )
     if (stack := arguments.arguments.get("stack")) is None:
         return 0
+    from kube_ha.toolchain.environment import local_networks, no_proxy_variables
+
+    os.environ.update(no_proxy_variables(os.environ, local_networks()))
     if needs.tools:
         ready = module_command("kube_ha.toolchain", "ready", stack, *(["--emulated"] if needs.emulated else []))
         if status := subprocess.run(ready, check=False).returncode:

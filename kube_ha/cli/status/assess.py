@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from kube_ha.cli import held_drains
 from kube_ha.cli.stack_state import is_managed
 from kube_ha.cli.status.model import Instance, Issue, MachineStatus, Observations, Report
 from kube_ha.node.agent.cloud import OUTAGES
@@ -142,19 +143,19 @@ def machine_problem(
 ) -> str:
     """Return why a machine is unhealthy, or "" if it is healthy.
 
-    The most up-to-date source is checked first: the cloud's view of the instance, then the Node object, then the last
-    status report (heartbeat) of the machine's agent.
+    The cloud's view of the instance is the most up-to-date source. The agent's last status report (heartbeat) comes
+    before the Node object, because the agent names the cause.
     """
     if instance is None and cloud_known:
         return "has no instance"
     if instance and (instance.problem or instance.ready):
         return instance.problem
+    if beat and not beat.ready:
+        return f"{beat.phase}: {beat.message}"
     if node and not nodes.ready(node) and not nodes.lacks_network(node):
         return f"Node is not Ready: {nodes.why_not_ready(node)}"
-    if beat:
-        return "" if beat.ready else f"{beat.phase}: {beat.message}"
     # Agents of releases before 0.3.0 write no heartbeat.
-    return "" if node else "the agent is not reporting"
+    return "" if beat or node else "the agent is not reporting"
 
 
 def cluster_problems(observed: Observations, machines: Sequence[MachineStatus]) -> Iterator[Issue]:
@@ -202,6 +203,7 @@ def other_warnings(observed: Observations, heartbeats: Mapping[str, Heartbeat]) 
             f"cannot read the {source}: {error}",
             "This report is incomplete. Fix the error, then run `kube-ha status` again",
         )
+    yield from (Issue(message, held_drains.NEXT_STEP) for message in observed.held_drains)
     managed = is_managed(observed.declaration)
     unready = [
         nodes.name(node)

@@ -10,7 +10,7 @@ from functools import cached_property
 
 from pydantic import ValidationError
 
-from kube_ha.cli import cloud_commands
+from kube_ha.cli import cloud_commands, held_drains
 from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl
@@ -45,6 +45,9 @@ class Collector:
             observed.nodes = self._kubectl.get_raw("/api/v1/nodes")["items"]
         except RefusedError as error:
             observed.api_error = " ".join(str(error).split())
+        else:
+            with record_error(observed, "disruption budgets"):
+                observed.held_drains = held_drains.find(self._kubectl, observed.nodes)
         if is_managed(self._declaration):
             with record_error(observed, "cloud"):
                 observed.parts = self._cloud.managed_parts(self._engine)
@@ -76,12 +79,14 @@ def record_error(observed: Observations, source: str) -> Iterator[None]:
 
 
 def read_heartbeats(storage: ClusterStorage, machines: Iterable[str]) -> dict[str, heartbeat.Heartbeat]:
-    heartbeats = {}
+    """Return each machine's heartbeat, dated by the bucket, because the machine's clock may be wrong."""
+    heartbeats, keys = {}, Keys(storage.uid)
+    written = {entry.key: entry.modified for entry in storage.store.list(keys.heartbeat("").removesuffix(".json"))}
     for machine in machines:
         # The agent overwrites a damaged heartbeat within a minute.
         with suppress(NotFoundError, ValidationError):
-            content, _ = storage.store.get(Keys(storage.uid).heartbeat(machine))
-            heartbeats[machine] = heartbeat.Heartbeat.model_validate_json(content)
+            beat = heartbeat.Heartbeat.model_validate_json(storage.store.get(key := keys.heartbeat(machine))[0])
+            heartbeats[machine] = beat.model_copy(update={"time": written.get(key, beat.time)})
     return heartbeats
 
 

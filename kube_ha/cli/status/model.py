@@ -56,6 +56,8 @@ class Observations:
     """Result of the most recent test restore of a snapshot. The tested snapshot is not always the newest one."""
     errors: dict[str, str] = field(default_factory=dict)
     """Maps each source of status that could not be read (`cloud` or `bucket`) to its error message."""
+    held_drains: Sequence[str] = ()
+    """A message for each PodDisruptionBudget that keeps a cordoned Node from being drained."""
 
 
 @dataclass(frozen=True)

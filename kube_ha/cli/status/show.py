@@ -6,6 +6,7 @@ from contextlib import ExitStack
 from dataclasses import asdict
 from typing import Any, Final
 
+from kube_ha.cli import held_drains
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.snapshots import format_duration, restore_test_json
 from kube_ha.cli.status.assess import assess, shorten
@@ -37,6 +38,7 @@ def wait_until_settled(read_report: Callable[[], Report], seconds: float) -> Rep
         if (report.healthy and not report.updating) or time.monotonic() >= deadline:
             return report
         reasons = [f"updating {shorten(report.updating)}"] if report.updating else []
+        reasons += [issue.message for issue in report.warnings if issue.message.startswith(held_drains.SUBJECT)]
         if (line := "; ".join([*reasons, *(problem.message for problem in report.problems[:1])])) != printed:
             print_info(f"waiting: {line}")
             printed = line

@@ -50,7 +50,8 @@ class Cluster:
     def engine(self) -> Any:
         """Fake engine whose kubeconfig trusts both CAs."""
         authorities = b64encode(BOTH.encode()).decode()
-        text = yaml.safe_dump({"clusters": [{"cluster": {"certificate-authority-data": authorities}}]})
+        cluster = {"server": "https://api.example:6443", "certificate-authority-data": authorities}
+        text = yaml.safe_dump({"clusters": [{"cluster": cluster}]})
         return SimpleNamespace(stack="s", resources=lambda: [{}], outputs=lambda: {"kubeconfig": text})
 
 
