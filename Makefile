@@ -15,7 +15,7 @@ ROOT    := $(filter 0,$(shell id -u))
 
 COMMANDS := check preview up status logs upgrade drift cis down \
 	kubeconfig connect worker balancer add-ons monitor monitoring \
-	snapshot snapshots verify-snapshot fetch-snapshot restore changes undelete \
+	snapshot snapshots verify-snapshot fetch-snapshot restore recover changes undelete \
 	rotate-cas rotate-keys recovery-keys adopt-keys \
 	machines console kill cut heal purge \
 	faults drill drill-reference drill-controls bench emulate \

@@ -10,6 +10,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
+from kube_ha.control_plane import recovery
+
 Statement = dict[str, Any]
 Text = Any
 """A string or a Pulumi output of a string."""
@@ -72,8 +74,7 @@ SESSION_MANAGER: Final = (
     "ssmmessages:OpenDataChannel",
 )
 
-COPIED_RECOVERY_KEYS: Final = "recovery/keys.json"
-"""Object key of the recovery keys in the backup copy. It is outside `clusters/`, so replication cannot overwrite it."""
+COPIED_RECOVERY_KEYS: Final = recovery.COPIED
 
 OWNED: Final = "owned"
 METRICS_NAMESPACE: Final = "kube-ha"

@@ -38,6 +38,18 @@ class CloudCommands:
         """Return a client for a self-managed control plane's bucket, or None if the Pulumi state has no bucket."""
         return None
 
+    def open_bucket(self, name: str, provider: Mapping[str, str]) -> tuple[Store, list[str]]:
+        """Return a client for a bucket without its stack, and the IDs of the clusters that have data in it."""
+        raise RefusedError("kube-ha does not store snapshots in this cloud")
+
+    def kept_buckets(self, resources: Sequence[Resource]) -> list[str]:
+        """Return the address, for `--bucket`, of each bucket with snapshots that outlives the stack."""
+        return []
+
+    def adopt_volumes(self, engine: Engine, disks: Sequence[str], *, carry_out: bool) -> list[str]:
+        """Let the cluster use the disks of restored PersistentVolumes. Return a line for each that needs attention."""
+        return []
+
     def instances(self, engine: Engine) -> list[Instance]:
         """Return the machines of a self-managed cluster, including its workers."""
         raise RefusedError("kube-ha does not support listing machines in this cloud")

@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from kube_ha.cli import cloud_commands, configuration, interrupted, leftovers, provider_guards, stack_state
+from kube_ha.cli import bare_bucket, cloud_commands, configuration, interrupted, leftovers, provider_guards, stack_state
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubeconfig import kubeconfig_path
@@ -30,6 +30,7 @@ def down(engine: Engine) -> int:
     interrupted.release_lock(engine)
     interrupted.clear_pending_creates(engine)
     remaining: list[str] = []
+    buckets: list[str] = []
     if not resources:
         print_info(
             f"nothing to delete: stack {engine.stack} has no resources in the Pulumi backend"
@@ -44,6 +45,7 @@ def down(engine: Engine) -> int:
                 f"Run `kube-ha down --stack {engine.stack}` in a terminal",
             )
             remaining = disable_cloud_protections(engine, resources)
+            buckets = cloud_commands.for_cloud(configuration.load_settings(engine).cloud).kept_buckets(resources)
             provider_guards.disable(engine, resources)
         engine.read("state", "unprotect", "--all", "--yes", "--stack", engine.stack)
         try:
@@ -52,6 +54,8 @@ def down(engine: Engine) -> int:
         finally:
             # Print these after a failure too. Resources that have already left the state are listed nowhere else.
             print_remaining(remaining)
+            for bucket in buckets:
+                print_info("\n".join(bare_bucket.describe_use(bucket, engine.stack)))
     kubeconfig_path(engine.stack).unlink(missing_ok=True)
     if local:
         # Delete resources that an interrupted run created but never recorded in the state.

@@ -61,8 +61,12 @@ def run(name: str, *arguments: str, stdin: str | None = None) -> str:
 
 def install_kubectl(*, substitutes: bool = False, waiting: Callable[[str], None] = print_info) -> None:
     """Install kubectl if it is missing. Raise `InstallMethodError` if the download fails."""
+    install_missing("kubectl", substitutes=substitutes, waiting=waiting)
+
+
+def install_missing(name: str, *, substitutes: bool = False, waiting: Callable[[str], None] = print_info) -> None:
     with suppress(MissingToolError):
-        if binary("kubectl"):
+        if binary(name):
             return
     with store.lock(waiting):
-        Installer(substitutes=Substitutes(allowed=substitutes)).install(versions.tool("kubectl"))
+        Installer(substitutes=Substitutes(allowed=substitutes)).install(versions.tool(name))

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from pathlib import Path
 
+from kube_ha.cli.bare_bucket import cluster_ids
 from kube_ha.cli.cloud_commands import CloudCommands
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.local_machines import GROUP
@@ -11,12 +12,12 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.stack_state import outputs_of
 from kube_ha.cli.status.model import Instance
 from kube_ha.components.local.self_managed import addresses
-from kube_ha.local.provider import ownership
+from kube_ha.local.provider import ownership, state
 from kube_ha.local.provider.bucket_client import BucketClient
 from kube_ha.local.provider.client import Client, CloudRefusalError, UnreachableError
 from kube_ha.local.provider.progress import describe_status
 from kube_ha.local.provider.rolling import is_outdated
-from kube_ha.local.provider.specs import WORKER
+from kube_ha.local.provider.specs import WORKER, Bucket
 from kube_ha.local.provider.view import MachineView
 from kube_ha.settings.stack import Settings
 
@@ -32,6 +33,15 @@ class LocalCommands(CloudCommands):
         except ownership.OwnershipError as error:
             raise EngineError(str(error)) from None
         return LocalStore(BucketClient(client, engine.stack, bucket["name"]))
+
+    def open_bucket(self, name: str, provider: Mapping[str, str]) -> tuple[Store, list[str]]:
+        client = Client()
+        resources = state.load(client.root / "state.json").resources.values()
+        stacks = {entry.spec.name: entry.owner.stack for entry in resources if isinstance(entry.spec, Bucket)}
+        if name not in stacks:
+            raise RefusedError(f"this host has no local bucket {name}. Its buckets: {', '.join(stacks) or 'none'}")
+        store = LocalStore(BucketClient(client, stacks[name], name))
+        return store, cluster_ids(entry.key for entry in store.list("clusters/"))
 
     def instances(self, engine: Engine) -> list[Instance]:
         return [to_instance(view) for view in machine_views(engine)]

@@ -102,6 +102,8 @@ class ClusterStorage:
 
     uid: str
     store: Store
+    etcd: str = ""
+    """Minor version of the cluster's etcd. Set only for a bucket without a stack, which no longer records it."""
 
 
 def open_storage(engine: Engine) -> ClusterStorage:

@@ -7,6 +7,7 @@ from datetime import datetime
 from itertools import takewhile
 from pathlib import Path
 
+from kube_ha.cli.kubectl import install_missing
 from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.restore_source import Source, etcd_minor_version
@@ -82,6 +83,12 @@ def replay_changes(storage: ClusterStorage, source: Source, at: float | None, fo
         source, key=SnapshotKeys(storage.uid).brought(digest), sha256=digest, revision=last.revision, time=last.time,
         file=result, survivor=None, details=(*source.details, replay_line + (f"; {gap}" if gap else "")),
     )  # fmt: skip
+
+
+def install_etcd(storage: ClusterStorage) -> None:
+    """Install the cluster's etcd release if it is missing. A workstation for cloud stacks has none at first."""
+    with versions.use_release(versions.KUBERNETES, etcd_minor_version(storage)):
+        install_missing("etcd")
 
 
 class ReplayPosition:

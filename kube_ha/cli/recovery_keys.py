@@ -12,6 +12,7 @@ from kube_ha.cli.kubeconfig import write_private
 from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane import recovery
+from kube_ha.control_plane.recovery import COPIED
 from kube_ha.node.etcd.snapshots import SnapshotKeys
 from kube_ha.node.kubernetes.encryption import KEY_BYTES
 from kube_ha.settings import text_files
@@ -51,6 +52,8 @@ def read_newest(storage: ClusterStorage) -> tuple[str, str] | None:
     Raises:
         CloudError: The keys cannot be read or decrypted.
     """
+    if any(entry.key == COPIED for entry in storage.store.list(COPIED)):
+        return COPIED, storage.store.get(COPIED)[0].decode()
     stored = storage.store.list(SnapshotKeys(storage.uid).recovery)
     if not stored:
         return None
@@ -71,23 +74,28 @@ def adopt(engine: Engine, file: Path) -> int:
         )
     try:
         text = from_kubeadm_pki(file) if file.is_dir() else text_files.read(file)
-        keys = recovery.parse(text)
+        recovery.parse(text)
     except OSError as error:
         raise RefusedError(
             f"{error.filename}: {error.strerror}. To create the file, run `kube-ha recovery-keys` on the original stack"
         ) from None
     except recovery.RecoveryKeysError as error:
         raise RefusedError(f"{file}: {error}") from None
-    engine.select()
-    key = f"{recovery.NAMESPACE}:{recovery.NAME}"
-    engine.read("config", "set", "--secret", key, "--stack", engine.stack, typed=text)
-    if (generation := recovery.generation(keys)) != FIRST:
-        write_settings(engine, SERVICE_KEYS, AuthoritySettings(signing=generation, trusted=(generation,)))
+    store_in_stack(engine, text)
     print_info(
-        f"stored the keys from {file} in stack {engine.stack} as the secret `{key}`. Next: `kube-ha up"
-        f" --stack {engine.stack}`"
+        f"stored the keys from {file} in stack {engine.stack} as the secret `{recovery.NAMESPACE}:{recovery.NAME}`."
+        f" Next: `kube-ha up --stack {engine.stack}`"
     )
     return 0
+
+
+def store_in_stack(engine: Engine, text: str) -> None:
+    engine.select()
+    engine.read(
+        "config", "set", "--secret", f"{recovery.NAMESPACE}:{recovery.NAME}", "--stack", engine.stack, typed=text
+    )
+    if (generation := recovery.generation(recovery.parse(text))) != FIRST:
+        write_settings(engine, SERVICE_KEYS, AuthoritySettings(signing=generation, trusted=(generation,)))
 
 
 def from_kubeadm_pki(pki: Path) -> str:

@@ -14,20 +14,24 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
+from kube_ha.cli import cloud_commands, external_resources
 from kube_ha.cli import restore_plan as plan
 from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.object_store import ClusterStorage, open_storage
-from kube_ha.cli.point_in_time import replay_changes
+from kube_ha.cli.point_in_time import install_etcd, replay_changes
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.restore_source import Source, source_from_file, source_from_store
-from kube_ha.cli.stack_state import saved_settings
+from kube_ha.cli.stack_state import control_plane_inputs, saved_settings
+from kube_ha.node.agent.backup.change_store import ChangeStore
 from kube_ha.node.agent.cloud import ConflictError, NotFoundError
+from kube_ha.node.etcd.changes import LAG_SECONDS
 from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.etcd.record import Keys, Record, RestoreOrder
 from kube_ha.node.etcd.restore import Progress, RestoreKeys, masters
-from kube_ha.toolchain.progress import console, print_error, print_info
+from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.progress import console, print_error, print_info, step
 
 POLL_SECONDS: Final = 0.5
 QUIET_SECONDS: Final = 20.0
@@ -70,7 +74,17 @@ def restore(engine: Engine, options: RestoreOptions) -> int:
 
 def run_restore(engine: Engine, options: RestoreOptions, folder: Path) -> int:
     started, storage = time.monotonic(), open_storage(engine)
+    if options.snapshot is None:
+        # If the download fails, the report says that the changes cannot be replayed.
+        with suppress(InstallMethodError):
+            install_etcd(storage)
     source = select_source(engine, storage, options, folder)
+    with step("comparing volumes, load balancers and Nodes"):
+        if (options.at or options.snapshot) and ChangeStore(storage.store, storage.uid).segments():
+            # Wait until the change log has the writes that were made just before this command.
+            time.sleep(max(0, started + LAG_SECONDS - time.monotonic()))
+        outside, disks = external_resources.compare(storage, source)
+        volumes = adopt_volumes(engine, disks, carry_out=False)
     record = read_record(storage)
     previous_order, etag = read_last_order(storage)
     if not options.supersede:
@@ -83,6 +97,8 @@ def run_restore(engine: Engine, options: RestoreOptions, folder: Path) -> int:
     for line in (
         *source.details,
         f"lost      {source.describe_expected_loss(newest_revision(machines), previous_order)}",
+        *outside,
+        *(f"volumes   {line}" for line in volumes),
     ):
         print_info(f"  {line}")
     if options.dry_run:
@@ -114,11 +130,25 @@ def run_restore(engine: Engine, options: RestoreOptions, folder: Path) -> int:
             "this restore was not started, because another restore was started at the same time. Check"
             f" `kube-ha status --stack {engine.stack}` before you try again"
         ) from None
+    if volumes:
+        # Do this now, because the restore continues if the user closes the terminal.
+        for line in adopt_volumes(engine, disks, carry_out=True):
+            print_info(f"  volumes   {line}")
     print_info(
         f"restore started. It creates a new etcd cluster from the snapshot (cluster generation {generation})."
         " The restore continues on the machines even if you close this terminal."
     )
     return watch(engine, storage, order, source, previous_order, started=started)
+
+
+def adopt_volumes(engine: Engine, disks: list[str], *, carry_out: bool) -> list[str]:
+    """Return the cloud's report lines for the restored volumes. A failure never stops a restore."""
+    if not disks or (declaration := control_plane_inputs(engine.resources())) is None:
+        return []
+    try:
+        return cloud_commands.for_cloud(declaration["cloud"]).adopt_volumes(engine, disks, carry_out=carry_out)
+    except RefusedError as error:
+        return [f"cannot check whether this cluster can use the restored volumes: {error}"]
 
 
 def select_source(engine: Engine, storage: ClusterStorage, options: RestoreOptions, folder: Path) -> Source:
@@ -251,7 +281,9 @@ def newest_revision(machines: list[dict[str, Any]]) -> int | None:
 
 def revision_at(address: str) -> int | None:
     try:
-        with urllib.request.urlopen(metrics_url(address, "/metrics"), timeout=2) as response:  # noqa: S310
+        # A proxy cannot reach a machine's private address, and urllib does not understand ranges in NO_PROXY.
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with direct.open(metrics_url(address, "/metrics"), timeout=2) as response:
             lines = response.read().decode().splitlines()
     except OSError:
         return None

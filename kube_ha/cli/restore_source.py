@@ -151,6 +151,8 @@ def source_from_file(storage: ClusterStorage, file: Path, service_cidr: str | No
 
 
 def etcd_minor_version(storage: ClusterStorage) -> str:
+    if storage.etcd:
+        return storage.etcd
     desired = size.read(storage.store)
     return (desired and desired.etcd) or LEGACY_VERSION
 

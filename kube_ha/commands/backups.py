@@ -19,6 +19,7 @@ from kube_ha.commands.base import (
     Yes,
     command,
     open_cluster,
+    open_stack,
     writable,
 )
 
@@ -26,16 +27,24 @@ if TYPE_CHECKING:
     from kube_ha.cli.object_store import ClusterStorage
 
 Snapshot = Annotated[str | None, Parameter(help="Snapshot name as in `kube-ha snapshots`. Default: the newest.")]
+Bucket = Annotated[
+    str,
+    Parameter(
+        show_default=False,
+        help="Read this bucket instead of a stack's: s3://NAME, or local://NAME. It needs no Pulumi state.",
+    ),
+]
 At = Annotated[
     str | None,
     Parameter(help="Point in time, such as 14:03, '2 hours ago' or '2026-12-18 10:00 UTC'. Local time by default."),
 ]
 
 
-def open_bucket(stack: str, cluster: str) -> "ClusterStorage":
+def open_bucket(stack: str, cluster: str, bucket: str = "") -> "ClusterStorage":
+    from kube_ha.cli import bare_bucket
     from kube_ha.cli.object_store import open_storage
 
-    return open_storage(open_cluster(stack, cluster))
+    return bare_bucket.open_bucket(bucket) if bucket else open_storage(open_cluster(stack, cluster))
 
 
 def parse_at(text: str | None) -> str | None:
@@ -62,11 +71,13 @@ def snapshot(*, stack: Stack = DEFAULT_STACK, cluster: Cluster = "") -> int:
 
 
 @command(BACKUPS)
-def snapshots(*, stack: Stack = DEFAULT_STACK, as_json: Json = False, cluster: Cluster = "") -> int:
+def snapshots(
+    *, stack: Stack = DEFAULT_STACK, as_json: Json = False, cluster: Cluster = "", bucket: Bucket = ""
+) -> int:
     """List the etcd snapshots and the results of their restore tests."""
     from kube_ha.cli.snapshots import print_snapshots
 
-    return print_snapshots(open_bucket(stack, cluster), as_json=as_json)
+    return print_snapshots(open_bucket(stack, cluster, bucket), as_json=as_json)
 
 
 @command(BACKUPS)
@@ -79,7 +90,7 @@ def verify_snapshot(*, stack: Stack = DEFAULT_STACK, snapshot: Snapshot = None, 
 
 @command(BACKUPS)
 def fetch_snapshot(
-    *, file: File, stack: Stack = DEFAULT_STACK, snapshot: Snapshot = None, cluster: Cluster = ""
+    *, file: File, stack: Stack = DEFAULT_STACK, snapshot: Snapshot = None, cluster: Cluster = "", bucket: Bucket = ""
 ) -> int:
     """Download a snapshot.
 
@@ -91,7 +102,7 @@ def fetch_snapshot(
     from kube_ha.cli.fetch_snapshot import fetch
 
     destination = writable(file)
-    return fetch(open_bucket(stack, cluster), snapshot, destination)
+    return fetch(open_bucket(stack, cluster, bucket), snapshot, destination)
 
 
 @command(BACKUPS)
@@ -139,6 +150,26 @@ def restore(
 
     options = RestoreOptions(snapshot, parse_at(at), dry_run, yes, supersede, source)
     return restore(open_cluster(stack, cluster, kubectl=True), options)
+
+
+@command(BACKUPS, tools=True)
+def recover(
+    *, bucket: Text, stack: Text, at: At = None, snapshot: Snapshot = None, dry_run: Flag = False, yes: Yes = False
+) -> int:
+    """Create a new cluster from the bucket of a stack that was destroyed, or whose Pulumi state is lost.
+
+    Parameters
+    ----------
+    bucket
+        The old stack's bucket or its backup copy: s3://NAME, or local://NAME. It is only read.
+    stack
+        Stack to create. It needs a stack file, and must not be deployed.
+    dry_run
+        Only check the backups and the stack's settings.
+    """
+    from kube_ha.cli.recover import RecoverOptions, recover
+
+    return recover(open_stack(stack), RecoverOptions(bucket, snapshot, parse_at(at), dry_run, yes))
 
 
 @command(BACKUPS)

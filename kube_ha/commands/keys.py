@@ -1,6 +1,6 @@
 """Commands that rotate, export and import keys."""
 
-from kube_ha.commands.backups import open_bucket
+from kube_ha.commands.backups import Bucket, open_bucket
 from kube_ha.commands.base import DEFAULT_STACK, KEYS, Cluster, File, Flag, Stack, Yes, command, open_stack, writable
 
 
@@ -33,7 +33,7 @@ def rotate_keys(*, stack: Stack = DEFAULT_STACK, yes: Yes = False, now: Flag = F
 
 
 @command(KEYS)
-def recovery_keys(*, file: File, stack: Stack = DEFAULT_STACK, cluster: Cluster = "") -> int:
+def recovery_keys(*, file: File, stack: Stack = DEFAULT_STACK, cluster: Cluster = "", bucket: Bucket = "") -> int:
     """Export the keys that a restore into another stack needs.
 
     Parameters
@@ -44,7 +44,7 @@ def recovery_keys(*, file: File, stack: Stack = DEFAULT_STACK, cluster: Cluster 
     from kube_ha.cli.recovery_keys import export_keys
 
     destination = writable(file)
-    return export_keys(open_bucket(stack, cluster), destination)
+    return export_keys(open_bucket(stack, cluster, bucket), destination)
 
 
 @command(KEYS, tools=True)

@@ -10,6 +10,8 @@ from typing import Any, Final
 
 from kube_ha.node.kubernetes import encryption
 
+COPIED: Final = "recovery/keys.json"
+"""Object key of the recovery keys in a backup copy. It is outside `clusters/`, so replication cannot overwrite it."""
 NAMESPACE: Final = "recovery"
 NAME: Final = "keys"
 

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 from kube_ha.cli import configuration
 from kube_ha.cli.api_access import Forwarding
-from kube_ha.cli.aws import check, forwarding, leftovers, nodes, protections, session, status
+from kube_ha.cli.aws import check, forwarding, leftovers, nodes, protections, restored_volumes, session, status, store
 from kube_ha.cli.aws.store import AwsStore
 from kube_ha.cli.cloud_commands import CloudCommands
 from kube_ha.cli.engine import Engine
@@ -22,6 +22,17 @@ class AwsCommands(CloudCommands):
     def store(self, engine: Engine) -> Store | None:
         bucket = outputs_of(engine.resources(), "aws:s3/bucket:Bucket", engine.cluster)
         return AwsStore(bucket["bucket"], session.for_stack(engine)) if bucket else None
+
+    def open_bucket(self, name: str, provider: Mapping[str, str]) -> tuple[Store, list[str]]:
+        return store.open_bucket(name, provider)
+
+    def kept_buckets(self, resources: Sequence[Resource]) -> list[str]:
+        buckets = (resource for resource in resources if resource["type"] == "aws:s3/bucket:Bucket")
+        return [f"s3://{bucket['outputs']['bucket']}" for bucket in buckets if bucket.get("retainOnDelete")]
+
+    def adopt_volumes(self, engine: Engine, disks: Sequence[str], *, carry_out: bool) -> list[str]:
+        key = outputs_of(engine.resources(), protections.KEY, engine.cluster).get("arn", "")
+        return list(restored_volumes.adopt(session.for_stack(engine), engine.cluster, key, disks, carry_out=carry_out))
 
     def instances(self, engine: Engine) -> list[Instance]:
         return list(status.instances(session.for_stack(engine), engine.resources()))
@@ -42,8 +53,10 @@ class AwsCommands(CloudCommands):
         return forwarding.describe_target_health(engine)
 
     def unlock(self, engine: Engine, resources: Sequence[Resource]) -> list[str]:
-        protections.disable(session.for_stack(engine), resources)
-        return list(protections.describe_retained(configuration.load_settings(engine).region, resources))
+        aws = session.for_stack(engine)
+        warnings = list(protections.check_keys(aws, engine.stack, resources))
+        protections.disable(aws, resources)
+        return [*protections.describe_retained(aws.region, resources), *warnings]
 
     def sweep(self, engine: Engine) -> list[str]:
         return list(leftovers.sweep(session.for_stack(engine), engine.stack, engine.resources()))

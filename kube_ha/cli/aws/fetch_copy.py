@@ -8,7 +8,7 @@ import tempfile
 from pathlib import Path
 
 from kube_ha.cli.aws.session import Aws, explain_errors
-from kube_ha.cli.aws.store import AwsStore
+from kube_ha.cli.aws.store import AwsStore, list_clusters
 from kube_ha.cli.kubeconfig import write_private
 from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.point_in_time import download_snapshot, replay_changes
@@ -46,8 +46,7 @@ def fetch_copy(bucket: str, region: str, folder: Path, at: str | None = None) ->
 
 def open_copy(bucket: str, aws: Aws) -> ClusterStorage:
     with explain_errors(aws.profile):
-        listing = aws.client("s3").list_objects_v2(Bucket=bucket, Prefix="clusters/", Delimiter="/")
-    uids = [entry["Prefix"].split("/")[1] for entry in listing.get("CommonPrefixes", [])]
+        uids = list_clusters(aws, bucket)
     if len(uids) != 1:
         raise RefusedError(
             f"bucket {bucket} holds the backups of {len(uids)} clusters, but a backup copy holds those of one. To"

@@ -5,12 +5,16 @@ from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
+from kube_ha.cli.aws import restored_volumes
 from kube_ha.cli.aws.leftovers import check_balancers, remove_security_groups
 from kube_ha.cli.aws.session import Aws, explain_errors
+from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.stack_state import Resource, resource_name
+from kube_ha.components.aws.policies import VOLUME_TAG
 from kube_ha.components.registry import Management
 
 CONTROL_PLANE: Final = "kube-ha:aws:ControlPlane"
+KEY: Final = "aws:kms/key:Key"
 NOT_FOUND_CODES: Final = frozenset({"LoadBalancerNotFound", "ResourceNotFoundException"})
 
 
@@ -33,6 +37,33 @@ def disable(aws: Aws, resources: Sequence[Resource]) -> None:
                 # An earlier run may already have deleted the resource.
                 if error.response.get("Error", {}).get("Code") not in NOT_FOUND_CODES:
                     raise
+
+
+def check_keys(aws: Aws, stack: str, resources: Sequence[Resource]) -> Iterator[str]:
+    """Yield a warning for each KMS key of the stack that still encrypts the volumes of pods.
+
+    Raises:
+        RefusedError: The key would be deleted with the stack, although another cluster's volumes need it.
+    """
+    for key in (resource for resource in resources if resource["type"] == KEY):
+        key_id, is_kept = key["outputs"]["keyId"], key.get("retainOnDelete")
+        volumes = restored_volumes.under_key(aws, key_id)
+        foreign = [volume for volume in volumes if restored_volumes.tags_of(volume)[VOLUME_TAG] != stack]
+        if foreign and not is_kept:
+            raise RefusedError(
+                f"nothing was deleted, because destroying stack {stack} deletes the KMS key {key_id}, which encrypts"
+                f" volumes of another cluster: {', '.join(map(restored_volumes.describe, foreign))}. Move their data to"
+                " new claims, and delete these volumes first"
+            )
+        if volumes:
+            names = ", ".join(map(restored_volumes.describe, volumes))
+            yield (
+                f"do not delete the KMS key {key_id} while you need these volumes: {names}"
+                if is_kept
+                else f"the KMS key {key_id} is scheduled for deletion, which makes these volumes unreadable: {names}."
+                f" To keep them, run `aws kms cancel-key-deletion --region {aws.region} --key-id {key_id}`, and then"
+                " `aws kms enable-key` with the same options"
+            )
 
 
 def unprotect_balancer(aws: Aws, outputs: Mapping[str, Any]) -> None:
@@ -76,9 +107,9 @@ KEPT: Final = {
         " https://{region}.console.aws.amazon.com/s3/bucket/{bucket}/empty and then run `aws s3 rb"
         " s3://{bucket}`. Locked snapshots cannot be deleted until their retention period ends"
     ),
-    "aws:kms/key:Key": (
+    KEY: (
         "KMS key {keyId}: delete it with `aws kms schedule-key-deletion --region {region} --key-id {keyId}`."
-        " Deleting the key makes the cluster's snapshots unreadable"
+        " Deleting the key makes the cluster's snapshots and volumes unreadable"
     ),
     "aws:backup/vault:Vault": (
         "backup vault {name}: after its backups have expired, delete it with `aws backup delete-backup-vault"

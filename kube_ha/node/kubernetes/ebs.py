@@ -25,6 +25,7 @@ from kube_ha.node.kubernetes.workloads import (
 
 DRIVER: Final = "ebs.csi.aws.com"
 STORAGE_CLASS: Final = "encrypted"
+ALIAS_PREFIX: Final = "alias/kube-ha/"
 
 REGISTRY: Final = "public.ecr.aws"
 DRIVER_IMAGE: Final = f"{REGISTRY}/ebs-csi-driver/aws-ebs-csi-driver:v1.68.1"
@@ -62,7 +63,7 @@ def encrypted(key: str) -> Document:
 
 def storage_class(machine: Machine) -> Document:
     """Return the StorageClass that encrypts volumes with the stack's KMS key. It refers to the key by its alias."""
-    return encrypted(f"alias/kube-ha/{machine.cluster}")
+    return encrypted(ALIAS_PREFIX + machine.cluster)
 
 
 def csi_driver() -> Document:

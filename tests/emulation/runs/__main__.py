@@ -20,7 +20,7 @@ from kube_ha.toolchain import environment as environments
 from kube_ha.toolchain.artifacts import MissingArtifactsError
 from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.install_method import InstallMethodError
-from tests.emulation.runs import booted, environment
+from tests.emulation.runs import booted, environment, recovery
 from tests.emulation.runs.engine import Engine
 from tests.emulation.runs.lifecycle import Lifecycle, Step
 from tests.emulation.runs.project import REPOSITORY, Project
@@ -51,6 +51,7 @@ def main(arguments: Sequence[str]) -> int:
     run = commands.add_parser("run", help="test a stack end to end on an emulated cloud")
     run.add_argument("--stack", required=True, help="name of a cloud stack, as in stacks/Pulumi.<stack>.yaml")
     run.add_argument("--boot", action="store_true", help="also boot the machines from their user data (requires root)")
+    run.add_argument("--recover", action="store_true", help="with --boot: destroy the stack and recover it instead")
     run.add_argument("--report", type=Path, help="path of the HTML report (default: build/rehearsal/<stack>.html)")
     commands.add_parser("env", help="print shell exports for previewing any Pulumi program with the mock providers")
     options = parser.parse_args(arguments)
@@ -65,7 +66,7 @@ def main(arguments: Sequence[str]) -> int:
             if options.boot and not sandbox.label():
                 booted.prepare(options.stack, project.settings)
                 return sandbox.run(sys.executable, "-m", "tests.emulation.runs", *arguments)
-            return run_emulation(project, report, boot=options.boot)
+            return run_emulation(project, report, boot=options.boot, recover=options.recover)
     except PREFLIGHT_ERRORS as error:
         print(f"error: {error}", file=sys.stderr)
         return 2
@@ -78,7 +79,7 @@ def exports() -> str:
     return environments.exports(environment.variables(folder / "home", folder / "state"))
 
 
-def run_emulation(project: Project, report: Path, *, boot: bool = False) -> int:
+def run_emulation(project: Project, report: Path, *, boot: bool = False, recover: bool = False) -> int:
     """Run and print each step, write the HTML report, and return the exit status."""
     started = time.monotonic()
     steps: list[Step] = []
@@ -89,7 +90,7 @@ def run_emulation(project: Project, report: Path, *, boot: bool = False) -> int:
         worker.prepare(project)
     with scene(project, project.settings) as cloud, open_lifecycle(project, cloud, boot=boot) as life:
         try:
-            for step in life.steps():
+            for step in recovery.steps(life) if recover and isinstance(life, booted.BootedLifecycle) else life.steps():
                 steps.append(step)
                 print(f"{step.title:20} {step.outcome.seconds:5.1f} s  {step.summary}", flush=True)
         except (EmulationError, RegionError, RefusedError, CommandError, EngineError) as failure:

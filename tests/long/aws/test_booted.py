@@ -46,3 +46,15 @@ def test_aws_stack_lifecycle_with_booted_machines(tmp_path: Path) -> None:
     titles = [line.split("  ")[0] for line in result.stdout.splitlines()]
     assert ", ".join(title for title in titles if title in STEPS.split(", ")) == STEPS
     assert host_leftovers() <= before
+
+
+@pytest.mark.timeout(1800)
+def test_destroyed_stack_is_recovered_from_its_bucket(tmp_path: Path) -> None:
+    before = host_leftovers()
+    options = ["--stack=dev-aws", "--boot", "--recover", f"--report={tmp_path / 'page.html'}"]
+    command = [sys.executable, "-m", "tests.emulation.runs", "run", *options]
+    result = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+    print(result.stdout)
+    assert "with the Secret from the change log" in result.stdout
+    assert host_leftovers() <= before

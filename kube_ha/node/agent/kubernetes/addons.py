@@ -254,6 +254,7 @@ def apply_objects(kubectl: Kubectl, machine: Machine) -> None:
 
     All objects are applied in one kubectl call and deleted in another, because each call is slow during boot.
     """
+    storage.replace_foreign_class(kubectl, machine)
     optional = [add_on.changes(kubectl, machine) for add_on in (metrics, storage, aws_addons)]
     unwanted = [] if network_policies.enforced(machine) else network_policies.objects()
     kubectl.apply([*manifests(machine), *chain.from_iterable(to_apply for to_apply, _ in optional)])

@@ -1,5 +1,6 @@
 """Install a default StorageClass and its driver, unless the cluster has its own."""
 
+import json
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -37,6 +38,20 @@ def changes(kubectl: Kubectl, machine: Machine) -> Changes:
         return ([*objects] if user_has_class or managed else [*objects, default_class]), []
     in_use = is_in_use(default_class["provisioner"], user_classes, kubectl.items("persistentvolumes"))
     return [], [*managed, *([] if in_use else objects)]
+
+
+def replace_foreign_class(kubectl: Kubectl, machine: Machine) -> None:
+    """Replace the StorageClass that a restore has brought from another stack, which names that stack's key."""
+    own = offered(machine)[0]
+    for obj in filter(is_managed, kubectl.items("storageclasses")):
+        key, own_key = (item.get("parameters", {}).get("kmsKeyId", "") for item in (obj, own))
+        if obj["provisioner"] != own["provisioner"]:
+            kubectl.delete([obj])
+        elif key != own_key and key.startswith(ebs.ALIAS_PREFIX):
+            metadata = {name: obj["metadata"].get(name) for name in ("name", "labels", "annotations")}
+            replacement = {**obj, "metadata": metadata, "parameters": {**obj["parameters"], "kmsKeyId": own_key}}
+            # Parameters are immutable, so the class is deleted and created.
+            kubectl("replace", "--force", "--validate=false", "--filename=-", stdin=json.dumps(replacement))
 
 
 def offered(machine: Machine) -> list[Document]:

@@ -116,3 +116,12 @@ def test_node_role_is_read_only_and_controller_updates_only_its_leases() -> None
 def test_all_control_plane_nodes_render_the_same_objects() -> None:
     other = ON.model_copy(update={"name": "master-2", "zone": "eu-west-1b"})
     assert ebs.objects(other) == ebs.objects(ON)
+
+
+def test_class_that_a_restore_brought_from_another_stack_gets_this_stacks_key(cluster: ApiServer) -> None:
+    apply_objects(cluster.kubectl, ON)
+    cluster.kubectl("annotate", "storageclass/encrypted", "team=shop")
+    apply_objects(cluster.kubectl, ON.model_copy(update={"cluster": "successor"}))
+    (replaced,) = cluster.kubectl.items("storageclasses")
+    assert replaced["parameters"]["kmsKeyId"] == "alias/kube-ha/successor"
+    assert replaced["metadata"]["annotations"] == {storage_class.DEFAULT_ANNOTATION: "true", "team": "shop"}

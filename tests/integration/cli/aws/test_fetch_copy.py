@@ -9,6 +9,7 @@ import pytest
 from kube_ha.cli.aws.fetch_copy import fetch_copy
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.aws.store import AwsStore
+from kube_ha.cli.bare_bucket import open_bucket
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.aws.policies import COPIED_RECOVERY_KEYS
 from kube_ha.node.boot import size
@@ -48,3 +49,15 @@ def test_bucket_without_backups_is_refused(tmp_path: Path) -> None:
     create_bucket("empty-backup-copy")
     with pytest.raises(RefusedError, match="backups of 0 clusters"):
         fetch_copy("empty-backup-copy", REGION, tmp_path / "rescue")
+
+
+def test_bucket_name_is_enough_to_find_the_region_and_the_cluster() -> None:
+    store, keys, snapshot = create_bucket("kept"), SnapshotKeys(UID), Snapshot(1, 7)
+    with pytest.raises(RefusedError, match="snapshots of 0 clusters"):
+        open_bucket("kept")
+    for key in (keys.database(snapshot.name), keys.metadata(snapshot.name), "clusters/without-snapshots/lock"):
+        store.put(key, b"{}")
+    storage = open_bucket("s3://kept/")
+    assert (storage.uid, storage.store._kms.meta.region_name) == (UID, REGION)
+    with pytest.raises(RefusedError, match="does not exist, or your credentials"):
+        open_bucket("s3://mistyped")
