@@ -206,7 +206,7 @@ def test_restore_names_volumes_load_balancers_and_nodes_before_it_asks(stack):
     output = stack.make("restore", f"AT={moment}", "DRY_RUN=1").output
     print(output)
     expected = (
-        "volumes deleted", f"{deleted} (claim default/ledger, /", "Nodes deleted", " old\n",
+        "volumes deleted", f"{deleted} (claim default/ledger, /", "Nodes deleted", "  old\n",
         "volumes created", f"{created} (claim default/later, /", "load balancers created", f"default/shop ({address})",
     )  # fmt: skip
     positions = [output.index(text) for text in expected]

@@ -58,5 +58,8 @@ def check_plugins(profile: Field) -> None:
         unique(enabled)
     unique(entry["name"].required() for entry in profile["pluginConfig"])
     for entry in profile["pluginConfig"]:
-        if entry["name"].text == "NodeResourcesFit" and (strategy := entry["args"]["scoringStrategy"]):
+        if (
+            entry["name"].text == "NodeResourcesFit"
+            and (strategy := entry["args"]["scoringStrategy"]).value is not None
+        ):
             strategy["type"].one_of("LeastAllocated", "MostAllocated", "RequestedToCapacityRatio")
