@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from kube_ha.node.etcd.protobuf import fields
-from kube_ha.node.kubernetes.stored import PROTOBUF, bytes_field
+from kube_ha.node.kubernetes.stored import text_field
 
 HEADER: Final = struct.Struct("<QHHI")
 """Binary layout of a bbolt page header: page ID, flags, element count and number of overflow pages."""
@@ -99,11 +99,8 @@ def summarize(file: Path) -> Summary:
 
 def cluster_ip(service: bytes) -> str:
     """Return a stored Service's ClusterIP, or "" if the value is unreadable, for example because it is encrypted."""
-    part = service.removeprefix(PROTOBUF)
     try:
-        for number in (RAW, SPEC, CLUSTER_IP):
-            part = bytes_field(part, number)
-        return str(ip_address(part.decode()))
+        return str(ip_address(text_field(service, (RAW, SPEC, CLUSTER_IP))))
     except ValueError:
         return ""
 

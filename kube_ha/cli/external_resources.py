@@ -20,7 +20,7 @@ from kube_ha.node.agent.backup.change_store import BrokenSegmentError, ChangeSto
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.etcd.changes import following
 from kube_ha.node.etcd.snapshots import SnapshotKeys
-from kube_ha.node.kubernetes.stored import PROTOBUF, bytes_field
+from kube_ha.node.kubernetes.stored import text_field
 
 VOLUMES, BALANCERS, NODES = "volumes", "load balancers", "Nodes"
 PREFIXES: Final = {
@@ -65,23 +65,11 @@ class Inventory:
 
     def apply(self, entry: Entry) -> None:
         if entry.key == CLUSTER:
-            self.cluster = text(entry.value, UID)
+            self.cluster = text_field(entry.value, UID)
         elif item := parse(entry):
             self.items[entry.key] = item
         else:
             self.items.pop(entry.key, None)
-
-
-def text(value: bytes, *paths: tuple[int, ...]) -> str:
-    """Return the first of several fields that a stored object has, or ""."""
-    for path in paths:
-        part = value.removeprefix(PROTOBUF)
-        with suppress(ValueError):
-            for number in path:
-                part = bytes_field(part, number)
-            if part:
-                return part.decode()
-    return ""
 
 
 def parse(entry: Entry) -> External | None:
@@ -90,16 +78,16 @@ def parse(entry: Entry) -> External | None:
         return None
     kind, value, disk = PREFIXES[prefix], entry.value, ""
     if kind == VOLUMES:
-        claim, disk = "/".join(filter(None, (text(value, path) for path in CLAIM))), text(value, *DISKS)
+        claim, disk = "/".join(filter(None, (text_field(value, path) for path in CLAIM))), text_field(value, *DISKS)
         details = [claim and f"claim {claim}", disk]
     elif kind == NODES:
-        details = [text(value, PROVIDER_ID).rpartition("/")[2]]
-    elif text(value, SERVICE_TYPE) == "LoadBalancer":
-        details = [text(value, *ADDRESSES)]
+        details = [text_field(value, PROVIDER_ID).rpartition("/")[2]]
+    elif text_field(value, SERVICE_TYPE) == "LoadBalancer":
+        details = [text_field(value, *ADDRESSES)]
     else:
         return None
     name, known = entry.key.removeprefix(prefix).decode(errors="replace"), ", ".join(filter(None, details))
-    return External(kind, text(value, UID), f"{name} ({known})" if known else name, disk)
+    return External(kind, text_field(value, UID), f"{name} ({known})" if known else name, disk)
 
 
 def read_snapshot(file: Path) -> Inventory:

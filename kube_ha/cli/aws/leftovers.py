@@ -6,6 +6,7 @@ These are EKS log groups, and the volumes, load balancers and security groups of
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
+from kube_ha.cli.aws.restored_volumes import claim_of
 from kube_ha.cli.aws.session import Aws, explain_errors
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.stack_state import Resource
@@ -65,9 +66,7 @@ def describe_volumes(aws: Aws, stack: str) -> Iterator[str]:
     """
     filters = [{"Name": "tag-key", "Values": [kubernetes_tag(stack)]}]
     for volume in aws.list_all("ec2", "describe_volumes", "Volumes", Filters=filters):
-        tags = {tag["Key"]: tag["Value"] for tag in volume["Tags"]}
-        claim = "/".join(tags.get(f"kubernetes.io/created-for/pvc/{part}", "?") for part in ("namespace", "name"))
-        name = volume["VolumeId"]
+        name, claim = volume["VolumeId"], claim_of(volume)
         yield (
             f"volume {name} of PersistentVolumeClaim {claim}: delete it with `aws ec2 delete-volume --region"
             f" {aws.region} --volume-id {name}`"

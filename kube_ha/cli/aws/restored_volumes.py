@@ -17,10 +17,13 @@ def tags_of(volume: Mapping[str, Any]) -> dict[str, str]:
     return {tag["Key"]: tag["Value"] for tag in volume.get("Tags", ())}
 
 
-def describe(volume: Mapping[str, Any]) -> str:
+def claim_of(volume: Mapping[str, Any]) -> str:
     tags = tags_of(volume)
-    claim = "/".join(tags.get(f"kubernetes.io/created-for/pvc/{part}", "?") for part in ("namespace", "name"))
-    return f"{volume['VolumeId']} (claim {claim} of cluster {tags.get(VOLUME_TAG, '?')})"
+    return "/".join(tags.get(f"kubernetes.io/created-for/pvc/{part}", "?") for part in ("namespace", "name"))
+
+
+def describe(volume: Mapping[str, Any]) -> str:
+    return f"{volume['VolumeId']} (claim {claim_of(volume)} of cluster {tags_of(volume).get(VOLUME_TAG, '?')})"
 
 
 def adopt(aws: Aws, cluster: str, key_arn: str, disks: Sequence[str], *, carry_out: bool) -> Iterator[str]:

@@ -147,6 +147,7 @@ def plan(old: Sequence[Object], live: Iterable[Object], volumes: Sequence[Object
     current = {identity(obj): obj for obj in live}
     available = available_volumes(old, volumes)
     returning = {identity(obj) for obj in old} - current.keys()
+    after_recovery = returning | current.keys()
     own = {identity(obj) for obj in user_objects(old, available)}
     objects, left, remade, existing = [], [], [], []
     for obj in old:
@@ -163,7 +164,7 @@ def plan(old: Sequence[Object], live: Iterable[Object], volumes: Sequence[Object
                 reason = "comes back with a new token. Give the new token to clients outside the cluster"
             elif not (is_finished(obj) or is_terminating(obj) or kind(obj) == "VolumeSnapshot"):
                 objects.append(prepare_for_creation(obj, available))
-        elif not (reason := describe_unmade(obj, returning | current.keys())):
+        elif not (reason := describe_unmade(obj, after_recovery)):
             remade.append(obj)
         if reason:
             left.append(f"{full_title(obj)}: {reason}")
@@ -287,9 +288,7 @@ def describe_loss(obj: Object, volumes: Mapping[str, Object]) -> str:
 def describe_unmade(obj: Object, present: Container[Identity]) -> str:
     """Explain why a controller will not bring back an object that is left to it, or return "" if it will."""
     references = obj["metadata"].get("ownerReferences", ())
-    if kind(obj) == CLAIM and any(kind(owner) != "Pod" for owner in references):
-        return describe_loss(obj, {})
-    if is_finished(obj):
+    if is_finished(obj) or (kind(obj) == CLAIM and any(kind(owner) != "Pod" for owner in references)):
         return describe_loss(obj, {})
     for owner in references:
         if owner.get("controller") and not any(name in present for name in owner_names(obj, owner)):

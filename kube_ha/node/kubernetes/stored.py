@@ -2,7 +2,9 @@
 
 import json
 import re
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import reduce
 from typing import Final
 
 from kube_ha.node.etcd.protobuf import fields
@@ -123,3 +125,12 @@ def api_version(value: bytes) -> str:
 def bytes_field(message: bytes, number: int) -> bytes:
     field_value = dict(fields(message)).get(number, b"")
     return field_value if isinstance(field_value, bytes) else b""
+
+
+def text_field(value: bytes, *paths: tuple[int, ...]) -> str:
+    """Return the first of several text fields that a stored object has, or "". A path lists protobuf field numbers."""
+    for path in paths:
+        with suppress(ValueError):
+            if part := reduce(bytes_field, path, value.removeprefix(PROTOBUF)):
+                return part.decode()
+    return ""

@@ -35,12 +35,16 @@ def without_schemas(definition: Object) -> Object:
     return {"metadata": {"name": definition["metadata"]["name"]}, "spec": {**definition["spec"], "versions": versions}}
 
 
+def is_served(definition: Object) -> bool:
+    return any(version["served"] for version in definition["spec"]["versions"])
+
+
 def definitions(kubectl: Kubectl) -> list[Object]:
     """Wait until the API server serves all established CRDs, and return them without schemas."""
     established = [
         without_schemas(crd)
         for crd in all_definitions(kubectl)
-        if any(version["served"] for version in crd["spec"]["versions"])
+        if is_served(crd)
         and any(
             (condition["type"], condition["status"]) == ("Established", "True")
             for condition in crd["status"]["conditions"] or ()

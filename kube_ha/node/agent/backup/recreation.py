@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any, Final
 
-from kube_ha.node.agent.backup.discovery import wait_until_served
+from kube_ha.node.agent.backup.discovery import is_served, wait_until_served
 from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, KubectlTimeoutError, as_json_list
 from kube_ha.node.kubernetes import owner_references
 from kube_ha.node.kubernetes.object_recovery import IMMUTABLE, describe_conflict
@@ -48,10 +48,6 @@ def create_all(kubectl: Kubectl, objects: Sequence[Object]) -> Iterator[str]:
         if name == DEFINITION:
             wait_until_served(kubectl, [obj for obj in batch if obj not in pending and is_served(obj)])
     yield from retry(kubectl, pending)
-
-
-def is_served(definition: Object) -> bool:
-    return any(version["served"] for version in definition["spec"]["versions"])
 
 
 def create_batch(kubectl: Kubectl, objects: Sequence[Object]) -> list[Object]:

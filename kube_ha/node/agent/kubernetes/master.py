@@ -114,7 +114,7 @@ class Kubernetes(Step):
 
 
 def describe_unready(context: Context, symptom: str) -> str:
-    """Say why the API server is not ready. Prefer the error of a component that exits to the failed request."""
+    """Return why the API server is not ready. A component's exit error takes priority over the failed request."""
     causes = (context.warnings.get(exits.subject(name)) for name in ("containerd", "kubelet", API_SERVER))
     return f"this node's API server is not ready: {next(filter(None, causes), symptom)}"
 
