@@ -93,7 +93,7 @@ class Bench:
             return "a machine is not ready"
         try:
             if count := simulated_nodes.start_pending_pods(self.api):
-                return f"{count} pods are pending"
+                return f"at least {count} pods are pending"
             listed = self.api.call("GET", "/api/v1/nodes", timeout=30)["items"]
         except ApiError as error:
             return str(error)

@@ -132,8 +132,11 @@ def ensure(connection: HTTPSConnection, path: str, body: dict[str, Any]) -> None
 
 
 def start_pending_pods(api: Api) -> int:
-    """Change each pending pod, and return their number. kwok misses a pod if it has not seen the pod's Node yet."""
-    pending = api.call("GET", "/api/v1/pods?fieldSelector=status.phase=Pending", timeout=30)["items"]
+    """Change some pending pods, and return their number. kwok misses a pod if it has not seen the pod's Node yet.
+
+    The number is limited, because most pending pods are only waiting for their turn.
+    """
+    pending = api.call("GET", "/api/v1/pods?fieldSelector=status.phase=Pending&limit=100", timeout=30)["items"]
     for metadata in (entry["metadata"] for entry in pending):
         path = f"/api/v1/namespaces/{metadata['namespace']}/pods/{metadata['name']}"
         api.call("PATCH", path, {"metadata": {"annotations": {NAME: str(time.time())}}})

@@ -101,8 +101,10 @@ def change(event: bytes, time: float = 0) -> Change:
 
 def revision_of(event: bytes) -> int:
     """Return the revision of an etcd watch event, or raise `ValueError`. This is faster than `change`."""
-    pair = next((value for number, value in fields(event) if number == 2), None)
-    return _int(next((value for number, value in fields(_bytes(pair)) if number == 3), None))
+    for number, value in fields(_bytes(dict(fields(event)).get(2))):
+        if number == 3:
+            return _int(value)
+    return 0
 
 
 class SegmentWriter:

@@ -5,17 +5,22 @@ from typing import Final
 
 VARINT: Final = 0
 BYTES: Final = 2
+MAX_VARINT_BYTES: Final = 10
 
 
 def fields(message: bytes) -> Iterator[tuple[int, int | bytes]]:
     """Yield the number and value of each field. Raise `ValueError` if the message is invalid."""
-    offset = 0
-    while offset < len(message):
-        tag, offset = _decode_varint(message, offset)
-        value, offset = _decode_varint(message, offset)
+    offset, size = 0, len(message)
+    while offset < size:
+        # Most tags and values have one byte each, and every write to etcd passes through here.
+        if offset + 1 < size and (tag := message[offset]) | (value := message[offset + 1]) < 0x80:
+            offset += 2
+        else:
+            tag, offset = _decode_varint(message, offset)
+            value, offset = _decode_varint(message, offset)
         if tag & 7 == VARINT:
             yield tag >> 3, value
-        elif tag & 7 == BYTES and offset + value <= len(message):
+        elif tag & 7 == BYTES and offset + value <= size:
             yield tag >> 3, message[offset : offset + value]
             offset += value
         else:
@@ -39,15 +44,10 @@ def _encode_varint(value: int) -> bytes:
 
 
 def _decode_varint(message: bytes, offset: int) -> tuple[int, int]:
-    # Most varints have one byte, and every write to etcd passes through here.
-    if offset < len(message) and (first := message[offset]) < 0x80:
-        return first, offset + 1
-    value = 0
-    for shift in range(0, 70, 7):
-        if offset >= len(message):
-            break
-        value |= (message[offset] & 0x7F) << shift
-        offset += 1
-        if message[offset - 1] < 0x80:
-            return value, offset
+    value = shift = 0
+    for byte in message[offset : offset + MAX_VARINT_BYTES]:
+        value |= (byte & 0x7F) << shift
+        shift += 7
+        if byte < 0x80:
+            return value, offset + shift // 7
     raise ValueError("cannot decode the protobuf message: a varint is not terminated before the message ends")

@@ -6,13 +6,14 @@ import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from unittest.mock import Mock
 
 import grpc
 import pytest
 from hyperframe.frame import DataFrame, GoAwayFrame, HeadersFrame, PingFrame
 
 from kube_ha import node
-from kube_ha.node.agent.etcd.grpc import WINDOW, Connection, GrpcError, RefusedCallError
+from kube_ha.node.agent.etcd.grpc import WINDOW, Connection, GrpcError, RefusedCallError, take_frame
 from kube_ha.toolchain.cloud_libraries import SDKS
 from kube_ha.toolchain.image.libraries import REQUIRED
 
@@ -111,3 +112,29 @@ def test_machines_have_every_library_that_the_agent_imports() -> None:
                 modules.add(statement.module)
     libraries = {module.partition(".")[0] for module in modules} - sys.stdlib_module_names - {"kube_ha"}
     assert libraries - {*SDKS["aws"], "botocore", "pydantic_core"} == set(REQUIRED)
+
+
+def test_waiting_frames_are_decoded_together_and_survive_a_closed_connection(monkeypatch: pytest.MonkeyPatch) -> None:
+    messages = [b"event %d" % number for number in range(100)]
+    frames = [DataFrame(1, b"\0" + len(message).to_bytes(4, "big") + message) for message in messages]
+    frames[50].flags.add("PADDED")
+    frames[50].pad_length = 3
+    client, server = socket.socketpair()
+    with Connection(client) as connection, server:
+        connection.open("test/Watch", b"")
+        headers = HeadersFrame(1, b"\x88", flags=["END_HEADERS"])
+        server.sendall(b"".join(frame.serialize() for frame in (headers, *frames))[:-1])
+        server.shutdown(socket.SHUT_WR)
+        monkeypatch.setattr(connection._http, "receive_data", decode := Mock(wraps=connection._http.receive_data))
+        connection.read_ahead()
+        assert [connection.receive() for _ in messages[:-1]] == messages[:-1]
+        assert decode.call_count == 4
+        with pytest.raises(GrpcError, match="closed the connection"):
+            connection.receive()
+
+
+def test_joined_frame_stays_within_the_limit_and_within_one_stream() -> None:
+    received = bytearray(b"".join(DataFrame(stream, bytes(100)).serialize() for stream in (1, 1, 1, 3)))
+    joined = [take_frame(received, 250) for _ in range(3)]
+    assert joined == [DataFrame(stream, bytes(size)).serialize() for stream, size in ((1, 200), (1, 100), (3, 100))]
+    assert not received

@@ -43,6 +43,14 @@ STAGGER_FRACTION: Final = 0.1
 The file size limits differ by the same fraction. One member can therefore finish its upload before the next member
 starts. If it does not, both members upload the same writes.
 """
+BATCH_SECONDS: Final = 0.2
+"""Pause during which events collect in the socket's buffer.
+
+Waking up for each event costs much more processor time than handling it. The recorded time of an event can be late by
+this amount, but is never early.
+"""
+POLL_SECONDS: Final = 0.001
+STOP_SECONDS: Final = 1.0
 PEER_TIMEOUT_SECONDS: Final = 0.2
 JUMP_SECONDS: Final = 1.0
 CLOCK_SECONDS: Final = 3600.0
@@ -77,17 +85,33 @@ class Writer:
         Errors from the watch and from the object store are raised to the caller.
         """
         while not until.is_set():
-            try:
-                events = self._watch.events(timeout=min(max(self._seconds_until_turn(), 0.01), 1))
-            except (GrpcError, OSError):
-                # etcd may have lost its disk, so these events could be the only copy.
-                self._flush()
-                raise
-            for event in events:
-                self._add(PendingEvent(event, revision_of(event), time.monotonic()))
-            if not self._watch.within_revision:
-                self._upload_if_due()
+            has_events = self._receive(timeout=min(max(self._seconds_until_turn(), POLL_SECONDS), 1))
+            if has_events and self._seconds_until_turn() > BATCH_SECONDS:
+                until.wait(BATCH_SECONDS)
+                self._receive_waiting(until)
         self._flush()
+
+    def _receive_waiting(self, until: Event) -> None:
+        """Receive events until none is waiting. Under constant load, stop soon after `until` is set."""
+        deadline = time.monotonic() + STOP_SECONDS
+        self._watch.read_ahead()
+        while self._receive(POLL_SECONDS):
+            if until.is_set() and time.monotonic() > deadline:
+                return
+
+    def _receive(self, timeout: float) -> bool:
+        """Receive one watch response, and upload if it is this member's turn. Return whether events arrived."""
+        try:
+            events = self._watch.events(timeout=timeout)
+        except (GrpcError, OSError):
+            # etcd may have lost its disk, so these events could be the only copy.
+            self._flush()
+            raise
+        for event in events:
+            self._add(PendingEvent(event, revision_of(event), time.monotonic()))
+        if not self._watch.within_revision:
+            self._upload_if_due()
+        return bool(events)
 
     def _add(self, pending: PendingEvent) -> None:
         if self._pending and pending.revision > self._pending[-1].revision:

@@ -6,6 +6,7 @@ client, HTTP/2 flow control slows etcd down instead, and etcd later reads the un
 
 import socket
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Final, Self
 from urllib.parse import unquote
 
@@ -22,6 +23,9 @@ WINDOW: Final = 1024 * 1024
 The h2 library sends a window update each time half of this amount has been received.
 """
 CHUNK: Final = 65_536
+FRAME_HEADER: Final = 9
+"""Size of an HTTP/2 frame header: payload length (3 bytes), type (1), flags (1) and stream (4). See RFC 9113, 4.1."""
+DATA_WITHOUT_FLAGS: Final = b"\0\0"
 
 CONFIGURATION: Final = H2Configuration(
     # These checks cost CPU time on every call. Our headers are constants, and only the status is read from etcd's.
@@ -110,7 +114,6 @@ class Connection:
             RefusedCallError: The call ended with an error status.
             TimeoutError: No message arrived within `timeout` seconds. The call stays open.
         """
-        self._socket.settimeout(timeout)
         while True:
             size = 5 + int.from_bytes(self._message[1:5], "big")
             if len(self._message) >= size:
@@ -121,17 +124,27 @@ class Connection:
                 raise RefusedCallError(f"etcd rejected the call to {self._method}: {self._failure}")
             if self._ended:
                 return None
+            self._socket.settimeout(timeout)
             self._process_frame()
+
+    def read_ahead(self) -> None:
+        """Read the data that has already arrived, so that `receive` can decode many small messages together."""
+        timeout = self._socket.gettimeout()
+        self._socket.settimeout(0)
+        # The usual error means that no more data is waiting. After any other error, `receive` fails too.
+        with suppress(OSError):
+            while len(self._received) < WINDOW // 2 and (chunk := self._socket.recv(CHUNK)):
+                self._received += chunk
+        self._socket.settimeout(timeout)
 
     def _process_frame(self) -> None:
         # Pass one frame at a time. h2 rejects any frame after GOAWAY, and would drop the watch events in that batch.
-        while len(self._received) < (size := 9 + int.from_bytes(self._received[:3], "big")):
+        while len(self._received) < frame_size(self._received):
             self._flush()
             if not (chunk := self._socket.recv(CHUNK)):
                 raise GrpcError("etcd closed the connection")
             self._received += chunk
-        frame = self._received[:size]
-        del self._received[:size]
+        frame = take_frame(self._received, self._http.max_inbound_frame_size)
         try:
             for event in self._http.receive_data(frame):
                 self._handle(event)
@@ -162,6 +175,26 @@ class Connection:
                 raise GrpcError(
                     "sending a request to etcd timed out, because etcd stopped reading from the connection"
                 ) from None
+
+
+def frame_size(received: bytearray) -> int:
+    return FRAME_HEADER + int.from_bytes(received[:3], "big")
+
+
+def take_frame(received: bytearray, max_payload: int) -> bytes:
+    """Remove the first frame from `received`, and return it joined with the DATA frames of its stream that follow.
+
+    etcd sends a frame for each write, and h2 needs about as long for a small frame as for a large frame.
+    """
+    header, payload = bytes(received[3:FRAME_HEADER]), bytearray()
+    size = frame_size(received)
+    while True:
+        payload += received[FRAME_HEADER:size]
+        del received[:size]
+        size = frame_size(received)
+        continues = header.startswith(DATA_WITHOUT_FLAGS) and received[3:FRAME_HEADER] == header
+        if not continues or size > len(received) or len(payload) + size > max_payload:
+            return len(payload).to_bytes(3, "big") + header + payload
 
 
 def describe_failure(trailers: Mapping[bytes, bytes]) -> str | None:

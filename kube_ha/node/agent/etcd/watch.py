@@ -48,6 +48,10 @@ class Watch:
         self.within_revision = False
         """Whether more events of the current etcd revision will follow in the next watch response."""
 
+    def read_ahead(self) -> None:
+        """Fetch the responses that have already arrived, which makes the next calls of `events` faster."""
+        self._connection.read_ahead()
+
     def events(self, timeout: float) -> list[bytes]:
         """Return the next encoded `mvccpb.Event` messages, or an empty list after `timeout` seconds.
 
