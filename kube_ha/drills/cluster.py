@@ -89,12 +89,15 @@ def redundancy_problems(
     for pod in pods:
         if _is_worker_daemon(pod, masters) or pod["metadata"].get("labels", {}).get("k8s-app") in IGNORED_ADD_ONS:
             continue
+        # A finished pod stays in the API until garbage collection. Its controller has created another pod.
+        if pod.get("status", {}).get("phase") in ("Succeeded", "Failed"):
+            continue
         name = pod["metadata"]["name"]
         for status in pod.get("status", {}).get("containerStatuses", []):
             reason = status.get("state", {}).get("waiting", {}).get("reason")
             if reason == "CrashLoopBackOff":
                 problems.append(f"pod {name} is in CrashLoopBackOff after {status.get('restartCount')} restarts")
-        if not _has_condition(pod, "Ready") and pod.get("status", {}).get("phase") != "Succeeded":
+        if not _has_condition(pod, "Ready"):
             problems.append(f"pod {name} is not ready")
     return problems
 

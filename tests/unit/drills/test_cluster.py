@@ -22,6 +22,11 @@ def not_ready(resource: dict[str, Any], **status: object) -> dict[str, Any]:
     return resource | {"status": {"conditions": [{"type": "Ready", "status": "False"}]} | status}
 
 
+def test_pod_that_a_replaced_node_rejected_is_no_problem() -> None:
+    rejected = not_ready(POD, phase="Failed", reason="NodeAffinity")
+    assert redundancy_problems(HEALTHY_MEMBERS, {"master-1": None}, [NODE], [POD, rejected], {}) == []
+
+
 WAITING = {"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "restartCount": 7}
 
 

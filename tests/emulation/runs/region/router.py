@@ -71,8 +71,11 @@ class Router:
 
 
 def port(instance: Instance) -> str:
-    """Return the name of a machine's router port. Interface names are limited to 15 characters."""
-    return f"i{instance.id[-12:]}"
+    """Return the name of a machine's router port. Interface names are limited to 15 characters.
+
+    The name must not start with `if`. If no interface has a name such as `if5db`, `ip` uses interface number 5.
+    """
+    return f"p{instance.id[-12:]}"
 
 
 def gateway(instance: Instance) -> str:

@@ -63,8 +63,8 @@ def test_group_and_prefix_list_references_resolve_to_addresses() -> None:
 
 def test_foreign_source_addresses_pass_only_without_the_source_check() -> None:
     text = ruleset([instance(1), instance(2, checks_source=False)], NETWORK)
-    assert f'iifname "i{instance(1).id[-12:]}" ip saddr != {{ 10.77.17.1 }} drop' in text
-    assert f'iifname "i{instance(2).id[-12:]}" ip saddr' not in text
+    assert f'iifname "p{instance(1).id[-12:]}" ip saddr != {{ 10.77.17.1 }} drop' in text
+    assert f'iifname "p{instance(2).id[-12:]}" ip saddr' not in text
 
 
 def test_zone_partition_also_drops_established_connections() -> None:
