@@ -235,6 +235,15 @@ class AuthoritySettings(TypedDict, total=False):
     old number and the new number."""
 
 
+class GpuSettings(TypedDict, total=False):
+    """GPUs that are attached to each machine of a GKE node pool."""
+
+    type: Required[str]
+    """Accelerator type, such as nvidia-l4."""
+    count: int
+    """Number of GPUs in each machine. Default: 1."""
+
+
 class WorkerGroup(TypedDict, total=False):
     """A group of identical worker machines."""
 
@@ -260,9 +269,11 @@ class WorkerGroup(TypedDict, total=False):
     kubelet: Mapping[str, Any]
     """Fields of KubeletConfiguration for this group. They override the cluster's `kubelet` setting."""
     disk_gb: int
-    """On AWS: size of each machine's disk in GiB. A change replaces the group's machines. Default: 50."""
+    """Size of each machine's disk in GiB. Default: 50, or on AKS a size that depends on the machine type."""
+    gpu: GpuSettings
+    """GPUs of each machine. GKE installs their driver. On EKS and AKS, the machine type alone selects the GPUs."""
     security_group_ids: Sequence[pulumi.Input[str]]
-    """On AWS: IDs of up to four additional security groups. A change replaces the group's machines."""
+    """On AWS: IDs of up to four additional security groups."""
 
 
 class MonitoringSettings(TypedDict, total=False):
@@ -280,6 +291,32 @@ class NodeSettings(TypedDict, total=False):
     """Machine type. Default: depends on the scenario (docs/levers.md)."""
     per_zone: int
     """Number of nodes in each zone, up to 100. Default: 1."""
+    disk_gb: int
+    """Size of each node's disk in GiB. Default: 50, or on AKS a size that depends on the machine type."""
+
+
+class AccessGrant(TypedDict, total=False):
+    """Access to a managed cluster with fewer rights than an administrator."""
+
+    principal: Required[pulumi.Input[str]]
+    """User, group or role, in the same format as in `administrators`."""
+    role: Required[Literal["view", "edit"]]
+    """`view` reads most objects, but not Secrets. `edit` also reads Secrets and changes applications."""
+    namespaces: Sequence[str]
+    """Namespaces that the role applies to. Default: the whole cluster. On GKE, every cluster in the project."""
+
+
+class CloudAddOn(TypedDict, total=False):
+    """An add-on that EKS, AKS or GKE installs and maintains."""
+
+    name: Required[str]
+    """The cloud's name for the add-on, such as vpc-cni, azureKeyvaultSecretsProvider or gcsFuseCsiDriver."""
+    enabled: bool
+    """Install the add-on. Set this to false to remove it. Default: true."""
+    version: str
+    """Version of the add-on, such as v1.20.4-eksbuild.1. Default: EKS's default for the Kubernetes version."""
+    configuration: Mapping[str, Any]
+    """The add-on's own configuration. It is merged over kube-ha's values, and is not stored as a secret."""
 
 
 class WatchedTargets(TypedDict, total=False):
@@ -315,6 +352,21 @@ class DnsSettings(TypedDict, total=False):
 
     failover: FailoverSettings
     """A DNS name that fails over to another cluster when this cluster fails."""
+
+
+class MaintenanceSettings(TypedDict, total=False):
+    """Times and pace of the automatic upgrades of AKS and GKE."""
+
+    days: Sequence[Literal["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"]]
+    """Days of the weekly window. AKS upgrades Kubernetes on the first day, and node images on the last. Default:
+    Tuesday and Wednesday on AKS, Saturday and Sunday on GKE."""
+    start_hour: int
+    """Hour at which the window starts, in UTC. Default: 2 on AKS, 0 on GKE."""
+    hours: int
+    """Length of the window. GKE requires 12 hours a week in total. Default: 4 on AKS, 6 on GKE."""
+    channel: Literal["patch", "rapid", "regular", "stable", "extended"]
+    """Release channel. Default: on AKS `stable`, or `patch` if `kubernetesVersion` is set. On GKE `regular`, or
+    `stable` in the critical scenario."""
 
 
 class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
@@ -383,7 +435,7 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     load_balancer: LoadBalancerSettings
     """Access to the Kubernetes API."""
     machines: MachineSettings
-    """Instance types and image of the machines."""
+    """Instance types, image and IAM settings of the machines."""
     authentication: AuthenticationSettings
     """User authentication, in addition to the administrator's kubeconfig."""
     authorities: AuthoritySettings
@@ -432,6 +484,8 @@ class EksControlPlaneArgs(TypedDict, total=False):
     """Address ranges of machines, pods and Services."""
     load_balancer: LoadBalancerSettings
     """Access to the Kubernetes API."""
+    machines: MachineSettings
+    """Instance types, image and IAM settings of the machines."""
     nodes: NodeSettings
     """Machine type and number of the nodes in a managed cluster's default node pool."""
     workers: Sequence[WorkerGroup]
@@ -440,6 +494,13 @@ class EksControlPlaneArgs(TypedDict, total=False):
     administrators: Sequence[pulumi.Input[str]]
     """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM
     members."""
+    access: Sequence[AccessGrant]
+    """Users, groups and roles that may view or edit the cluster's objects, but not administer it."""
+    cloud_add_ons: Sequence[CloudAddOn]
+    """The cloud's add-ons to install, configure or remove, compared with kube-ha's choice (docs/managed.md)."""
+    encryption_key: pulumi.Input[str]
+    """ID of your own key for the cluster's Secrets, disks and backups (docs/managed.md). Default: the stack creates a
+    key."""
     dns: DnsSettings
     """DNS failover between two clusters."""
     monitoring: MonitoringSettings
@@ -485,6 +546,15 @@ class AksControlPlaneArgs(TypedDict, total=False):
     administrators: Sequence[pulumi.Input[str]]
     """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM
     members."""
+    access: Sequence[AccessGrant]
+    """Users, groups and roles that may view or edit the cluster's objects, but not administer it."""
+    cloud_add_ons: Sequence[CloudAddOn]
+    """The cloud's add-ons to install, configure or remove, compared with kube-ha's choice (docs/managed.md)."""
+    encryption_key: pulumi.Input[str]
+    """ID of your own key for the cluster's Secrets, disks and backups (docs/managed.md). Default: the stack creates a
+    key."""
+    maintenance: MaintenanceSettings
+    """Maintenance window and release channel."""
     monitoring: MonitoringSettings
     """Recipients of alarms."""
     tags: Mapping[str, pulumi.Input[str]]
@@ -530,6 +600,15 @@ class GkeControlPlaneArgs(TypedDict, total=False):
     administrators: Sequence[pulumi.Input[str]]
     """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM
     members."""
+    access: Sequence[AccessGrant]
+    """Users, groups and roles that may view or edit the cluster's objects, but not administer it."""
+    cloud_add_ons: Sequence[CloudAddOn]
+    """The cloud's add-ons to install, configure or remove, compared with kube-ha's choice (docs/managed.md)."""
+    encryption_key: pulumi.Input[str]
+    """ID of your own key for the cluster's Secrets, disks and backups (docs/managed.md). Default: the stack creates a
+    key."""
+    maintenance: MaintenanceSettings
+    """Maintenance window and release channel."""
     monitoring: MonitoringSettings
     """Recipients of alarms."""
     tags: Mapping[str, pulumi.Input[str]]

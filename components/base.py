@@ -1,6 +1,7 @@
 """Base class of the control plane components of all platforms (such as EKS or AKS), and their common outputs."""
 
 import asyncio
+import os
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -10,6 +11,7 @@ from typing import Any, Final, TypeVar
 import pulumi
 
 from kube_ha.components import protection
+from kube_ha.components.deployed import Deployed
 from kube_ha.components.inputs import NetworkSource, wait
 from kube_ha.components.registry import CLOUDS
 from kube_ha.control_plane import downloads
@@ -37,6 +39,7 @@ class ControlPlaneArgs:
     """Kubernetes version of the workers, or empty if it equals the control plane's version."""
     saved: Mapping[str, Any] = field(default_factory=dict)
     """Values that the last successful Pulumi update saved in the stack's state, such as checksums of downloads."""
+    deployed: Deployed = field(default_factory=Deployed)
     configuration: UserConfiguration = field(default_factory=UserConfiguration)
     """The settings that the machines of a self-managed control plane apply in place."""
     attempted_revision: str = ""
@@ -65,6 +68,11 @@ def report_settings_errors(stack: str) -> Iterator[None]:
         yield
     except SettingsError as error:
         raise pulumi.RunError(f"stack {stack}:\n{error}") from None
+
+
+def is_turned_off(variable: str) -> bool:
+    """Return whether the user turned a feature off with this environment variable."""
+    return os.environ.get(variable, "").strip().lower() in ("no", "false", "0")
 
 
 def provider_options(args: ControlPlaneArgs) -> pulumi.ResourceOptions:

@@ -27,6 +27,7 @@ T = TypeVar("T")
 Path = tuple[str | int, ...]
 
 PLACEHOLDERS: Final[Mapping[str, str]] = {
+    "access.*.principal": UNKNOWN,
     "administrators.*": UNKNOWN,
     **dict.fromkeys(SECRET, UNKNOWN),
     **{f"{group}.extraArgs.*": UNKNOWN for group in ("apiServer", "controllerManager", "scheduler", "etcd")},
@@ -37,6 +38,7 @@ PLACEHOLDERS: Final[Mapping[str, str]] = {
     "dns.failover.watched.loadBalancer": f"net/{UNKNOWN}/0000000000000000",
     "dns.failover.watched.targetGroup": f"targetgroup/{UNKNOWN}/0000000000000000",
     "dns.failover.zoneId": UNKNOWN.upper(),
+    "encryptionKey": UNKNOWN,
     "loadBalancer.certificate": "arn:aws:acm:{region}:000000000000:certificate/0",
     "loadBalancer.endpoint": f"{UNKNOWN}.invalid",
     "machines.image": f"ami-{UNKNOWN}",
@@ -65,7 +67,7 @@ ASSUMED_RANGE: Final = IPv4Network("10.255.0.0/16")
 """Dummy address range for a user-supplied network. A preview uses this range if the network does not exist yet."""
 
 NETWORK: Final = ("network", "existing")
-IMMUTABLE: Final = (NETWORK, ("loadBalancer", "endpoint"))
+IMMUTABLE: Final = (NETWORK, ("loadBalancer", "endpoint"), ("encryptionKey",))
 """Paths of the immutable settings that accept a Pulumi Output.
 
 If the Output is unknown, a preview uses the setting's previous value. `pulumi up` later checks that the real value has
@@ -191,7 +193,8 @@ class Resolver:
             return before
         if is_network_setting:
             self.result.network = NetworkSource.UNKNOWN
-        placeholder = template.format(key=path[-1], region=self.region)
+        index = next((part for part in path if isinstance(part, int)), 0)
+        placeholder = template.format(key=path[-1], index=index, region=self.region)
         self.result.placeholders.add(placeholder)
         return placeholder
 

@@ -13,6 +13,7 @@ from pulumi.runtime import config as stack_configuration
 
 from kube_ha.components import base, providers
 from kube_ha.components.configuration import attempted_revision
+from kube_ha.components.deployed import Deployed
 from kube_ha.components.inputs import NetworkSource, Resolved, without_secrets
 from kube_ha.components.registry import PLATFORMS, Management
 from kube_ha.control_plane import downloads
@@ -64,7 +65,7 @@ def guard_upgrade(target: str, component: str = "") -> None:
     Raises:
         RunError: The check or the snapshot failed.
     """
-    if os.environ.get(kubernetes_version.CHECKS, "").strip().lower() not in ("no", "false", "0"):
+    if not base.is_turned_off(kubernetes_version.CHECKS):
         from kube_ha.cli import upgrade_guard  # noqa: PLC0415 - slow to import, and most runs do not need it
 
         upgrade_guard.guard(target, component)
@@ -151,6 +152,7 @@ def control_plane(
         topology=topology,
         workers_version=workers_version,
         saved=saved,
+        deployed=Deployed.from_state(state, name),
         configuration=configuration,
         attempted_revision=attempted_revision(state, name),
         account=providers.account_in(state, name, platform.cloud.account),

@@ -46,7 +46,8 @@ class ControlPlaneOnAws(ControlPlane):
         super().__init__(name, args, pulumi.ResourceOptions.merge(opts, extra_options))
         self.is_development = self.topology.scenario is Scenario.DEVELOPMENT
         self.invoke_options = pulumi.InvokeOptions(parent=self, provider=provider)
-        self.account = aws.get_caller_identity(opts=self.invoke_options).account_id
+        self.caller = aws.get_caller_identity(opts=self.invoke_options)
+        self.account = self.caller.account_id
         check_account(name, args, self.account)
         self.partition = aws.get_partition(opts=self.invoke_options).partition
         provider_region = provider_region or self.region_of_profile()

@@ -38,6 +38,8 @@ class MachineType:
     name: str
     architecture: str
     """CPU architecture as Debian names it: `amd64` or `arm64`."""
+    accelerator: str = ""
+    """`NVIDIA` or `NEURON` if an EKS node of this type needs the image with these drivers."""
 
 
 def types_for_roles(
@@ -163,7 +165,9 @@ def type_for_eks_nodes(
             f"kube-ha:{setting}: {name} has {info.memory_size} MiB of memory, but a node needs"
             f" {MIN_NODE_MEMORY_MIB} MiB or more. Choose a larger instance type."
         )
-    return MachineType(name, "arm64" if "arm64" in info.supported_architectures else "amd64")
+    has_nvidia_gpu = any(gpu.manufacturer == "NVIDIA" for gpu in info.gpuses or ())
+    accelerator = "NVIDIA" if has_nvidia_gpu else "NEURON" if info.neuron_devices else ""
+    return MachineType(name, "arm64" if "arm64" in info.supported_architectures else "amd64", accelerator)
 
 
 def types_for_node_pool(pool: NodePool, default: Sequence[str], opts: pulumi.InvokeOptions) -> Sequence[MachineType]:
@@ -183,6 +187,11 @@ def types_for_node_pool(pool: NodePool, default: Sequence[str], opts: pulumi.Inv
             f"kube-ha:{setting}: {mismatched[0].name} is {mismatched[0].architecture}, but {types[0].name} is"
             f" {types[0].architecture}. All instance types in a worker group must have the same architecture."
             " Create a group for each architecture."
+        )
+    if mismatched := [item for item in types if item.accelerator != types[0].accelerator]:
+        raise SettingsError(
+            f"kube-ha:{setting}: {mismatched[0].name} and {types[0].name} need images with different GPU drivers."
+            " Create a group for each."
         )
     return types
 

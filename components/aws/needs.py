@@ -120,11 +120,11 @@ def requirements(
     if settings.control_plane is Management.MANAGED:
         count = settings.nodes.per_zone * len(zones)
         machines = Counter({chosen[NODE_TYPE_SETTING]: count})
+        disk, secrets = count * (settings.nodes.disk_gb or NODE_GIB), 0
         for pool in node_pools(settings):
             size = pool.max_size if at_max_size else pool.min_size
             (spot if pool.spot else machines)[chosen[f"{pool.setting}.types"]] += size
-            count += size
-        disk, secrets = count * NODE_GIB, 0
+            disk += size * (pool.disk_gb or NODE_GIB)
         services: Sequence[str] = endpoints.EKS
     else:
         groups = machine_groups.groups(topology)
@@ -152,7 +152,7 @@ def requirements(
         public_zones=len(zones) * public,
         disk_gib=disk,
         secrets=secrets,
-        keys=2 if settings.backups.copy_region else 1,
+        keys=(not settings.encryption_key) + bool(settings.backups.copy_region),
         managed=eks_tier(settings),
     )
 

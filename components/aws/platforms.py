@@ -47,6 +47,8 @@ AWS: Final = CloudSpec(
     placeholders={
         "network.existing.vpc": f"vpc-{UNKNOWN}",
         "administrators.*": f"arn:aws:iam::000000000000:role/{UNKNOWN}-{{key}}",
+        "access.*.principal": f"arn:aws:iam::000000000000:role/{UNKNOWN}-access-{{index}}",
+        "encryptionKey": f"arn:aws:kms:{{region}}:000000000000:key/{UNKNOWN}",
     },
     commands=commands,
 )

@@ -35,3 +35,14 @@ def create_role(
 
 POD_IDENTITY: Final = policies.trust_policy("pods.eks.amazonaws.com", "sts:AssumeRole", "sts:TagSession")
 """Trust policy of a role that pods assume through EKS Pod Identity."""
+
+
+def with_permissions_boundary(boundary: str) -> pulumi.ResourceTransformation:
+    """Return a Pulumi transformation that sets the permissions boundary of every IAM role."""
+
+    def add(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:
+        if args.type_ != "aws:iam/role:Role":
+            return None
+        return pulumi.ResourceTransformationResult({**args.props, "permissions_boundary": boundary}, args.opts)
+
+    return add

@@ -14,6 +14,7 @@ from kube_ha.components.azure.virtual_network import (
     outbound_type,
     route_table,
 )
+from kube_ha.components.managed import report_problems
 from kube_ha.settings.existing_network import CONTROL_PLANE, NODES
 from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import Settings, SettingsError
@@ -28,27 +29,44 @@ class ExistingNetwork:
 
     nodes_subnet: str
     api_server_subnet: str
-    outbound: Outbound
+    outbound: str
 
 
 def look_up(
-    settings: Settings, network_settings: ExistingNetworkSettings, opts: pulumi.InvokeOptions
+    settings: Settings,
+    network_settings: ExistingNetworkSettings,
+    opts: pulumi.InvokeOptions,
+    running_outbound: str | None = None,
 ) -> ExistingNetwork:
+    """Look up and validate the network. For a running cluster, problems are only warnings.
+
+    Args:
+        running_outbound: Outbound type of the running cluster. It is kept, because a change replaces the cluster.
+    """
     network = get_resource("VirtualNetwork", network_settings.vpc, opts)
     table = route_table(network, network_settings)
     routes = get_resource("RouteTable", table, opts).get("routes", []) if table else []
-    if lines := [f"{line}." for line in find_problems(settings, network_settings, network, routes)]:
-        raise SettingsError("\n".join(lines))
+    problems = (f"{line}." for line in find_problems(settings, network_settings, network, routes))
+    report_problems(problems, is_running=running_outbound is not None)
     ids = {use: f"{network['id']}/subnets/{name}" for use, name in network_settings.private_subnets.items()}
     egress = outbound_type(find_subnet(network, network_settings.private_subnets[NODES]), routes)
-    return ExistingNetwork(nodes_subnet=ids[NODES], api_server_subnet=ids[CONTROL_PLANE], outbound=egress)
+    if running_outbound not in (None, egress):
+        pulumi.warn(
+            f"{KEY}: the nodes' subnet now suits the outbound type {egress}, but the cluster keeps {running_outbound}."
+            f" To switch, run `az aks update --outbound-type {egress}` and then `pulumi refresh`."
+        )
+    return ExistingNetwork(
+        nodes_subnet=ids[NODES], api_server_subnet=ids[CONTROL_PLANE], outbound=running_outbound or egress
+    )
 
 
-def placeholder(network_settings: ExistingNetworkSettings) -> ExistingNetwork:
+def placeholder(network_settings: ExistingNetworkSettings, running_outbound: str | None = None) -> ExistingNetwork:
     """Return a placeholder network for a preview that cannot look up the real network."""
     ids = {use: f"{network_settings.vpc}/subnets/{name}" for use, name in network_settings.private_subnets.items()}
     return ExistingNetwork(
-        nodes_subnet=ids[NODES], api_server_subnet=ids[CONTROL_PLANE], outbound=Outbound.LOAD_BALANCER
+        nodes_subnet=ids[NODES],
+        api_server_subnet=ids[CONTROL_PLANE],
+        outbound=running_outbound or Outbound.LOAD_BALANCER,
     )
 
 

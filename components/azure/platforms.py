@@ -55,6 +55,9 @@ AZURE: Final = CloudSpec(
     placeholders={
         "network.existing.vpc": NETWORK_ID.format(UNKNOWN, UNKNOWN, UNKNOWN),
         "administrators.*": "ffffffff-ffff-ffff-ffff-{key:0>12}",
+        "access.*.principal": "ffffffff-ffff-ffff-fffe-{index:0>12}",
+        "encryptionKey": f"/subscriptions/{UNKNOWN}/resourceGroups/{UNKNOWN}/providers/Microsoft.KeyVault"
+        f"/vaults/{UNKNOWN}/keys/{UNKNOWN}/versions/{UNKNOWN}",
     },
     commands=commands,
 )

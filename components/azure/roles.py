@@ -20,7 +20,10 @@ This usually takes one or two minutes, although Azure documents up to ten ("Trou
 class Role(StrEnum):
     """IDs of built-in roles, which are the same in all subscriptions (Microsoft Learn, "Azure built-in roles")."""
 
+    AKS_CLUSTER_USER = "4abbcc35-e782-43d8-92c5-2d3f1bd2253f"
     AKS_RBAC_CLUSTER_ADMIN = "b1ff04bb-8a4e-4dc4-8eb5-8693973ce19b"
+    AKS_RBAC_READER = "7f6c6a51-bcf8-42ba-9220-52d62157d7db"
+    AKS_RBAC_WRITER = "a7ffa36f-339b-4b5c-8bdf-e2c188b2c0eb"
     CONTRIBUTOR = "b24988ac-6180-42a0-ab88-20f7382dd24c"
     KEY_VAULT_CONTRIBUTOR = "f25e0fa2-a7c8-4377-a976-54943a77a395"
     KEY_VAULT_CRYPTO_USER = "12338af0-0e69-4776-bea7-57ae8d297424"

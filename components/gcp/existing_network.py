@@ -8,6 +8,7 @@ import pulumi
 
 from kube_ha.components.gcp.vpc_network import KEY, find_problems, subnetworks
 from kube_ha.components.inputs import ASSUMED_RANGE
+from kube_ha.components.managed import report_problems
 from kube_ha.settings.existing_network import CONTROL_PLANE, NODES
 from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import Settings, SettingsError
@@ -31,12 +32,17 @@ class ExistingNetwork:
 
 
 def look_up(
-    settings: Settings, network_settings: ExistingNetworkSettings, opts: pulumi.InvokeOptions
+    settings: Settings,
+    network_settings: ExistingNetworkSettings,
+    opts: pulumi.InvokeOptions,
+    *,
+    is_running: bool = False,
 ) -> ExistingNetwork:
+    """Look up and validate the network. For a running cluster, problems are only warnings."""
     names = subnetworks(settings, network_settings)
     descriptions = {use: get_subnetwork(use, name, opts) for use, name in names.items()}
-    if lines := [f"{line}." for line in find_problems(settings, network_settings, descriptions)]:
-        raise SettingsError("\n".join(lines))
+    problems = (f"{line}." for line in find_problems(settings, network_settings, descriptions))
+    report_problems(problems, is_running=is_running)
     return replace(placeholder(settings, network_settings), cidr=IPv4Network(descriptions[NODES]["ipCidrRange"]))
 
 

@@ -1,13 +1,14 @@
 """Service account of the GKE nodes, and IAM bindings of the cluster's administrators."""
 
 import re
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Final
 
 import pulumi
 from pulumi_gcp import projects, serviceaccount
 
+from kube_ha.settings.managed import AccessGrant
 from kube_ha.settings.stack import SettingsError
 
 NODE_ROLES: Final = {
@@ -22,7 +23,7 @@ ADMINISTRATOR: Final = "roles/container.admin"
 The role gives cluster-admin access to every GKE cluster in the Google Cloud project. IAM has no such role for a single
 cluster.
 """
-
+ROLES: Final = {"view": "roles/container.viewer", "edit": "roles/container.developer"}
 
 MEMBER: Final = re.compile(r"(user|group|serviceAccount|principal|principalSet):\S+")
 
@@ -32,6 +33,9 @@ class IdentityArgs:
     project: str
     administrators: Sequence[str]
     """IAM members, such as `user:ann@example.com`, `group:…` or `serviceAccount:…`."""
+    access: Sequence[AccessGrant] = ()
+    binding_names: Mapping[str, str] = field(default_factory=dict)
+    """Maps each administrator to the Pulumi name of its deployed binding."""
 
 
 class Identity(pulumi.ComponentResource):
@@ -62,13 +66,17 @@ class Identity(pulumi.ComponentResource):
             )
             for use, role in NODE_ROLES.items()
         ]
-        for number, member in enumerate(args.administrators, 1):
+        # Name each binding by its member. If a member moved to another resource, deleting the old one would unbind it.
+        bindings = [(member, "administrator", ADMINISTRATOR) for member in dict.fromkeys(args.administrators)]
+        bindings += [(grant.principal, grant.role, ROLES[grant.role]) for grant in args.access]
+        for member, label, role in bindings:
+            old_name = args.binding_names.get(member) if role == ADMINISTRATOR else None
             projects.IAMMember(
-                f"{name}-administrator-{number}",
+                f"{name}-{label}-{member.replace('::', ':')}",
                 project=args.project,
-                role=ADMINISTRATOR,
+                role=role,
                 member=member,
-                opts=pulumi.ResourceOptions(parent=self),
+                opts=pulumi.ResourceOptions(parent=self, aliases=[pulumi.Alias(name=old_name)] if old_name else None),
             )
         self.email = pulumi.Output.all(account.email, *[grant.etag for grant in grants]).apply(
             lambda values: str(values[0])
@@ -76,9 +84,9 @@ class Identity(pulumi.ComponentResource):
         self.register_outputs({"email": self.email})
 
 
-def check_administrators(administrators: Sequence[str]) -> None:
+def check_administrators(administrators: Sequence[str], setting: str = "administrators") -> None:
     errors = [
-        f"kube-ha:administrators: invalid value {member!r}. Expected an IAM member with a type prefix, such"
+        f"kube-ha:{setting}: invalid value {member!r}. Expected an IAM member with a type prefix, such"
         " as user:ann@example.com or group:oncall@example.com."
         for member in administrators
         if not MEMBER.fullmatch(member)

@@ -26,6 +26,8 @@ class KeyArgs:
     """
     outlives_the_stack: bool
     """Whether to keep the key when the stack is destroyed, because retained backups need it."""
+    users_key: str | None = None
+    """ID of the user's own key. The component then creates only the grants."""
 
 
 class Key(pulumi.ComponentResource):
@@ -39,30 +41,32 @@ class Key(pulumi.ComponentResource):
 
     def __init__(self, name: str, args: KeyArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Key", name, None, opts)
+        key = None if args.users_key else self.create_key(name, args)
+        key_id = key.id if key else str(args.users_key)
+        grants = [
+            kms.CryptoKeyIAMMember(
+                f"{name}-{user}",
+                crypto_key_id=key_id,
+                role="roles/cloudkms.cryptoKeyEncrypterDecrypter",
+                member=member,
+                # A retained key needs its grants to decrypt the backups. Other clusters may share the user's key.
+                opts=pulumi.ResourceOptions(
+                    parent=key or self, protect=False, retain_on_delete=args.outlives_the_stack or key is None
+                ),
+            )
+            for user, member in args.users.items()
+        ]
+        self.id = pulumi.Output.all(key_id, *[grant.etag for grant in grants]).apply(lambda values: str(values[0]))
+        self.register_outputs({"id": self.id})
+
+    def create_key(self, name: str, args: KeyArgs) -> kms.CryptoKey:
         protected = pulumi.ResourceOptions(protect=True, retain_on_delete=args.outlives_the_stack)
-        ring = kms.KeyRing(
-            name,
-            location=args.region,
-            opts=pulumi.ResourceOptions.merge(protected, pulumi.ResourceOptions(parent=self)),
-        )
-        key = kms.CryptoKey(
+        ring = kms.KeyRing(name, location=args.region, opts=protected.merge(pulumi.ResourceOptions(parent=self)))
+        return kms.CryptoKey(
             name,
             key_ring=ring.id,
             purpose="ENCRYPT_DECRYPT",
             rotation_period=f"{ROTATION_DAYS * DAY}s",
             destroy_scheduled_duration=f"{DELETION_DAYS * DAY}s",
-            opts=pulumi.ResourceOptions.merge(protected, pulumi.ResourceOptions(parent=ring)),
+            opts=protected.merge(pulumi.ResourceOptions(parent=ring)),
         )
-        grants = [
-            kms.CryptoKeyIAMMember(
-                f"{name}-{user}",
-                crypto_key_id=key.id,
-                role="roles/cloudkms.cryptoKeyEncrypterDecrypter",
-                member=member,
-                # Retain the grant with the key. Without the grant, the retained key could not decrypt the backups.
-                opts=pulumi.ResourceOptions(parent=key, protect=False, retain_on_delete=args.outlives_the_stack),
-            )
-            for user, member in args.users.items()
-        ]
-        self.id = pulumi.Output.all(key.id, *[grant.etag for grant in grants]).apply(lambda values: str(values[0]))
-        self.register_outputs({"id": self.id})

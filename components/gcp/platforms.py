@@ -44,6 +44,8 @@ GCP: Final = CloudSpec(
     placeholders={
         "network.existing.vpc": f"projects/{UNKNOWN}/global/networks/{UNKNOWN}",
         "administrators.*": f"group:{UNKNOWN}-{{key}}@example.invalid",
+        "access.*.principal": f"group:{UNKNOWN}-access-{{index}}@example.invalid",
+        "encryptionKey": f"projects/{UNKNOWN}/locations/{{region}}/keyRings/{UNKNOWN}/cryptoKeys/{UNKNOWN}",
     },
     commands=commands,
 )

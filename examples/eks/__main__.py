@@ -8,6 +8,14 @@ from kube_ha.components.aws import EksControlPlane
 
 ACCOUNTS = {"staging": "111111111111", "shop": "222222222222"}
 
+
+def replace_two_nodes_at_a_time(args: pulumi.ResourceTransformArgs) -> pulumi.ResourceTransformResult | None:
+    """Override a property that kube-ha has no argument for. Property names are camelCase here."""
+    if args.type_ != "aws:eks/nodeGroup:NodeGroup":
+        return None
+    return pulumi.ResourceTransformResult({**args.props, "updateConfig": {"maxUnavailable": 2}}, args.opts)
+
+
 for name, account in ACCOUNTS.items():
     role = aws.ProviderAssumeRoleArgs(role_arn=f"arn:aws:iam::{account}:role/deploy")
     provider = aws.Provider(name, region="eu-west-1", assume_roles=[role])
@@ -19,7 +27,7 @@ for name, account in ACCOUNTS.items():
         vpc_id=vpc.id,
         private_subnet_ids=subnet_ids,
         deletion_protection=pulumi.Config().get_bool("deletionProtection", True),
-        opts=pulumi.ResourceOptions(providers=[provider]),
+        opts=pulumi.ResourceOptions(providers=[provider], transforms=[replace_two_nodes_at_a_time]),
     )
 
     aws.iam.RolePolicyAttachment(

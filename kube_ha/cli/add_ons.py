@@ -16,12 +16,14 @@ from kube_ha.cli.stack_state import Resource, control_plane_inputs
 from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane import storage_class
 from kube_ha.control_plane.spreading import manifests
-from kube_ha.control_plane.storage_class import GKE_BUILT_IN, NAME
+from kube_ha.control_plane.storage_class import GKE_BUILT_IN, GKE_KEY_PARAMETER, NAME
 from kube_ha.node.kubernetes.storage_class import DEFAULT_ANNOTATION
 from kube_ha.policy.clusters import EKS
-from kube_ha.toolchain.progress import console, print_error
+from kube_ha.toolchain.progress import console, print_error, warn
 
 KMS_KEY_TYPE: Final = "aws:kms/key:Key"
+ADD_ON_TYPE: Final = "aws:eks/addon:Addon"
+GCP_KEY_TYPE: Final = "gcp:kms/cryptoKey:CryptoKey"
 NODE_POOL_TYPE: Final = "gcp:container/nodePool:NodePool"
 
 
@@ -50,25 +52,34 @@ def print_manifests(engine: Engine) -> int:
 def storage_classes(resources: Sequence[Resource]) -> list[dict[str, Any]]:
     """Return the StorageClasses that kube-ha must create in a managed cluster.
 
-    EKS always needs one, and AKS never does. GKE needs one only if its node disks use the stack's KMS key. Volumes then
-    use that key too. Otherwise, the cloud's own encrypted default StorageClass is enough.
+    EKS needs one unless its EBS driver is turned off, and AKS never does. GKE gets one in production and critical
+    stacks, which are those whose node disks use the stack's KMS key.
     """
-    if any(resource["type"] == EKS for resource in resources):
-        return [
-            storage_class.eks(resource["outputs"]["arn"]) for resource in resources if resource["type"] == KMS_KEY_TYPE
-        ]
+    if cluster := next((resource for resource in resources if resource["type"] == EKS), None):
+        add_ons = [resource["outputs"]["addonName"] for resource in resources if resource["type"] == ADD_ON_TYPE]
+        key = cluster["outputs"]["encryptionConfig"]["provider"]["keyArn"]
+        return [storage_class.eks(key)] if "aws-ebs-csi-driver" in add_ons else []
     node_configs = [resource["outputs"]["nodeConfig"] for resource in resources if resource["type"] == NODE_POOL_TYPE]
-    return [
-        storage_class.gke(config["resourceLabels"], key)
-        for config in node_configs[:1]
-        if (key := config.get("bootDiskKmsKey"))
-    ]
+    return [storage_class.gke(config["resourceLabels"]) for config in node_configs[:1] if config.get("bootDiskKmsKey")]
+
+
+def delete_class_that_breaks_backups(kubectl: Kubectl, resources: Sequence[Resource]) -> None:
+    """Delete the GKE class of kube-ha 0.2.0, which encrypts with the stack's key. Its volumes are not affected."""
+    keys = {resource["id"] for resource in resources if resource["type"] == GCP_KEY_TYPE}
+    for item in kubectl.get("storageclasses")["items"] if keys else ():
+        if item["metadata"]["name"] == NAME and item.get("parameters", {}).get(GKE_KEY_PARAMETER) in keys:
+            kubectl.run("delete", "storageclass", NAME)
+            warn(
+                f"replacing the StorageClass {NAME}, because backups of its volumes fail. Volumes that already exist"
+                ' need a manual step. See "From 0.2.0" in docs/upgrades.md'
+            )
 
 
 def create_default_storage_class(engine: Engine, kubectl: Kubectl) -> int:
     """Create the default StorageClass unless the cluster has one. Return the exit status."""
     try:
         for manifest in storage_classes(engine.resources()):
+            delete_class_that_breaks_backups(kubectl, engine.resources())
             existing = [item["metadata"] for item in kubectl.get("storageclasses")["items"]]
             others = [metadata for metadata in existing if metadata["name"] not in GKE_BUILT_IN]
             if not any(
@@ -76,7 +87,7 @@ def create_default_storage_class(engine: Engine, kubectl: Kubectl) -> int:
                 for metadata in others
             ):
                 kubectl.create(manifest)
-                console.print(f"created the default StorageClass {NAME}, which encrypts volumes with the stack's key")
+                console.print(f"created the default StorageClass {NAME}")
     except RefusedError as error:
         print_error(
             f"stack {engine.stack} is deployed, but its default StorageClass could not be created: {error}. Run"

@@ -8,8 +8,9 @@ from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding, Kind, note
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.registry import Cloud
+from kube_ha.policy.clusters import MANAGED
 from kube_ha.settings.stack import Settings
-from kube_ha.toolchain.progress import console, print_info, print_json, step
+from kube_ha.toolchain.progress import console, print_info, print_json, step, warn
 
 
 def check(engine: Engine, *, as_json: bool = False) -> int:
@@ -30,9 +31,17 @@ def check(engine: Engine, *, as_json: bool = False) -> int:
 
 
 def require_usable_account(engine: Engine) -> None:
-    """Raise `RefusedError` if the cloud account has a problem that would make an update fail."""
+    """Raise `RefusedError` if the cloud account has a problem that would make an update fail.
+
+    A running managed cluster gets only a warning, because the update may not need the version, machine type or quota
+    that is no longer available.
+    """
     settings = configuration.load_settings(engine)
-    if settings.cloud is not Cloud.LOCAL and print_findings(engine.stack, account_findings(engine, settings)) != 0:
+    if settings.cloud is Cloud.LOCAL or print_findings(engine.stack, account_findings(engine, settings)) == 0:
+        return
+    if any(resource["type"] in MANAGED for resource in engine.resources()):
+        warn("the cluster is already running, so the update continues. The problems above can make new resources fail")
+    else:
         raise RefusedError(
             f"stack {engine.stack} was not changed, because the check of the cloud account found problems."
             " Fix the problems listed above. To update the stack without this check, run `pulumi up --stack"

@@ -63,6 +63,13 @@ class CloudCommands:
         """Return the newest official image of a Debian release."""
         raise RefusedError("kube-ha does not support choosing a machine image in this cloud")
 
+    def patch_managed(self, engine: Engine, *, dry_run: bool) -> None:
+        """Give a managed cluster's nodes the newest image."""
+        raise RefusedError(
+            f"stack {engine.stack} is a managed cluster, whose cloud patches the nodes in the maintenance window. To"
+            " change the window, set kube-ha:maintenance (docs/managed.md)"
+        )
+
     def delete_unused_files(self, engine: Engine) -> int:
         """Delete old files that machines no longer download from the bucket, and return their number."""
         return 0

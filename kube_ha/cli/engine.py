@@ -90,8 +90,10 @@ class Engine:
         if not " ".join(arguments).startswith(READ_ONLY_COMMANDS):
             self._deployment = None
         command = [self.pulumi, *arguments, "--non-interactive"]
+        # Pulumi offers the event log only with this variable. Its own Automation API sets it too.
+        env = {**self.env, "PULUMI_DEBUG_COMMANDS": "true"} if "--event-log" in arguments else self.env
         return subprocess.run(
-            command, cwd=self.repository, env=self.env, capture_output=True, text=True, check=False, input=stdin
+            command, cwd=self.repository, env=env, capture_output=True, text=True, check=False, input=stdin
         )
 
     def outputs(self) -> dict[str, Any]:

@@ -29,11 +29,14 @@ def patch(engine: Engine, *, debian: int | None, dry_run: bool, timeout: int) ->
     if debian is not None and debian not in RELEASES:
         raise RefusedError(f"--debian {debian}: this release is not supported. Use {' or '.join(map(str, RELEASES))}")
     declaration = DesiredVersions.from_state(engine).declaration
-    if is_managed(declaration):
-        raise RefusedError(
-            f"stack {engine.stack} is a managed cluster, whose cloud provides the node images (docs/managed.md)"
-        )
     cloud, now = cloud_commands.for_cloud(declaration["cloud"]), time.time()
+    if is_managed(declaration):
+        if debian is not None:
+            raise RefusedError(
+                f"--debian: the nodes of stack {engine.stack} use their cloud's image. Remove the option"
+            )
+        cloud.patch_managed(engine, dry_run=dry_run)
+        return 0
     current = cloud.machine_images(engine)
     if not current:
         raise RefusedError(

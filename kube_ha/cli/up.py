@@ -2,6 +2,8 @@
 
 import os
 import subprocess
+import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 
 from kube_ha.cli import (
@@ -13,11 +15,13 @@ from kube_ha.cli import (
     key_generations,
     leftovers,
     local_machines,
+    plan,
     removed_resources,
     stack_state,
 )
 from kube_ha.cli.api_access import describe_nodes, explain_remote_kubectl, open_kubeconfig
 from kube_ha.cli.azure import node_identities
+from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.kubeconfig import endpoint, kubeconfig_path, write_private
 from kube_ha.cli.kubectl import Kubectl
@@ -48,7 +52,7 @@ DNS_ENDPOINT = ".gke.goog"
 CONNECT = "  kube-ha connect{stack}     run this in another terminal to open a tunnel to the private API\n"
 
 
-def up(engine: Engine) -> int:
+def up(engine: Engine, *, yes: bool = False) -> int:
     require_private_passphrase(engine)
     check.require_usable_account(engine)
     interrupted.release_lock(engine)
@@ -60,7 +64,7 @@ def up(engine: Engine) -> int:
     balancer.print_setup_reminder(engine)
     previous_resources = engine.resources()
     with removed_resources.unprotect_removed_volumes(engine):
-        check_policies(engine)
+        review_plan(engine, check_policies(engine), yes=yes)
         removed_resources.unlock_balancers(engine)
         leftovers.sweep(engine)
         with held_drains.reported(kubeconfig_path(engine.stack)):
@@ -82,19 +86,33 @@ def up(engine: Engine) -> int:
     return status
 
 
-def check_policies(engine: Engine) -> None:
-    """Run `pulumi preview` with the policy pack, to find violations before anything changes.
+def check_policies(engine: Engine) -> list[plan.Change]:
+    """Run `pulumi preview` with the policy pack, to find violations before anything changes. Return the changes.
 
     `pulumi up` alone is not enough, because it checks stack-wide policies only after making its changes.
 
     Raises:
         EngineError: A mandatory policy is violated, or the program fails. The details are printed first.
     """
-    with step("policies"):
-        result = engine.capture("preview", "--policy-pack", "policy", "--suppress-outputs", "--stack", engine.stack)
+    with step("policies"), tempfile.NamedTemporaryFile("r", suffix=".json") as event_log:
+        options = ("--policy-pack", "policy", "--suppress-outputs", "--event-log", event_log.name)
+        result = engine.capture("preview", *options, "--stack", engine.stack)
+        events = event_log.read().splitlines()
     if result.returncode != 0:
         print_info(result.stdout + result.stderr)
         raise EngineError(f"stack {engine.stack} was not changed: fix the errors or policy violations above")
+    return plan.read_changes(events)
+
+
+def review_plan(engine: Engine, changes: Sequence[plan.Change], *, yes: bool) -> None:
+    """Print the plan, and ask before a destructive change. Like `kube-ha down`, do not ask for a local stack."""
+    print_info(plan.describe(changes))
+    if not yes and any(change.is_destructive for change in changes) and not stack_state.is_local(engine.resources()):
+        confirm(
+            engine.stack,
+            "replace or delete the marked resources",
+            f"To apply the plan without a prompt, run `kube-ha up --stack {engine.stack} --yes`",
+        )
 
 
 def uses_remote_kubectl(engine: Engine, path: Path) -> bool:

@@ -161,7 +161,7 @@ def upgrade_managed(engine: Engine, to: str) -> int:
     """Upgrade a managed control plane, or print the next version if `to` is empty.
 
     Raises:
-        RefusedError: A check failed and nothing was changed, or a GKE node pool could not be upgraded.
+        RefusedError: A check failed and nothing was changed, or a node pool could not be upgraded.
     """
     if not to:
         with managed_cluster(engine) as (_, current):
@@ -181,9 +181,16 @@ def check_managed(engine: Engine, target: str, *, by_hand: bool = False) -> None
     """Run the preflight checks for upgrading a managed cluster. Raise `UpgradeBlockedError` on a problem.
 
     `by_hand` means that the user set `target` in the stack file instead of running `kube-ha upgrade`. In that case, the
-    cluster is not checked if it already runs `target`.
+    cluster is not checked if it already runs `target` or a newer version.
     """
     with managed_cluster(engine) as (kubectl, current):
+        if minor(target) < minor(current):
+            if by_hand:
+                return  # The program keeps the running version, and warns.
+            raise UpgradeBlockedError(
+                f"--to {target}: the cluster already runs {current}, and a managed control plane cannot be downgraded."
+                f" To record that version and upgrade the nodes to it, use `--to {current}`"
+            )
         if reason := version_change_error(target, {VERSION: current}, managed=True):
             label = f"{NAMESPACE}:{VERSION}" if by_hand else f"--to {target}"
             raise UpgradeBlockedError(f"{label}: got {reason}")

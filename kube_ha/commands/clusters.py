@@ -16,6 +16,7 @@ from kube_ha.commands.base import (
     Stack,
     Text,
     UsageError,
+    Yes,
     command,
     exec_module,
     open_cluster,
@@ -78,11 +79,14 @@ def preview(*, stack: Stack = DEFAULT_STACK) -> int:
 
 
 @command(CLUSTERS, tools=True)
-def up(*, stack: Stack = DEFAULT_STACK) -> int:
-    """Install the tools, check the policies, run `pulumi up` and write a kubeconfig."""
+def up(*, stack: Stack = DEFAULT_STACK, yes: Yes = False) -> int:
+    """Install the tools, check the policies, show the plan, run `pulumi up` and write a kubeconfig.
+
+    In a cloud, asks before it replaces or deletes a cluster, a group of machines or anything that holds data.
+    """
     from kube_ha.cli.up import up
 
-    return up(open_stack(stack))
+    return up(open_stack(stack), yes=yes)
 
 
 @command(CLUSTERS)
@@ -155,7 +159,9 @@ def patch(
     timeout: Count = 14_400,
     cluster: Cluster = "",
 ) -> int:
-    """Replace the machines, one at a time, with machines from the newest Debian image. This updates their kernel.
+    """Replace the machines, one at a time, with machines from the newest image. This updates their kernel.
+
+    Works on self-managed AWS and on EKS. AKS and GKE patch their nodes by themselves.
 
     Parameters
     ----------

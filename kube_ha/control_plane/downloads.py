@@ -40,9 +40,14 @@ def is_mocked() -> bool:
     return isinstance(get_monitor(), MockMonitor)
 
 
-def needs_files() -> bool:
-    """Return whether this Pulumi run must download the machines' binaries. Previews and unit tests do not."""
+def is_real_update() -> bool:
+    """Return whether this Pulumi run changes real resources. Previews and unit tests do not."""
     return not pulumi.runtime.is_dry_run() and not is_mocked()
+
+
+def needs_files() -> bool:
+    """Return whether this Pulumi run must download the machines' binaries."""
+    return is_real_update()
 
 
 def substitutes_allowed(settings: Settings) -> bool:

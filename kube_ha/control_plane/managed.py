@@ -103,7 +103,7 @@ Only the cloud's API can tell which newer versions are available.
 """
 
 NEWEST_MINOR: Final = 37
-"""Newest Kubernetes minor version (the x in 1.x) that kube-ha accepts for a managed cluster.
+"""Newest Kubernetes minor version (the x in 1.x) that kube-ha accepts for a new managed cluster.
 
 It matches the newest version that kube-ha supports for self-managed clusters. A cloud may not offer a version until
 several weeks after its release.
@@ -147,11 +147,16 @@ PRIVATE_RANGES: Final = (IPv4Network("10.0.0.0/8"), IPv4Network("172.16.0.0/12")
 """The private IPv4 ranges of RFC 1918. EKS requires the Service CIDR to be inside one of these ranges."""
 
 
-def check_minor(version: str, cloud: Cloud | None) -> str:
-    oldest = OLDEST_MINORS[cloud] if cloud else 0
+def check_minor_format(version: str) -> str:
     if not re.fullmatch(r"1\.\d{1,2}", version):
-        raise ValueError(f"expected a minor version for a managed control plane, such as 1.{oldest + 4}")
-    if int(version.removeprefix("1.")) < oldest:
+        raise ValueError(f"expected a minor version for a managed control plane, such as 1.{NEWEST_MINOR - 1}")
+    return version
+
+
+def check_minor(version: str, cloud: Cloud | None) -> str:
+    """Return `version`, or raise ValueError if a new cluster cannot have it. A running cluster may have any version."""
+    oldest = OLDEST_MINORS[cloud] if cloud else 0
+    if int(check_minor_format(version).removeprefix("1.")) < oldest:
         raise ValueError(f"{cloud} no longer creates clusters of this Kubernetes version. Use 1.{oldest} or newer")
     if int(version.removeprefix("1.")) > NEWEST_MINOR:
         raise ValueError(f"kube-ha does not know this Kubernetes version. Use 1.{NEWEST_MINOR} or older")

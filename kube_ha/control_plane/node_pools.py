@@ -8,7 +8,7 @@ from typing import Final, Self
 
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.settings.stack import Settings
-from kube_ha.settings.workers import TAINT
+from kube_ha.settings.workers import TAINT, GpuSettings
 
 MAX_NAME_LENGTH: Final = 12
 """Maximum length of a node pool name on any cloud. This is the limit of AKS, which is the strictest."""
@@ -58,6 +58,8 @@ class NodePool:
     spot: bool
     labels: Mapping[str, str]
     taints: Sequence[Taint]
+    disk_gb: int | None = None
+    gpu: GpuSettings | None = None
 
     @property
     def expected(self) -> int:
@@ -71,8 +73,13 @@ class NodePool:
         It ends with a hash of the properties that cannot be changed in place. Changing one of them changes the name, so
         the new pool can be created before the old pool is deleted.
         """
-        properties = json.dumps([self.group, list(self.types), sorted(self.zones), self.spot])
-        return self.group[: MAX_NAME_LENGTH - HASH_LENGTH] + sha256(properties.encode()).hexdigest()[:HASH_LENGTH]
+        # Properties that are not set are left out, so that the pools of earlier releases keep their names.
+        optional = [value for value in (self.disk_gb, self.gpu and self.gpu.model_dump()) if value]
+        return hashed_name(self.group, [self.group, list(self.types), sorted(self.zones), self.spot, *optional])
+
+
+def hashed_name(prefix: str, properties: Sequence[object]) -> str:
+    return prefix[: MAX_NAME_LENGTH - HASH_LENGTH] + sha256(json.dumps(properties).encode()).hexdigest()[:HASH_LENGTH]
 
 
 def node_pools(settings: Settings, *default: str) -> Iterator[NodePool]:
@@ -91,4 +98,6 @@ def node_pools(settings: Settings, *default: str) -> Iterator[NodePool]:
             spot=group.spot,
             labels={GROUP_LABEL: group.name, **group.labels},
             taints=[Taint.read(taint) for taint in group.taints],
+            disk_gb=group.disk_gb,
+            gpu=group.gpu,
         )

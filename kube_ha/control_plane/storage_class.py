@@ -1,8 +1,7 @@
-"""Builds a default StorageClass for EKS and GKE. The class encrypts volumes with the stack's KMS key.
+"""Builds a default StorageClass for EKS and GKE.
 
-EKS has no default StorageClass of its own. GKE's own default uses a Google-managed key. The class built here takes
-precedence, because Kubernetes uses the newest default class. AKS needs no new class, because its default already uses
-the cluster's key.
+EKS has no default StorageClass of its own. On GKE, the class built here takes precedence, because Kubernetes uses the
+newest default class. AKS needs no new class, because its default already uses the cluster's key.
 """
 
 from collections.abc import Mapping
@@ -12,6 +11,7 @@ from kube_ha.node.kubernetes import ebs
 from kube_ha.node.kubernetes.storage_class import default
 
 NAME: Final = ebs.STORAGE_CLASS
+GKE_KEY_PARAMETER: Final = "disk-encryption-kms-key"
 GKE_BUILT_IN: Final = ("standard", "standard-rwo")
 """StorageClasses that GKE creates. One of them is marked as the default."""
 
@@ -20,12 +20,14 @@ def eks(key_arn: str) -> dict[str, Any]:
     return ebs.encrypted(key_arn)
 
 
-def gke(labels: Mapping[str, str], key_id: str) -> dict[str, Any]:
-    """Return GKE's default StorageClass, which creates `pd-balanced` disks encrypted with the KMS key `key_id`.
+def gke(labels: Mapping[str, str], key_id: str | None = None) -> dict[str, Any]:
+    """Return GKE's default StorageClass, which creates `pd-balanced` disks.
 
-    Each disk gets `labels`, so that the stack's disks can still be found after the stack is destroyed.
+    Args:
+        labels: Labels of each disk, so that the stack's disks can still be found after the stack is destroyed.
+        key_id: KMS key of the disks. kube-ha passes none, so that Google's key is used. Backup for GKE cannot read a
+            disk with a customer's key without a manual grant, and such backups depend on the key's region.
     """
     label_list = ",".join(f"{name}={value}" for name, value in labels.items())
-    return default(
-        NAME, "pd.csi.storage.gke.io", {"type": "pd-balanced", "disk-encryption-kms-key": key_id, "labels": label_list}
-    )
+    key = {GKE_KEY_PARAMETER: key_id} if key_id else {}
+    return default(NAME, "pd.csi.storage.gke.io", {"type": "pd-balanced", **key, "labels": label_list})

@@ -1,13 +1,14 @@
 """Reject changes to settings that are immutable on a running stack."""
 
-from collections.abc import Mapping
+import json
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.topology import Topology
 from kube_ha.settings import etcd_version
-from kube_ha.settings.kubernetes_version import VERSION, configured_version, version_change_error
+from kube_ha.settings.kubernetes_version import VERSION, configured_version, minor, version_change_error
 from kube_ha.settings.network import DEFAULT_DNS_DOMAIN
 from kube_ha.settings.self_managed import default_disk_gb
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
@@ -45,6 +46,12 @@ Older kube-ha releases did not save this setting in the stack's state. Their con
 this feature issues (`node/kubernetes/pod_identity.py`).
 """
 
+KEY: Final = "encryptionKey"
+ADD_ONS: Final = "cloudAddOns"
+API_SUBNET: Final = "network.existing.privateSubnets.controlPlane"
+UNSAVED_DEFAULTS: Final = {DNS_DOMAIN: DEFAULT_DNS_DOMAIN, KEY: "", API_SUBNET: ""}
+"""Values of the settings that are saved only if they differ from these defaults."""
+
 SavedSettings = Mapping[str, Any]
 """Map from a setting's name in the stack file to its value."""
 
@@ -70,6 +77,7 @@ def settings_to_save(settings: Settings, topology: Topology) -> dict[str, Any]:
         POD_IDENTITY: settings.add_ons.pod_identity,
         VERSION: configured_version(settings),
         **etcd_settings(settings),
+        **managed_settings(settings),
         **({} if disk_gb == default_disk_gb(settings.cloud) else {DISK: disk_gb}),
     }
 
@@ -90,6 +98,13 @@ def network_placement(settings: Settings) -> dict[str, str]:
 def etcd_settings(settings: Settings) -> dict[str, str]:
     is_self_managed = settings.control_plane is Management.SELF_MANAGED
     return {etcd_version.VERSION: settings.etcd.version} if is_self_managed else {}
+
+
+def managed_settings(settings: Settings) -> dict[str, Any]:
+    """Return the user's key, without the version that an Azure key has, and the listed add-ons of AKS or GKE."""
+    key = (settings.encryption_key or "").partition("/versions/")[0]
+    add_ons = {add_on.name: add_on.enabled for add_on in settings.cloud_add_ons if not settings.on_eks}
+    return {name: value for name, value in {KEY: key, ADD_ONS: add_ons}.items() if value}
 
 
 def scenario_layout(settings: Settings, topology: Topology) -> str:
@@ -115,18 +130,21 @@ def validate_changes(now: SavedSettings, before: SavedSettings) -> None:
         SettingsError: An immutable setting changed. The message has one line per setting, with a workaround.
     """
     before = {ENDPOINT: "", **before} if before else before  # Older kube-ha releases did not save the endpoint.
-    if before:  # The default domain is not saved.
-        now, before = ({DNS_DOMAIN: DEFAULT_DNS_DOMAIN, **saved} for saved in (now, before))
+    if "cloud" in before:  # kube-ha 0.1.0 saved no settings, so a missing key does not mean the default.
+        now, before = ({**UNSAVED_DEFAULTS, **saved} for saved in (now, before))
+    elif before:
+        before = {DNS_DOMAIN: DEFAULT_DNS_DOMAIN, KEY: "", **before}
     managed = before.get("controlPlane") == Management.MANAGED
     lines = [
         f"{NAMESPACE}:{key}: got {reason}: {MOVE_HINT if managed or key in STORED_IN_ETCD else RESTORE_HINT}."
         for key, value in now.items()
-        if key not in (VERSION, etcd_version.VERSION, DISK)
+        if key not in (VERSION, etcd_version.VERSION, DISK, ADD_ONS)
         and key in before
         and (reason := change_error(key, value, before[key]))
     ]
-    if now[VERSION] and before.get(VERSION) and (reason := version_change_error(now[VERSION], before, managed=managed)):
+    if reason := version_error(now, before, managed=managed):
         lines.append(f"{NAMESPACE}:{VERSION}: got {reason}.")
+    lines.extend(f"{NAMESPACE}:{error}." for error in (*zone_order_errors(now, before), *add_on_errors(now, before)))
     target_etcd_version = now.get(etcd_version.VERSION)
     if (
         before
@@ -148,6 +166,34 @@ def validate_changes(now: SavedSettings, before: SavedSettings) -> None:
         )
     if lines:
         raise SettingsError("\n".join(lines))
+
+
+def version_error(now: SavedSettings, before: SavedSettings, *, managed: bool) -> str | None:
+    """Check a version change. An upgrade of a managed cluster is checked later, against the cloud's running version."""
+    if not now[VERSION] or not before.get(VERSION) or (managed and minor(now[VERSION]) >= minor(before[VERSION])):
+        return None
+    return version_change_error(now[VERSION], before, managed=managed)
+
+
+def zone_order_errors(now: SavedSettings, before: SavedSettings) -> Iterator[str]:
+    """Yield an error if zones change their positions, which determine subnets, machines and a zonal cluster's zone."""
+    zones, running = list(now["zones"]), list(before.get("zones", ()))
+    if set(running) <= set(zones) and zones[: len(running)] != running:
+        ordered = [*running, *(zone for zone in zones if zone not in running)]
+        yield (
+            f"zones: got {', '.join(zones)}, but the running stack's zones must keep their positions. Add new zones at"
+            f" the end: {json.dumps(ordered)}"
+        )
+
+
+def add_on_errors(now: SavedSettings, before: SavedSettings) -> Iterator[str]:
+    """Yield an error for each enabled add-on that left the list. AKS and GKE keep an add-on that a request omits."""
+    for name, was_enabled in before.get(ADD_ONS, {}).items():
+        if was_enabled and name not in now.get(ADD_ONS, {}):
+            yield (
+                f"{ADD_ONS}: {name} is no longer listed, but the cloud would keep it running. List it with"
+                " `enabled: false` for one update"
+            )
 
 
 def change_error(key: str, now: Any, before: Any) -> str | None:

@@ -1,10 +1,35 @@
 """Settings that apply only to managed control planes."""
 
-from typing import Literal, Self
+from collections.abc import Mapping
+from typing import Annotated, Any, Final, Literal, NamedTuple, Self
 
-from pydantic import Field, model_validator
+from pydantic import BeforeValidator, Field, field_validator, model_validator
 
-from kube_ha.settings.group import Group
+from kube_ha.components.registry import Cloud
+from kube_ha.settings.group import Group, require_unique
+
+
+def lower_case(value: Any) -> Any:
+    return value.lower() if isinstance(value, str) else value
+
+
+Day = Annotated[
+    Literal["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"], BeforeValidator(lower_case)
+]
+Channel = Annotated[Literal["patch", "rapid", "regular", "stable", "extended"], BeforeValidator(lower_case)]
+Namespace = Annotated[str, Field(pattern=r"^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$")]
+
+
+class Window(NamedTuple):
+    days: tuple[str, ...]
+    start_hour: int
+    hours: int
+
+
+DEFAULT_WINDOWS: Final = {
+    Cloud.AZURE: Window(("tuesday", "wednesday"), start_hour=2, hours=4),
+    Cloud.GCP: Window(("saturday", "sunday"), start_hour=0, hours=6),
+}
 
 
 class NodeSettings(Group):
@@ -14,6 +39,66 @@ class NodeSettings(Group):
     """Machine type. Default: depends on the scenario (docs/levers.md)."""
     per_zone: int = Field(default=1, ge=1, le=100)
     """Number of nodes in each zone, up to 100."""
+    disk_gb: int | None = Field(default=None, ge=30, le=2048)
+    """Size of each node's disk in GiB. Default: 50, or on AKS a size that depends on the machine type."""
+
+
+class AccessGrant(Group):
+    """Access to a managed cluster with fewer rights than an administrator."""
+
+    principal: str
+    """User, group or role, in the same format as in `administrators`."""
+    role: Literal["view", "edit"]
+    """`view` reads most objects, but not Secrets. `edit` also reads Secrets and changes applications."""
+    namespaces: tuple[Namespace, ...] = ()
+    """Namespaces that the role applies to. Default: the whole cluster. On GKE, every cluster in the project."""
+
+    @field_validator("namespaces")
+    @classmethod
+    def reject_duplicates(cls, names: tuple[str, ...]) -> tuple[str, ...]:
+        require_unique(names)
+        return names
+
+
+class CloudAddOn(Group):
+    """An add-on that EKS, AKS or GKE installs and maintains."""
+
+    name: str = Field(pattern=r"^[A-Za-z][\w-]{0,99}$")
+    """The cloud's name for the add-on, such as vpc-cni, azureKeyvaultSecretsProvider or gcsFuseCsiDriver."""
+    enabled: bool = True
+    """Install the add-on. Set this to false to remove it."""
+    version: str | None = Field(default=None, pattern=r"^v\d\S*$")
+    """Version of the add-on, such as v1.20.4-eksbuild.1. Default: EKS's default for the Kubernetes version."""
+    configuration: Mapping[str, Any] = Field(default_factory=dict)
+    """The add-on's own configuration. It is merged over kube-ha's values, and is not stored as a secret."""
+
+
+class MaintenanceSettings(Group):
+    """Times and pace of the automatic upgrades of AKS and GKE."""
+
+    days: tuple[Day, ...] = Field(default=(), min_length=1)
+    """Days of the weekly window. AKS upgrades Kubernetes on the first day, and node images on the last. Default:
+    Tuesday and Wednesday on AKS, Saturday and Sunday on GKE.
+    """
+    start_hour: int | None = Field(default=None, ge=0, le=23)
+    """Hour at which the window starts, in UTC. Default: 2 on AKS, 0 on GKE."""
+    hours: int | None = Field(default=None, ge=4, le=24)
+    """Length of the window. GKE requires 12 hours a week in total. Default: 4 on AKS, 6 on GKE."""
+    channel: Channel | None = None
+    """Release channel. Default: on AKS `stable`, or `patch` if `kubernetesVersion` is set. On GKE `regular`, or
+    `stable` in the critical scenario.
+    """
+
+    @field_validator("days")
+    @classmethod
+    def reject_duplicates(cls, days: tuple[str, ...]) -> tuple[str, ...]:
+        require_unique(days)
+        return days
+
+    def window(self, cloud: Cloud) -> Window:
+        default = DEFAULT_WINDOWS[cloud]
+        start_hour = default.start_hour if self.start_hour is None else self.start_hour
+        return Window(self.days or default.days, start_hour, self.hours or default.hours)
 
 
 class WatchedTargets(Group):

@@ -10,6 +10,7 @@ EKS_MAX_KEY_LENGTH = 63
 """Maximum length of a label or taint key, including its prefix (EKS service model, CreateNodegroup)."""
 EKS_DOMAIN = "eks.amazonaws.com/"
 """Label prefix reserved by EKS. CreateNodegroup fails with "Label cannot start with reserved prefixes"."""
+AKS_DISK_GB = range(30, 2049)
 AKS_DOMAIN = "kubernetes.azure.com/"
 """Label prefix reserved by AKS (see "Use labels in an AKS cluster")."""
 
@@ -52,6 +53,8 @@ def eks_errors(group: WorkerGroup, zones: int) -> Iterator[str]:
 
 
 def aks_errors(group: WorkerGroup, zones: int) -> Iterator[str]:
+    if group.disk_gb and group.disk_gb not in AKS_DISK_GB:
+        yield f"diskGb: got {group.disk_gb}; AKS accepts sizes from {AKS_DISK_GB[0]} to {AKS_DISK_GB[-1]}"
     for key in group.labels:
         if key.startswith(AKS_DOMAIN):
             yield f"labels: the key {key!r} starts with {AKS_DOMAIN}, which AKS reserves. Choose another prefix"

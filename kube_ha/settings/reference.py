@@ -2,17 +2,19 @@
 
 import json
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from ipaddress import IPv4Address, IPv4Network
 from types import UnionType
-from typing import Annotated, Any, Final, Literal, Union, get_args, get_origin
+from typing import Annotated, Any, Final, Literal, NamedTuple, Union, get_args, get_origin
 
 from pydantic.fields import FieldInfo
 
 from kube_ha.components.registry import PLATFORMS, Cloud, Management
 from kube_ha.releases import ETCD
 from kube_ha.settings.arguments import NO_ARGUMENTS, docstrings, platform_arguments
+from kube_ha.settings.change_effects import RULES, Effect
 from kube_ha.settings.errors import group_at
 from kube_ha.settings.group import Group
 from kube_ha.settings.stack import KUBERNETES_VERSIONS, NAMESPACE, Settings
@@ -31,7 +33,16 @@ RESTRICTED: Final[Mapping[str, tuple[str, ...]]] = {
     **{f"loadBalancer.{key}": NOT_LOCAL for key in ("public", "cidrs")},
     **{f"network.existing.{key}": ("GKE",) for key in ("podRange", "serviceRange")},
     **{f"workers[N].{key}": NOT_LOCAL for key in ("types", "min", "max", "spot")},
-    **{f"workers[N].{key}": ("aws",) for key in ("diskGb", "securityGroupIds")},
+    **{
+        f"machines.{key}": ("aws",)
+        for key in ("masterType", "memberType", "image", "workerSessionManager", "workerPolicyArns")
+    },
+    "workers[N].diskGb": NOT_LOCAL,
+    "workers[N].gpu": ("GKE",),
+    "workers[N].securityGroupIds": ("aws",),
+    "access[N].namespaces": ("EKS", "AKS"),
+    "cloudAddOns[N].version": ("EKS",),
+    "cloudAddOns[N].configuration": ("EKS", "AKS"),
     "workers[N].kubelet": SELF_MANAGED,
     "backups.copyRegion": ("aws",),
     "network.dnsDomain": SELF_MANAGED,
@@ -65,6 +76,15 @@ A required setting inside a group is required only if you set that group.
 
 The platforms `local` and `aws` are self-managed. They run Kubernetes {" or ".join(KUBERNETES_VERSIONS)}, and etcd \
 {" or ".join(ETCD)}. EKS, AKS and GKE are managed.
+
+## Changes to a running stack
+
+Each setting shows what a change does to a running cloud stack:
+
+- **{Effect.IN_PLACE.capitalize()}:** no machine is replaced.
+- **{Effect.ROLL.capitalize()}:** each machine is drained first.
+- **{Effect.NEW_POOL.capitalize()}:** a new node pool starts. Then the old pool is drained and deleted.
+- **{Effect.REFUSED.capitalize()}:** the preview fails, and names an alternative.
 """
 
 
@@ -73,7 +93,7 @@ def type_name(hint: Any) -> str:
     if origin in (Annotated, Union, UnionType):
         return type_name(parts[0])
     if origin is tuple:
-        return f"list of {type_name(parts[0])}s"
+        return f"list of {type_name(parts[0])}" + "s" * ("`" not in type_name(parts[0]))
     if origin is Mapping:
         return f"map of {type_name(parts[1])}s"
     if origin is Literal or issubclass(hint, StrEnum):
@@ -105,28 +125,66 @@ def top_level_settings(cloud: Cloud, management: Management) -> set[str]:
     return stack_only | {argument.name for argument in platform_arguments(cloud, management, {})}
 
 
-def entries(group: type[Group], name: str, prefix: str, platforms: tuple[str, ...]) -> Iterator[str]:
-    """Yield the Markdown list item that documents a setting, followed by the items for its nested settings."""
+class Entry(NamedTuple):
+    """A setting or a group of settings."""
+
+    path: str
+    field: FieldInfo
+    description: str
+    platforms: tuple[str, ...]
+    is_group: bool
+
+
+def walk(group: type[Group], name: str, prefix: str, platforms: tuple[str, ...]) -> Iterator[Entry]:
+    """Yield a setting, followed by its nested settings."""
     field = group.model_fields[name]
-    path = f"{prefix}{field.alias}"
+    path, nested = f"{prefix}{field.alias}", group_at(group, (str(field.alias),))
     platforms = RESTRICTED.get(path, platforms)
-    applies_to = "all platforms" if len(platforms) == len(PLATFORM_NAMES) else ", ".join(platforms)
-    meaning = re.sub(r"docs/([\w-]+\.md)", r"[\1](\1)", docstrings(group)[name])
-    default = "" if "Default:" in meaning else default_sentence(field)
-    yield f"- `{NAMESPACE}:{path}` ({type_name(field.annotation)}{bounds(field)}; {applies_to}): {meaning}{default}"
-    if nested := group_at(group, (str(field.alias),)):
+    yield Entry(path, field, docstrings(group)[name], platforms, nested is not None)
+    if nested:
         separator = "[N]." if get_origin(field.annotation) is tuple else "."
         for child in nested.model_fields:
-            yield from entries(nested, child, f"{path}{separator}", platforms)
+            yield from walk(nested, child, f"{path}{separator}", platforms)
+
+
+def top_level() -> Iterator[list[Entry]]:
+    """Yield the entries of each top-level setting."""
+    applicable = {label: top_level_settings(*platform) for label, platform in PLATFORM_NAMES.items()}
+    for name in Settings.model_fields:
+        yield list(walk(Settings, name, "", tuple(label for label, names in applicable.items() if name in names)))
+
+
+def settings_of_platform(platform: str) -> list[str]:
+    return [
+        entry.path for group in top_level() for entry in group if platform in entry.platforms and not entry.is_group
+    ]
+
+
+def change_sentence(entry: Entry) -> str:
+    """Describe what a change of the setting does to a running cloud stack."""
+    platforms = [platform for platform in entry.platforms if platform != Cloud.LOCAL]
+    if entry.is_group or not platforms:
+        return ""
+    rule, by_effects = RULES[entry.path], defaultdict(list)
+    for platform in platforms:
+        by_effects[", or ".join(rule.on(platform))].append(platform)
+    parts = [text if names == platforms else f"{text} ({', '.join(names)})" for text, names in by_effects.items()]
+    return f" **Change:** {'; '.join(parts)}. {rule.note}".rstrip()
+
+
+def list_item(entry: Entry) -> str:
+    field = entry.field
+    applies_to = "all platforms" if len(entry.platforms) == len(PLATFORM_NAMES) else ", ".join(entry.platforms)
+    meaning = re.sub(r"docs/([\w-]+\.md)", r"[\1](\1)", entry.description)
+    default = "" if "Default:" in meaning else default_sentence(field)
+    kind = f"{type_name(field.annotation)}{bounds(field)}"
+    return f"- `{NAMESPACE}:{entry.path}` ({kind}; {applies_to}): {meaning}{default}{change_sentence(entry)}"
 
 
 def page() -> str:
     sections: dict[str, list[str]] = {"General": []}
-    applicable = {label: top_level_settings(*platform) for label, platform in PLATFORM_NAMES.items()}
-    for name, field in Settings.model_fields.items():
-        platforms = tuple(label for label, names in applicable.items() if name in names)
-        items = list(entries(Settings, name, "", platforms))
-        sections.setdefault(str(field.alias) if len(items) > 1 else "General", []).extend(items)
+    for group in top_level():
+        sections.setdefault(group[0].path if len(group) > 1 else "General", []).extend(map(list_item, group))
     return INTRODUCTION + "".join(f"\n## {title}\n\n" + "\n".join(items) + "\n" for title, items in sections.items())
 
 

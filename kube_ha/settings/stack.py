@@ -22,14 +22,14 @@ from kube_ha.control_plane.managed import (
     PRIVATE_RANGES,
     RESERVED_RANGES,
     SECURITY_GROUP_RANGES,
-    check_minor,
+    check_minor_format,
 )
 from kube_ha.control_plane.scenarios import SHAPES, Scenario
 from kube_ha.control_plane.sizing import MAX_NODES
 from kube_ha.control_plane.topology import Topology, managed, plan
 from kube_ha.releases import RELEASES
 from kube_ha.settings import errors as setting_errors
-from kube_ha.settings import existing_network, load_balancer, node_pools
+from kube_ha.settings import existing_network, load_balancer, managed_checks, node_pools
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.backups import BackupSettings
 from kube_ha.settings.components import (
@@ -41,7 +41,7 @@ from kube_ha.settings.components import (
 )
 from kube_ha.settings.group import Group
 from kube_ha.settings.load_balancer import LoadBalancerSettings
-from kube_ha.settings.managed import DnsSettings, NodeSettings
+from kube_ha.settings.managed import AccessGrant, CloudAddOn, DnsSettings, MaintenanceSettings, NodeSettings
 from kube_ha.settings.monitoring import MonitoringSettings
 from kube_ha.settings.network import NetworkSettings
 from kube_ha.settings.registries import ProxySettings, RegistrySettings
@@ -72,7 +72,7 @@ class SettingsError(ValueError):
 
 
 SELF_MANAGED_ONLY: Final = (
-    "masters", "etcd", "machines", "authentication", "authorities", "keys", "network_plugin", "network_policies",
+    "masters", "etcd", "authentication", "authorities", "keys", "network_plugin", "network_policies",
     "add_ons", "allow_end_of_life", "api_server", "controller_manager", "scheduler", "feature_gates", "files",
     "kubelet", "registries", "proxy", "trusted_certificates", "backups", "schedule_on_control_plane",
     "expected_nodes",
@@ -80,8 +80,11 @@ SELF_MANAGED_ONLY: Final = (
 VERBATIM: Final = ("files", "registries")
 """Settings that hold passwords or file contents, whose characters must not change."""
 NESTED_SELF_MANAGED_ONLY: Final = ("dns_domain", "kubelet")
-NESTED_EC2_ONLY: Final = ("copy_region", "disk_gb", "security_group_ids")
-MANAGED_ONLY: Final = ("nodes", "administrators", "dns")
+NESTED_EC2_ONLY: Final = (
+    "copy_region", "security_group_ids", "master_type", "member_type", "image", "worker_session_manager",
+    "worker_policy_arns",
+)  # fmt: skip
+MANAGED_ONLY: Final = ("nodes", "administrators", "access", "cloud_add_ons", "encryption_key", "maintenance", "dns")
 
 
 def not_applicable(cloud: Cloud, management: Management) -> tuple[str, tuple[str, ...]]:
@@ -92,8 +95,8 @@ def not_applicable(cloud: Cloud, management: Management) -> tuple[str, tuple[str
     if cloud is Cloud.LOCAL:
         return "a local stack", ("machines", "monitoring", "tags", *MANAGED_ONLY)
     if management is Management.MANAGED:
-        aws_only = () if cloud is Cloud.AWS else ("dns",)
-        return f"a managed control plane on {cloud}", (*SELF_MANAGED_ONLY, *aws_only)
+        others = ("maintenance",) if cloud is Cloud.AWS else ("dns", "machines")
+        return f"a managed control plane on {cloud}", (*SELF_MANAGED_ONLY, *others)
     if cloud not in tagging.TAGGING:
         return f"a stack on {cloud}", ("tags", *MANAGED_ONLY)
     return "a self-managed control plane", MANAGED_ONLY
@@ -173,7 +176,7 @@ class Settings(Group):
     load_balancer: LoadBalancerSettings = LoadBalancerSettings()
     """Access to the Kubernetes API."""
     machines: MachineSettings = MachineSettings()
-    """Instance types and image of the machines."""
+    """Instance types, image and IAM settings of the machines."""
     authentication: AuthenticationSettings = AuthenticationSettings()
     """User authentication, in addition to the administrator's kubeconfig."""
     authorities: AuthoritySettings = AuthoritySettings()
@@ -193,6 +196,16 @@ class Settings(Group):
     administrators: tuple[str, ...] = ()
     """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM members.
     """
+    access: tuple[AccessGrant, ...] = ()
+    """Users, groups and roles that may view or edit the cluster's objects, but not administer it."""
+    cloud_add_ons: tuple[CloudAddOn, ...] = ()
+    """The cloud's add-ons to install, configure or remove, compared with kube-ha's choice (docs/managed.md)."""
+    encryption_key: str | None = None
+    """ID of your own key for the cluster's Secrets, disks and backups (docs/managed.md). Default: the stack creates a
+    key.
+    """
+    maintenance: MaintenanceSettings = MaintenanceSettings()
+    """Maintenance window and release channel."""
     dns: DnsSettings = DnsSettings()
     """DNS failover between two clusters."""
     monitoring: MonitoringSettings = MonitoringSettings()
@@ -219,7 +232,7 @@ class Settings(Group):
                 f' "{version}0"'
             )
         if info.data.get("control_plane") is Management.MANAGED:
-            return check_minor(version, info.data.get("cloud"))
+            return check_minor_format(version)
         if version not in KUBERNETES_VERSIONS:
             raise ValueError(f"accepted: {', '.join(KUBERNETES_VERSIONS)}")
         return version
@@ -257,10 +270,16 @@ class Settings(Group):
         platform = self.inapplicable_settings[0]
         self_managed = self.control_plane is Management.SELF_MANAGED
         on_ec2 = self_managed and self.cloud is Cloud.AWS
-        groups = {"network": self.network, "backups": self.backups}
+        applies = {
+            **dict.fromkeys(NESTED_SELF_MANAGED_ONLY, self_managed),
+            **dict.fromkeys(NESTED_EC2_ONLY, on_ec2),
+            "disk_gb": on_ec2 or not self_managed,
+            "gpu": self.cloud is Cloud.GCP,
+        }
+        groups = {"network": self.network, "backups": self.backups, "machines": self.machines}
         for path, group in (*groups.items(), *((f"workers[{i}]", group) for i, group in enumerate(self.workers))):
             for name in sorted(group.model_fields_set):
-                if (name in NESTED_SELF_MANAGED_ONLY and not self_managed) or (name in NESTED_EC2_ONLY and not on_ec2):
+                if not applies.get(name, True):
                     raise ValueError(f"{path}.{to_camel(name)}: this setting does not apply to {platform}. Remove it")
         return self
 
@@ -327,6 +346,18 @@ class Settings(Group):
                 )
             ):
                 raise ValueError(f"workers: {error}")
+        return self
+
+    @model_validator(mode="after")
+    def validate_managed_settings(self) -> Self:
+        if self.control_plane is Management.MANAGED:
+            for error in (
+                *managed_checks.key_errors(self.encryption_key, self.cloud, self.region),
+                *managed_checks.access_errors(self.access, self.administrators, self.cloud),
+                *managed_checks.maintenance_errors(self.maintenance, self.cloud),
+                *managed_checks.add_on_errors(self.cloud_add_ons, self.cloud),
+            ):
+                raise ValueError(error)
         return self
 
     @model_validator(mode="after")

@@ -34,6 +34,15 @@ ALLOWED: Final = ("node.kubernetes.io", "kubelet.kubernetes.io")
 """Label domains that worker labels may use, although they are subdomains of the reserved domain kubernetes.io."""
 
 
+class GpuSettings(Group):
+    """GPUs that are attached to each machine of a GKE node pool."""
+
+    type: str = Field(pattern=r"^nvidia-[a-z0-9-]+$")
+    """Accelerator type, such as nvidia-l4."""
+    count: int = Field(default=1, ge=1, le=16)
+    """Number of GPUs in each machine."""
+
+
 class WorkerGroup(Group):
     """A group of identical worker machines."""
 
@@ -60,9 +69,11 @@ class WorkerGroup(Group):
     kubelet: Mapping[str, Any] = Field(default_factory=dict)
     """Fields of KubeletConfiguration for this group. They override the cluster's `kubelet` setting."""
     disk_gb: int | None = Field(default=None, ge=20, le=16_384)
-    """On AWS: size of each machine's disk in GiB. A change replaces the group's machines. Default: 50."""
+    """Size of each machine's disk in GiB. Default: 50, or on AKS a size that depends on the machine type."""
+    gpu: GpuSettings | None = None
+    """GPUs of each machine. GKE installs their driver. On EKS and AKS, the machine type alone selects the GPUs."""
     security_group_ids: tuple[str, ...] = ()
-    """On AWS: IDs of up to four additional security groups. A change replaces the group's machines."""
+    """On AWS: IDs of up to four additional security groups."""
 
     @field_validator("types", "zones")
     @classmethod

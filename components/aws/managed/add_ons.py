@@ -5,10 +5,12 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 import pulumi
-from pulumi_aws import eks
+from pulumi_aws import cloudwatch, eks
 
+from kube_ha.components.aws.managed.running import OBSERVABILITY
 from kube_ha.components.aws.roles import POD_IDENTITY, create_role
 from kube_ha.control_plane import spreading
+from kube_ha.settings.managed import CloudAddOn
 
 BEFORE_NODES: Final = ("vpc-cni", "kube-proxy", "eks-pod-identity-agent", "eks-node-monitoring-agent")
 """EKS add-ons that run on every node and are installed before the nodes are created.
@@ -18,6 +20,15 @@ not detect, so that EKS can repair the node.
 """
 
 COREDNS_LABELS: Final = {"k8s-app": "kube-dns"}
+
+CONFIGURATIONS: Final[Mapping[str, Mapping[str, Any]]] = {
+    "vpc-cni": {"enableNetworkPolicy": "true"},
+    # By default, this add-on keeps every container's log forever, and injects tracing agents into applications.
+    OBSERVABILITY: {
+        "containerLogs": {"enabled": False},
+        "manager": {"applicationSignals": {"autoMonitor": {"monitorAllServices": False}}},
+    },
+}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -30,9 +41,7 @@ ADD_ON_IDENTITIES: Final[Mapping[str, AddOnIdentity]] = {
     "aws-ebs-csi-driver": AddOnIdentity(
         service_account="ebs-csi-controller-sa", policy="service-role/AmazonEBSCSIDriverPolicy"
     ),
-    "amazon-cloudwatch-observability": AddOnIdentity(
-        service_account="cloudwatch-agent", policy="CloudWatchAgentServerPolicy"
-    ),
+    OBSERVABILITY: AddOnIdentity(service_account="cloudwatch-agent", policy="CloudWatchAgentServerPolicy"),
 }
 
 
@@ -47,6 +56,8 @@ class AddOnsArgs:
     partition: str
     zones: int
     container_insights: bool
+    choices: Sequence[CloudAddOn] = ()
+    """The user's additions and changes to kube-ha's add-ons."""
 
 
 class AddOns(pulumi.ComponentResource):
@@ -57,28 +68,50 @@ class AddOns(pulumi.ComponentResource):
     def __init__(self, name: str, args: AddOnsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:AddOns", name, None, opts)
         self.name, self.args = name, args
-        self.before_nodes = [self.create_add_on(add_on) for add_on in BEFORE_NODES]
+        self.choices = {choice.name: choice for choice in args.choices}
+        self.before_nodes = [self.create_add_on(add_on) for add_on in self.enabled(BEFORE_NODES)]
+        self.log_groups: list[pulumi.Resource] = []
         self.register_outputs({})
+
+    def enabled(self, add_ons: Sequence[str]) -> list[str]:
+        return [name for name in dict.fromkeys(add_ons) if name not in self.choices or self.choices[name].enabled]
+
+    def create_metrics_log_group(self, days: int, key_arn: pulumi.Input[str]) -> None:
+        """Create the log group of Container Insights. The add-on would create it without a retention period or key."""
+        group = cloudwatch.LogGroup(
+            f"{self.name}-container-insights",
+            name=f"/aws/containerinsights/{self.name}/performance",
+            retention_in_days=days,
+            kms_key_id=key_arn,
+            opts=pulumi.ResourceOptions(parent=self),
+        )
+        self.log_groups.append(group)
 
     def create_after_nodes(self, nodes: pulumi.Resource) -> list[pulumi.Resource]:
         """Create the EKS add-ons that cannot become healthy until the cluster has nodes, such as CoreDNS."""
-        observability = ["amazon-cloudwatch-observability"] if self.args.container_insights else []
-        add_ons: list[pulumi.Resource] = [
-            self.create_add_on("coredns", coredns_config(self.args.zones), depends_on=[nodes]),
-            self.create_add_on("metrics-server", depends_on=[nodes]),
+        observability = [OBSERVABILITY] if self.args.container_insights else []
+        names = self.enabled(["coredns", "metrics-server", "aws-ebs-csi-driver", *observability, *self.choices])
+        return [
+            self.create_add_on(
+                name,
+                coredns_config(self.args.zones) if name == "coredns" else None,
+                depends_on=[nodes, *(self.log_groups if name == OBSERVABILITY else ())],
+            )
+            for name in names
+            if name not in BEFORE_NODES
         ]
-        add_ons += [self.create_add_on(add_on, depends_on=[nodes]) for add_on in ("aws-ebs-csi-driver", *observability)]
-        return add_ons
 
     def create_add_on(
         self, add_on: str, configuration: Mapping[str, Any] | None = None, depends_on: Sequence[pulumi.Resource] = ()
     ) -> eks.Addon:
         associations, attachments = self.create_identity(add_on)
+        choice = self.choices.get(add_on) or CloudAddOn(name=add_on)
+        configuration = merge(configuration or CONFIGURATIONS.get(add_on, {}), choice.configuration)
         return eks.Addon(
             f"{self.name}-{add_on}",
             cluster_name=self.args.cluster_name,
             addon_name=add_on,
-            addon_version=self.default_version(add_on),
+            addon_version=choice.version or self.default_version(add_on),
             configuration_values=pulumi.Output.json_dumps(configuration) if configuration else None,
             pod_identity_associations=associations,
             resolve_conflicts_on_create="OVERWRITE",
@@ -116,6 +149,15 @@ class AddOns(pulumi.ComponentResource):
             role_arn=iam_role.arn, service_account=identity.service_account
         )
         return [association], attachments
+
+
+def merge(base: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:
+    """Merge nested maps. Any other value in `overrides`, including a list, replaces the value in `base`."""
+    merged = dict(base)
+    for key, value in overrides.items():
+        are_maps = isinstance(value, Mapping) and isinstance(base.get(key), Mapping)
+        merged[key] = merge(base[key], value) if are_maps else value
+    return merged
 
 
 def coredns_config(zones: int) -> dict[str, Any]:

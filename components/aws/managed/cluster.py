@@ -1,6 +1,5 @@
 """EKS control plane with its endpoint access, logging, encryption and administrators."""
 
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
@@ -10,18 +9,14 @@ from pulumi_aws import cloudwatch, ec2, eks, iam, vpc
 
 from kube_ha.components.aws import policies
 from kube_ha.components.aws.entries import with_aliases
+from kube_ha.components.aws.managed import access
 from kube_ha.components.aws.managed.availability_settings import AvailabilitySettings
 from kube_ha.components.aws.roles import create_role
-from kube_ha.settings.stack import SettingsError
 
 LOGS: Final = ("api", "audit", "authenticator", "controllerManager", "scheduler")
 """All log types that EKS offers."""
 
 HTTPS: Final = 443
-
-PRINCIPAL: Final = re.compile(r"arn:aws[\w-]*:iam::\d{12}:(role|user)/\S+")
-
-ADMINISTRATOR: Final = "arn:{partition}:eks::aws:cluster-access-policy/AmazonEKSClusterAdminPolicy"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -40,7 +35,7 @@ class ClusterArgs:
     public: bool
     client_cidrs: Sequence[str]
     """CIDR ranges that may reach the API, in addition to the cluster's network."""
-    administrators: Sequence[str]
+    administrators: Sequence[str] = ()
     """ARNs of IAM principals that get administrator access, in addition to the cluster's creator."""
 
 
@@ -153,32 +148,12 @@ class Cluster(pulumi.ComponentResource):
         return group.id
 
     def add_administrator(self, principal: str, alias: pulumi.Alias, cluster: eks.Cluster) -> None:
-        # Drop the ARN's prefix, because `::` separates the parts of a Pulumi URN.
-        name = f"{self.name}-administrator-{principal.partition('::')[2]}"
-        entry = eks.AccessEntry(
-            name,
-            cluster_name=cluster.name,
-            principal_arn=principal,
-            type="STANDARD",
-            opts=pulumi.ResourceOptions(parent=cluster, protect=False, aliases=[alias]),
-        )
-        eks.AccessPolicyAssociation(
-            name,
-            cluster_name=cluster.name,
-            principal_arn=entry.principal_arn,
-            policy_arn=ADMINISTRATOR.format(partition=self.args.partition),
-            access_scope=eks.AccessPolicyAssociationAccessScopeArgs(type="cluster"),
-            opts=pulumi.ResourceOptions(parent=entry, protect=False, aliases=[alias]),
-        )
+        grant = access.Grant(principal, access.ADMINISTRATOR, aliases=[alias])
+        access.create_entry(self.name, cluster, grant, self.args.partition)
 
 
 def check_administrators(principals: Sequence[str]) -> None:
-    for principal in principals:
-        if not PRINCIPAL.fullmatch(principal):
-            raise SettingsError(
-                f"kube-ha:administrators: invalid value {principal!r}. EKS expects the ARN of an IAM role or"
-                " user, such as arn:aws:iam::123456789012:role/oncall."
-            )
+    access.check_principals(principals)
 
 
 def key_access_policy(key_arn: policies.Text) -> dict[str, object]:

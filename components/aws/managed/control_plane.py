@@ -5,20 +5,22 @@ from functools import partial
 from typing import Any, Final
 
 import pulumi
-from pulumi_aws import arczonalshift
+from pulumi_aws import arczonalshift, eks
 
+from kube_ha.components import managed
 from kube_ha.components.aws import addresses, endpoints, machine_types, needs
 from kube_ha.components.aws.foundation import ControlPlaneOnAws
-from kube_ha.components.aws.managed import existing_network
+from kube_ha.components.aws.managed import access, existing_network, running
 from kube_ha.components.aws.managed.add_ons import AddOns, AddOnsArgs
 from kube_ha.components.aws.managed.availability_settings import AVAILABILITY_SETTINGS
 from kube_ha.components.aws.managed.backups import ClusterBackups, ClusterBackupsArgs
-from kube_ha.components.aws.managed.cluster import Cluster, ClusterArgs, check_administrators
+from kube_ha.components.aws.managed.cluster import Cluster, ClusterArgs
 from kube_ha.components.aws.managed.dns_failover import DnsFailover, DnsFailoverArgs
 from kube_ha.components.aws.managed.monitoring import ClusterMonitoring, ClusterMonitoringArgs
-from kube_ha.components.aws.managed.node_group import NodeGroup, NodeGroupArgs
+from kube_ha.components.aws.managed.node_group import NodeGroup, NodeGroupArgs, image_type
 from kube_ha.components.aws.managed.worker_pool import WorkerPool, WorkerPoolArgs, deployed_groups
 from kube_ha.components.aws.network import Network, NetworkArgs
+from kube_ha.components.aws.roles import with_permissions_boundary
 from kube_ha.components.base import ControlPlaneArgs, report_settings_errors
 from kube_ha.control_plane import kubeconfig
 from kube_ha.control_plane.managed import MANAGED_PLANS
@@ -37,13 +39,23 @@ class ControlPlane(ControlPlaneOnAws):
     """All resources of an EKS stack. Creation completes when the nodes are ready and the add-ons are running."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        if boundary := args.settings.machines.permissions_boundary:
+            bounded = pulumi.ResourceOptions(transformations=[with_permissions_boundary(boundary)])
+            opts = pulumi.ResourceOptions.merge(opts, bounded)
         super().__init__(name, args, opts)
+        self.running = args.deployed.outputs(running.CLUSTER, name)
+        """Outputs of the running cluster, or an empty mapping."""
+        self.version = managed.version_to_request(
+            self, self.running.get("version"), lambda: eks.get_cluster(name=name, opts=self.invoke_options).version
+        )
         self.plane = MANAGED_PLANS[self.settings.cloud][self.topology.scenario]
         self.availability = AVAILABILITY_SETTINGS[self.topology.scenario]
         self.machine_type, self.worker_types = self.validate_and_select_types()
 
         self.create_network()
         self.create_cluster()
+        self.grant_access()
+        self.create_nodes()
         self.create_workers()
         self.store = self.create_backups()
         self.create_monitoring()
@@ -68,7 +80,7 @@ class ControlPlane(ControlPlaneOnAws):
             "worker_security_group_id": self.cluster.resource.vpc_config.cluster_security_group_id,
             "worker_role_arn": self.nodes.role_arn,
             "worker_role_name": self.nodes.role_name,
-            "kms_key_arn": self.key.arn,
+            "kms_key_arn": self.key_arn,
             "alarm_topic_arn": self.topic_arn,
         }
 
@@ -82,11 +94,19 @@ class ControlPlane(ControlPlaneOnAws):
         self.pools = tuple(node_pools(self.settings))
         network_settings = self.settings.network.existing
         self.existing = network_settings and self.look_up_network(
-            partial(existing_network.look_up, self.settings, network_settings, self.invoke_options),
+            partial(
+                existing_network.look_up,
+                self.settings,
+                network_settings,
+                self.invoke_options,
+                is_running=bool(self.running),
+            ),
             partial(existing_network.placeholder, self.settings, network_settings),
         )
         with report_settings_errors(self.name):
-            check_administrators(self.settings.administrators)
+            access.check_principals(self.settings.administrators)
+            access.check_principals([grant.principal for grant in self.settings.access], "access")
+            self.control_plane_zones = running.control_plane_zones(self.name, self.settings, self.args.deployed)
             types = needs.candidate_types(self.settings)[needs.NODE_TYPE_SETTING]
             nodes = machine_types.type_for_eks_nodes(types, self.topology.zones, self.invoke_options)
             return nodes, [
@@ -95,11 +115,11 @@ class ControlPlane(ControlPlaneOnAws):
             ]
 
     def create_network(self) -> None:
-        """Create the stack's KMS key, and then a VPC unless the stack uses an existing VPC.
+        """Create a KMS key and then a VPC, unless the user provides them.
 
         The key comes first because it encrypts the VPC's flow logs.
         """
-        self.key = self.create_key()
+        self.key_arn: pulumi.Input[str] = self.settings.encryption_key or self.create_key().arn
         self.egress: Sequence[pulumi.Resource] = ()
         """Network resources that nodes need to reach the image registry and the API. Empty for an existing VPC."""
         if self.existing:
@@ -115,7 +135,7 @@ class ControlPlane(ControlPlaneOnAws):
                 single_nat_gateway=not self.availability.private_endpoints,
                 has_members=False,
                 endpoints=endpoints.EKS if self.availability.private_endpoints else (),
-                key_arn=self.key.arn,
+                key_arn=self.key_arn,
             ),
             opts=self.child,
         )
@@ -132,45 +152,72 @@ class ControlPlane(ControlPlaneOnAws):
                 partition=self.partition,
                 vpc_id=self.cluster_network.vpc_id,
                 network_cidr=self.cluster_network.cidr,
-                subnets=subnets,
+                subnets={zone: subnets[zone] for zone in self.control_plane_zones},
                 service_cidr=str(settings.network.service_cidr),
-                version=settings.managed_version,
+                version=self.version,
                 tier=self.plane.tier,
                 availability=self.availability,
-                key_arn=self.key.arn,
+                key_arn=self.key_arn,
                 public=settings.load_balancer.public,
                 client_cidrs=[str(cidr) for cidr in settings.load_balancer.cidrs],
-                administrators=settings.administrators,
             ),
             opts=self.child,
         )
+
+    def grant_access(self) -> None:
+        """Create access entries. EKS creates the entry of the cluster's creator, and allows one for each principal."""
+        for grant in access.configured_grants(self.name, self.settings):
+            if (
+                access.has_foreign_entry(self.name, grant.principal, self.args.deployed, self.invoke_options)
+                if self.running
+                else access.is_caller(grant.principal, self.caller.arn or "")
+            ):
+                pulumi.warn(
+                    f"{grant.principal} is the cluster's creator or already has an access entry, so this stack leaves"
+                    " its access as it is.",
+                    self,
+                )
+            else:
+                access.create_entry(self.name, self.cluster.resource, grant, self.partition)
+
+    def create_nodes(self) -> None:
+        """Create the default node group and the add-ons."""
+        settings, subnets = self.settings, self.cluster_network.subnets
+        for warning in running.changed_defaults(self.name, self.args.deployed):
+            pulumi.warn(warning, self)
         add_ons = AddOns(
             self.name,
             AddOnsArgs(
                 cluster_name=self.cluster.cluster_name,
-                version=settings.managed_version,
+                version=self.version,
                 invoke_options=self.invoke_options,
                 partition=self.partition,
                 zones=len(self.topology.zones),
                 container_insights=self.availability.container_insights,
+                choices=settings.cloud_add_ons,
             ),
             opts=self.child,
         )
+        if self.availability.container_insights and running.can_create_metrics_log_group(self.name, self.args.deployed):
+            add_ons.create_metrics_log_group(self.availability.log_days, self.key_arn)
         prerequisites = [*self.egress, *add_ons.before_nodes]
         self.nodes = NodeGroup(
             f"{self.name}-nodes",
             NodeGroupArgs(
                 cluster=self.name,
                 cluster_name=self.cluster.cluster_name,
-                version=settings.managed_version,
+                version=self.version,
                 partition=self.partition,
                 subnets=subnets,
                 per_zone=settings.nodes.per_zone,
                 machine_type=self.machine_type.name,
                 architecture=self.machine_type.architecture,
                 keep_deployed_type=self.settings.nodes.type is None,
-                key_arn=self.key.arn,
+                key_arn=self.key_arn,
                 depends_on=prerequisites,
+                accelerator=self.machine_type.accelerator,
+                disk_gb=settings.nodes.disk_gb,
+                tags=settings.tags,
             ),
             opts=self.child,
         )
@@ -181,20 +228,28 @@ class ControlPlane(ControlPlaneOnAws):
         scaled = any(pool.autoscaled for pool in self.pools)
         existing_groups = tuple(deployed_groups(self.name, self.invoke_options)) if scaled else ()
         for pool, types in zip(self.pools, self.worker_types, strict=True):
+            name = f"{self.name}-workers-{pool.group}"
+            deployed = self.args.deployed.outputs(running.NODE_GROUP, name)
+            image = deployed.get("amiType") if deployed.get("nodeGroupName") == pool.name else None
+            if image and types[0].accelerator and image != image_type(types[0].architecture, types[0].accelerator):
+                pulumi.warn(
+                    f"kube-ha:{pool.setting}: the nodes have no GPU drivers. To get them, rename the group.", self
+                )
             WorkerPool(
-                f"{self.name}-workers-{pool.group}",
+                name,
                 WorkerPoolArgs(
                     cluster=self.name,
                     cluster_name=self.cluster.cluster_name,
-                    version=self.settings.managed_version,
+                    version=self.version,
                     pool=pool,
                     types=types,
                     deployed=existing_groups,
                     subnets=self.cluster_network.subnets,
                     role_arn=self.nodes.role_arn,
-                    key_arn=self.key.arn,
+                    key_arn=self.key_arn,
                     tags=self.settings.tags,
                     depends_on=self.before_workers,
+                    deployed_image=image,
                 ),
                 opts=self.child,
             )
@@ -205,7 +260,7 @@ class ControlPlane(ControlPlaneOnAws):
             ClusterBackupsArgs(
                 partition=self.partition,
                 cluster_arn=self.cluster.arn,
-                key_arn=self.key.arn,
+                key_arn=self.key_arn,
                 tiers=self.availability.backups,
                 locked=self.availability.backups_locked,
                 outlives_the_stack=not self.is_development,
@@ -224,7 +279,7 @@ class ControlPlane(ControlPlaneOnAws):
                 container_insights=self.availability.container_insights,
                 vault_name=self.store.vault_name,
                 first_backup_tier=self.availability.backups[0],
-                key_arn=self.key.arn,
+                key_arn=self.key_arn,
                 emails=self.settings.monitoring.emails,
             ),
             opts=self.child,

@@ -8,8 +8,9 @@ import pulumi
 
 from kube_ha.components.aws import existing_network
 from kube_ha.components.inputs import ASSUMED_RANGE
+from kube_ha.components.managed import report_problems
 from kube_ha.settings.network import ExistingNetworkSettings
-from kube_ha.settings.stack import Settings, SettingsError
+from kube_ha.settings.stack import Settings
 
 FREE_ADDRESSES: Final = 16
 """Minimum number of free IP addresses in each subnet.
@@ -29,9 +30,15 @@ class ClusterNetwork:
 
 
 def look_up(
-    settings: Settings, network_settings: ExistingNetworkSettings, opts: pulumi.InvokeOptions
+    settings: Settings,
+    network_settings: ExistingNetworkSettings,
+    opts: pulumi.InvokeOptions,
+    *,
+    is_running: bool = False,
 ) -> ClusterNetwork:
     """Look up and validate the user's existing VPC and its private subnets.
+
+    A full subnet is only a warning if the cluster is running, because its own pods use the addresses.
 
     Raises:
         SettingsError: A subnet is unsuitable, or the Service CIDR overlaps the VPC.
@@ -42,10 +49,16 @@ def look_up(
         setting, subnet = existing_network.describe_subnet(zone, network_settings, opts)
         if subnet.available_ip_address_count < FREE_ADDRESSES:
             free = f"{subnet.id} has {subnet.available_ip_address_count} free addresses"
-            raise SettingsError(
+            problem = (
                 f"{setting}: {free}. EKS needs {FREE_ADDRESSES} free IP addresses for its control plane. Each"
-                " node and each pod needs one more. Use a subnet with more free addresses."
+                " node and each pod needs one more. "
+                + (
+                    "Run fewer pods in this zone before an upgrade."
+                    if is_running
+                    else "Use a subnet with more free addresses."
+                )
             )
+            report_problems([problem], is_running=is_running)
         subnets[zone] = pulumi.Output.from_input(subnet.id)
     return ClusterNetwork(vpc_id=network_settings.vpc, cidr=str(vpc), subnets=subnets)
 

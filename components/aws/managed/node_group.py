@@ -1,7 +1,7 @@
 """Default EKS managed node group. It spans all zones, and EKS replaces its unhealthy nodes."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 import pulumi
@@ -21,6 +21,9 @@ POLICIES: Final = (
 )
 
 IMAGES: Final = {"amd64": "AL2023_x86_64_STANDARD", "arm64": "AL2023_ARM_64_STANDARD"}
+
+MINUTES_PER_NODE: Final = 20
+"""Time to allow for replacing one node. EKS waits up to 15 minutes for its pods to be evicted."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -47,6 +50,10 @@ class NodeGroupArgs:
 
     They are passed as an argument because a Pulumi component's children do not inherit its `depends_on`.
     """
+    accelerator: str = ""
+    disk_gb: int | None = None
+    tags: Mapping[str, str] = field(default_factory=dict)
+    """The user's tags. The AWS provider does not apply its default tags to instances that EKS launches."""
 
 
 class NodeGroup(pulumi.ComponentResource):
@@ -68,7 +75,7 @@ class NodeGroup(pulumi.ComponentResource):
         )
         self.role_arn, self.role_name, self.policy_attachments = iam_role.arn, iam_role.name, attachments
         tags = {"Name": name, policies.CLUSTER_TAG: args.cluster}
-        template = create_launch_template(name, tags, args.key_arn, pulumi.ResourceOptions(parent=self))
+        template = create_launch_template(name, tags, args.key_arn, child, {**args.tags, **tags}, disk_gb=args.disk_gb)
         self.resource = eks.NodeGroup(
             name,
             cluster_name=args.cluster_name,
@@ -76,7 +83,7 @@ class NodeGroup(pulumi.ComponentResource):
             node_role_arn=iam_role.arn,
             subnet_ids=list(args.subnets.values()),
             instance_types=[args.machine_type],
-            ami_type=IMAGES[args.architecture],
+            ami_type=image_type(args.architecture, args.accelerator),
             capacity_type="ON_DEMAND",
             scaling_config=eks.NodeGroupScalingConfigArgs(
                 min_size=self.count, desired_size=self.count, max_size=self.count
@@ -88,10 +95,20 @@ class NodeGroup(pulumi.ComponentResource):
                 parent=self,
                 # A node that boots before its role has permissions fails to join.
                 depends_on=[*attachments, *args.depends_on],
-                ignore_changes=["instanceTypes"] if args.keep_deployed_type else None,
+                ignore_changes=["instanceTypes", "amiType"] if args.keep_deployed_type else None,
+                custom_timeouts=update_timeout(self.count),
             ),
         )
         self.register_outputs({"nodeGroupName": self.resource.node_group_name})
+
+
+def image_type(architecture: str, accelerator: str) -> str:
+    return IMAGES[architecture].replace("STANDARD", accelerator or "STANDARD")
+
+
+def update_timeout(nodes: int) -> pulumi.CustomTimeouts:
+    """Return a time limit for replacing all nodes, one at a time. The provider's default is 60 minutes."""
+    return pulumi.CustomTimeouts(update=f"{max(60, MINUTES_PER_NODE * nodes)}m")
 
 
 def create_launch_template(
@@ -100,6 +117,8 @@ def create_launch_template(
     key_arn: pulumi.Input[str],
     opts: pulumi.ResourceOptions,
     instance_tags: Mapping[str, str] | None = None,
+    *,
+    disk_gb: int | None = None,
 ) -> ec2.LaunchTemplate:
     """Create the launch template of a node group.
 
@@ -111,7 +130,7 @@ def create_launch_template(
         update_default_version=True,
         metadata_options=launching.metadata(tags=False),
         monitoring=launching.MONITORING,
-        block_device_mappings=[launching.root_volume(ROOT_GIB, key_arn)],
+        block_device_mappings=[launching.root_volume(disk_gb or ROOT_GIB, key_arn)],
         tag_specifications=launching.tag_specifications(lambda _kind: instance_tags or tags),
         tags=tags,
         opts=opts,

@@ -8,7 +8,7 @@ from pulumi_aws import eks
 
 from kube_ha.components.aws import policies
 from kube_ha.components.aws.machine_types import MachineType
-from kube_ha.components.aws.managed.node_group import IMAGES, create_launch_template
+from kube_ha.components.aws.managed.node_group import create_launch_template, image_type, update_timeout
 from kube_ha.control_plane.node_pools import NodePool
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
@@ -43,6 +43,8 @@ class WorkerPoolArgs:
     The AWS provider does not apply its default tags to instances that EKS launches.
     """
     depends_on: Sequence[pulumi.Resource]
+    deployed_image: str | None = None
+    """Image type of the running group with the pool's name. Another type would need a second group with that name."""
 
 
 class WorkerPool(pulumi.ComponentResource):
@@ -53,7 +55,7 @@ class WorkerPool(pulumi.ComponentResource):
         pool, (first, *_) = args.pool, args.types
         tags = {"Name": name, policies.CLUSTER_TAG: args.cluster}
         template = create_launch_template(
-            name, tags, args.key_arn, pulumi.ResourceOptions(parent=self), instance_tags={**args.tags, **tags}
+            name, tags, args.key_arn, pulumi.ResourceOptions(parent=self), {**args.tags, **tags}, disk_gb=pool.disk_gb
         )
         eks.NodeGroup(
             name,
@@ -63,7 +65,7 @@ class WorkerPool(pulumi.ComponentResource):
             node_role_arn=args.role_arn,
             subnet_ids=[args.subnets[zone] for zone in pool.zones],
             instance_types=[machine_type.name for machine_type in args.types],
-            ami_type=IMAGES[first.architecture],
+            ami_type=args.deployed_image or image_type(first.architecture, first.accelerator),
             capacity_type="SPOT" if pool.spot else "ON_DEMAND",
             scaling_config=eks.NodeGroupScalingConfigArgs(
                 min_size=pool.min_size,
@@ -83,6 +85,7 @@ class WorkerPool(pulumi.ComponentResource):
                 depends_on=list(args.depends_on),
                 # By default, Pulumi deletes a resource with an explicit name before it creates the replacement.
                 delete_before_replace=False,
+                custom_timeouts=update_timeout(pool.max_size),
                 ignore_changes=[
                     # Keep the deployed instance type when the default changes.
                     *([] if pool.types else ["instanceTypes"]),

@@ -20,6 +20,8 @@ class BackupPlan:
     soft_delete: str
     """Soft delete state of the backup vault. `AlwaysOn` is irreversible."""
     soft_delete_days: int
+    keep_all_days: int | None = None
+    """Age after which only the first backup of each day is kept. A disk can have at most 500 snapshots."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -83,7 +85,7 @@ AVAILABILITY_SETTINGS: Final[Mapping[Scenario, AvailabilitySettings]] = {
         control_plane_logs=(*COMPONENT_LOGS, "kube-audit"),
         log_days=90,
         insights=True,
-        backup=BackupPlan(every_hours=4, keep_days=90, soft_delete="AlwaysOn", soft_delete_days=90),
+        backup=BackupPlan(every_hours=4, keep_days=90, soft_delete="AlwaysOn", soft_delete_days=90, keep_all_days=14),
     ),
 }
 

@@ -10,6 +10,7 @@ CLUSTERS: Final = "Microsoft.ContainerService/managedClusters"
 SCHEDULE_START: Final = "2026-01-01T01:00:00+00:00"
 """Start time of the repeating backup schedule. 01:00 UTC is one hour before the AKS maintenance windows begin."""
 TAG: Final = "Default"
+DAILY_TAG: Final = "Daily"
 
 
 def policy(plan: BackupPlan) -> backup.BackupPolicyArgs:
@@ -17,18 +18,23 @@ def policy(plan: BackupPlan) -> backup.BackupPolicyArgs:
     default_criteria = backup.TaggingCriteriaArgs(
         is_default=True, tagging_priority=99, tag_info=backup.RetentionTagArgs(tag_name=TAG)
     )
+    daily_criteria = backup.TaggingCriteriaArgs(
+        is_default=False,
+        tagging_priority=25,
+        tag_info=backup.RetentionTagArgs(tag_name=DAILY_TAG),
+        criteria=[
+            backup.ScheduleBasedBackupCriteriaArgs(
+                object_type="ScheduleBasedBackupCriteria", absolute_criteria=["FirstOfDay"]
+            )
+        ],
+    )
+    days_by_tag = {DAILY_TAG: plan.keep_days, TAG: plan.keep_all_days} if plan.keep_all_days else {TAG: plan.keep_days}
     schedule = backup.ScheduleBasedTriggerContextArgs(
         object_type="ScheduleBasedTriggerContext",
         schedule=backup.BackupScheduleArgs(
             repeating_time_intervals=[f"R/{SCHEDULE_START}/{interval(plan.every_hours)}"]
         ),
-        tagging_criteria=[default_criteria],
-    )
-    lifecycle = backup.SourceLifeCycleArgs(
-        delete_after=backup.AbsoluteDeleteOptionArgs(
-            object_type="AbsoluteDeleteOption", duration=f"P{plan.keep_days}D"
-        ),
-        source_data_store=snapshots,
+        tagging_criteria=[daily_criteria, default_criteria] if plan.keep_all_days else [default_criteria],
     )
     return backup.BackupPolicyArgs(
         object_type="BackupPolicy",
@@ -43,10 +49,18 @@ def policy(plan: BackupPlan) -> backup.BackupPolicyArgs:
                 data_store=snapshots,
                 trigger=schedule,
             ),
-            backup.AzureRetentionRuleArgs(
-                name=TAG, object_type="AzureRetentionRule", is_default=True, lifecycles=[lifecycle]
-            ),
+            *(retention_rule(tag, days, snapshots) for tag, days in days_by_tag.items()),
         ],
+    )
+
+
+def retention_rule(tag: str, days: int, store: backup.DataStoreInfoBaseArgs) -> backup.AzureRetentionRuleArgs:
+    lifecycle = backup.SourceLifeCycleArgs(
+        delete_after=backup.AbsoluteDeleteOptionArgs(object_type="AbsoluteDeleteOption", duration=f"P{days}D"),
+        source_data_store=store,
+    )
+    return backup.AzureRetentionRuleArgs(
+        name=tag, object_type="AzureRetentionRule", is_default=tag == TAG, lifecycles=[lifecycle]
     )
 
 

@@ -1,5 +1,6 @@
 """Azure Backup for an AKS cluster: Kubernetes objects go to a storage account, and volumes to disk snapshots."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -31,6 +32,8 @@ class BackupsArgs:
     nodes_subnet: pulumi.Input[str]
     tenant: pulumi.Input[str]
     subscription: pulumi.Input[str]
+    after: Sequence[pulumi.Resource] = ()
+    """Resources that change the cluster first. AKS rejects a change while another is in progress."""
 
 
 class Backups(pulumi.ComponentResource):
@@ -56,7 +59,8 @@ class Backups(pulumi.ComponentResource):
         self.account = self.create_storage_account()
         trusted_access = self.trust_vault()
         self.protect_cluster(
-            [*self.grant_vault_access(), self.grant_snapshot_access(), self.install_extension()], trusted_access
+            [*self.grant_vault_access(), self.grant_snapshot_access(), self.install_extension([trusted_access])],
+            trusted_access,
         )
         self.register_outputs({"vaultId": self.vault_id})
 
@@ -128,7 +132,7 @@ class Backups(pulumi.ComponentResource):
             resource_name_=self.args.cluster.name,
             source_resource_id=self.vault_id,
             roles=["Microsoft.DataProtection/backupVaults/backup-operator"],
-            opts=self.within_cluster,
+            opts=self.within_cluster.merge(pulumi.ResourceOptions(depends_on=list(self.args.after))),
         )
 
     def grant_vault_access(self) -> list[authorization.RoleAssignment]:
@@ -148,7 +152,7 @@ class Backups(pulumi.ComponentResource):
             opts=self.child,
         )
 
-    def install_extension(self) -> authorization.RoleAssignment:
+    def install_extension(self, after: Sequence[pulumi.Resource] = ()) -> authorization.RoleAssignment:
         """Install the AKS backup extension, and give it write access to the storage account. Return that role
         assignment.
         """
@@ -175,7 +179,7 @@ class Backups(pulumi.ComponentResource):
                 "configuration.backupStorageLocation.config.useAAD": "true",
                 "credentials.tenantId": self.args.tenant,
             },
-            opts=self.within_cluster,
+            opts=self.within_cluster.merge(pulumi.ResourceOptions(depends_on=list(after))),
         )
         return assign(
             f"{self.name}-agent-writes",
@@ -197,7 +201,8 @@ class Backups(pulumi.ComponentResource):
             resource_group_name=self.args.place.resource_group,
             vault_name=self.vault.name,
             properties=policy(self.args.plan),
-            opts=self.retained,
+            # Azure cannot modify the policy of an AKS backup.
+            opts=self.retained.merge(pulumi.ResourceOptions(ignore_changes=["properties"])),
         )
         cluster: dict[str, Any] = {
             "resource_id": self.args.cluster.id,

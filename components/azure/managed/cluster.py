@@ -1,7 +1,8 @@
 """AKS cluster with its node pools and maintenance windows."""
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Network
 from typing import Final
 
@@ -16,21 +17,18 @@ from kube_ha.components.azure.managed.encryption import Encryption
 from kube_ha.components.azure.managed.node_pools import Nodes
 from kube_ha.components.azure.network import Network
 from kube_ha.components.azure.placement import Placement
+from kube_ha.components.deployed import Outputs
+from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.node_pools import NodePool
+from kube_ha.settings.managed import CloudAddOn, MaintenanceSettings
 from kube_ha.settings.network import NetworkSettings
 
 DNS_ADDRESS_OFFSET: Final = 10
 """Position of the cluster DNS address in the Service CIDR range. AKS conventionally uses the address that ends in .10.
 """
 
-WINDOWS: Final = {"aksManagedAutoUpgradeSchedule": "Tuesday", "aksManagedNodeOSUpgradeSchedule": "Wednesday"}
-"""Maps each AKS maintenance schedule to the weekday on which it runs.
-
-Kubernetes upgrades and node image updates run on different working days, when operators are available.
-"""
-WINDOW_START: Final = "02:00"
-WINDOW_HOURS: Final = 4
-"""Length of an AKS maintenance window in hours. This is the minimum that AKS allows."""
+WINDOWS: Final = ("aksManagedAutoUpgradeSchedule", "aksManagedNodeOSUpgradeSchedule")
+"""Names of the maintenance schedules for Kubernetes upgrades and for node images."""
 
 ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 
@@ -54,6 +52,11 @@ class ClusterArgs:
     encryption: Encryption | None
     logs: pulumi.Input[str] | None
     """ID of the Log Analytics workspace to which Container insights writes, or None if logs are disabled."""
+    maintenance: MaintenanceSettings = field(default_factory=MaintenanceSettings)
+    add_ons: Sequence[CloudAddOn] = ()
+    system_pool: Outputs = field(default_factory=dict)
+    """The running system pool, whose zones and machines cannot change. Empty for a new cluster."""
+    zone_pool_names: Mapping[str, str] | None = None
 
 
 class Cluster(pulumi.ComponentResource):
@@ -67,14 +70,22 @@ class Cluster(pulumi.ComponentResource):
         self.resource = self.create_cluster()
         # AKS deletes these resources with the cluster. Separate deletions would have to wait for each other.
         deleted_with_cluster = pulumi.ResourceOptions(parent=self, deleted_with=self.resource)
+        self.pools: list[aks.AgentPool] = []
         if args.availability.own_system_pool:
-            node_pools.create_workload_pools(name, args.nodes, args.zones, self.resource.name, deleted_with_cluster)
-        for pool in args.workers:
-            node_pools.create_worker_pool(
-                f"{name}-workers-{pool.group}", args.nodes, pool, self.resource.name, deleted_with_cluster
+            self.pools = node_pools.create_workload_pools(
+                name, args.nodes, args.zones, self.resource.name, deleted_with_cluster, pool_names=args.zone_pool_names
             )
-        for window, day in WINDOWS.items():
-            self.create_maintenance_window(window, day, deleted_with_cluster)
+        for pool in args.workers:
+            # AKS rejects a change to a cluster while another is in progress, so each pool waits for the previous pool.
+            in_turn = deleted_with_cluster.merge(pulumi.ResourceOptions(depends_on=[*self.pools[-1:]]))
+            self.pools.append(
+                node_pools.create_worker_pool(
+                    f"{name}-workers-{pool.group}", args.nodes, pool, self.resource.name, in_turn
+                )
+            )
+        days = args.maintenance.window(Cloud.AZURE).days
+        for window, day in zip(WINDOWS, (days[0], days[-1]), strict=True):
+            self.create_maintenance_window(window, day.title(), deleted_with_cluster)
         host = self.resource.fqdn if args.public_cidrs else self.resource.private_fqdn
         self.host = host.apply(str)
         self.issuer = pulumi.Output.all(url=self.resource.oidc_issuer_profile.issuer_url)
@@ -90,9 +101,7 @@ class Cluster(pulumi.ComponentResource):
             kubernetes_version=args.version,
             dns_prefix=self.name,
             node_resource_group=pulumi.Output.concat(args.place.resource_group, "-nodes"),
-            agent_pool_profiles=[
-                node_pools.system_pool(args.nodes, args.zones, exclusive=args.availability.own_system_pool),
-            ],
+            agent_pool_profiles=[self.system_pool()],
             identity=aks.ManagedClusterIdentityArgs(
                 type=aks.ResourceIdentityType.USER_ASSIGNED, user_assigned_identities=[args.identity.id]
             ),
@@ -109,7 +118,7 @@ class Cluster(pulumi.ComponentResource):
             disk_encryption_set_id=args.encryption.disk_encryption_set if args.encryption else None,
             auto_upgrade_profile=aks.ManagedClusterAutoUpgradeProfileArgs(
                 # A stack that sets a minor version stays on that version and gets only its patches.
-                upgrade_channel="patch" if args.version else "stable",
+                upgrade_channel=args.maintenance.channel or ("patch" if args.version else "stable"),
                 node_os_upgrade_channel="NodeImage",
             ),
             azure_monitor_profile=self.monitor_profile(),
@@ -120,6 +129,18 @@ class Cluster(pulumi.ComponentResource):
                 depends_on=[args.identity, *([args.encryption] if args.encryption else [])],
             ),
         )
+
+    def system_pool(self) -> aks.ManagedClusterAgentPoolProfileArgs:
+        """Return the system pool. If it has only system pods, it keeps AKS's default disk size."""
+        args, is_exclusive = self.args, self.args.availability.own_system_pool
+        nodes = replace(
+            args.nodes,
+            type=args.system_pool.get("vmSize", args.nodes.type),
+            disk_gb=None if is_exclusive else args.nodes.disk_gb,
+        )
+        # Azure returns the zones in any order.
+        zones = [zone for zone in args.zones if zone in args.system_pool.get("availabilityZones", args.zones)]
+        return node_pools.system_pool(nodes, zones, exclusive=is_exclusive)
 
     def kubelet_identity(self) -> aks.UserAssignedIdentityArgs:
         kubelet = self.args.identity.kubelet
@@ -190,12 +211,24 @@ class Cluster(pulumi.ComponentResource):
         )
 
     def addon_profiles(self) -> dict[str, aks.ManagedClusterAddonProfileArgs] | None:
-        if self.args.logs is None or not self.args.availability.insights:
-            return None
-        config = {"logAnalyticsWorkspaceResourceID": self.args.logs, "useAADAuth": "true"}
-        return {"omsagent": aks.ManagedClusterAddonProfileArgs(enabled=True, config=config)}
+        profiles = {
+            add_on.name: aks.ManagedClusterAddonProfileArgs(
+                enabled=add_on.enabled,
+                config={
+                    key: value if isinstance(value, str) else json.dumps(value)
+                    for key, value in add_on.configuration.items()
+                }
+                or None,
+            )
+            for add_on in self.args.add_ons
+        }
+        if self.args.logs is not None and self.args.availability.insights:
+            config = {"logAnalyticsWorkspaceResourceID": self.args.logs, "useAADAuth": "true"}
+            profiles["omsagent"] = aks.ManagedClusterAddonProfileArgs(enabled=True, config=config)
+        return profiles or None
 
     def create_maintenance_window(self, window: str, day: str, opts: pulumi.ResourceOptions) -> None:
+        times = self.args.maintenance.window(Cloud.AZURE)
         aks.MaintenanceConfiguration(
             f"{self.name}-{window}",
             config_name=window,
@@ -203,8 +236,8 @@ class Cluster(pulumi.ComponentResource):
             resource_name_=self.resource.name,
             maintenance_window=aks.MaintenanceWindowArgs(
                 schedule=aks.ScheduleArgs(weekly=aks.WeeklyScheduleArgs(day_of_week=day, interval_weeks=1)),
-                start_time=WINDOW_START,
-                duration_hours=WINDOW_HOURS,
+                start_time=f"{times.start_hour:02}:00",
+                duration_hours=times.hours,
                 utc_offset="+00:00",
             ),
             opts=opts,

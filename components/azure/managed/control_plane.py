@@ -11,12 +11,13 @@ import pulumi_azure_native as azure
 import yaml
 from pulumi_azure_native import authorization, containerservice, resources
 
+from kube_ha.cli.refused import RefusedError
 from kube_ha.components import base as control_plane
-from kube_ha.components import providers
+from kube_ha.components import managed, providers
 from kube_ha.components.azure import existing_network
 from kube_ha.components.azure.existing_network import ExistingNetwork
 from kube_ha.components.azure.identity import Identity, IdentityArgs
-from kube_ha.components.azure.managed import node_pools
+from kube_ha.components.azure.managed import access, node_pools, running
 from kube_ha.components.azure.managed.availability_settings import AVAILABILITY_SETTINGS
 from kube_ha.components.azure.managed.backups import Backups, BackupsArgs
 from kube_ha.components.azure.managed.cluster import Cluster, ClusterArgs
@@ -29,12 +30,14 @@ from kube_ha.components.azure.network import Network, NetworkArgs
 from kube_ha.components.azure.placement import Placement
 from kube_ha.components.azure.roles import Role, assign
 from kube_ha.components.azure.virtual_network import ResourceId
-from kube_ha.components.base import ControlPlaneArgs, check_account, provider_options
+from kube_ha.components.base import ControlPlaneArgs, check_account, provider_options, report_settings_errors
 from kube_ha.components.inputs import NetworkSource
 from kube_ha.components.registry import Cloud
+from kube_ha.control_plane import downloads
 from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.node_pools import node_pools as worker_pools
 from kube_ha.settings import provider as provider_settings
+from kube_ha.toolchain.install_method import InstallMethodError
 
 OBJECT_ID: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}")
 NO_BACKUPS: Final = "none"
@@ -45,6 +48,14 @@ class ControlPlane(control_plane.ControlPlane):
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         check_administrators(name, args.settings.administrators)
+        check_administrators(name, [grant.principal for grant in args.settings.access], "access")
+        self.running = args.deployed.outputs(running.CLUSTER, name)
+        """Outputs of the running cluster, or an empty mapping."""
+        # Without saved settings the first update has not finished, so assume that it had the current size.
+        saved_disk_gb = args.saved.get(running.DISK) if args.saved else args.settings.nodes.disk_gb
+        self.saved_disk_gb = saved_disk_gb and int(saved_disk_gb)
+        with report_settings_errors(name):
+            running.validate(args.settings, self.running, self.saved_disk_gb)
         provider = providers.callers_provider(opts, "azure-native")
         if provider is None:
             provider_config = provider_settings.configured_arguments("azure-native", azure.ProviderArgs, {"location"})
@@ -60,6 +71,13 @@ class ControlPlane(control_plane.ControlPlane):
         self.invoke_options = pulumi.InvokeOptions(parent=self, provider=provider)
         self.account = authorization.get_client_config(opts=self.invoke_options)
         check_account(name, args, self.account.subscription_id)
+        self.version = managed.version_to_request(
+            self, self.running.get("currentKubernetesVersion"), self.look_up_version
+        )
+        for warning in running.warnings(self.settings, self.running):
+            pulumi.warn(warning, self)
+        if disk_gb := self.settings.nodes.disk_gb:
+            self.to_save[running.DISK] = disk_gb
         existing = self.look_up_existing_network(provider_config)
         self.place = self.create_resource_group(name, self.child)
 
@@ -76,12 +94,14 @@ class ControlPlane(control_plane.ControlPlane):
         self.logs = self.create_logs()
         self.cluster = self.create_cluster()
         self.grant_deployer_access()
+        access.grant_access(name, self.settings.access, self.cluster.resource.id, self.child)
         self.create_monitoring()
         self.backups = self.create_backups()
 
         self.endpoint = pulumi.Output.concat("https://", self.cluster.host, ":443")
         self.kubeconfig = self.user_kubeconfig()
         self.issuer = self.cluster.issuer
+        self.drain_removed_pools()
         self.complete()
 
     def attachments(self) -> Mapping[str, Any]:
@@ -100,6 +120,46 @@ class ControlPlane(control_plane.ControlPlane):
             "key_vault_id": encryption.vault_id if encryption else "",
             "action_group_id": self.action_group,
         }
+
+    def look_up_version(self) -> str:
+        group = self.running["nodeResourceGroup"].removesuffix("-nodes")
+        arguments = {"resourceGroupName": group, "resourceName": self.running["name"]}
+        cluster = pulumi.runtime.invoke(
+            "azure-native:containerservice:getManagedCluster", arguments, self.invoke_options
+        )
+        return str(cluster.value["currentKubernetesVersion"])
+
+    def drain_removed_pools(self) -> None:
+        """Drain the pools that this update deletes, once their replacements exist. AKS deletes a pool without a drain.
+
+        Pulumi deletes resources only after the program has ended.
+        """
+        wanted = {*self.zone_pool_names().values(), *(pool.name for pool in self.cluster.args.workers)}
+        deployed = self.args.deployed.of_type(running.POOL).values()
+        removed = sorted(pool["name"] for pool in deployed if pool["name"] not in wanted)
+        if removed and downloads.is_real_update() and not control_plane.is_turned_off(running.DRAIN):
+            values = pulumi.Output.all(
+                self.cluster.resource.id, self.kubeconfig, *(pool.id for pool in self.cluster.pools)
+            )
+            values.apply(lambda values: self.drain(values[0], values[1], removed))
+
+    def drain(self, cluster_id: str, kubeconfig: str, pools: Sequence[str]) -> None:
+        from kube_ha.cli.azure.node_pools import drain_all  # noqa: PLC0415 - slow to import, and rarely needed
+
+        pulumi.info(f"draining the node pools {', '.join(pools)} before they are deleted", self)
+        try:
+            drain_all(cluster_id, kubeconfig, pools)
+        except (RefusedError, InstallMethodError) as error:
+            pulumi.warn(f"could not drain the node pools {', '.join(pools)}. They are deleted anyway: {error}", self)
+
+    def zone_pool_names(self) -> dict[str, str]:
+        nodes = self.settings.nodes
+        names = {}
+        for zone in self.topology.zones if self.availability.own_system_pool else ():
+            pool = self.args.deployed.outputs(running.POOL, f"{self.name}-zone{zone}")
+            vm_size = nodes.type or self.availability.node_type
+            names[zone] = running.zone_pool_name(zone, vm_size, nodes.disk_gb, pool, self.saved_disk_gb)
+        return names
 
     def look_up_existing_network(self, provider_config: Mapping[str, Any]) -> ExistingNetwork | None:
         """Look up the user's existing virtual network. Return None if the stack creates its own network.
@@ -121,9 +181,10 @@ class ControlPlane(control_plane.ControlPlane):
                 f"{self.name}-network", location=self.settings.region, **network_config, opts=self.child
             )
             invoke_options = pulumi.InvokeOptions(parent=self, provider=network_provider)
+        outbound = self.running.get("networkProfile", {}).get("outboundType")
         return self.look_up_network(
-            partial(existing_network.look_up, self.settings, network_settings, invoke_options),
-            partial(existing_network.placeholder, network_settings),
+            partial(existing_network.look_up, self.settings, network_settings, invoke_options, outbound),
+            partial(existing_network.placeholder, network_settings, outbound),
         )
 
     def retain_options(self) -> pulumi.ResourceOptions:
@@ -143,12 +204,13 @@ class ControlPlane(control_plane.ControlPlane):
         return Logs(self.name, LogsArgs(place=self.place, days=self.availability.log_days), opts=self.child)
 
     def create_encryption(self) -> Encryption | None:
-        if self.retained_group is None or not self.availability.etcd_key:
+        if not (self.availability.etcd_key or self.settings.encryption_key):
             return None
         return Encryption(
             self.name,
             EncryptionArgs(
-                place=self.retained_group,
+                place=self.retained_group or self.place,
+                users_key=self.settings.encryption_key,
                 tenant=self.account.tenant_id,
                 cluster_principal=self.identity.principal_id,
                 disks=self.availability.disk_key,
@@ -170,10 +232,10 @@ class ControlPlane(control_plane.ControlPlane):
                     subnet=self.network.nodes_subnet,
                     type=settings.nodes.type or self.availability.node_type,
                     per_zone=settings.nodes.per_zone,
-                    version=settings.managed_version,
+                    disk_gb=settings.nodes.disk_gb,
                 ),
                 workers=tuple(worker_pools(settings, self.availability.node_type)),
-                version=settings.managed_version,
+                version=self.version,
                 ranges=settings.network,
                 public_cidrs=settings.load_balancer.cidrs if settings.load_balancer.public else (),
                 administrators=settings.administrators,
@@ -181,6 +243,10 @@ class ControlPlane(control_plane.ControlPlane):
                 identity=self.identity,
                 encryption=self.create_encryption(),
                 logs=self.logs.workspace_id if self.logs else None,
+                maintenance=settings.maintenance,
+                add_ons=settings.cloud_add_ons,
+                system_pool=running.system_pool(self.running),
+                zone_pool_names=self.zone_pool_names(),
             ),
             opts=self.child,
         )
@@ -219,6 +285,12 @@ class ControlPlane(control_plane.ControlPlane):
     def create_backups(self) -> pulumi.Output[str]:
         if self.retained_group is None or self.availability.backup is None:
             return pulumi.Output.from_input(NO_BACKUPS)
+        if running.has_old_backup_policy(self.name, self.settings, self.args.deployed):
+            pulumi.warn(
+                "the backup policy keeps 540 snapshots of each disk, but Azure allows 500. Azure cannot change the"
+                ' policy. To replace it, see "From 0.2.0" in docs/upgrades.md.',
+                self,
+            )
         backups = Backups(
             self.name,
             BackupsArgs(
@@ -230,6 +302,7 @@ class ControlPlane(control_plane.ControlPlane):
                 nodes_subnet=self.network.nodes_subnet,
                 tenant=self.account.tenant_id,
                 subscription=self.account.subscription_id,
+                after=self.cluster.pools[-1:],
             ),
             opts=self.child,
         )
@@ -264,7 +337,7 @@ def azure_cli_kubeconfig(kubeconfig: bytes) -> str:
     return str(yaml.safe_dump(document, sort_keys=False))
 
 
-def check_administrators(stack: str, administrators: Sequence[str]) -> None:
+def check_administrators(stack: str, administrators: Sequence[str], setting: str = "administrators") -> None:
     """Raise `RunError` unless each administrator is an Entra ID object ID (a UUID).
 
     AKS itself checks the IDs only after it has created the cluster.
@@ -272,6 +345,6 @@ def check_administrators(stack: str, administrators: Sequence[str]) -> None:
     for administrator in administrators:
         if not OBJECT_ID.fullmatch(administrator):
             raise pulumi.RunError(
-                f"stack {stack}:\nkube-ha:administrators: invalid value {administrator!r}. AKS expects the"
+                f"stack {stack}:\nkube-ha:{setting}: invalid value {administrator!r}. AKS expects the"
                 " object ID of an Entra ID group, such as 6f1d8f0c-0b5e-4a53-9a29-0c2d1b3e4f50."
             )

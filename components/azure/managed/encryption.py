@@ -8,6 +8,8 @@ from pulumi_azure_native import compute, keyvault
 
 from kube_ha.components.azure.placement import Placement
 from kube_ha.components.azure.roles import Role, after_propagation, assign, principal_of
+from kube_ha.components.registry import Cloud
+from kube_ha.settings.managed_checks import KEYS
 
 SOFT_DELETE_DAYS: Final = 90
 """Number of days during which a deleted Key Vault key can be recovered.
@@ -26,6 +28,8 @@ class EncryptionArgs:
     cluster_principal: pulumi.Input[str]
     disks: bool
     """Whether to create an encryption key for disks, in addition to the key for Secrets in etcd."""
+    users_key: str | None = None
+    """Resource ID of a key version that encrypts both Secrets and disks. No vault is created then."""
 
 
 class Encryption(pulumi.ComponentResource):
@@ -49,15 +53,20 @@ class Encryption(pulumi.ComponentResource):
         self.name, self.args = name, args
         self.retained = pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=True)
         self.child = pulumi.ResourceOptions(parent=self)
-        self.vault = self.create_vault()
-        self.vault_id = self.vault.id
-        etcd = self.create_key(f"{name}-etcd", "etcd", None)
+        self.users_key_uri: str | None = None
+        if args.users_key and (key := KEYS[Cloud.AZURE][0].fullmatch(args.users_key)):
+            self.vault_id = pulumi.Output.from_input(key["vault_id"])
+            self.users_key_uri = f"https://{key['vault']}.vault.azure.net/keys/{key['key']}/{key['version']}"
+        else:
+            self.vault = self.create_vault()
+            self.vault_id = self.vault.id
+        etcd_key = self.users_key_uri or self.create_key(f"{name}-etcd", "etcd", None).key_uri_with_version
         # The second role lets AKS connect its private endpoint to the vault.
         assignments = [
             assign(f"{name}-{label}", role, to=args.cluster_principal, on=self.vault_id, opts=self.child)
             for role, label in ((Role.KEY_VAULT_CRYPTO_USER, "decrypts"), (Role.KEY_VAULT_CONTRIBUTOR, "connects"))
         ]
-        self.etcd_key = after_propagation(etcd.key_uri_with_version, assignments)
+        self.etcd_key = after_propagation(etcd_key, assignments)
         self.disk_encryption_set = self.create_disk_encryption_set() if args.disks else None
         self.register_outputs({"vaultId": self.vault_id, "etcdKey": self.etcd_key})
 
@@ -91,14 +100,16 @@ class Encryption(pulumi.ComponentResource):
         )
 
     def create_disk_encryption_set(self) -> pulumi.Output[str]:
-        key = self.create_key(f"{self.name}-disks", "disks", yearly_rotation())
+        key = (
+            self.users_key_uri or self.create_key(f"{self.name}-disks", "disks", yearly_rotation()).key_uri_with_version
+        )
         encryption = compute.DiskEncryptionSet(
             self.name,
             **self.args.place.arguments,
             # The built-in storage classes of AKS require this encryption type.
             encryption_type="EncryptionAtRestWithCustomerKey",
             identity=compute.EncryptionSetIdentityArgs(type="SystemAssigned"),
-            active_key=compute.KeyForDiskEncryptionSetArgs(key_url=key.key_uri_with_version),
+            active_key=compute.KeyForDiskEncryptionSetArgs(key_url=key),
             rotation_to_latest_key_version_enabled=True,
             # Changing the type would replace the encryption set, and therefore the cluster.
             opts=pulumi.ResourceOptions.merge(self.retained, pulumi.ResourceOptions(ignore_changes=["encryptionType"])),

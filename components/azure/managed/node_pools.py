@@ -1,6 +1,6 @@
 """AKS node pools: one system pool across all zones, one workload pool per zone, and one pool per worker group."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
@@ -29,8 +29,9 @@ class Nodes:
     subnet: pulumi.Input[str]
     type: str
     per_zone: int
-    version: str | None
-    """Kubernetes version of the nodes. None leaves their version unchanged."""
+    version: str | None = None
+    """Not used. AKS rejects an upgrade of a cluster whose requests name the version of only some pools."""
+    disk_gb: int | None = None
 
 
 def pool_properties(nodes: Nodes, mode: str, zones: Sequence[str], taints: Sequence[str] = ()) -> dict[str, Any]:
@@ -42,7 +43,7 @@ def pool_properties(nodes: Nodes, mode: str, zones: Sequence[str], taints: Seque
         "vm_size": nodes.type,
         "os_type": "Linux",
         "os_sku": "Ubuntu",
-        "orchestrator_version": nodes.version,
+        "os_disk_size_gb": nodes.disk_gb,
         "vnet_subnet_id": nodes.subnet,
         "enable_node_public_ip": False,
         "node_taints": list(taints),
@@ -68,33 +69,48 @@ def system_pool(
 
 
 def create_workload_pools(
-    name: str, nodes: Nodes, zones: Sequence[str], cluster: pulumi.Input[str], opts: pulumi.ResourceOptions
-) -> None:
+    name: str,
+    nodes: Nodes,
+    zones: Sequence[str],
+    cluster: pulumi.Input[str],
+    opts: pulumi.ResourceOptions,
+    *,
+    pool_names: Mapping[str, str] | None = None,
+) -> list[containerservice.AgentPool]:
     """Create one AKS user node pool in each zone.
 
     A single pool across zones would place nodes wherever Azure has capacity. A zone could then have persistent volumes
     but no node.
+
+    Args:
+        pool_names: Maps each zone to its pool's name in Azure. Default: `zone1` and so on.
     """
+    pools: list[containerservice.AgentPool] = []
     for zone in zones:
-        containerservice.AgentPool(
+        pool = containerservice.AgentPool(
             f"{name}-zone{zone}",
-            agent_pool_name=f"zone{zone}",
+            agent_pool_name=pool_names[zone] if pool_names else f"zone{zone}",
             resource_group_name=nodes.place.resource_group,
             resource_name_=cluster,
             **pool_properties(nodes, "User", [zone]),
-            opts=opts,
+            opts=opts.merge(pulumi.ResourceOptions(depends_on=[*pools[-1:]], delete_before_replace=False)),
         )
+        pools.append(pool)
+    return pools
 
 
 def create_worker_pool(
     name: str, nodes: Nodes, pool: NodePool, cluster: pulumi.Input[str], opts: pulumi.ResourceOptions
-) -> None:
+) -> containerservice.AgentPool:
     """Create the AKS node pool for a worker group.
 
     The VM size and node count come from `pool`. Shared properties, such as the subnet, come from `nodes`.
     """
     properties = pool_properties(
-        replace(nodes, type=pool.types[0]), "User", pool.zones, [str(taint) for taint in pool.taints]
+        replace(nodes, type=pool.types[0], disk_gb=pool.disk_gb),
+        "User",
+        pool.zones,
+        [str(taint) for taint in pool.taints],
     )
     properties |= {"node_labels": dict(pool.labels), "count": pool.min_size}
     if pool.autoscaled:
@@ -114,7 +130,7 @@ def create_worker_pool(
             "node_taints": [*properties["node_taints"], str(SPOT_TAINT)],
             "upgrade_settings": None,  # AKS rejects surge settings for Spot pools.
         }
-    containerservice.AgentPool(
+    return containerservice.AgentPool(
         name,
         agent_pool_name=pool.name,
         resource_group_name=nodes.place.resource_group,

@@ -11,6 +11,7 @@ from typing import Final
 
 from kube_ha.control_plane.managed import AvailabilitySetting
 from kube_ha.control_plane.scenarios import Scenario
+from kube_ha.settings.stack import Settings
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -112,6 +113,11 @@ AVAILABILITY_SETTINGS: Final[Mapping[Scenario, AvailabilitySettings]] = {
         ),
     ),
 }
+
+
+def release_channel(settings: Settings) -> str:
+    return (settings.maintenance.channel or AVAILABILITY_SETTINGS[settings.scenario].release_channel).upper()
+
 
 TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
     "release_channel": AvailabilitySetting(

@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import timedelta
-from typing import Final
+from datetime import UTC, datetime, timedelta
+from typing import Any, Final
 
 import pulumi
 from pulumi_gcp import container
@@ -12,14 +12,21 @@ from kube_ha.components.gcp.existing_network import ExistingNetwork
 from kube_ha.components.gcp.managed.availability_settings import AvailabilitySettings
 from kube_ha.components.gcp.managed.pools import SYSTEM_DISK_GB
 from kube_ha.components.gcp.network import Network
+from kube_ha.components.registry import Cloud
+from kube_ha.settings.managed import DEFAULT_WINDOWS, CloudAddOn, Window
 
-WEEKEND_WINDOW: Final = container.ClusterMaintenancePolicyRecurringWindowArgs(
-    start_time="2026-01-03T00:00:00Z", end_time="2026-01-03T06:00:00Z", recurrence="FREQ=WEEKLY;BYDAY=SA,SU"
-)
-"""Weekly GKE maintenance window, in UTC.
+WINDOW_DATE: Final = datetime(2026, 1, 3, tzinfo=UTC)
+"""Date of the first maintenance window. It only has to be in the past."""
 
-GKE requires at least 48 hours of maintenance time in any 32 days, in blocks of at least four hours.
-"""
+ADD_ON_SWITCHES: Final = {
+    "configConnector": ("config_connector_config", "enabled"),
+    "gcpFilestoreCsiDriver": ("gcp_filestore_csi_driver_config", "enabled"),
+    "gcsFuseCsiDriver": ("gcs_fuse_csi_driver_config", "enabled"),
+    "horizontalPodAutoscaling": ("horizontal_pod_autoscaling", "disabled"),
+    "httpLoadBalancing": ("http_load_balancing", "disabled"),
+    "statefulHa": ("stateful_ha_config", "enabled"),
+}
+"""Maps an add-on's name in the settings to the provider's block, and to the switch in that block."""
 
 EXCLUSION_START: Final = "2026-01-01T00:00:00Z"
 """Start time of a GKE maintenance exclusion.
@@ -50,6 +57,10 @@ class ClusterArgs:
     clients: Mapping[str, str]
     """CIDR ranges that may reach the API server. Each key is the range's display name in Google Cloud."""
     labels: Mapping[str, str]
+    channel: str | None = None
+    """Release channel. None selects the scenario's channel."""
+    window: Window = DEFAULT_WINDOWS[Cloud.GCP]
+    add_ons: Sequence[CloudAddOn] = ()
 
 
 class Cluster(pulumi.ComponentResource):
@@ -92,14 +103,14 @@ class Cluster(pulumi.ComponentResource):
             database_encryption=container.ClusterDatabaseEncryptionArgs(state="ENCRYPTED", key_name=args.key_id),
             enable_shielded_nodes=True,
             security_posture_config=container.ClusterSecurityPostureConfigArgs(mode="BASIC"),
-            release_channel=container.ClusterReleaseChannelArgs(channel=availability.release_channel),
-            maintenance_policy=maintenance_policy(availability),
+            release_channel=container.ClusterReleaseChannelArgs(channel=args.channel or availability.release_channel),
+            maintenance_policy=maintenance_policy(availability, args.window),
             logging_config=container.ClusterLoggingConfigArgs(enable_components=list(availability.control_plane_logs)),
             monitoring_config=container.ClusterMonitoringConfigArgs(
                 enable_components=list(availability.control_plane_metrics),
                 managed_prometheus=container.ClusterMonitoringConfigManagedPrometheusArgs(enabled=True),
             ),
-            addons_config=addons(availability),
+            addons_config=addons(availability, args.add_ons),
             node_pool_defaults=without_readonly_port(),
             # GKE requires a node pool at creation. The provider deletes this default pool immediately afterwards.
             remove_default_node_pool=True,
@@ -107,9 +118,7 @@ class Cluster(pulumi.ComponentResource):
             node_config=container.ClusterNodeConfigArgs(disk_size_gb=SYSTEM_DISK_GB, service_account=args.node_account),
             resource_labels=args.labels,
             deletion_protection=availability.deletion_protection,
-            opts=pulumi.ResourceOptions(
-                parent=self, protect=availability.deletion_protection, ignore_changes=["nodeConfig"]
-            ),
+            opts=pulumi.ResourceOptions(parent=self, protect=True, ignore_changes=["nodeConfig"]),
         )
         self.name, self.id = self.cluster.name, self.cluster.id
         # Do not use selfLink. For a zonal cluster it contains "zones", but the issuer in tokens has "locations".
@@ -176,8 +185,13 @@ def cloud_dns() -> container.ClusterDnsConfigArgs:
     )
 
 
-def addons(availability: AvailabilitySettings) -> container.ClusterAddonsConfigArgs:
+def addons(availability: AvailabilitySettings, choices: Sequence[CloudAddOn] = ()) -> container.ClusterAddonsConfigArgs:
+    blocks: dict[str, Any] = {}
+    for choice in choices:
+        block, switch = ADD_ON_SWITCHES[choice.name]
+        blocks[block] = {switch: choice.enabled is (switch == "enabled")}
     return container.ClusterAddonsConfigArgs(
+        **blocks,
         gke_backup_agent_config=container.ClusterAddonsConfigGkeBackupAgentConfigArgs(
             enabled=bool(availability.backups)
         ),
@@ -194,7 +208,18 @@ def without_readonly_port() -> container.ClusterNodePoolDefaultsArgs:
     )
 
 
-def maintenance_policy(availability: AvailabilitySettings) -> container.ClusterMaintenancePolicyArgs:
+def recurring_window(window: Window) -> container.ClusterMaintenancePolicyRecurringWindowArgs:
+    start = WINDOW_DATE + timedelta(hours=window.start_hour)
+    return container.ClusterMaintenancePolicyRecurringWindowArgs(
+        start_time=f"{start:%Y-%m-%dT%H:%M:%SZ}",
+        end_time=f"{start + timedelta(hours=window.hours):%Y-%m-%dT%H:%M:%SZ}",
+        recurrence=f"FREQ=WEEKLY;BYDAY={','.join(day[:2].upper() for day in window.days)}",
+    )
+
+
+def maintenance_policy(
+    availability: AvailabilitySettings, window: Window = DEFAULT_WINDOWS[Cloud.GCP]
+) -> container.ClusterMaintenancePolicyArgs:
     no_minor_upgrades = container.ClusterMaintenancePolicyMaintenanceExclusionArgs(
         exclusion_name="minor-upgrades-by-hand",
         start_time=EXCLUSION_START,
@@ -212,7 +237,7 @@ def maintenance_policy(availability: AvailabilitySettings) -> container.ClusterM
         else None
     )
     return container.ClusterMaintenancePolicyArgs(
-        recurring_window=WEEKEND_WINDOW,
+        recurring_window=recurring_window(window),
         maintenance_exclusions=[no_minor_upgrades] if availability.minor_upgrades_by_hand else None,
         disruption_budget=budget,
     )

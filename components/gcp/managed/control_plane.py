@@ -9,14 +9,14 @@ import pulumi
 import pulumi_gcp as gcp
 
 from kube_ha.components import base as control_plane
-from kube_ha.components import providers
+from kube_ha.components import managed, providers
 from kube_ha.components.base import ControlPlaneArgs, check_account, provider_options, report_settings_errors
 from kube_ha.components.gcp import existing_network
 from kube_ha.components.gcp.existing_network import ExistingNetwork
-from kube_ha.components.gcp.identity import Identity, IdentityArgs, check_administrators
+from kube_ha.components.gcp.identity import ADMINISTRATOR, Identity, IdentityArgs, check_administrators
 from kube_ha.components.gcp.key import Key, KeyArgs
-from kube_ha.components.gcp.managed import kubeconfig
-from kube_ha.components.gcp.managed.availability_settings import AVAILABILITY_SETTINGS
+from kube_ha.components.gcp.managed import kubeconfig, running
+from kube_ha.components.gcp.managed.availability_settings import AVAILABILITY_SETTINGS, release_channel
 from kube_ha.components.gcp.managed.backups import REMOTE_REGIONS, Backups, BackupsArgs, Store
 from kube_ha.components.gcp.managed.cluster import Cluster, ClusterArgs
 from kube_ha.components.gcp.managed.monitoring import Monitoring, MonitoringArgs
@@ -45,9 +45,14 @@ All other arguments are copied from the stack's `gcp:` configuration.
 class ControlPlane(control_plane.ControlPlane):
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         provider = providers.callers_provider(opts, "gcp")
+        self.running = args.deployed.outputs(running.CLUSTER, name)
+        """Outputs of the running cluster, or an empty mapping."""
         with report_settings_errors(name):
             self.project = configured_project() if provider is None else project_of(provider)
             check_administrators(args.settings.administrators)
+            check_administrators([grant.principal for grant in args.settings.access], "access")
+            running.validate(args.settings, args.deployed)
+            managed.report_problems(running.client_range_problems(args.settings), is_running=bool(self.running))
         check_account(name, args, self.project)
         self.labels = {**args.settings.tags, CLUSTER_LABEL: name}
         if provider is None:
@@ -70,15 +75,21 @@ class ControlPlane(control_plane.ControlPlane):
         regional = MANAGED_PLANS[Cloud.GCP][self.settings.scenario].tier == "regional"
         self.location = self.settings.region if regional else self.topology.zones[0]
         self.node_locations = self.topology.zones if regional else self.topology.zones[1:]
+        self.version = managed.version_to_request(self, self.running.get("masterVersion"), self.look_up_version)
 
         existing = self.look_up_existing_network()
         self.services = Services(name, ServicesArgs(project=self.project), opts=self.child)
         self.after_services = pulumi.ResourceOptions(parent=self, depends_on=[self.services])
         self.network = existing or self.create_network()
-        self.key = self.create_key(name, self.settings.region, ENCRYPTERS)
+        self.key = self.create_key(name, self.settings.region, ENCRYPTERS, self.settings.encryption_key)
         self.identity = Identity(
             name,
-            IdentityArgs(project=self.project, administrators=self.settings.administrators),
+            IdentityArgs(
+                project=self.project,
+                administrators=self.settings.administrators,
+                access=self.settings.access,
+                binding_names=running.binding_names(args.deployed, ADMINISTRATOR),
+            ),
             opts=self.after_services,
         )
         self.cluster = self.create_cluster()
@@ -107,13 +118,26 @@ class ControlPlane(control_plane.ControlPlane):
             "alarm_topic_id": self.monitoring.topic,
         }
 
+    def look_up_version(self) -> str:
+        arguments = {"project": self.project, "location": self.location, "name": self.running["name"]}
+        cluster = pulumi.runtime.invoke(
+            "gcp:container/getCluster:getCluster", arguments, pulumi.InvokeOptions(parent=self)
+        )
+        return str(cluster.value["masterVersion"])
+
     def look_up_existing_network(self) -> ExistingNetwork | None:
         """Look up the user's existing VPC network. Return None if the stack creates its own network."""
         network_settings = self.settings.network.existing
         if network_settings is None:
             return None
         return self.look_up_network(
-            partial(existing_network.look_up, self.settings, network_settings, pulumi.InvokeOptions(parent=self)),
+            partial(
+                existing_network.look_up,
+                self.settings,
+                network_settings,
+                pulumi.InvokeOptions(parent=self),
+                is_running=bool(self.running),
+            ),
             partial(existing_network.placeholder, self.settings, network_settings),
         )
 
@@ -131,9 +155,9 @@ class ControlPlane(control_plane.ControlPlane):
             opts=self.after_services,
         )
 
-    def create_key(self, name: str, region: str, apis: Sequence[str]) -> Key:
+    def create_key(self, name: str, region: str, apis: Sequence[str], users_key: str | None = None) -> Key:
         users = {api: self.services.agent(api) for api in apis}
-        arguments = KeyArgs(region=region, users=users, outlives_the_stack=not self.is_development)
+        arguments = KeyArgs(region=region, users=users, outlives_the_stack=not self.is_development, users_key=users_key)
         return Key(name, arguments, opts=self.after_services)
 
     def create_cluster(self) -> Cluster:
@@ -143,7 +167,7 @@ class ControlPlane(control_plane.ControlPlane):
                 project=self.project,
                 location=self.location,
                 node_locations=self.node_locations,
-                version=self.settings.managed_version,
+                version=self.version,
                 availability=self.availability,
                 network=self.network,
                 key_id=self.key.id,
@@ -151,6 +175,9 @@ class ControlPlane(control_plane.ControlPlane):
                 public=self.settings.load_balancer.public,
                 clients=client_ranges(self.settings, self.network.cidr),
                 labels=self.labels,
+                channel=release_channel(self.settings),
+                window=self.settings.maintenance.window(Cloud.GCP),
+                add_ons=self.settings.cloud_add_ons,
             ),
             opts=self.child,
         )

@@ -8,6 +8,7 @@ import pulumi
 from pulumi_gcp import container
 
 from kube_ha.components.gcp.managed.pools import Pool
+from kube_ha.settings.workers import GpuSettings
 
 SCOPES: Final = ("https://www.googleapis.com/auth/cloud-platform",)
 """OAuth scope of the nodes, which allows every Google API.
@@ -52,6 +53,8 @@ class NodePool(pulumi.ComponentResource):
                 # By default, Pulumi deletes a resource with an explicit name before it creates the replacement.
                 delete_before_replace=False if args.pool.name else None,
                 ignore_changes=["initialNodeCount"] if args.pool.scaled else None,
+                # GKE waits up to an hour for each node's pods. The provider's default allows an hour for the pool.
+                custom_timeouts=pulumi.CustomTimeouts(update=f"{max(1, args.pool.max_size)}h"),
             ),
         )
         self.register_outputs({})
@@ -69,6 +72,13 @@ def size_arguments(pool: Pool) -> dict[str, Any]:
     return {"autoscaling": scaling, "initial_node_count": pool.initial_per_zone}
 
 
+def accelerator(gpu: GpuSettings) -> container.NodePoolNodeConfigGuestAcceleratorArgs:
+    driver = container.NodePoolNodeConfigGuestAcceleratorGpuDriverInstallationConfigArgs(gpu_driver_version="DEFAULT")
+    return container.NodePoolNodeConfigGuestAcceleratorArgs(
+        type=gpu.type, count=gpu.count, gpu_driver_installation_config=driver
+    )
+
+
 def node_config(args: NodePoolArgs) -> container.NodePoolNodeConfigArgs:
     pool = args.pool
     taints = [
@@ -78,7 +88,8 @@ def node_config(args: NodePoolArgs) -> container.NodePoolNodeConfigArgs:
     return container.NodePoolNodeConfigArgs(
         machine_type=pool.machine_type,
         spot=pool.spot,
-        disk_type="pd-balanced",
+        guest_accelerators=[accelerator(pool.gpu)] if pool.gpu else None,
+        disk_type=pool.disk_type,
         disk_size_gb=pool.disk_gb,
         boot_disk_kms_key=args.key_id,
         service_account=args.node_account,

@@ -1,5 +1,6 @@
 """Compute the node pools of a GKE cluster from its settings. Makes no API calls."""
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
@@ -7,6 +8,7 @@ from typing import Final
 from kube_ha.components.gcp.managed.availability_settings import AVAILABILITY_SETTINGS
 from kube_ha.control_plane.node_pools import Taint, node_pools
 from kube_ha.settings.stack import Settings
+from kube_ha.settings.workers import GpuSettings
 
 DISK_GB: Final = 50
 SYSTEM_DISK_GB: Final = 30
@@ -15,6 +17,9 @@ SYSTEM_DISK_GB: Final = 30
 A new project has a regional quota of 250 GB for SSD and balanced disks (SSD_TOTAL_GB). With this small size, three
 system nodes and three ordinary nodes fit into the quota.
 """
+
+HYPERDISK_ONLY: Final = re.compile(r"[a-z]4[a-z]?-")
+"""Pattern of the fourth generation of machine types, such as n4 and c4a. They cannot use Persistent Disk."""
 
 SYSTEM_MACHINE_TYPE: Final = "e2-standard-2"
 SYSTEM_LABEL: Final = "components.gke.io/gke-managed-components"
@@ -43,6 +48,11 @@ class Pool:
     spot: bool
     labels: Mapping[str, str] = field(default_factory=dict)
     taints: Sequence[Taint] = ()
+    gpu: GpuSettings | None = None
+
+    @property
+    def disk_type(self) -> str:
+        return "hyperdisk-balanced" if HYPERDISK_ONLY.match(self.machine_type) else "pd-balanced"
 
     @property
     def per_zone(self) -> int:
@@ -69,7 +79,7 @@ def pools(settings: Settings) -> Iterator[Pool]:
         min_size=count,
         max_size=count,
         expected=count,
-        disk_gb=DISK_GB,
+        disk_gb=nodes.disk_gb or DISK_GB,
         spot=availability.spot,
     )
     if availability.system_nodes:
@@ -96,7 +106,8 @@ def pools(settings: Settings) -> Iterator[Pool]:
             max_size=group.max_size,
             scaled=group.autoscaled,
             expected=group.expected,
-            disk_gb=DISK_GB,
+            disk_gb=group.disk_gb or DISK_GB,
+            gpu=group.gpu,
             spot=group.spot,
             labels=group.labels,
             taints=group.taints,

@@ -8,6 +8,7 @@ from kube_ha.cli.api_access import Forwarding
 from kube_ha.cli.aws import (
     boot_files,
     check,
+    eks_patch,
     forwarding,
     leftovers,
     machine_images,
@@ -56,6 +57,10 @@ class AwsCommands(CloudCommands):
 
     def newest_image(self, engine: Engine, release: int, architecture: str) -> Image:
         return machine_images.newest(session.for_stack(engine), release, architecture)
+
+    def patch_managed(self, engine: Engine, *, dry_run: bool) -> None:
+        settings = configuration.load_settings(engine)
+        eks_patch.patch(session.for_stack(engine), engine.cluster, settings, dry_run=dry_run)
 
     def delete_unused_files(self, engine: Engine) -> int:
         bucket = self.store(engine)

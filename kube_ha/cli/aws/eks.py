@@ -3,11 +3,12 @@
 import shutil
 from collections.abc import Iterator
 from dataclasses import replace
+from datetime import UTC, datetime
 from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.cli.aws import quotas
+from kube_ha.cli.aws import eks_patch, quotas
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Finding, Kind, fact, note, problem, run_checks
 from kube_ha.components.aws import prices
@@ -28,7 +29,11 @@ def findings(aws: Aws, stack: str, settings: Settings, needs: Requirements) -> I
         yield problem(
             f"the AWS CLI (`aws`) is not installed, so kubectl cannot log in to EKS. Install the AWS CLI from {CLI}"
         )
-    yield from run_checks({"EKS support in the zones": check_zones(aws, settings)}, ClientError, quotas.describe_error)
+    checks = {
+        "EKS support in the zones": check_zones(aws, settings),
+        "the age of the node images": eks_patch.image_findings(aws, stack, datetime.now(UTC)),
+    }
+    yield from run_checks(checks, ClientError, quotas.describe_error)
     yield from check_surge_quota(aws, stack, needs)
 
 

@@ -19,7 +19,7 @@ BALANCERS: Final = "elasticloadbalancing:loadbalancer"
 
 
 def sweep(aws: Aws, stack: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """Clean up after a deleted EKS cluster: delete its log group, and yield a message for each remaining EBS volume.
+    """Clean up after a deleted EKS cluster: delete its log groups, and yield a message for the data that remains.
 
     Raises:
         RefusedError: An AWS request failed.
@@ -27,10 +27,9 @@ def sweep(aws: Aws, stack: str, resources: Sequence[Resource]) -> Iterator[str]:
     if any(resource["type"] == EKS for resource in resources):
         return
     with explain_errors(aws.profile):
-        if not any(
-            resource["type"] == LOGS and resource["outputs"]["name"] == log_group(stack) for resource in resources
-        ):
-            remove_logs(aws.client, stack)
+        owned = [resource["outputs"]["name"] for resource in resources if resource["type"] == LOGS]
+        remove_logs(aws.client, stack, keep=owned)
+        yield from describe_container_logs(aws, stack, owned)
         yield from describe_volumes(aws, stack)
 
 
@@ -43,20 +42,31 @@ def log_group(stack: str) -> str:
     return f"/aws/eks/{stack}/cluster"
 
 
-def remove_logs(client: Callable[[str], Any], stack: str) -> None:
-    """Delete the log group of a deleted EKS cluster.
+def remove_logs(client: Callable[[str], Any], stack: str, keep: Sequence[str] = ()) -> None:
+    """Delete the log groups of a deleted EKS cluster's control plane and metrics, except those in `keep`.
 
     EKS writes logs for a few minutes after the cluster is deleted, which recreates the log group. The next `pulumi up`
     would then fail because the log group already exists.
     """
-    eks, logs, group = client("eks"), client("logs"), log_group(stack)
+    eks, logs = client("eks"), client("logs")
     try:
         eks.describe_cluster(name=stack)
     except eks.exceptions.ResourceNotFoundException:
-        if any(
-            entry["logGroupName"] == group for entry in logs.describe_log_groups(logGroupNamePrefix=group)["logGroups"]
-        ):
-            logs.delete_log_group(logGroupName=group)
+        for group in (log_group(stack), f"/aws/containerinsights/{stack}/performance"):
+            existing = logs.describe_log_groups(logGroupNamePrefix=group)["logGroups"]
+            if group not in keep and any(entry["logGroupName"] == group for entry in existing):
+                logs.delete_log_group(logGroupName=group)
+
+
+def describe_container_logs(aws: Aws, stack: str, owned: Sequence[str]) -> Iterator[str]:
+    """Yield a message for each log group that the CloudWatch add-on created for the logs of containers and nodes."""
+    prefix = f"/aws/containerinsights/{stack}/"
+    for group in aws.list_all("logs", "describe_log_groups", "logGroups", logGroupNamePrefix=prefix):
+        if (name := group["logGroupName"]) not in owned:
+            yield (
+                f"log group {name}: delete it with `aws logs delete-log-group --region {aws.region} --log-group-name"
+                f" {name}`"
+            )
 
 
 def describe_volumes(aws: Aws, stack: str) -> Iterator[str]:

@@ -5,7 +5,7 @@ from contextlib import AbstractContextManager
 
 from kube_ha.cli import configuration
 from kube_ha.cli import kubeconfig as kubeconfigs
-from kube_ha.cli.azure import check, command_invoke, protections, session, status
+from kube_ha.cli.azure import check, command_invoke, node_pools, protections, session, status
 from kube_ha.cli.cloud_commands import CloudCommands
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
@@ -27,6 +27,9 @@ class AzureCommands(CloudCommands):
 
     def remote_kubectl(self, engine: Engine) -> AbstractContextManager[Kubectl]:
         return command_invoke.admin_kubectl(engine)
+
+    def finish_upgrade(self, engine: Engine, version: str) -> None:
+        node_pools.upgrade_all(engine, version)
 
     def managed_parts(self, engine: Engine) -> list[ManagedPart]:
         return list(status.managed_parts(session.for_stack(engine), engine.resources()))

@@ -3,6 +3,7 @@
 import json
 import logging
 import subprocess
+import time
 from base64 import urlsafe_b64decode
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -22,6 +23,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.components.registry import Cloud
 
 ENDPOINT: Final = "https://management.azure.com"
+RENEWAL_SECONDS: Final = 60
 
 LOGIN: Final = "Log in with `az login`, or set ARM_CLIENT_ID, ARM_CLIENT_SECRET, ARM_TENANT_ID and ARM_SUBSCRIPTION_ID"
 
@@ -35,8 +37,8 @@ class Azure:
         self.region = region
         setting = credentials.setting_lookup(provider)
         with explain_errors():
-            credential = credentials.find(setting)
-            self._token = credential.get_token(f"{ENDPOINT}/.default").token
+            self._credential = credential = credentials.find(setting)
+            self._renew_token()
         self.subscription = setting("subscriptionId") or (
             cli_subscription() if isinstance(credential, AzureCliCredential) else ""
         )
@@ -46,6 +48,10 @@ class Azure:
             )
         retries = RetryPolicy(retry_total=3)
         self._client: PipelineClient[HttpRequest, HttpResponse] = PipelineClient(ENDPOINT, policies=[retries])
+
+    def _renew_token(self) -> None:
+        token = self._credential.get_token(f"{ENDPOINT}/.default")
+        self._token, self._expires = token.token, token.expires_on
 
     @property
     def principal(self) -> str:
@@ -63,6 +69,8 @@ class Azure:
         return self._send(HttpRequest(method, f"{ENDPOINT}{full_path}", params={"api-version": version, **query}))
 
     def _send(self, request: HttpRequest) -> HttpResponse:
+        if time.time() > self._expires - RENEWAL_SECONDS:
+            self._renew_token()
         request.headers["Authorization"] = f"Bearer {self._token}"
         response = self._client.send_request(request, connection_timeout=10, read_timeout=60)
         response.raise_for_status()
@@ -70,6 +78,9 @@ class Azure:
 
     def get(self, path: str, version: str, **query: str) -> Any:
         return self.send("GET", path, version, **query).json()
+
+    def put(self, resource_id: str, version: str, body: Mapping[str, Any]) -> None:
+        self._send(HttpRequest("PUT", f"{ENDPOINT}{resource_id}", params={"api-version": version}, json=body))
 
     def list_all(self, path: str, version: str, **query: str) -> Iterator[dict[str, Any]]:
         page = self.get(path, version, **query)

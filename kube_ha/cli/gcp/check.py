@@ -10,7 +10,7 @@ from kube_ha.cli.gcp.session import ApiError, Google
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.gcp import needs
 from kube_ha.components.gcp.apis import APIS, PREREQUISITE_APIS
-from kube_ha.components.gcp.managed.availability_settings import AVAILABILITY_SETTINGS
+from kube_ha.components.gcp.managed.availability_settings import release_channel
 from kube_ha.components.gcp.managed.kubeconfig import INSTALL_HINT, PLUGIN
 from kube_ha.components.gcp.managed.pools import pools
 from kube_ha.components.gcp.needs import Requirements
@@ -118,7 +118,7 @@ def check_version(google: Google, stack: str, settings: Settings) -> Iterator[Fi
     An existing cluster passes even if its version is no longer offered.
     """
     response = google.request("container", f"{google.project_path}/locations/{google.region}/serverConfig")
-    required, channel = settings.managed_version, AVAILABILITY_SETTINGS[settings.scenario].release_channel
+    required, channel = settings.managed_version, release_channel(settings)
     offer = next(entry for entry in response["channels"] if entry["channel"] == channel)
     minors = sorted(
         {".".join(entry.split(".")[:2]) for entry in offer["validVersions"]}, key=lambda entry: int(entry[2:])

@@ -14,6 +14,7 @@ from tests.emulation.providers.azure_native.package import package
 from tests.emulation.runs.project import Project
 from tests.emulation.runs.published_scene import PublishedScene
 from tests.emulation.runs.scene import WORKERS, EmulationError
+from tests.emulation.runs.second_year import ADMINISTRATORS
 
 CLUSTER: Final = "azure-native:containerservice:ManagedCluster"
 POOL: Final = "azure-native:containerservice:AgentPool"
@@ -25,7 +26,12 @@ def scene(project: Project, settings: Settings) -> Iterator["Aks"]:
 
 
 class Aks(PublishedScene):
-    changes: Mapping[str, Any] = {"nodes": {"perZone": 2}, "workers": WORKERS, "tags": {"team": "platform"}}
+    changes: Mapping[str, Any] = {
+        "nodes": {"perZone": 2},
+        "workers": WORKERS,
+        "tags": {"team": "platform"},
+        "administrators": ADMINISTRATORS[Cloud.AZURE],
+    }
     kept = (":ManagedCluster", ":AgentPool", ":Vault", ":Key", ":BackupVault", ":BackupInstance", ":StorageAccount")
     kinds = package("").kinds
     alarms = "azure-native:monitor:MetricAlert"

@@ -11,6 +11,7 @@ from kube_ha.components.aws.managed.availability_settings import AVAILABILITY_SE
 from kube_ha.components.aws.managed.cluster import LOGS
 from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.node_pools import node_pools
+from kube_ha.settings.kubernetes_version import CHECKS
 from kube_ha.settings.stack import Settings
 from tests.emulation.providers.aws.connection import ENDPOINT_VARIABLE, Aws
 from tests.emulation.runs.emulated_aws import EmulatedAws
@@ -19,6 +20,7 @@ from tests.emulation.runs.engine import Operation
 from tests.emulation.runs.inspection import Inspection
 from tests.emulation.runs.project import Project
 from tests.emulation.runs.scene import WORKERS, EmulationError
+from tests.emulation.runs.second_year import ADMINISTRATORS
 
 OFFICE: Final = "9.9.9.0/24"
 """A public CIDR range, because EKS rejects private ranges for a public endpoint."""
@@ -47,7 +49,7 @@ class Eks(EmulatedAws):
     not_enforced: Sequence[str] = NOT_ENFORCED
 
     def __init__(self, aws: Aws, environment: Mapping[str, str], settings: Settings, log: Path, *, stack: str) -> None:
-        super().__init__(aws, environment, settings, log)
+        super().__init__(aws, {**environment, CHECKS: "no"}, settings, log)
         self.stack = stack
         zone = aws("route53", "create_hosted_zone", Name=DOMAIN, CallerReference=secrets.token_hex(8))["HostedZone"]
         failover = {
@@ -62,6 +64,7 @@ class Eks(EmulatedAws):
             "workers": WORKERS,
             "loadBalancer": {"public": True, "cidrs": [OFFICE]},
             "dns": {"failover": failover},
+            "administrators": ADMINISTRATORS[settings.cloud],
         }
 
     @property

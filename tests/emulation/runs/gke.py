@@ -14,6 +14,7 @@ from tests.emulation.providers.gcp.package import KINDS
 from tests.emulation.runs.project import Project
 from tests.emulation.runs.published_scene import PublishedScene
 from tests.emulation.runs.scene import WORKERS, EmulationError
+from tests.emulation.runs.second_year import ADMINISTRATORS
 
 PROJECT: Final = "kube-ha-rehearsal"
 CLUSTER: Final = "gcp:container/cluster:Cluster"
@@ -28,7 +29,12 @@ def scene(project: Project, settings: Settings) -> Iterator["Gke"]:
 
 
 class Gke(PublishedScene):
-    changes: Mapping[str, Any] = {"nodes": {"perZone": 2}, "workers": WORKERS, "loadBalancer": {"cidrs": [OFFICE]}}
+    changes: Mapping[str, Any] = {
+        "nodes": {"perZone": 2},
+        "workers": WORKERS,
+        "loadBalancer": {"cidrs": [OFFICE]},
+        "administrators": ADMINISTRATORS[Cloud.GCP],
+    }
     kept = (":Cluster", ":NodePool", ":CryptoKey", ":BackupPlan")
     kinds = KINDS
     alarms = "gcp:monitoring/alertPolicy:AlertPolicy"

@@ -4,7 +4,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
-from kube_ha.cli import provider_guards
+from kube_ha.cli import plan, provider_guards
+from kube_ha.components.registry import Management
+from tests.emulation.runs import second_year
 from tests.emulation.runs.engine import Engine, Outcome
 from tests.emulation.runs.scene import EmulationError, Scene
 
@@ -32,6 +34,8 @@ class Lifecycle:
         yield self.require_no_changes("up again", self.require_success(self.engine.operate("up", *SKIP_PREVIEW)))
         yield self.change()
         yield from self.checks_after("change")
+        if self.scene.settings.control_plane is Management.MANAGED:
+            yield from self.second_year()
         yield self.refresh()
         yield self.destroy_is_refused()
         yield self.destroy()
@@ -76,6 +80,25 @@ class Lifecycle:
             outcome,
             f"{description}: {format_counts(outcome)}; {self.scene.describe_change(before, outcome.operations)}",
         )
+
+    def second_year(self) -> Iterator[Step]:
+        """Upgrade a managed cluster, change its node type and remove an administrator."""
+        settings = self.engine.project.settings
+        self.engine.project.configure(second_year.changes(settings))
+        outcome = self.require_success(self.engine.operate("up", *SKIP_PREVIEW, *self.policy_options))
+        if problems := list(second_year.problems(settings.cloud, outcome.operations, self.engine.resources())):
+            raise EmulationError("\n".join(problems))
+        changes = plan.read_changes((self.engine.project.folder / "events.json").read_text().splitlines())
+        confirmed = sorted(change.name for change in changes if change.is_destructive)
+        if confirmed != sorted(
+            op.name for op in outcome.of("create-replacement") if op.type.endswith(second_year.POOLS)
+        ):
+            raise EmulationError(
+                f"`kube-ha up` should ask about exactly the replaced pools, but asks about {confirmed}"
+            )
+        summary = f"an upgrade, another node type and one administrator less: {format_counts(outcome)}"
+        yield Step("second year", outcome, summary)
+        yield self.require_no_changes("up once more", self.require_success(self.engine.operate("up", *SKIP_PREVIEW)))
 
     def require_still_running(self, before: set[str]) -> None:
         """Fail if a machine is gone. Without booted machines only Pulumi can replace one, and it must not."""

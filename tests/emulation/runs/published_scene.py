@@ -5,6 +5,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
+from kube_ha.components.azure.managed.running import DRAIN
+from kube_ha.settings.kubernetes_version import CHECKS
 from kube_ha.settings.stack import Settings
 from tests.emulation.providers.ledger import FOLDER_VARIABLE, Ledger
 from tests.emulation.providers.published import Kind
@@ -33,7 +35,8 @@ class PublishedScene:
 
     def __init__(self, folder: Path, environment: Mapping[str, str]) -> None:
         self.ledger = Ledger(folder)
-        self.environment = {FOLDER_VARIABLE: str(folder), **environment}
+        # The cluster has no API server that the program could check or drain.
+        self.environment = {FOLDER_VARIABLE: str(folder), CHECKS: "no", DRAIN: "no", **environment}
 
     def running(self) -> set[str]:
         return {entry.identity for entry in self.ledger.entries() if entry.type.endswith(self.kept)}

@@ -79,6 +79,7 @@ def test_two_eks_clusters_in_two_accounts(tmp_path, aws):
 
     accounts = {name: named(resources, "Cluster", name)["outputs"]["arn"].split(":")[4] for name in ("staging", "shop")}
     assert accounts == {"staging": "111111111111", "shop": "222222222222"}
+    assert named(resources, "NodeGroup", "shop-nodes")["inputs"]["updateConfig"] == {"maxUnavailable": 2}
     role = named(resources, "Role", "shop-nodes")["outputs"]["name"]
     assert named(resources, "RolePolicyAttachment", "shop-tracing")["inputs"]["role"] == role
 

@@ -72,6 +72,8 @@ def run_lifecycle(stack: str, tmp_path: Path, make_down: Callable[[Lifecycle], N
         life.policy_options = ()  # the long group `policies` checks the stacks
         show(life.create("create"))
         show(life.change())
+        for step in life.second_year():
+            show(step)
         if stack == DESTROYED_BY_CLI:
             assert isinstance(stage, Eks)
             check_destroy_resumes(life, stage, make_down)

@@ -216,11 +216,6 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
         "kube-ha:kubernetesVersion: got '1.37.2'; expected a minor version for a managed control plane, such as 1.36",
     ),
     (
-        {**MANAGED, "kubernetesVersion": "1.25"},
-        "kube-ha:kubernetesVersion: got '1.25'; aws no longer creates clusters of this Kubernetes version."
-        " Use 1.32 or newer",
-    ),
-    (
         {**MANAGED, "loadBalancer": {"public": True}},
         "kube-ha:loadBalancer: `cidrs` is required when `public` is true. List the ranges",
     ),
@@ -358,10 +353,6 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
         {**GCP, **open_to(100)},
         "loadBalancer.cidrs: got 100 ranges, but this endpoint on gcp accepts at most 99. Merge",
     ),
-    (
-        {**GCP, "kubernetesVersion": "1.38"},
-        "kube-ha:kubernetesVersion: got '1.38'; kube-ha does not know this Kubernetes version. Use 1.37 or older.",
-    ),
     ({**AZURE, "network": {"podCidr": "172.16.0.0/12"}}, "kube-ha:network.podCidr: got 172.16.0.0/12; azure reserves"),
     (
         {**AWS, **open_to(51)},
@@ -415,9 +406,9 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
         "kube-ha:monitoring: this setting does not apply to a local stack. Remove it",
     ),
     *WORKERS,
-    ({"colour.red": 1}, "kube-ha:colour.red: no such setting. Use one of: addOns, administrators"),
+    ({"colour.red": 1}, "kube-ha:colour.red: no such setting. Use one of: access, addOns, administrators"),
     (
         {"colour": "red"},
-        "kube-ha:colour: no such setting. Use one of: addOns, administrators, allowEndOfLife,",
+        "kube-ha:colour: no such setting. Use one of: access, addOns, administrators, allowEndOfLife,",
     ),
 ]

@@ -62,5 +62,5 @@ def test_access_entry_has_a_stable_name_and_its_old_numbered_alias(aliases):
     before = entries(ONCALL, DEPLOYER)
     numbered = {ONCALL: ["small-eks-administrator-1"], DEPLOYER: ["small-eks-administrator-2"]}
     assert len(before) == 4, "an entry and its policy for each"
-    assert all(aliases[resource] == numbered[principal] for resource, principal in before.items())
+    assert all(aliases[resource][:1] == numbered[principal] for resource, principal in before.items())
     assert entries(DEPLOYER, DEPLOYER) == {name: principal for name, principal in before.items() if principal != ONCALL}

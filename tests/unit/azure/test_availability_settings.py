@@ -45,7 +45,7 @@ def test_configured_version_gets_only_patch_upgrades() -> None:
     named = cluster("prod-aks", kubernetesVersion="1.35")
     assert named["kubernetesVersion"] == "1.35"
     assert named["autoUpgradeProfile"]["upgradeChannel"] == "patch"
-    assert named["agentPoolProfiles"][0]["orchestratorVersion"] == "1.35"
+    assert "orchestratorVersion" not in named["agentPoolProfiles"][0]
     assert "kubernetesVersion" not in cluster("prod-aks")
 
 
@@ -78,7 +78,6 @@ def test_administrator_that_is_not_an_object_id_is_refused() -> None:
         ({"region": "northcentralus"}, r"kube-ha:region: got 'northcentralus'. On azure, set it to one of"),
         ({"region": "qatarcentral"}, r"kube-ha:region: got 'qatarcentral'. On azure, set it to one of"),
         ({"loadBalancer": {"public": True}}, r"`cidrs` is required when `public` is true"),
-        ({"kubernetesVersion": "1.20"}, r"no longer creates clusters of this Kubernetes version"),
         ({"controlPlane": "self-managed"}, r"on azure, this setting must be one of: managed"),
         ({"masters": 3}, r"masters: this setting does not apply to a managed control plane on azure"),
     ],

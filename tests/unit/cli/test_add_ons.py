@@ -9,10 +9,11 @@ import yaml
 from kube_ha.cli import add_ons
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
+from kube_ha.control_plane.storage_class import gke
 from tests.support.cli.engines import DeployedEngine, resource
 
-KEY = {**resource("aws:kms/key:Key", "dev-eks"), "outputs": {"arn": "arn:aws:kms:eu-west-1:1:key/2"}}
-CLUSTER = resource("aws:eks/cluster:Cluster", "dev-eks")
+CLUSTER = resource("aws:eks/cluster:Cluster", "dev-eks", encryptionConfig={"provider": {"keyArn": "arn:key"}})
+DRIVER = resource("aws:eks/addon:Addon", "dev-eks-ebs", addonName="aws-ebs-csi-driver")
 PLANE = {
     **resource("kube-ha:aws:ControlPlane", "dev-eks"),
     "inputs": {"controlPlane": "managed", "cloud": "aws", "zones": ["eu-west-1a"]},
@@ -32,6 +33,8 @@ class FakeKubectl(Kubectl):
     def run(self, *arguments: str, typed: str | None = None) -> str:
         if self.refuses:
             raise RefusedError("kubectl: Unauthorized")
+        if arguments[0] == "delete":
+            self.classes[:] = [item for item in self.classes if item["metadata"]["name"] != arguments[2]]
         if typed:
             assert arguments == ("create", "--filename=-")
             self.classes.append(json.loads(typed))
@@ -44,22 +47,24 @@ def create_storage_class(api: FakeKubectl, *resources: dict[str, Any]) -> int:
 
 def test_default_storage_class_encrypts_with_the_stack_key() -> None:
     api = FakeKubectl()
-    assert create_storage_class(api, CLUSTER, KEY) == create_storage_class(api, CLUSTER, KEY) == 0
+    assert create_storage_class(api, CLUSTER, DRIVER) == create_storage_class(api, CLUSTER, DRIVER) == 0
     (storage_class,) = api.classes
     assert storage_class["metadata"]["annotations"] == EXISTING_DEFAULT["metadata"]["annotations"]
-    assert storage_class["parameters"] == {"type": "gp3", "encrypted": "true", "kmsKeyId": KEY["outputs"]["arn"]}
+    assert storage_class["parameters"] == {"type": "gp3", "encrypted": "true", "kmsKeyId": "arn:key"}
 
 
 @pytest.mark.parametrize(
-    ("existing", "resources"), [([EXISTING_DEFAULT], [CLUSTER, KEY]), ([], [KEY])], ids=["theirs", "no EKS"]
+    ("existing", "resources"), [([EXISTING_DEFAULT], [CLUSTER, DRIVER]), ([], [CLUSTER])], ids=["theirs", "no driver"]
 )
-def test_nothing_is_created_with_an_existing_default_or_without_eks(existing: list[Any], resources: list[Any]) -> None:
+def test_nothing_is_created_with_an_existing_default_or_without_a_driver(
+    existing: list[Any], resources: list[Any]
+) -> None:
     api = FakeKubectl(*existing)
     assert create_storage_class(api, *resources) == 0
     assert api.classes == existing
 
 
-def test_gke_storage_class_uses_the_key_of_the_boot_disks() -> None:
+def test_gke_storage_class_uses_googles_key_so_that_backups_work(capsys) -> None:
     gke_default = {**EXISTING_DEFAULT, "metadata": {**EXISTING_DEFAULT["metadata"], "name": "standard-rwo"}}
     node = {"resourceLabels": {"kube-ha-cluster": "small-gke"}}
     pool = {**resource("gcp:container/nodePool:NodePool", "small-gke-nodes"), "outputs": {"nodeConfig": node}}
@@ -69,16 +74,21 @@ def test_gke_storage_class_uses_the_key_of_the_boot_disks() -> None:
     node["bootDiskKmsKey"] = "projects/p/locations/l/keyRings/r/cryptoKeys/k"
     assert create_storage_class(api, pool, pool) == create_storage_class(api, pool, pool) == 0
     _, storage_class = api.classes
-    assert storage_class["parameters"]["disk-encryption-kms-key"] == node["bootDiskKmsKey"]
-    assert storage_class["parameters"]["labels"] == "kube-ha-cluster=small-gke"
+    assert storage_class["parameters"] == {"type": "pd-balanced", "labels": "kube-ha-cluster=small-gke"}
+
+    key = resource("gcp:kms/cryptoKey:CryptoKey", "small-gke")
+    old = FakeKubectl(gke(node["resourceLabels"], key["id"]))
+    assert create_storage_class(old, pool, key) == 0
+    assert old.classes == [storage_class]
+    assert "backups of its volumes fail" in " ".join(capsys.readouterr().err.split())
 
 
 def test_api_error_is_reported_with_the_fix(capsys: pytest.CaptureFixture[str]) -> None:
-    assert create_storage_class(FakeKubectl(refuses=True), CLUSTER, KEY) == 1
+    assert create_storage_class(FakeKubectl(refuses=True), CLUSTER, DRIVER) == 1
     assert "kubectl: Unauthorized. Run `kube-ha up --stack prod-aws` again" in " ".join(capsys.readouterr().err.split())
 
 
 def test_storage_class_is_printed_for_plain_pulumi_up(capsys: pytest.CaptureFixture[str]) -> None:
-    assert add_ons.print_manifests(DeployedEngine(PLANE, CLUSTER, KEY)) == 0
+    assert add_ons.print_manifests(DeployedEngine(PLANE, CLUSTER, DRIVER)) == 0
     (storage_class,) = yaml.safe_load_all(capsys.readouterr().out)
     assert storage_class["kind"] == "StorageClass"

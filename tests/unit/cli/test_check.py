@@ -11,8 +11,8 @@ from kube_ha.cli.refused import RefusedError
 from tests.support.program.stacks import ROOT
 
 
-def engine(stack: str) -> Any:
-    return SimpleNamespace(stack=stack, repository=ROOT)
+def engine(stack: str, *types: str) -> Any:
+    return SimpleNamespace(stack=stack, repository=ROOT, resources=lambda: [{"type": name} for name in types])
 
 
 def set_findings(monkeypatch: pytest.MonkeyPatch, *findings: Finding) -> None:
@@ -36,3 +36,11 @@ def test_local_stack_has_no_account_check() -> None:
     check.require_usable_account(engine("local"))
     with pytest.raises(RefusedError, match="there is no cloud account"):
         check.check(engine("local"))
+
+
+def test_problem_is_only_a_warning_for_a_running_managed_cluster(monkeypatch, capsys) -> None:
+    set_findings(monkeypatch, problem("EKS does not offer Kubernetes 1.32"))
+    with pytest.raises(RefusedError):
+        check.require_usable_account(engine("prod-eks", "aws:ec2/vpc:Vpc"))
+    check.require_usable_account(engine("prod-eks", "aws:eks/cluster:Cluster"))
+    assert "the update continues" in capsys.readouterr().err

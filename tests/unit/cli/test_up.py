@@ -54,6 +54,7 @@ def steps(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     calls: list[str] = []
     for name in PREPARATION_STEPS:
         monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine, name=name: calls.append(name))
+    monkeypatch.setattr(up, "review_plan", lambda *_, **__: calls.append("review_plan"))
     return calls
 
 
@@ -73,7 +74,7 @@ def test_up_runs_all_checks_before_it_creates_anything(steps: list[str]) -> None
     with pytest.raises(EngineError, match="up"):
         up.up(engine)
     # Selecting a stack creates it with the current passphrase, so the passphrase check comes first.
-    assert steps == [*PREPARATION_STEPS[:3], "select", *PREPARATION_STEPS[3:]]
+    assert steps == [*PREPARATION_STEPS[:3], "select", *PREPARATION_STEPS[3:-2], "review_plan", *PREPARATION_STEPS[-2:]]
 
 
 @pytest.mark.parametrize(
@@ -84,6 +85,7 @@ def test_up_runs_all_checks_before_it_creates_anything(steps: list[str]) -> None
         "local_machines.require_machines_exist",
         "key_generations.validate_rotation_step",
         "check_policies",
+        "review_plan",
     ],
 )
 def test_failed_check_stops_up(refusing: str, steps: list[str], monkeypatch: pytest.MonkeyPatch) -> None:

@@ -231,13 +231,14 @@ def test_managed_control_plane_upgrades_only_to_the_next_minor_version(
     )
     for to, expected in {
         "1.37": "upgrade to 1.36 first",
-        "1.34": "A managed control plane cannot be downgraded: keep 1.35",
+        "1.34": "already runs 1.35, and a managed control plane cannot be downgraded.*`--to 1.35`",
         "1.36.4": "--to 1.36.4: ",
         "1.36": "stack s was not changed and still runs 1.35",
     }.items():
         with pytest.raises(RefusedError, match=expected):
             run(stack, to)
     assert "kubernetesVersion" not in stack.config
+    upgrade.check_managed(stack, "1.34", by_hand=True)  # The cloud may have passed the version in the stack file.
     items.clear()
     assert run(stack, "1.36") == 0
     assert stack.declaration == "1.36"

@@ -23,7 +23,9 @@ REFRESH = (Operation("delete", ALARM, "agents"),)
 DESTROY = (Operation("delete", GROUP, "masters"),)
 
 
-SETTINGS: Any = SimpleNamespace(scenario=Scenario.PRODUCTION, topology=SimpleNamespace(load_balancer=False))
+SETTINGS: Any = SimpleNamespace(
+    scenario=Scenario.PRODUCTION, control_plane="self-managed", topology=SimpleNamespace(load_balancer=False)
+)
 
 
 class Engine:

@@ -191,7 +191,6 @@ def test_public_endpoint_is_verified_with_the_cluster_ca() -> None:
         ({"zones": ["europe-west1-a"]}, "region europe-west1 has no zone europe-west1-a"),
         ({"region": "europe-west99"}, "region: got 'europe-west99'. On gcp, set it to one of"),
         ({"loadBalancer": {"public": True}}, "`cidrs` is required when `public` is true"),
-        ({"kubernetesVersion": "1.20"}, r"Use 1\.\d+ or newer"),
         ({"masters": 3}, "masters: this setting does not apply to a managed control plane on gcp"),
     ],
 )

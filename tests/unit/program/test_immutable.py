@@ -81,10 +81,9 @@ def test_unchanged_settings_are_accepted(name: str) -> None:
             "kube-ha:scenario: got a regional cluster, but the running stack has a zonal cluster, which cannot change",
         ),
         (
-            {**MANAGED, "kubernetesVersion": "1.34"},
-            {**MANAGED, "kubernetesVersion": "1.36"},
-            "kube-ha:kubernetesVersion: got 1.36, but the running stack has 1.34. Kubernetes upgrades by one minor"
-            " version at a time: upgrade to 1.35 first.",
+            {},
+            {"zones": ["zone-b", "zone-a", "zone-c"]},
+            'Add new zones at the end: ["zone-a", "zone-b", "zone-c"]',
         ),
         (
             {**MANAGED, "kubernetesVersion": "1.36"},

@@ -26,6 +26,7 @@ This keeps a size that an autoscaler set when other properties are updated.
 ADD_ON: Final = "clusterName addonName addonVersion configurationValues podIdentityAssociations"
 
 SERVICE: Final = "eks"
+DEFAULT_VERSION: Final = "1.36"
 
 
 def select_inputs(inputs: Properties, input_names: str) -> dict[str, Any]:
@@ -64,7 +65,7 @@ def create_cluster(aws: Aws, request: Request) -> Created:
     created = aws(
         SERVICE,
         "create_cluster",
-        **select_inputs(inputs, CLUSTER_PROPERTIES),
+        **select_inputs({"version": DEFAULT_VERSION, **inputs}, CLUSTER_PROPERTIES),
         resourcesVpcConfig=validated_vpc_config(aws, inputs),
         logging=logging_config(inputs),
         encryptionConfig=[encryption] if encryption else None,

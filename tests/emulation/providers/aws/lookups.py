@@ -14,6 +14,7 @@ def instance_type(aws: Aws, args: Properties) -> Properties:
         "instanceType": name,
         "memorySize": result["MemoryInfo"]["SizeInMiB"],
         "supportedArchitectures": result["ProcessorInfo"]["SupportedArchitectures"],
+        "gpuses": [{"manufacturer": gpu["Manufacturer"]} for gpu in result.get("GpuInfo", {}).get("Gpus", ())],
     }
 
 
@@ -72,6 +73,13 @@ def node_group(aws: Aws, args: Properties) -> Properties:
     return {"labels": result.get("labels") or {}, "scalingConfigs": [result["scalingConfig"]]}
 
 
+def access_entry(aws: Aws, args: Properties) -> Properties:
+    """Return the entry of the cluster's creator. The emulator stores no access entries."""
+    if args["principalArn"] != caller(aws, {})["arn"]:
+        raise ValueError(f"{args['principalArn']} has no access entry")
+    return {**args, "type": "STANDARD"}
+
+
 def add_on_version(aws: Aws, args: Properties) -> Properties:
     """Return a version derived from the Kubernetes version, as kube-proxy's is. The emulator has no add-on data."""
     kubernetes = args["kubernetesVersion"]
@@ -97,6 +105,10 @@ LOOKUPS: Final[dict[str, Callable[[Aws, Properties], Properties]]] = {
     "aws:ec2/getRouteTable:getRouteTable": route_table,
     "aws:ec2/getSubnet:getSubnet": subnet,
     "aws:ec2/getVpc:getVpc": vpc,
+    "aws:eks/getAccessEntry:getAccessEntry": access_entry,
+    "aws:eks/getCluster:getCluster": lambda aws, args: {
+        "version": aws("eks", "describe_cluster", name=args["name"])["cluster"]["version"]
+    },
     "aws:eks/getAddonVersion:getAddonVersion": add_on_version,
     "aws:eks/getClusters:getClusters": lambda aws, args: {"names": aws("eks", "list_clusters")["clusters"]},
     "aws:eks/getNodeGroup:getNodeGroup": node_group,

@@ -25,19 +25,20 @@ def client(args: Properties, config: Config) -> dict[str, Any]:
     }
 
 
-def credentials(args: Properties, config: Config) -> dict[str, Any]:
-    """Return the user kubeconfig of an AKS cluster that uses Entra ID.
-
-    Raises:
-        ValueError: The cluster does not exist.
-    """
+def managed_cluster(args: Properties, config: Config) -> dict[str, Any]:
     name = args["resourceName"]
-    clusters = [
-        entry.state for entry in Ledger.from_environment().entries(CLUSTER) if entry.identity.endswith(f"/{name}")
-    ]
-    if not clusters:
-        raise ValueError(f"managed cluster {name} does not exist")
-    return kubeconfigs(name, clusters[0].get("privateFQDN") or clusters[0]["fqdn"])
+    for entry in Ledger.from_environment().entries(CLUSTER):
+        if entry.identity.endswith(
+            f"/{args['resourceGroupName']}/providers/Microsoft.ContainerService/managedClusters/{name}"
+        ):
+            return entry.state
+    raise ValueError(f"managed cluster {name} does not exist")
+
+
+def credentials(args: Properties, config: Config) -> dict[str, Any]:
+    """Return the user kubeconfig of an AKS cluster that uses Entra ID."""
+    cluster = managed_cluster(args, config)
+    return kubeconfigs(args["resourceName"], cluster.get("privateFQDN") or cluster["fqdn"])
 
 
 def kubeconfigs(name: str, host: str) -> dict[str, Any]:
@@ -79,6 +80,7 @@ def find_network_resource(kind: str, group: str, name: str) -> dict[str, Any]:
 
 LOOKUPS: Final[Mapping[str, Callable[[Properties, Config], Properties]]] = {
     "azure-native:authorization:getClientConfig": client,
+    "azure-native:containerservice:getManagedCluster": managed_cluster,
     "azure-native:containerservice:listManagedClusterUserCredentials": credentials,
     "azure-native:network:getRouteTable": route_table,
     "azure-native:network:getVirtualNetwork": virtual_network,

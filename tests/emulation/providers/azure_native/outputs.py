@@ -56,7 +56,7 @@ def cluster(resource_id: str, inputs: Properties) -> dict[str, Any]:
     )
     return {
         **address,
-        "currentKubernetesVersion": f"{inputs.get('kubernetesVersion', '1.34')}.0",
+        "currentKubernetesVersion": f"{inputs.get('kubernetesVersion', '1.36')}.0",
         "oidcIssuerProfile": {
             **inputs.get("oidcIssuerProfile", {}),
             "issuerURL": f"https://{region}.oic.prod-aks.azure.com/{TENANT}/{stable_uuid(resource_id, 'issuer')}/",

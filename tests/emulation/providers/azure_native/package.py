@@ -19,6 +19,17 @@ RESOURCE: Final = re.compile(r"/subscriptions/[^/\s]+/resource[gG]roups/[^\s]+")
 
 ROLE_ASSIGNMENT: Final = "authorization:RoleAssignment"
 IMMUTABLE_PROPERTY: Final = "location"
+REPLACED_FOR: Final = {
+    ROLE_ASSIGNMENT: ("principalId", "scope"),
+    "containerservice:AgentPool": ("gpuInstanceProfile", "vmSize"),
+    "containerservice:ManagedCluster": (
+        *("diskEncryptionSetID", "dnsPrefix", "fqdnSubdomain", "linuxProfile", "nodeResourceGroup", "windowsProfile"),
+        *("serviceCidr", "serviceCidrs", "dnsServiceIP", "podCidr", "outboundType"),
+        *("networkMode", "networkPlugin", "networkPluginMode", "networkDataplane", "networkPolicy"),
+    ),
+    "storage:StorageAccount": ("isHnsEnabled",),
+}
+"""Other properties, at any depth, whose change replaces a resource (pulumi-azure-native, gen/replacement.go)."""
 IMPLICIT_BLOB_SERVICE: Final = "/blobServices/default"
 """Child resource that every storage account has from its creation."""
 
@@ -51,7 +62,7 @@ def kind(token: str, api: Api) -> Kind:
         outputs=build_outputs,
         unforeseen=frozenset({"identity"}),
         named=None if token == ROLE_ASSIGNMENT or api.fixed_properties else api.name_property,
-        fixed=frozenset({*api.parameters, IMMUTABLE_PROPERTY}),
+        fixed=frozenset({*api.parameters, IMMUTABLE_PROPERTY, *REPLACED_FOR.get(token, ())}),
         needs=lambda inputs, config: parent_ids(identify(inputs, config)),
     )
 

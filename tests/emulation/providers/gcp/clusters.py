@@ -23,6 +23,14 @@ def exclusion(block: Properties) -> dict[str, Any]:
     return {{"exclusionOptions": "maintenanceExclusionOptions"}.get(name, name): item for name, item in block.items()}
 
 
+def accelerators(blocks: list[Properties]) -> list[dict[str, Any]]:
+    names = {"type": "acceleratorType", "count": "acceleratorCount"}
+    return [
+        {names.get(name, name): str(item) if name == "count" else item for name, item in block.items()}
+        for block in blocks
+    ]
+
+
 def cluster_outputs(identity: str, inputs: Properties) -> Properties:
     private = inputs.get("privateClusterConfig", {})
     is_private = bool(private.get("enablePrivateEndpoint"))
@@ -95,6 +103,7 @@ KINDS: Final = {
             within="nodePool",
             mapping={
                 "nodeConfig": To("config"),
+                "nodeConfig.guestAccelerators": To("accelerators", accelerators),
                 "nodeCount": To("initialNodeCount", shared=True),
                 "nodeDrainConfigs": To("nodeDrainConfig", only_item),
                 "nodeLocations": To("locations"),

@@ -22,6 +22,7 @@ def package(version: str) -> Package:
         kinds=KINDS,
         lookups={
             "gcp:compute/getSubnetwork:getSubnetwork": get_subnetwork,
+            "gcp:container/getCluster:getCluster": get_cluster,
             "gcp:organizations/getProject:getProject": get_project,
         },
         auto_name=auto_name,
@@ -38,6 +39,14 @@ def refers_to(text: str) -> str | None:
 def get_project(arguments: Properties, config: Config) -> dict[str, Any]:
     project = arguments.get("projectId") or config["project"]
     return {"id": f"projects/{project}", "projectId": project, "name": project, "number": PROJECT_NUMBER}
+
+
+def get_cluster(arguments: Properties, config: Config) -> dict[str, Any]:
+    identity = "projects/{project}/locations/{location}/clusters/{name}".format_map(arguments)
+    entry = Ledger.from_environment().find(identity, "gcp:container/cluster:Cluster")
+    if entry is None:
+        raise ValueError(f"{identity} was not found")
+    return entry.state
 
 
 def get_subnetwork(arguments: Properties, config: Config) -> dict[str, Any]:

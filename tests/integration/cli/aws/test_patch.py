@@ -82,7 +82,8 @@ def test_component_gets_the_argument_to_set(calls, capsys):
         (stack(CUSTOM), None, f"{CUSTOM} is not an official Debian image"),
         (stack("ami-0000"), None, "ami-0000 is no longer available"),
         (stack(cloud="local"), None, "does not boot from a cloud image"),
-        (stack(control_plane="managed"), None, "is a managed cluster"),
+        (stack(cloud="gcp", control_plane="managed"), None, "is a managed cluster"),
+        (stack(control_plane="managed"), 13, "use their cloud's image"),
     ],
 )
 def test_refusal_names_the_cause_and_changes_nothing(calls, engine, debian, message):

@@ -61,6 +61,7 @@ def subscription(monkeypatch: pytest.MonkeyPatch) -> Iterator[Subscription]:
 
     class Handler(BaseHTTPRequestHandler):
         def handle_any(self) -> None:
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
             status, body = fake.answer(self.command, urlsplit(self.path).path)
             assert self.headers["Authorization"].startswith("Bearer ")
             payload = json.dumps(body).encode()
@@ -70,7 +71,7 @@ def subscription(monkeypatch: pytest.MonkeyPatch) -> Iterator[Subscription]:
             self.end_headers()
             self.wfile.write(payload)
 
-        do_GET = do_POST = do_DELETE = handle_any  # noqa: N815 - names required by http.server
+        do_GET = do_POST = do_PUT = do_DELETE = handle_any  # noqa: N815 - names required by http.server
 
         def log_message(self, *_: Any) -> None: ...
 

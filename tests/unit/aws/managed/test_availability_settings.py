@@ -66,7 +66,7 @@ def test_node_type_with_too_little_memory_is_refused() -> None:
 def test_default_node_type_is_the_first_offered_in_all_zones_and_is_kept() -> None:
     aws = aws_without(("m7a.large", "eu-west-1c"))
     nodes = only(register("small-eks", settings_of("small-eks"), aws=aws), "NodeGroup")
-    assert (nodes.inputs["instanceTypes"], nodes.ignore_changes) == (["m7i.large"], ("instanceTypes",))
+    assert (nodes.inputs["instanceTypes"], nodes.ignore_changes) == (["m7i.large"], ("instanceTypes", "amiType"))
     with pytest.raises(
         pulumi.RunError, match=r"kube-ha:nodes.type: eu-west-1c does not offer m7a.large\. Set an instance type"
     ):

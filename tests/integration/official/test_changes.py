@@ -1,0 +1,19 @@
+"""Changes to the managed production stacks are as documented. The long group `changes` covers all stacks."""
+
+import shutil
+
+import pytest
+
+from kube_ha.settings.change_effects import RULES
+from tests.support.changes import effects
+from tests.support.official.provider import INSTALLER
+
+pytestmark = pytest.mark.skipif(not shutil.which(INSTALLER), reason=f"the providers are installed by {INSTALLER}")
+
+
+@pytest.mark.parametrize("platform", ["EKS", "AKS", "GKE"])
+def test_no_change_has_an_undocumented_effect(platform, tmp_path):
+    results = effects.outcomes(platform, [f"small-{platform.lower()}"], tmp_path)
+    observed = effects.observed_effects(results)
+    undocumented = {name: found for name, found in observed.items() if found - set(RULES[name].on(platform))}
+    assert (effects.surprises(results), undocumented) == ([], {})

@@ -1,0 +1,1 @@
+"""Every setting of every cloud stack changes as documented."""
