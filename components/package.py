@@ -2,6 +2,7 @@
 package.
 """
 
+from collections.abc import Sequence
 from enum import StrEnum
 from functools import cache
 from typing import Any, Final, Literal, Required, get_args, get_origin, is_typeddict
@@ -24,12 +25,17 @@ TYPED: Final[tuple[type[TypedComponent], ...]] = (
     LocalControlPlane,
 )
 
+ENUM_NAMES: Final = {("AccessGrant", "role"): "access_role", ("MaintenanceSettings", "days"): "day"}
+"""Names of the enum types that cannot have their argument's name. A name must be unique in the package."""
+
 
 def components() -> list[type[pulumi.ComponentResource]]:
     """Return the classes from which Pulumi infers the package's schema."""
     for group in filter(is_typeddict, vars(arguments).values()):
         hints = group.__annotations__
-        hints.update({name: with_enum(name, hint) for name, hint in hints.items()})
+        hints.update(
+            {name: with_enum(ENUM_NAMES.get((group.__name__, name), name), hint) for name, hint in hints.items()}
+        )
     return [ControlPlane, *map(with_args_parameter, TYPED)]
 
 
@@ -37,6 +43,8 @@ def with_enum(name: str, hint: Any) -> Any:
     """Convert a `Literal` type hint to an enum class, because Pulumi's schema inference does not support `Literal`."""
     if get_origin(hint) is Required:
         return with_enum(name, get_args(hint)[0])
+    if get_origin(hint) is Sequence:
+        return get_origin(hint)[with_enum(name, get_args(hint)[0])]
     return enum(name.title().replace("_", ""), get_args(hint)) if get_origin(hint) is Literal else hint
 
 

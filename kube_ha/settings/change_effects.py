@@ -43,13 +43,19 @@ def within(group: str, keys: str) -> str:
 UNPROTECT_FIRST: Final = (
     "`kube-ha up` can also lower the number. A plain `pulumi up` needs `deletionProtection: false`."
 )
+UNLOCK_FIRST: Final = "To delete a load balancer of self-managed AWS, use `kube-ha up`, which lifts its protection."
 
 RULES: Final[Mapping[str, Rule]] = {
     **rule("cloud controlPlane region networkPlugin loadBalancer.endpoint", REFUSED),
     **rule(within("network", "cidr podCidr serviceCidr dnsDomain existing.vpc"), REFUSED),
     **rule(within("network.existing", "podRange serviceRange"), REFUSED),
-    **rule("network.existing.privateSubnets", REFUSED),
-    **rule("network.existing.publicSubnets", IN_PLACE),
+    **rule(
+        "network.existing.privateSubnets",
+        REFUSED,
+        "Only a self-managed cluster without a load balancer can move to other subnets.",
+        aws=ROLL + REFUSED,
+    ),
+    **rule("network.existing.publicSubnets", REFUSED),
     **rule(
         "scenario",
         ROLL + REFUSED,
@@ -61,14 +67,15 @@ RULES: Final[Mapping[str, Rule]] = {
     **rule(
         "zones",
         NEW_POOL + REFUSED,
-        "Zones can only be added at the end of the list. EKS's control plane and AKS's system pool keep their zones.",
-        aws=ROLL + REFUSED,
+        "Zones can only be added at the end of the list. EKS's control plane and AKS's system pool keep their zones."
+        " A self-managed cluster uses a new zone only for new machines, and never moves an etcd member.",
+        aws=IN_PLACE + REFUSED,
     ),
     **rule("kubernetesVersion", ROLL + REFUSED, "An upgrade moves by one minor version.", aws=ROLL),
     **rule("allowEndOfLife allowSubstitutes deletionProtection administrators monitoring.emails", IN_PLACE),
     **rule("tags", ROLL, AKS=IN_PLACE),
     **rule("masters etcd.members", ROLL + REFUSED, UNPROTECT_FIRST),
-    **rule("expectedNodes", ROLL + REFUSED, "The volumes that it enlarges cannot shrink again."),
+    **rule("expectedNodes", ROLL, "Removing it keeps the machine types and volumes."),
     **rule(within("etcd", "version heartbeatMs electionMs changes"), ROLL),
     **rule("etcd.quotaGb etcd.diskGb", IN_PLACE + REFUSED, "A volume cannot shrink."),
     **rule("etcd.extraArgs controllerManager.extraArgs scheduler.extraArgs scheduler.config", IN_PLACE),
@@ -78,22 +85,22 @@ RULES: Final[Mapping[str, Rule]] = {
     **rule(within("files[N]", "name path content"), IN_PLACE),
     **rule(within("registries[N]", "host mirrors username password ca"), IN_PLACE),
     **rule(within("proxy", "http https noProxy"), IN_PLACE),
-    **rule(within("authentication.oidc", "issuerUrl clientId usernameClaim groupsClaim"), IN_PLACE),
-    **rule(within("backups", "interval retention[N].every retention[N].keep"), ROLL),
+    **rule(within("authentication.oidc", "issuerUrl clientId usernameClaim groupsClaim"), ROLL),
+    **rule(within("backups", "interval retention[N].every retention[N].keep"), IN_PLACE),
     **rule("backups.copyRegion", IN_PLACE + REFUSED, "The copy is protected from removal."),
     **rule("networkPolicies " + within("addOns", "metricsServer storage podIdentity loadBalancers autoscaler"), ROLL),
     **rule("loadBalancer.address loadBalancer.cidrs", IN_PLACE),
-    **rule("loadBalancer.public loadBalancer.certificate", IN_PLACE),
+    **rule("loadBalancer.public", IN_PLACE, UNLOCK_FIRST, aws=ROLL),
+    **rule("loadBalancer.certificate", IN_PLACE, UNLOCK_FIRST),
     **rule("loadBalancer.probe", ROLL),
-    **rule(within("machines", "masterType memberType image workerSessionManager"), ROLL),
+    **rule(within("machines", "memberType image workerSessionManager"), ROLL),
+    **rule("machines.masterType", ROLL + REFUSED, "The CPU architecture cannot change."),
     **rule(within("machines", "workerPolicyArns permissionsBoundary"), IN_PLACE),
     **rule("authorities.signing authorities.trusted keys.signing keys.trusted", ROLL),
     **rule(
         "nodes.type",
         NEW_POOL,
-        "On AKS it is refused in the development scenario. AKS's system pool keeps its machines. On EKS, removing"
-        " the setting keeps the running type.",
-        EKS=NEW_POOL + IN_PLACE,
+        "On AKS it is refused in the development scenario. AKS's system pool keeps its machines.",
         AKS=NEW_POOL + REFUSED,
         GKE=ROLL,
     ),

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane.managed import MANAGED_PLANS
-from kube_ha.control_plane.topology import Topology
+from kube_ha.control_plane.topology import Topology, spread
 from kube_ha.settings import etcd_version
 from kube_ha.settings.kubernetes_version import VERSION, configured_version, minor, version_change_error
 from kube_ha.settings.network import DEFAULT_DNS_DOMAIN
@@ -46,6 +46,7 @@ Older kube-ha releases did not save this setting in the stack's state. Their con
 this feature issues (`node/kubernetes/pod_identity.py`).
 """
 
+ARCHITECTURE: Final = "architecture"
 KEY: Final = "encryptionKey"
 ADD_ONS: Final = "cloudAddOns"
 API_SUBNET: Final = "network.existing.privateSubnets.controlPlane"
@@ -83,13 +84,22 @@ def settings_to_save(settings: Settings, topology: Topology) -> dict[str, Any]:
 
 
 def network_placement(settings: Settings) -> dict[str, str]:
-    """Return the subnet and range settings of a managed cluster in an existing network. They cannot change later.
+    """Return the subnet and range settings of a cluster in an existing network. They cannot change later.
 
-    The result is empty for a self-managed cluster, whose machines can move to other subnets.
+    The machines of a self-managed cluster can move to other subnets, but a Network Load Balancer cannot.
     """
     existing = settings.network.existing
-    if existing is None or settings.control_plane is Management.SELF_MANAGED:
+    if existing is None:
         return {}
+    if settings.control_plane is Management.SELF_MANAGED:
+        private = existing.private_subnets if settings.topology.load_balancer else {}
+        public = existing.public_subnets if settings.load_balancer.public else {}
+        return {
+            f"network.existing.{kind}Subnets.{zone}": subnets[zone]
+            for kind, subnets in (("private", private), ("public", public))
+            for zone in settings.topology.zones
+            if zone in subnets
+        }
     subnets = {f"privateSubnets.{purpose}": name for purpose, name in existing.private_subnets.items()}
     ranges = {"podRange": existing.pod_range, "serviceRange": existing.service_range}
     return {f"network.existing.{key}": value for key, value in {**subnets, **ranges}.items()}
@@ -105,6 +115,16 @@ def managed_settings(settings: Settings) -> dict[str, Any]:
     key = (settings.encryption_key or "").partition("/versions/")[0]
     add_ons = {add_on.name: add_on.enabled for add_on in settings.cloud_add_ons if not settings.on_eks}
     return {name: value for name, value in {KEY: key, ADD_ONS: add_ons}.items() if value}
+
+
+def architecture_to_save(architecture: str, before: SavedSettings) -> dict[str, str]:
+    """Return the machines' CPU architecture as a saved setting. Raise `SettingsError` if it has changed."""
+    if (running := before.get(ARCHITECTURE, architecture)) != architecture:
+        raise SettingsError(
+            f"{NAMESPACE}:machines.masterType: this type is {architecture}, but the running machines and their image"
+            f" are {running}. Set an {running} type. To use another architecture: {RESTORE_HINT}."
+        )
+    return {ARCHITECTURE: architecture}
 
 
 def scenario_layout(settings: Settings, topology: Topology) -> str:
@@ -178,12 +198,22 @@ def version_error(now: SavedSettings, before: SavedSettings, *, managed: bool) -
 def zone_order_errors(now: SavedSettings, before: SavedSettings) -> Iterator[str]:
     """Yield an error if zones change their positions, which determine subnets, machines and a zonal cluster's zone."""
     zones, running = list(now["zones"]), list(before.get("zones", ()))
+    kept_members = min(member_count(now), member_count(before))
     if set(running) <= set(zones) and zones[: len(running)] != running:
         ordered = [*running, *(zone for zone in zones if zone not in running)]
         yield (
             f"zones: got {', '.join(zones)}, but the running stack's zones must keep their positions. Add new zones at"
             f" the end: {json.dumps(ordered)}"
         )
+    elif set(running) < set(zones) and list(spread(kept_members, zones)) != list(spread(kept_members, running)):
+        yield (
+            f"zones: got {', '.join(zones)}, but etcd members would move to other zones and lose their volumes."
+            f" To use more zones: {RESTORE_HINT}"
+        )
+
+
+def member_count(saved: SavedSettings) -> int:
+    return int(saved.get("etcd.members") or saved.get("masters") or 0)
 
 
 def add_on_errors(now: SavedSettings, before: SavedSettings) -> Iterator[str]:

@@ -85,6 +85,8 @@ Each setting shows what a change does to a running cloud stack:
 - **{Effect.ROLL.capitalize()}:** each machine is drained first.
 - **{Effect.NEW_POOL.capitalize()}:** a new node pool starts. Then the old pool is drained and deleted.
 - **{Effect.REFUSED.capitalize()}:** the preview fails, and names an alternative.
+
+Removing `kubernetesVersion`, `etcd.version`, an AWS machine type or an image keeps the running value.
 """
 
 

@@ -34,6 +34,7 @@ from kube_ha.node.boot.machine import Role
 from kube_ha.node.etcd.changes import ChangeKeys
 from kube_ha.node.health import API_PORT
 from kube_ha.node.kubernetes.kubelet import Host
+from kube_ha.settings import immutable
 from kube_ha.settings.self_managed import NetworkPlugin
 from kube_ha.settings.workers import WorkerGroup as WorkerSettings
 
@@ -103,6 +104,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
         During an upgrade, the workers may run a different Kubernetes version, so collect that version's files too.
         """
+        with report_settings_errors(self.name):
+            self.to_save |= immutable.architecture_to_save(self.types[Role.MASTER].architecture, self.args.saved)
         probe_files = self.probe_files()
         provide = partial(
             user_data.provisions,

@@ -21,6 +21,7 @@ DISPOSABLE = {
     *("AccessEntry", "AccessPolicyAssociation", "IAMMember", "RoleAssignment", "RolePolicyAttachment"),
     *("AlertPolicy", "MetricAlarm", "NotificationChannel", "TopicSubscription", "Dashboard"),
     *("SecurityGroupIngressRule", "SecurityGroupEgressRule", "Addon", "Record", "HealthCheck", "BucketObjectv2"),
+    *("SecretVersion", "SubnetCidrReservation"),
 }
 """Resource types that hold no data and run no pods, so that an update may delete or replace them."""
 
@@ -46,6 +47,10 @@ class Outcome:
     surprises: list = field(default_factory=list)
     changed: list = field(default_factory=list)
     """The registration, old inputs and new inputs of each resource that is in both updates."""
+
+    @property
+    def is_change(self):
+        return bool(self.effects)
 
     @property
     def effect(self):
@@ -80,22 +85,31 @@ def outcomes_of(platform, stack, folder):
             load(config_with(stack, after))  # An invalid example must not count as a refused change.
             if key_of(before) not in first_updates:
                 first_updates[key_of(before)] = update(stack, before)
-            previous = first_updates[key_of(before)]
-            for changes in (after, before):
-                outcome = Outcome(stack, setting)
-                yield outcome
-                try:
-                    current = update(stack, changes, previous)
-                except pulumi.RunError as error:
-                    outcome.effects.add(Effect.REFUSED)
-                    if not re.search(r"kube-ha:[\w.-]+: .*[.:] [A-Za-z`]", str(error)):
-                        outcome.surprises.append(f"the refusal names no setting or no way out: {error}")
-                    break
-                compare(outcome, previous, current)
-                previous = current
+            first = first_updates[key_of(before)]
+            forth, second = attempt(Outcome(stack, setting), after, first, first)
+            yield forth
+            if second is not None:
+                back, _ = attempt(Outcome(stack, setting), before, second, first)
+                # Removing a setting may keep its running value, which is not a change.
+                if back.is_change:
+                    yield back
 
 
-def compare(outcome, previous, current):
+def attempt(outcome, changes, previous, first):
+    """Return the outcome and the update, or None for the update if the program refuses it."""
+    try:
+        current = update(outcome.stack, changes, previous)
+    except pulumi.RunError as error:
+        outcome.effects.add(Effect.REFUSED)
+        if not re.search(r"kube-ha:[\w.-]+: .*[.:] [A-Za-z`]", str(error)):
+            outcome.surprises.append(f"the refusal names no setting or no way out: {error}")
+        return outcome, None
+    compare(outcome, previous, current, first)
+    return outcome, current
+
+
+def compare(outcome, previous, current, first):
+    """Record the differences between two updates. Undoing a change may delete what the `first` update did not have."""
     remaining = {
         (item.type, item.name): item for item in previous.registrations if (item.type, item.name) in previous.inputs
     }
@@ -105,15 +119,24 @@ def compare(outcome, previous, current):
             del remaining[item.type, name]
             old, new = previous.inputs[item.type, name], current.inputs[item.type, item.name]
             ignored = {key: old[key] for key in item.ignore_changes if key in old}
-            if old != (new := {**new, **ignored}) and item.type.rpartition(":")[2] not in DISPOSABLE:
-                outcome.changed.append((item, old, new))
+            if old != (new := {**new, **ignored}):
+                outcome.effects.add(Effect.IN_PLACE)
+                if item.type.rpartition(":")[2] not in DISPOSABLE:
+                    outcome.changed.append((item, old, new))
+        elif (item.type, item.name) in current.inputs:
+            outcome.effects.add(Effect.IN_PLACE)
     for item in remaining.values():
         kind = item.type.rpartition(":")[2]
+        outcome.effects.add(Effect.IN_PLACE)
         if item.protect:
             outcome.effects.add(Effect.REFUSED)
         elif kind in POOLS:
             outcome.effects.add(Effect.NEW_POOL)
-        elif kind not in (*DISPOSABLE, "LaunchTemplate") and not item.outlives:
+        elif (
+            kind not in (*DISPOSABLE, "LaunchTemplate", "LifecycleHook")
+            and not item.outlives
+            and (item.type, item.name) in first.inputs
+        ):
             outcome.surprises.append(f"deletes {kind}")
 
 

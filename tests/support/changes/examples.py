@@ -79,13 +79,17 @@ def common(settings):
     }
     has_balancer = settings.control_plane == "managed" or settings.scenario is not Scenario.DEVELOPMENT
     orders = [[*zones, *spare], [*spare, *zones], zones[::-1]]
+    zone_changes = [(group, {**group, "zones": order}) for order in orders if order != zones]
+    if cloud is Cloud.AWS and not spare:
+        larger = {**group, "region": "us-west-2"}
+        zone_changes.append((larger, {**larger, "zones": list(REGIONS[cloud]["us-west-2"][:4])}))
     return {
         **top(region=OTHER_REGIONS[cloud], allowSubstitutes=True, deletionProtection=False),
         "tags": [(group, {**group, "tags": {"team": "shop"}})],
         "cloud": [({}, other_cloud)],
         "controlPlane": [({}, {"controlPlane": other_kind})] * (cloud is Cloud.AWS),
         "scenario": [({}, {"scenario": str(other)}) for other in Scenario if other is not settings.scenario],
-        "zones": [(group, {**group, "zones": order}) for order in orders if order != zones],
+        "zones": zone_changes,
         **each("monitoring", {}, emails=["oncall@example.com"]),
         **each("network", {}, cidr="10.78.0.0/16", podCidr="10.200.0.0/16", serviceCidr="10.97.0.0/16"),
         **each("network.existing", existing, privateSubnets=moved, podRange="other", serviceRange="other"),
@@ -281,6 +285,7 @@ def self_managed(settings, folder):
             groupsClaim="groups",
         ),
     }
+    found["machines.masterType"].append(({}, {"machines": {"masterType": "m7g.large"}}))
     for name in ("authorities", "keys"):
         found |= each(name, {}, trusted=[1, 2]) | each(name, {"trusted": [1, 2]}, signing=2)
     absent = {

@@ -1,7 +1,8 @@
 """Run the program of a cloud stack with mocks, on top of the state that an earlier run left."""
 
 import os
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from hashlib import sha256
 from typing import Any
 from unittest import mock
 
@@ -10,7 +11,8 @@ import pulumi
 from kube_ha import program
 from kube_ha.components import base
 from kube_ha.settings import saved_settings
-from kube_ha.toolchain import cloud_artifacts
+from kube_ha.testing.aws import instance_type
+from kube_ha.toolchain import cloud_artifacts, versions
 from tests.support.aws.existing_network import AwsWithExistingVpc
 from tests.support.aws.published.recorded_resources import RecordingAws
 from tests.support.aws.stacks import ACCOUNT, ARTIFACTS, LIBRARIES
@@ -33,6 +35,7 @@ class ExistingAws(RecordingAws):
         self.answers |= AwsWithExistingVpc().answers | {
             "aws:ssm/getParameter:getParameter": {"value": "ami-0123456789abcdef0"},
             "aws:index/getCallerIdentity:getCallerIdentity": {"accountId": ACCOUNT, "arn": CALLER},
+            "aws:ec2/getInstanceType:getInstanceType": lambda asked: instance_type(asked, {}, []),
             "aws:ec2/getSubnet:getSubnet": lambda asked: {
                 "id": asked["id"],
                 "vpcId": "vpc-1",
@@ -113,6 +116,12 @@ class Update:
         )
 
 
+def artifacts_of_release(*_, **__):
+    """Return fake files that differ between versions of etcd, as the real files do."""
+    checksum = sha256(versions.tool("etcd").version.encode()).hexdigest()
+    return (*(replace(file, sha256=checksum) if file.name == "etcd" else file for file in ARTIFACTS), LIBRARIES)
+
+
 def config_with(stack, changes):
     return as_engine_config({**config_of(stack), **{f"kube-ha:{name}": value for name, value in changes.items()}})
 
@@ -146,7 +155,7 @@ def update(stack, changes=None, after=None, answers=None):
     with (
         mock.patch.object(cloud, "call", answer),
         mock.patch.dict(os.environ, {**environment, "GOOGLE_PROJECT": PROJECT}, clear=True),
-        mock.patch.object(cloud_artifacts, "provide", return_value=(*ARTIFACTS, LIBRARIES)),
+        mock.patch.object(cloud_artifacts, "provide", artifacts_of_release),
         mock.patch.object(saved_settings, "read_state", return_value=state),
         mock.patch.object(pulumi, "warn", lambda message, *_: warnings.append(message)),
     ):

@@ -173,3 +173,10 @@ def test_pod_identity_requires_api_servers_that_already_support_it() -> None:
     immutable.validate_changes(saved(**AWS), older)
     with pytest.raises(SettingsError, match=r"kube-ha:addOns\.podIdentity: cannot be enabled yet, because the control"):
         immutable.validate_changes(now, older)
+
+
+def test_new_zone_must_not_move_an_etcd_member() -> None:
+    four = [f"zone-{letter}" for letter in "abcd"]
+    immutable.validate_changes(saved(masters=5, zones=four), saved())
+    with pytest.raises(SettingsError, match="etcd members would move to other zones and lose their volumes"):
+        immutable.validate_changes(saved(masters=5, zones=four), saved(masters=5))

@@ -3,7 +3,6 @@
 import shutil
 from collections.abc import Iterable
 from datetime import UTC, datetime
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -34,7 +33,9 @@ def cluster_version(version: str, status: str = "STANDARD_SUPPORT", *, default: 
 def region(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> Aws:
     """Return a region with fake EKS versions, which moto lacks, and a quota of 12 vCPUs."""
     versions = [cluster_version("1.32", eks.EXTENDED), cluster_version("1.35", default=True), cluster_version("1.36")]
-    replace_client(aws, "eks", SimpleNamespace(describe_cluster_versions=lambda: {"clusterVersions": versions}))
+    client = aws.client("eks")
+    client.describe_cluster_versions = lambda: {"clusterVersions": versions}
+    replace_client(aws, "eks", client)
     monkeypatch.setattr(quotas, "limit_of", lambda *_: (12, ""))
     monkeypatch.setattr(shutil, "which", lambda _: None)
     return aws

@@ -53,9 +53,9 @@ def engine(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Any:
         "check.require_usable_account",
         "interrupted.release_lock",
         "key_generations.validate_rotation_step",
-        "check_policies",
     ):
         monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine: None)
+    monkeypatch.setattr("kube_ha.cli.up.check_policies", lambda engine: [])
     monkeypatch.setattr("kube_ha.cli.up.kubeconfig_path", lambda stack: tmp_path / stack)
     monkeypatch.setattr(kubeconfig, "is_api_reachable", lambda text: False)
     return FakeAksEngine()

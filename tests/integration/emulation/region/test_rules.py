@@ -45,7 +45,7 @@ def lines(chain: str) -> list[str]:
 
 
 def test_machine_accepts_only_traffic_that_its_security_groups_allow() -> None:
-    assert lines(f"in-i{INSTANCES[0].id[-12:]}") == [
+    assert lines(f"in-p{INSTANCES[0].id[-12:]}") == [
         "ip saddr { 10.77.0.0/16 } tcp dport 6443-6443 return",
         "ip saddr { 0.0.0.0/0 } icmp type 3 icmp code 4 return",
         "drop",
@@ -53,12 +53,12 @@ def test_machine_accepts_only_traffic_that_its_security_groups_allow() -> None:
 
 
 def test_group_and_prefix_list_references_resolve_to_addresses() -> None:
-    assert lines(f"out-i{INSTANCES[0].id[-12:]}") == [
+    assert lines(f"out-p{INSTANCES[0].id[-12:]}") == [
         "ip daddr { 10.77.17.2 } tcp dport 2379-2381 return",
         "ip daddr { 52.218.0.0/17 } tcp dport 443-443 return",
         "drop",
     ]
-    assert lines(f"in-i{INSTANCES[1].id[-12:]}") == ["ip saddr { 10.77.17.1 } return", "drop"]
+    assert lines(f"in-p{INSTANCES[1].id[-12:]}") == ["ip saddr { 10.77.17.1 } return", "drop"]
 
 
 def test_foreign_source_addresses_pass_only_without_the_source_check() -> None:
@@ -71,7 +71,7 @@ def test_zone_partition_also_drops_established_connections() -> None:
     text = ruleset([instance(1, cut=True), instance(2)], NETWORK)
     for hook in ("forward", "services", "balancers"):
         chain = text.partition(f"chain {hook} ")[2].partition("\n}")[0]
-        dropped, allowed = chain.index(f'name "i{instance(1).id[-12:]}"'), chain.index("ct state established")
+        dropped, allowed = chain.index(f'name "p{instance(1).id[-12:]}"'), chain.index("ct state established")
         assert dropped < allowed
         assert chain[dropped:allowed].rstrip().endswith("drop")
 
