@@ -43,7 +43,7 @@ def within(group: str, keys: str) -> str:
 UNPROTECT_FIRST: Final = (
     "`kube-ha up` can also lower the number. A plain `pulumi up` needs `deletionProtection: false`."
 )
-UNLOCK_FIRST: Final = "To delete a load balancer of self-managed AWS, use `kube-ha up`, which lifts its protection."
+UNLOCK_FIRST: Final = "On self-managed AWS, remove it with `kube-ha up`, which lifts the load balancer's protection."
 
 RULES: Final[Mapping[str, Rule]] = {
     **rule("cloud controlPlane region networkPlugin loadBalancer.endpoint", REFUSED),

@@ -11,7 +11,6 @@ import pulumi_azure_native as azure
 import yaml
 from pulumi_azure_native import authorization, containerservice, resources
 
-from kube_ha.cli.refused import RefusedError
 from kube_ha.components import base as control_plane
 from kube_ha.components import managed, providers
 from kube_ha.components.azure import existing_network
@@ -21,6 +20,7 @@ from kube_ha.components.azure.managed import access, node_pools, running
 from kube_ha.components.azure.managed.availability_settings import AVAILABILITY_SETTINGS
 from kube_ha.components.azure.managed.backups import Backups, BackupsArgs
 from kube_ha.components.azure.managed.cluster import Cluster, ClusterArgs
+from kube_ha.components.azure.managed.drain import drain_removed_pools
 from kube_ha.components.azure.managed.encryption import Encryption, EncryptionArgs
 from kube_ha.components.azure.managed.logs import Logs, LogsArgs
 from kube_ha.components.azure.managed.monitoring import Monitoring, MonitoringArgs
@@ -33,11 +33,9 @@ from kube_ha.components.azure.virtual_network import ResourceId
 from kube_ha.components.base import ControlPlaneArgs, check_account, provider_options, report_settings_errors
 from kube_ha.components.inputs import NetworkSource
 from kube_ha.components.registry import Cloud
-from kube_ha.control_plane import downloads
 from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.node_pools import node_pools as worker_pools
 from kube_ha.settings import provider as provider_settings
-from kube_ha.toolchain.install_method import InstallMethodError
 
 OBJECT_ID: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}")
 NO_BACKUPS: Final = "none"
@@ -101,7 +99,7 @@ class ControlPlane(control_plane.ControlPlane):
         self.endpoint = pulumi.Output.concat("https://", self.cluster.host, ":443")
         self.kubeconfig = self.user_kubeconfig()
         self.issuer = self.cluster.issuer
-        self.drain_removed_pools()
+        drain_removed_pools(self.cluster, self.kubeconfig, args.deployed)
         self.complete()
 
     def attachments(self) -> Mapping[str, Any]:
@@ -128,29 +126,6 @@ class ControlPlane(control_plane.ControlPlane):
             "azure-native:containerservice:getManagedCluster", arguments, self.invoke_options
         )
         return str(cluster.value["currentKubernetesVersion"])
-
-    def drain_removed_pools(self) -> None:
-        """Drain the pools that this update deletes, once their replacements exist. AKS deletes a pool without a drain.
-
-        Pulumi deletes resources only after the program has ended.
-        """
-        wanted = {*self.zone_pool_names().values(), *(pool.name for pool in self.cluster.args.workers)}
-        deployed = self.args.deployed.of_type(running.POOL).values()
-        removed = sorted(pool["name"] for pool in deployed if pool["name"] not in wanted)
-        if removed and downloads.is_real_update() and not control_plane.is_turned_off(running.DRAIN):
-            values = pulumi.Output.all(
-                self.cluster.resource.id, self.kubeconfig, *(pool.id for pool in self.cluster.pools)
-            )
-            values.apply(lambda values: self.drain(values[0], values[1], removed))
-
-    def drain(self, cluster_id: str, kubeconfig: str, pools: Sequence[str]) -> None:
-        from kube_ha.cli.azure.node_pools import drain_all  # noqa: PLC0415 - slow to import, and rarely needed
-
-        pulumi.info(f"draining the node pools {', '.join(pools)} before they are deleted", self)
-        try:
-            drain_all(cluster_id, kubeconfig, pools)
-        except (RefusedError, InstallMethodError) as error:
-            pulumi.warn(f"could not drain the node pools {', '.join(pools)}. They are deleted anyway: {error}", self)
 
     def zone_pool_names(self) -> dict[str, str]:
         nodes = self.settings.nodes

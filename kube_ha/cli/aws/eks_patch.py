@@ -10,6 +10,7 @@ from botocore.exceptions import ClientError
 from kube_ha.cli.aws.session import Aws, explain_errors
 from kube_ha.cli.finding import Finding, note
 from kube_ha.cli.refused import RefusedError
+from kube_ha.components.aws.policies import CLUSTER_TAG
 from kube_ha.settings.stack import Settings
 from kube_ha.toolchain.progress import print_info, step
 
@@ -27,7 +28,7 @@ def patch(aws: Aws, cluster: str, settings: Settings, *, dry_run: bool) -> None:
     eks = aws.client("eks")
     with explain_errors(aws.profile):
         version = eks.describe_cluster(name=cluster)["cluster"]["version"]
-        for group in node_groups(aws, cluster):
+        for group in list(node_groups(aws, cluster)):
             name, newest = group["nodegroupName"], newest_release(aws, version, group["amiType"])
             print_info(f"node group {name}: image {group['releaseVersion']}, newest {newest}")
             if not dry_run and group["releaseVersion"] != newest:
@@ -42,11 +43,11 @@ def patch(aws: Aws, cluster: str, settings: Settings, *, dry_run: bool) -> None:
 
 
 def node_groups(aws: Aws, cluster: str) -> Iterator[Description]:
-    """Yield the node groups that use Amazon Linux 2023, as all groups of kube-ha do."""
+    """Yield the node groups that kube-ha created, unless a transform gave them another operating system."""
     eks = aws.client("eks")
     for name in aws.list_all("eks", "list_nodegroups", "nodegroups", clusterName=cluster):
         group = eks.describe_nodegroup(clusterName=cluster, nodegroupName=name)["nodegroup"]
-        if group["amiType"].startswith("AL2023_"):
+        if CLUSTER_TAG in group.get("tags", {}) and group["amiType"].startswith("AL2023_"):
             yield group
 
 
@@ -62,7 +63,7 @@ def patch_add_on(aws: Aws, cluster: str, name: str, version: str, *, dry_run: bo
     """Update one of the stack's add-ons to EKS's default version, unless it is already as new."""
     eks = aws.client("eks")
     add_on = eks.describe_addon(clusterName=cluster, addonName=name)["addon"]
-    if "kube-ha:cluster" not in add_on.get("tags", {}):
+    if CLUSTER_TAG not in add_on.get("tags", {}):
         return
     offers = aws.list_all("eks", "describe_addon_versions", "addons", addonName=name, kubernetesVersion=version)
     defaults = [

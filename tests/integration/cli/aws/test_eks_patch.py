@@ -31,9 +31,10 @@ def eks(aws, monkeypatch):
 def add_group(eks, release, *, with_cluster=True):
     if with_cluster:
         eks.add_response("describe_cluster", {"cluster": {"version": "1.36"}})
-    eks.add_response("list_nodegroups", {"nodegroups": ["gpu"]})
+    eks.add_response("list_nodegroups", {"nodegroups": ["gpu", "theirs"]})
     group = {"nodegroupName": "gpu", "amiType": "AL2023_ARM_64_NVIDIA", "releaseVersion": release}
-    eks.add_response("describe_nodegroup", {"nodegroup": group}, GROUP)
+    eks.add_response("describe_nodegroup", {"nodegroup": {**group, "tags": {"kube-ha:cluster": "shop"}}}, GROUP)
+    eks.add_response("describe_nodegroup", {"nodegroup": {**group, "nodegroupName": "theirs"}})
 
 
 def add_roll(eks, **result):
