@@ -198,6 +198,8 @@ def version_error(now: SavedSettings, before: SavedSettings, *, managed: bool) -
 def zone_order_errors(now: SavedSettings, before: SavedSettings) -> Iterator[str]:
     """Yield an error if zones change their positions, which determine subnets, machines and a zonal cluster's zone."""
     zones, running = list(now["zones"]), list(before.get("zones", ()))
+    if not running:
+        return
     kept_members = min(member_count(now), member_count(before))
     if set(running) <= set(zones) and zones[: len(running)] != running:
         ordered = [*running, *(zone for zone in zones if zone not in running)]
