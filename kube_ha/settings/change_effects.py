@@ -1,4 +1,4 @@
-"""What a change of each setting does to a running cloud stack.
+"""The effect of changing each setting on a running cloud stack.
 
 docs/settings-reference.md shows this table. tests/long/changes compares it with the plans of the official providers.
 """

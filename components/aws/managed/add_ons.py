@@ -10,6 +10,7 @@ from pulumi_aws import cloudwatch, eks
 from kube_ha.components.aws.managed.running import OBSERVABILITY
 from kube_ha.components.aws.roles import POD_IDENTITY, create_role
 from kube_ha.control_plane import spreading
+from kube_ha.control_plane.configuration.hosts import merge
 from kube_ha.settings.managed import CloudAddOn
 
 BEFORE_NODES: Final = ("vpc-cni", "kube-proxy", "eks-pod-identity-agent", "eks-node-monitoring-agent")
@@ -149,15 +150,6 @@ class AddOns(pulumi.ComponentResource):
             role_arn=iam_role.arn, service_account=identity.service_account
         )
         return [association], attachments
-
-
-def merge(base: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:
-    """Merge nested maps. Any other value in `overrides`, including a list, replaces the value in `base`."""
-    merged = dict(base)
-    for key, value in overrides.items():
-        are_maps = isinstance(value, Mapping) and isinstance(base.get(key), Mapping)
-        merged[key] = merge(base[key], value) if are_maps else value
-    return merged
 
 
 def coredns_config(zones: int) -> dict[str, Any]:

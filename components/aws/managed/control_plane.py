@@ -119,7 +119,9 @@ class ControlPlane(ControlPlaneOnAws):
 
         The key comes first because it encrypts the VPC's flow logs.
         """
-        self.key_arn: pulumi.Input[str] = self.settings.encryption_key or self.create_key().arn
+        if not self.settings.encryption_key:
+            self.key = self.create_key()
+        self.key_arn: pulumi.Input[str] = self.settings.encryption_key or self.key.arn
         self.egress: Sequence[pulumi.Resource] = ()
         """Network resources that nodes need to reach the image registry and the API. Empty for an existing VPC."""
         if self.existing:

@@ -105,8 +105,11 @@ def admin_kubectl(engine: Engine) -> Iterator[Kubectl]:
 
 
 def cluster_of(engine: Engine) -> Cluster:
-    identity = next(resource["id"] for resource in engine.resources() if resource["type"] == AKS)
-    _, _, subscription, _, group, *_, name = identity.split("/")
+    return parse_cluster_id(next(resource["id"] for resource in engine.resources() if resource["type"] == AKS))
+
+
+def parse_cluster_id(cluster_id: str) -> Cluster:
+    _, _, subscription, _, group, *_, name = cluster_id.split("/")
     return Cluster(subscription, group, name)
 
 

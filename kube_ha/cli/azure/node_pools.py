@@ -9,7 +9,7 @@ from kube_ha import waiting
 from kube_ha.cli import kubeconfig
 from kube_ha.cli.azure import session
 from kube_ha.cli.azure.availability import AKS_VERSION
-from kube_ha.cli.azure.command_invoke import Cluster, RemoteKubectl
+from kube_ha.cli.azure.command_invoke import RemoteKubectl, parse_cluster_id
 from kube_ha.cli.azure.session import Azure, explain_errors
 from kube_ha.cli.azure.status import FAILED
 from kube_ha.cli.engine import Engine
@@ -26,10 +26,9 @@ POLL_SECONDS: Final = 15.0
 
 def drain_all(cluster_id: str, admin_kubeconfig: str, pools: Sequence[str]) -> None:
     """Move the pods off these pools, within their disruption budgets. May raise `RefusedError`."""
-    _, _, subscription, _, group, *_, name = cluster_id.split("/")
     if is_reachable := kubeconfig.is_api_reachable(admin_kubeconfig):
         install_kubectl()
-    remote = RemoteKubectl("", Cluster(subscription, group, name))
+    remote = RemoteKubectl("", parse_cluster_id(cluster_id))
     with kubectl_for(admin_kubeconfig) if is_reachable else nullcontext(remote) as kubectl:
         # Cordon all pools first, so that no pod moves twice.
         kubectl.run("cordon", f"--selector={POOL_LABEL} in ({','.join(pools)})")

@@ -107,7 +107,7 @@ def kubelet_fields(
 
 
 def merge(base: Mapping[str, Any], override: Mapping[str, Any]) -> dict[str, Any]:
-    """Merge nested maps, as the kubelet merges its drop-in files."""
+    """Merge nested maps, as the kubelet merges its drop-in files. Any other value, such as a list, is replaced."""
     merged = dict(base)
     for key, value in override.items():
         both_are_maps = isinstance(value, Mapping) and isinstance(base.get(key), Mapping)

@@ -1,4 +1,4 @@
-"""For each setting, pairs of a stack's settings before and after a change. The list is empty if a scenario lacks it."""
+"""Example changes of each setting, as pairs of settings before and after. A scenario that lacks it has none."""
 
 import yaml
 
