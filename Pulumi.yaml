@@ -10,3 +10,5 @@ plugins:
   providers:
     - name: local
       path: kube_ha/local/provider
+    - name: hosts
+      path: kube_ha/hosts/provider

@@ -1,7 +1,7 @@
 """kube-ha's Pulumi components. Import them from `kube_ha.components`. See docs/components.md.
 
-`aws`, `azure`, `gcp` and `local` have a typed class for each kind of control plane. `control_plane.ControlPlane`
-selects a platform from its arguments. `registry.py` lists the platforms.
+`aws`, `azure`, `gcp`, `hosts` and `local` have a typed class for each kind of control plane.
+`control_plane.ControlPlane` selects a platform from its arguments. `registry.py` lists the platforms.
 """
 
 if __name__ == "components":

@@ -113,6 +113,22 @@ class RetentionSettings(TypedDict, total=False):
     """Age at which these snapshots are deleted, such as 7d."""
 
 
+class BucketSettings(TypedDict, total=False):
+    """An S3-compatible bucket that receives copies of the backups."""
+
+    url: Required[pulumi.Input[str]]
+    """The bucket's endpoint and name, such as https://s3.example.com/backups."""
+    region: str
+    """Region with which requests are signed. Default: us-east-1."""
+    access_key_id: Required[pulumi.Input[str]]
+    """ID of an access key that may list, read, write and delete objects in the bucket."""
+    secret_access_key: Required[pulumi.Input[str]]
+    """Secret part of that access key."""
+    passphrase: Required[pulumi.Input[str]]
+    """Secret of 16 or more characters that encrypts the cluster's keys in the bucket. Keep a copy outside the cluster
+    and outside Pulumi's state, because a recovery from the bucket needs it."""
+
+
 class BackupSettings(TypedDict, total=False):
     """Schedule, retention and second copy of the etcd snapshots."""
 
@@ -123,6 +139,9 @@ class BackupSettings(TypedDict, total=False):
     copy_region: str
     """On AWS: a second region to which S3 copies all new backups. To change or remove this setting later, first deploy
     with `deletionProtection: false`."""
+    bucket: BucketSettings
+    """On your own hosts: an S3-compatible bucket that receives copies of the backups (docs/hosts.md). Required in the
+    critical scenario."""
 
 
 class NetworkSettings(TypedDict, total=False):
@@ -135,6 +154,9 @@ class NetworkSettings(TypedDict, total=False):
     from the machines' range. Default: 10.244.0.0/16."""
     service_cidr: str
     """Address range of the Services, from /12 to /24. Default: 10.96.0.0/16."""
+    vxlan_port: int
+    """On your own hosts: UDP port of the pod network. It cannot change later. VMware NSX may drop the default port.
+    Default: 8472."""
     dns_domain: str
     """DNS domain of the cluster's Services. It cannot change later. Default: cluster.local."""
 
@@ -167,6 +189,9 @@ class LoadBalancerSettings(TypedDict, total=False):
     address: str
     """IPv4 address of your own load balancer, if `endpoint` is a DNS name. Needed to generate F5 and NetScaler
     configurations."""
+    virtual_address: str
+    """On your own hosts: a free address in the subnet of the control plane hosts. One healthy host holds it, and serves
+    the API on port 7443. It cannot change later."""
     kind: Literal["haproxy", "nginx", "envoy"]
     """Local clusters only: the proxy software that runs on the load balancer machines. Default: haproxy."""
     certificate: pulumi.Input[str]
@@ -369,6 +394,44 @@ class MaintenanceSettings(TypedDict, total=False):
     `stable` in the critical scenario."""
 
 
+class HostSettings(TypedDict, total=False):
+    """A Linux server that kube-ha reaches through SSH."""
+
+    name: Required[str]
+    """The server's hostname in lower case, which becomes the name of its Node."""
+    address: Required[pulumi.Input[str]]
+    """Fixed IPv4 address on one of the server's interfaces, at which the other hosts reach it."""
+    role: Literal["control-plane", "etcd", "worker"]
+    """What the host runs. Control plane hosts also run etcd, unless some hosts have the role `etcd`. Default: control-
+    plane."""
+    zone: str
+    """What fails together with the host, such as a rack or a hypervisor. Default: the host's name."""
+    group: str
+    """For a worker: name of an entry of `workers`, which supplies labels, taints and kubelet settings."""
+    ssh: pulumi.Input[str]
+    """SSH destination as [user@]host[:port], or an alias from your SSH configuration. Default: `address`."""
+    host_key: pulumi.Input[str]
+    """The server's public SSH key, as in /etc/ssh/ssh_host_ed25519_key.pub. Default: the key in your known_hosts."""
+    etcd_device: str
+    """A blank disk for etcd's data, such as /dev/disk/by-id/nvme-…. Default: the folder /var/lib/etcd."""
+
+
+class SshSettings(TypedDict, total=False):
+    """How kube-ha connects to the hosts. Your SSH configuration and agent apply too."""
+
+    user: str
+    """User who logs in: root, or a user who may run sudo without a password. Default: what ssh would use."""
+    config_file: str
+    """Path of an SSH configuration to use instead of ~/.ssh/config."""
+    jump_host: pulumi.Input[str]
+    """Bastion as [user@]host[:port]. Default: `ProxyJump` from your SSH configuration."""
+    private_key: pulumi.Input[str]
+    """Private key without a passphrase, as a secret. Default: your SSH agent and your usual keys."""
+    accept_new_host_keys: bool
+    """Trust the key of a host that is not in known_hosts yet, and record it there. A changed key is always refused.
+    Default: false."""
+
+
 class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     """The arguments of AwsSelfManagedControlPlane."""
 
@@ -421,7 +484,8 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     backups: BackupSettings
     """Schedule, retention and second copy of the etcd snapshots."""
     schedule_on_control_plane: bool
-    """Run applications on the control plane nodes. Default: only in a development stack without workers."""
+    """Run applications on the control plane nodes. Default: only without workers, in a development stack or on your own
+    hosts."""
     network: NetworkSettings
     """Address ranges of machines, pods and Services."""
     network_plugin: Literal["reference", "none"]
@@ -671,7 +735,83 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     backups: BackupSettings
     """Schedule, retention and second copy of the etcd snapshots."""
     schedule_on_control_plane: bool
-    """Run applications on the control plane nodes. Default: only in a development stack without workers."""
+    """Run applications on the control plane nodes. Default: only without workers, in a development stack or on your own
+    hosts."""
+    network: NetworkSettings
+    """Address ranges of machines, pods and Services."""
+    network_plugin: Literal["reference", "none"]
+    """Pod network plugin. With `none`, you install a plugin such as Cilium or Calico yourself, and nodes are not Ready
+    until then (docs/networking.md). Default: reference."""
+    network_policies: bool
+    """Enforce NetworkPolicies in the built-in pod network. Not allowed if the network plugin is `none`. Default:
+    true."""
+    add_ons: AddOnSettings
+    """Optional add-ons in the cluster."""
+    load_balancer: LoadBalancerSettings
+    """Access to the Kubernetes API."""
+    authentication: AuthenticationSettings
+    """User authentication, in addition to the administrator's kubeconfig."""
+    authorities: AuthoritySettings
+    """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
+    this setting (docs/security.md)."""
+    keys: AuthoritySettings
+    """Progress of the rotation of the keys that sign service account tokens and encrypt Secrets. `kube-ha rotate-keys`
+    writes this setting (docs/security.md)."""
+    workers: Sequence[WorkerGroup]
+    """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
+    cluster they are node pools."""
+
+
+class HostsControlPlaneArgs(TypedDict, total=False):
+    """The arguments of HostsControlPlane."""
+
+    scenario: Required[Literal["development", "production", "critical"]]
+    """Level of availability. It determines the number of zones and machines, and the backup schedule."""
+    hosts: Sequence[HostSettings]
+    """Your own servers, up to 100 (docs/hosts.md). Required with `cloud: hosts`."""
+    ssh: SshSettings
+    """How kube-ha connects to your own servers."""
+    kubernetes_version: str
+    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
+    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
+    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default."""
+    allow_end_of_life: bool
+    """Allow a Kubernetes version that no longer gets security fixes. Default: false."""
+    allow_substitutes: bool
+    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
+    stacks always allow them (docs/installation.md). Default: false."""
+    deletion_protection: bool
+    """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
+    Default: true."""
+    expected_nodes: int
+    """Largest number of workers that you expect, up to 5000. It chooses the defaults for the machine types, the disks,
+    etcd's quota and the pod range (docs/sizing.md). Set it before the first update, because the pod range cannot
+    change. Default: sizes for 10 workers, and a pod range for 230."""
+    etcd: EtcdSettings
+    """Version, size and timing of etcd."""
+    api_server: ApiServerSettings
+    """Flags, certificate names and configuration files of the API server (docs/configuration.md)."""
+    controller_manager: ControllerManagerSettings
+    """Flags of the controller manager."""
+    scheduler: SchedulerSettings
+    """Flags and configuration file of the scheduler."""
+    feature_gates: Mapping[str, bool]
+    """Kubernetes feature gates for the API server, the controller manager, the scheduler and the kubelets."""
+    files: Sequence[FileSettings]
+    """Files that flags or other configuration files name."""
+    kubelet: Mapping[str, Any]
+    """Fields of KubeletConfiguration for all nodes, such as `maxPods: 200`."""
+    registries: Sequence[RegistrySettings]
+    """Mirrors, logins and CAs of container registries."""
+    proxy: ProxySettings
+    """HTTP proxy for image pulls and for the API server's outbound requests."""
+    trusted_certificates: Sequence[pulumi.Input[str]]
+    """Paths or contents of CA certificates that containerd and the API server trust, besides the system's."""
+    backups: BackupSettings
+    """Schedule, retention and second copy of the etcd snapshots."""
+    schedule_on_control_plane: bool
+    """Run applications on the control plane nodes. Default: only without workers, in a development stack or on your own
+    hosts."""
     network: NetworkSettings
     """Address ranges of machines, pods and Services."""
     network_plugin: Literal["reference", "none"]

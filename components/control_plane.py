@@ -82,7 +82,7 @@ class ControlPlaneArgs(TypedDict):
     """Inputs of the `ControlPlane` component. They have the same names as the settings in `Pulumi.<stack>.yaml`."""
 
     cloud: str
-    """Cloud to deploy to: aws, azure, gcp or local."""
+    """Cloud to deploy to: aws, azure, gcp, hosts or local."""
     scenario: str
     """Level of availability: development, production or critical."""
     region: NotRequired[str]

@@ -22,6 +22,7 @@ COMPONENTS: Final = {
     "AksControlPlane": (Cloud.AZURE, Management.MANAGED),
     "GkeControlPlane": (Cloud.GCP, Management.MANAGED),
     "LocalControlPlane": (Cloud.LOCAL, Management.SELF_MANAGED),
+    "HostsControlPlane": (Cloud.HOSTS, Management.SELF_MANAGED),
 }
 
 HEADER: Final = f'''"""The arguments of the typed components. Generated from the settings by `{COMMAND}`."""

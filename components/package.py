@@ -14,6 +14,7 @@ from kube_ha.components.aws import EksControlPlane, SelfManagedControlPlane
 from kube_ha.components.azure import AksControlPlane
 from kube_ha.components.control_plane import ControlPlane
 from kube_ha.components.gcp import GkeControlPlane
+from kube_ha.components.hosts import HostsControlPlane
 from kube_ha.components.local import LocalControlPlane
 from kube_ha.components.typed import TypedComponent
 
@@ -23,9 +24,14 @@ TYPED: Final[tuple[type[TypedComponent], ...]] = (
     AksControlPlane,
     GkeControlPlane,
     LocalControlPlane,
+    HostsControlPlane,
 )
 
-ENUM_NAMES: Final = {("AccessGrant", "role"): "access_role", ("MaintenanceSettings", "days"): "day"}
+ENUM_NAMES: Final = {
+    ("AccessGrant", "role"): "access_role",
+    ("HostSettings", "role"): "host_role",
+    ("MaintenanceSettings", "days"): "day",
+}
 """Names of the enum types that cannot have their argument's name. A name must be unique in the package."""
 
 

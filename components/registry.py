@@ -7,6 +7,7 @@ from typing import Final
 from kube_ha.components.aws import platforms as aws
 from kube_ha.components.azure import platforms as azure
 from kube_ha.components.gcp import platforms as gcp
+from kube_ha.components.hosts import platforms as hosts
 from kube_ha.components.local import platforms as local
 from kube_ha.components.platform_spec import CloudSpec, Platform
 
@@ -18,6 +19,7 @@ class Cloud(StrEnum):
     AWS = "aws"
     AZURE = "azure"
     GCP = "gcp"
+    HOSTS = "hosts"
 
 
 class Management(StrEnum):
@@ -38,6 +40,7 @@ PLATFORMS: Final[Mapping[tuple[Cloud, Management], Platform]] = {
     (Cloud.AWS, Management.MANAGED): aws.EKS,
     (Cloud.AZURE, Management.MANAGED): azure.AKS,
     (Cloud.GCP, Management.MANAGED): gcp.GKE,
+    (Cloud.HOSTS, Management.SELF_MANAGED): hosts.SELF_MANAGED,
 }
 
 CLOUDS: Final[Mapping[Cloud, CloudSpec]] = {cloud: platform.cloud for (cloud, _), platform in PLATFORMS.items()}

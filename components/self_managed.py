@@ -81,7 +81,7 @@ class SelfManaged(ControlPlane):
                 secret=self.pki.secrets["bootstrap-token"],
                 attempted=args.attempted_revision,
                 applied=applied,
-                bucket=host.apply(lambda _: self.attachments()["bucket_name"]),
+                bucket=host.apply(lambda _: self.attachments().get("bucket_name", "")),
                 put=self.put_object,
                 get=self.get_object,
             ),

@@ -72,7 +72,8 @@ def build_frontend(stack: str, settings: Settings, kind: str, address: str = "")
         raise RefusedError(
             f"--kind {kind} needs the IP address of {host}. Pass it with --address, for example --address 192.0.2.10"
         )
-    return Front(stack=stack, address=frontend_address, port=int(port), can_reach_agents=settings.cloud is Cloud.LOCAL)
+    can_reach_agents = settings.cloud in (Cloud.LOCAL, Cloud.HOSTS)
+    return Front(stack=stack, address=frontend_address, port=int(port), can_reach_agents=can_reach_agents)
 
 
 def backend_nodes(engine: Engine, settings: Settings) -> Sequence[Peer]:

@@ -12,11 +12,11 @@ from kube_ha.components.registry import Cloud
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.releases import ETCD, NEWEST_ETCD
 
-SCHEMES: Final = {"": Cloud.AWS, "s3": Cloud.AWS, "local": Cloud.LOCAL}
+SCHEMES: Final = {"": Cloud.AWS, "s3": Cloud.AWS, "local": Cloud.LOCAL, "https": Cloud.HOSTS, "http": Cloud.HOSTS}
 
 
 def open_bucket(address: str, provider: Mapping[str, str] | None = None) -> ClusterStorage:
-    """Open the backups in `s3://NAME`, `local://NAME`, or `NAME`, which is an S3 bucket.
+    """Open the backups in `s3://NAME`, `local://NAME`, `https://ENDPOINT/NAME`, or `NAME`, which is an S3 bucket.
 
     Args:
         provider: Configuration of the cloud's Pulumi provider. By default, the shell's credentials are used.
@@ -25,9 +25,12 @@ def open_bucket(address: str, provider: Mapping[str, str] | None = None) -> Clus
         RefusedError: The bucket cannot be read, or does not hold the snapshots of exactly one cluster.
     """
     scheme, _, path = address.strip().rpartition("://")
-    name = path.partition("/")[0]
+    name = address.strip() if scheme.startswith("http") else path.partition("/")[0]
     if scheme not in SCHEMES or not name:
-        raise RefusedError(f"--bucket {address}: expected s3://NAME, or local://NAME for a local stack")
+        raise RefusedError(
+            f"--bucket {address}: expected s3://NAME, or local://NAME for a local stack, or https://ENDPOINT/NAME for"
+            " the copies from your own hosts"
+        )
     store, uids = cloud_commands.for_cloud(SCHEMES[scheme]).open_bucket(name, provider or {})
     with_snapshots = [uid for uid in uids if SnapshotStore(store, uid).catalogue().snapshots]
     if len(with_snapshots) != 1:

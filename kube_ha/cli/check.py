@@ -25,7 +25,8 @@ def check(engine: Engine, *, as_json: bool = False) -> int:
     has_own_balancer = settings.load_balancer.endpoint is not None
     if settings.cloud is Cloud.LOCAL and not has_own_balancer:
         raise RefusedError(f"stack {engine.stack} runs on this host, so there is no cloud account to check")
-    findings = [] if settings.cloud is Cloud.LOCAL else account_findings(engine, settings)
+    commands = cloud_commands.for_cloud(settings.cloud)
+    findings = account_findings(engine, settings) if commands.has_account else commands.check_machines(engine, settings)
     findings += balancer_findings(engine, settings) if has_own_balancer else []
     return print_findings(engine.stack, findings, as_json=as_json)
 
@@ -37,7 +38,8 @@ def require_usable_account(engine: Engine) -> None:
     that is no longer available.
     """
     settings = configuration.load_settings(engine)
-    if settings.cloud is Cloud.LOCAL or print_findings(engine.stack, account_findings(engine, settings)) == 0:
+    has_account = cloud_commands.for_cloud(settings.cloud).has_account
+    if not has_account or print_findings(engine.stack, account_findings(engine, settings)) == 0:
         return
     if any(resource["type"] in MANAGED for resource in engine.resources()):
         warn("the cluster is already running, so the update continues. The problems above can make new resources fail")

@@ -31,6 +31,13 @@ class CloudCommands:
     The methods may raise `RefusedError`.
     """
 
+    has_account = True
+    """Whether `check_account` applies."""
+
+    def check_machines(self, engine: Engine, settings: Settings) -> list[Finding]:
+        """Return the problems of machines that the user supplies. The program repeats these checks in each preview."""
+        return []
+
     def check_account(self, stack: str, settings: Settings, provider: Mapping[str, str]) -> list[Finding]:
         """Return the problems that would make an update fail, and the stack's estimated cost."""
         return []
@@ -42,6 +49,14 @@ class CloudCommands:
     def open_bucket(self, name: str, provider: Mapping[str, str]) -> tuple[Store, list[str]]:
         """Return a client for a bucket without its stack, and the IDs of the clusters that have data in it."""
         raise RefusedError("kube-ha does not store snapshots in this cloud")
+
+    def bucket_credentials(self, settings: Settings) -> Mapping[str, str]:
+        """Return the settings that `open_bucket` needs besides the configuration of the cloud's provider."""
+        return {}
+
+    def prepare_restore(self, engine: Engine, *, dry_run: bool, yes: bool) -> bool:
+        """Repair the store if it has failed together with etcd. Return False if a dry run cannot read the store."""
+        return True
 
     def kept_buckets(self, resources: Sequence[Resource]) -> list[str]:
         """Return the address, for `--bucket`, of each bucket with snapshots that outlives the stack."""

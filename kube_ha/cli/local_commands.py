@@ -23,6 +23,8 @@ from kube_ha.settings.stack import Settings
 
 
 class LocalCommands(CloudCommands):
+    has_account = False
+
     def store(self, engine: Engine) -> Store | None:
         bucket = outputs_of(engine.resources(), "local:index:Bucket", engine.cluster)
         if not bucket:

@@ -41,8 +41,22 @@ LOGINS: Final = {
           project_id: ${{ vars.GOOGLE_PROJECT }}
           workload_identity_provider: ${{ vars.GOOGLE_WORKLOAD_IDENTITY_PROVIDER }}
 """,
+    "hosts": """\
+      # The preview runs commands as root on every host. Use a runner that reaches the hosts or their bastion, and
+      # that is discarded after each job. A permanent runner needs its own SSH setup instead of this step.
+      - name: Set up SSH
+        env:
+          SSH_CONFIG: ${{ vars.SSH_CONFIG }}
+          SSH_KNOWN_HOSTS: ${{ vars.SSH_KNOWN_HOSTS }}
+          SSH_PRIVATE_KEY: ${{ secrets.SSH_PRIVATE_KEY }}
+        run: |
+          umask 077 && set -o noclobber && mkdir -p ~/.ssh
+          printenv SSH_PRIVATE_KEY > ~/.ssh/id_ed25519
+          printenv SSH_CONFIG >> ~/.ssh/config
+          printenv SSH_KNOWN_HOSTS >> ~/.ssh/known_hosts
+""",
 }
-"""Maps each cloud to the GitHub Actions step that logs in to that cloud with OpenID Connect."""
+"""Maps each cloud to the GitHub Actions step that logs in to it. The public clouds use OpenID Connect."""
 SALT: Final = "encryptionsalt:"
 """Prefix of the line in a stack file that holds Pulumi's encryption salt.
 

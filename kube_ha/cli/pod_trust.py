@@ -3,7 +3,8 @@
 Most programs, including CoreDNS, read the CA bundle only at startup. They reject certificates from a newer CA until
 they are restarted. A kubelet keeps the bundle that it received when it joined.
 
-Each rotation step replaces all control plane nodes, which restarts their pods. Users must replace workers themselves.
+Each rotation step replaces all control plane nodes, which restarts their pods. Users must replace workers themselves,
+except on their own hosts, where the update reaches the workers too.
 """
 
 import time

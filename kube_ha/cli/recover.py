@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.cli import bare_bucket, configuration, recovery_keys, restore
+from kube_ha.cli import bare_bucket, cloud_commands, configuration, recovery_keys, restore
 from kube_ha.cli import up as deployment
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.object_store import ClusterStorage, open_storage
@@ -48,7 +48,9 @@ def recover(engine: Engine, options: RecoverOptions) -> int:
     started, settings = time.monotonic(), configuration.load_settings(engine)
     if settings.control_plane is Management.MANAGED:
         raise RefusedError(f"stack {engine.stack} is managed, so it cannot restore etcd. Choose a self-managed stack")
-    old = bare_bucket.open_bucket(options.bucket, configuration.provider_config(engine, settings.cloud))
+    credentials = cloud_commands.for_cloud(settings.cloud).bucket_credentials(settings)
+    provider = {**configuration.provider_config(engine, settings.cloud), **credentials}
+    old = bare_bucket.open_bucket(options.bucket, provider)
     if (keys := recovery_keys.read_newest(old)) is None:
         raise RefusedError(
             f"{options.bucket} has no recovery keys. If you exported them, use `kube-ha fetch-snapshot --bucket`,"

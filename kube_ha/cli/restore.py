@@ -74,6 +74,11 @@ def restore(engine: Engine, options: RestoreOptions) -> int:
 
 def run_restore(engine: Engine, options: RestoreOptions, folder: Path) -> int:
     started, storage = time.monotonic(), open_storage(engine)
+    if declaration := control_plane_inputs(engine.resources()):
+        commands = cloud_commands.for_cloud(declaration["cloud"])
+        if not commands.prepare_restore(engine, dry_run=options.dry_run, yes=options.yes):
+            console.print("dry run: nothing was changed")
+            return 0
     if options.snapshot is None:
         # If the download fails, the report says that the changes cannot be replayed.
         with suppress(InstallMethodError):

@@ -22,7 +22,9 @@ from kube_ha.cli.key_generations import (
 from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.restore import read_machine_records
+from kube_ha.cli.stack_state import control_plane_inputs
 from kube_ha.cli.up import up
+from kube_ha.node.platforms import get_platform
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.toolchain.progress import console, print_info
 
@@ -88,6 +90,8 @@ class CaRotation(Rotation):
         pod_trust.wait_for_ca_bundle(engine)
 
     def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
+        if get_platform((control_plane_inputs(engine.resources()) or {}).get("cloud", "")).updates_in_place:
+            return
         if current.signing != current.next_step.signing and (workers := pod_trust.workers_with_old_bundle(engine)):
             print_info(
                 f"replace these {len(workers)} worker(s) first, because they do not trust the new CAs:"

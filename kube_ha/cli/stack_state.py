@@ -10,9 +10,9 @@ STASH: Final = "pulumi:index:Stash"
 LOCAL_PACKAGES = {"pulumi", "kube-ha", "local", "tls", "random"}
 """Pulumi packages that create nothing in a real cloud. Their resources exist only on this host or in the Pulumi state.
 """
-DATA_TYPES = ("Volume", "Bucket", "BucketV2", "Disk", "ManagedDisk", "StorageAccount")
+DATA_TYPES = ("Volume", "Bucket", "BucketV2", "Disk", "ManagedDisk", "StorageAccount", "Host")
 """Type names, without package and module, of the Pulumi resources that hold cluster data in any cloud."""
-DATALESS_TYPES = ("Readiness", "Stash")
+DATALESS_TYPES = ("Readiness", "Rollout", "Stash")
 """Pulumi resource types that hold no data, although they have the `protect` option.
 
 The names omit the package and module. `kube-ha down` does not list these resources as data that will be lost. They are

@@ -20,6 +20,7 @@ from kube_ha.node.boot.machine import Artifact
 from kube_ha.node.kubernetes import bootstrap_token, draining
 from kube_ha.node.kubernetes.certificates import public_key_hash
 from kube_ha.node.kubernetes.kubelet import REGION_LABEL, ZONE_LABEL, Host
+from kube_ha.node.platforms import get_platform
 from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 
 SECRET: Final = ("aws:secretsmanager/secret:Secret", f"-{bootstrap_token.SECRET}")
@@ -51,6 +52,11 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
         raise RefusedError(
             f"stack {engine.stack} has a managed control plane, so the cloud creates its workers. Configure"
             " them with the setting kube-ha:nodes"
+        )
+    if get_platform(declaration.get("cloud", "")).updates_in_place:
+        raise RefusedError(
+            f"stack {engine.stack} runs on your own hosts, which need no user data. Add the worker to kube-ha:hosts"
+            " with `role: worker`, and update the stack"
         )
     with admin_kubectl(engine) as kubectl:
         labels = labels_of(zone, kubectl.get("nodes", f"--selector={CONTROL_PLANE}"))

@@ -161,7 +161,7 @@ def recover(
     Parameters
     ----------
     bucket
-        The old stack's bucket or its backup copy: s3://NAME, or local://NAME. It is only read.
+        The old stack's bucket or its backup copy: s3://NAME, https://ENDPOINT/NAME or local://NAME. It is only read.
     stack
         Stack to create. It needs a stack file, and must not be deployed.
     dry_run

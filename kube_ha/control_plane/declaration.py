@@ -65,6 +65,7 @@ def self_managed(settings: Settings, topology: Topology) -> dict[str, Any]:
         "shutdownDelaySeconds": shutdown_delay_seconds(settings.cloud),
         "gracePeriodSeconds": grace_period_seconds(settings.cloud),
         "snapshots": snapshots(topology.snapshots),
+        **({"backupBucket": settings.backups.bucket is not None} if settings.hosts else {}),
     }
 
 
@@ -74,7 +75,7 @@ def machine_placements(machines: Sequence[Master | Member]) -> list[dict[str, st
 
 def load_balancer(settings: Settings) -> dict[str, Any]:
     check = LOAD_BALANCER[settings.cloud]
-    checked_by_agents = settings.load_balancer.probe is not None and settings.cloud is not Cloud.LOCAL
+    checked_by_agents = settings.load_balancer.probe is not None and settings.cloud is Cloud.AWS
     return {
         **api_access(settings),
         "healthCheck": {

@@ -1,9 +1,15 @@
 """The properties of a cloud that its machines need. Each module in `platforms/` describes one cloud."""
 
-from collections.abc import Callable
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from kube_ha.node.agent.cloud import Cloud
+
+if TYPE_CHECKING:
+    from kube_ha.node.agent.step import Step
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -32,6 +38,11 @@ class Platform:
     health_check: tuple[float, int] | None = None
     """Interval in seconds and failure threshold of the load balancer's health check."""
 
+    adapt_steps: Callable[[Sequence[Step]], Sequence[Step]] = lambda steps: steps
+    """Function that takes the agent's common steps, and returns the steps for this platform."""
+
+    updates_in_place: bool = False
+    """Whether a replacement reuses the machine, so that its applications can keep running."""
     has_cloud_controller: bool = False
     """Whether a cloud controller manager initializes Nodes and deletes the Nodes of deleted machines."""
     replaces_workers: bool = False

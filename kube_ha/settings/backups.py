@@ -10,6 +10,7 @@ from pydantic import AfterValidator, Field, field_validator, model_validator
 
 from kube_ha.control_plane.scenarios import SnapshotPlan, Tier
 from kube_ha.settings.group import Group
+from kube_ha.settings.hosts import BucketSettings
 
 UNITS: Final = {"m": timedelta(minutes=1), "h": timedelta(hours=1), "d": timedelta(days=1), "w": timedelta(weeks=1)}
 DAY: Final = UNITS["d"]
@@ -59,6 +60,10 @@ class BackupSettings(Group):
     copy_region: str | None = None
     """On AWS: a second region to which S3 copies all new backups. To change or remove this setting later, first
     deploy with `deletionProtection: false`.
+    """
+    bucket: BucketSettings | None = None
+    """On your own hosts: an S3-compatible bucket that receives copies of the backups (docs/hosts.md). Required in the
+    critical scenario.
     """
 
     @field_validator("interval")

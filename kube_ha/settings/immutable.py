@@ -7,7 +7,7 @@ from typing import Any, Final
 from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.topology import Topology, spread
-from kube_ha.settings import etcd_version
+from kube_ha.settings import etcd_version, host_rules
 from kube_ha.settings.kubernetes_version import VERSION, configured_version, minor, version_change_error
 from kube_ha.settings.network import DEFAULT_DNS_DOMAIN
 from kube_ha.settings.self_managed import default_disk_gb
@@ -79,7 +79,8 @@ def settings_to_save(settings: Settings, topology: Topology) -> dict[str, Any]:
         VERSION: configured_version(settings),
         **etcd_settings(settings),
         **managed_settings(settings),
-        **({} if disk_gb == default_disk_gb(settings.cloud) else {DISK: disk_gb}),
+        **({} if disk_gb == default_disk_gb(settings.cloud) or settings.hosts else {DISK: disk_gb}),
+        **(host_rules.to_save(settings) if settings.hosts else {}),
     }
 
 
@@ -158,7 +159,7 @@ def validate_changes(now: SavedSettings, before: SavedSettings) -> None:
     lines = [
         f"{NAMESPACE}:{key}: got {reason}: {MOVE_HINT if managed or key in STORED_IN_ETCD else RESTORE_HINT}."
         for key, value in now.items()
-        if key not in (VERSION, etcd_version.VERSION, DISK, ADD_ONS)
+        if key not in (VERSION, etcd_version.VERSION, DISK, ADD_ONS, host_rules.SAVED_MEMBERS)
         and key in before
         and (reason := change_error(key, value, before[key]))
     ]
@@ -176,6 +177,8 @@ def validate_changes(now: SavedSettings, before: SavedSettings) -> None:
     lines.extend(
         f"{NAMESPACE}:{key}: got {reason}." for key in COUNTS if (reason := scale_down_error(key, now, before))
     )
+    if reason := host_rules.member_change_error(*(saved.get(host_rules.SAVED_MEMBERS, {}) for saved in (now, before))):
+        lines.append(f"{NAMESPACE}:hosts: {reason}.")
     if reason := shrink_error(now, before):
         lines.append(f"{NAMESPACE}:{DISK}: {reason}.")
     if before and now[POD_IDENTITY] and POD_IDENTITY not in before:

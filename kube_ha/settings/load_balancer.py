@@ -71,6 +71,10 @@ class LoadBalancerSettings(Group):
     """IPv4 address of your own load balancer, if `endpoint` is a DNS name. Needed to generate F5 and NetScaler
     configurations.
     """
+    virtual_address: IPv4Address | None = None
+    """On your own hosts: a free address in the subnet of the control plane hosts. One healthy host holds it, and serves
+    the API on port 7443. It cannot change later.
+    """
     kind: Proxy = Proxy.HAPROXY
     """Local clusters only: the proxy software that runs on the load balancer machines."""
     certificate: Annotated[str, AfterValidator(validate_acm_arn)] | None = None
@@ -151,7 +155,7 @@ def endpoint_error(
         return f"endpoint: {cloud} provides the endpoint of a managed control plane. Remove this setting"
     if settings.public:
         return "public: the stack creates no load balancer when `endpoint` is set. Remove `public` or `endpoint`"
-    if scenario is Scenario.CRITICAL and not local:
+    if scenario is Scenario.CRITICAL and cloud is Cloud.AWS:
         return (
             "endpoint: you cannot use your own load balancer in the critical scenario on aws, because the"
             " control plane nodes have no fixed addresses. Remove this setting"

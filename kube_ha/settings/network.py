@@ -64,6 +64,8 @@ class NetworkSettings(Group):
     """
     service_cidr: Range = IPv4Network("10.96.0.0/16")
     """Address range of the Services, from /12 to /24."""
+    vxlan_port: int = Field(default=8472, ge=1024, le=29_999)
+    """On your own hosts: UDP port of the pod network. It cannot change later. VMware NSX may drop the default port."""
     dns_domain: str = DEFAULT_DNS_DOMAIN
     """DNS domain of the cluster's Services. It cannot change later."""
 

@@ -24,7 +24,8 @@ PLATFORM_NAMES: Final = {
     SERVICES[cloud] if management is Management.MANAGED else str(cloud): (cloud, management)
     for cloud, management in PLATFORMS
 }
-NOT_LOCAL: Final = tuple(name for name in PLATFORM_NAMES if name != Cloud.LOCAL)
+NOT_LOCAL: Final = tuple(name for name in PLATFORM_NAMES if name not in (Cloud.LOCAL, Cloud.HOSTS))
+NOT_HOSTS: Final = tuple(name for name in PLATFORM_NAMES if name != Cloud.HOSTS)
 SELF_MANAGED: Final = tuple(name for name in PLATFORM_NAMES if name not in SERVICES.values())
 
 RESTRICTED: Final[Mapping[str, tuple[str, ...]]] = {
@@ -45,6 +46,9 @@ RESTRICTED: Final[Mapping[str, tuple[str, ...]]] = {
     "cloudAddOns[N].configuration": ("EKS", "AKS"),
     "workers[N].kubelet": SELF_MANAGED,
     "backups.copyRegion": ("aws",),
+    **dict.fromkeys(("backups.bucket", "loadBalancer.virtualAddress", "network.vxlanPort"), ("hosts",)),
+    **dict.fromkeys(("network.cidr", "workers[N].count", "workers[N].zones"), NOT_HOSTS),
+    **dict.fromkeys(("etcd.members", "etcd.diskGb"), ("local", "aws")),
     "network.dnsDomain": SELF_MANAGED,
     "loadBalancer.kind": ("local",),
     "loadBalancer.certificate": ("aws",),
@@ -74,15 +78,15 @@ INTRODUCTION: Final = f"""# Settings reference
 [Settings](settings.md) explains stack files. A dot in a name is one level of nesting, and `[N]` is an item of a list.
 A required setting inside a group is required only if you set that group.
 
-The platforms `local` and `aws` are self-managed. They run Kubernetes {" or ".join(KUBERNETES_VERSIONS)}, and etcd \
-{" or ".join(ETCD)}. EKS, AKS and GKE are managed.
+The platforms `local`, `aws` and `hosts` are self-managed. They run Kubernetes {" or ".join(KUBERNETES_VERSIONS)}, \
+and etcd {" or ".join(ETCD)}. EKS, AKS and GKE are managed.
 
 ## Changes to a running stack
 
 Each setting shows what a change does to a running cloud stack:
 
 - **{Effect.IN_PLACE.capitalize()}:** no machine is replaced.
-- **{Effect.ROLL.capitalize()}:** each machine is drained first.
+- **{Effect.ROLL.capitalize()}:** each machine is drained first. On `hosts`, the host stays, and restarts its services.
 - **{Effect.NEW_POOL.capitalize()}:** a new node pool starts. Then the old pool is drained and deleted.
 - **{Effect.REFUSED.capitalize()}:** the preview fails, and names an alternative.
 

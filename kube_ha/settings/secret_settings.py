@@ -13,14 +13,26 @@ SECRET: Final = frozenset(
         "apiServer.auditWebhook",
         "apiServer.authenticationConfig",
         "apiServer.authorizationConfig",
+        "backups.bucket.accessKeyId",
+        "backups.bucket.passphrase",
+        "backups.bucket.secretAccessKey",
         "files.*.content",
         "proxy.http",
         "proxy.https",
         "registries.*.password",
         "scheduler.config",
+        "ssh.privateKey",
     }
 )
 """Names of the settings that may be secrets. `*` stands for any index of a list."""
+
+LOGINS: Final = (
+    "backups.bucket.passphrase",
+    "backups.bucket.secretAccessKey",
+    "registries.*.password",
+    "ssh.privateKey",
+)
+"""Names of the settings that a stack file must encrypt."""
 
 PUBLIC: Final = re.compile(r"(apiServer|controllerManager|scheduler|etcd)(\.extraArgs.*)?|(workers\.\*\.)?kubelet.*")
 """Pattern of the settings with flags or kubelet fields, which previews show and the stack's state holds unencrypted."""
@@ -62,7 +74,7 @@ def stack_file_errors(config: Mapping[str, Any], namespace: str) -> Iterator[str
 def _is_login(path: SettingPath, text: str) -> bool:
     if pattern(path) == "registries":  # The whole list is one string of JSON.
         return '"password"' in text
-    return pattern(path) == "registries.*.password" or (path[0] == "proxy" and "@" in text)
+    return pattern(path) in LOGINS or (path[0] == "proxy" and "@" in text)
 
 
 def _leaves(value: Any, path: tuple[str | int, ...]) -> Iterator[tuple[tuple[str | int, ...], Any]]:

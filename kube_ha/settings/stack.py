@@ -29,7 +29,7 @@ from kube_ha.control_plane.sizing import MAX_NODES
 from kube_ha.control_plane.topology import Topology, managed, plan
 from kube_ha.releases import RELEASES
 from kube_ha.settings import errors as setting_errors
-from kube_ha.settings import existing_network, load_balancer, managed_checks, node_pools
+from kube_ha.settings import existing_network, host_rules, load_balancer, managed_checks, node_pools
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.backups import BackupSettings
 from kube_ha.settings.components import (
@@ -40,6 +40,7 @@ from kube_ha.settings.components import (
     SchedulerSettings,
 )
 from kube_ha.settings.group import Group
+from kube_ha.settings.hosts import MAX_HOSTS, HostSettings, SshSettings
 from kube_ha.settings.load_balancer import LoadBalancerSettings
 from kube_ha.settings.managed import AccessGrant, CloudAddOn, DnsSettings, MaintenanceSettings, NodeSettings
 from kube_ha.settings.monitoring import MonitoringSettings
@@ -77,13 +78,15 @@ SELF_MANAGED_ONLY: Final = (
     "kubelet", "registries", "proxy", "trusted_certificates", "backups", "schedule_on_control_plane",
     "expected_nodes",
 )  # fmt: skip
-VERBATIM: Final = ("files", "registries")
+VERBATIM: Final = ("files", "registries", "backups")
 """Settings that hold passwords or file contents, whose characters must not change."""
 NESTED_SELF_MANAGED_ONLY: Final = ("dns_domain", "kubelet")
 NESTED_EC2_ONLY: Final = (
     "copy_region", "security_group_ids", "master_type", "member_type", "image", "worker_session_manager",
     "worker_policy_arns",
 )  # fmt: skip
+NESTED_HOSTS_ONLY: Final = ("bucket", "virtual_address", "vxlan_port")
+HOSTS_ONLY: Final = ("hosts", "ssh")
 MANAGED_ONLY: Final = ("nodes", "administrators", "access", "cloud_add_ons", "encryption_key", "maintenance", "dns")
 
 
@@ -92,14 +95,16 @@ def not_applicable(cloud: Cloud, management: Management) -> tuple[str, tuple[str
 
     The description is for error messages, such as "a local stack".
     """
+    if cloud is Cloud.HOSTS:
+        return "a stack on your own hosts", (*host_rules.INAPPLICABLE, *MANAGED_ONLY)
     if cloud is Cloud.LOCAL:
-        return "a local stack", ("machines", "monitoring", "tags", *MANAGED_ONLY)
+        return "a local stack", ("machines", "monitoring", "tags", *MANAGED_ONLY, *HOSTS_ONLY)
     if management is Management.MANAGED:
         others = ("maintenance",) if cloud is Cloud.AWS else ("dns", "machines")
-        return f"a managed control plane on {cloud}", (*SELF_MANAGED_ONLY, *others)
+        return f"a managed control plane on {cloud}", (*SELF_MANAGED_ONLY, *others, *HOSTS_ONLY)
     if cloud not in tagging.TAGGING:
-        return f"a stack on {cloud}", ("tags", *MANAGED_ONLY)
-    return "a self-managed control plane", MANAGED_ONLY
+        return f"a stack on {cloud}", ("tags", *MANAGED_ONLY, *HOSTS_ONLY)
+    return "a self-managed control plane", (*MANAGED_ONLY, *HOSTS_ONLY)
 
 
 class Settings(Group):
@@ -119,6 +124,10 @@ class Settings(Group):
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets.
     """
+    hosts: tuple[HostSettings, ...] = Field(default=(), max_length=MAX_HOSTS)
+    """Your own servers, up to 100 (docs/hosts.md). Required with `cloud: hosts`."""
+    ssh: SshSettings = SshSettings()
+    """How kube-ha connects to your own servers."""
     kubernetes_version: str = KUBERNETES_VERSIONS[0]
     """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
     `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
@@ -162,7 +171,9 @@ class Settings(Group):
     backups: BackupSettings = BackupSettings()
     """Schedule, retention and second copy of the etcd snapshots."""
     schedule_on_control_plane: bool | None = None
-    """Run applications on the control plane nodes. Default: only in a development stack without workers."""
+    """Run applications on the control plane nodes. Default: only without workers, in a development stack or on your
+    own hosts.
+    """
     network: NetworkSettings = NetworkSettings()
     """Address ranges of machines, pods and Services."""
     network_plugin: NetworkPlugin = NetworkPlugin.REFERENCE
@@ -239,6 +250,8 @@ class Settings(Group):
 
     @model_validator(mode="after")
     def validate_region_and_zones(self) -> Self:
+        if self.cloud is Cloud.HOSTS:
+            return self
         regions = REGIONS[self.cloud]
         if self.region not in regions:
             got = f"got {self.region!r}" if "region" in self.model_fields_set else "this setting is required"
@@ -273,14 +286,22 @@ class Settings(Group):
         applies = {
             **dict.fromkeys(NESTED_SELF_MANAGED_ONLY, self_managed),
             **dict.fromkeys(NESTED_EC2_ONLY, on_ec2),
+            **dict.fromkeys(NESTED_HOSTS_ONLY, self.cloud is Cloud.HOSTS),
             "disk_gb": on_ec2 or not self_managed,
             "gpu": self.cloud is Cloud.GCP,
         }
         groups = {"network": self.network, "backups": self.backups, "machines": self.machines}
+        groups["loadBalancer"] = self.load_balancer
         for path, group in (*groups.items(), *((f"workers[{i}]", group) for i, group in enumerate(self.workers))):
             for name in sorted(group.model_fields_set):
                 if not applies.get(name, True):
                     raise ValueError(f"{path}.{to_camel(name)}: this setting does not apply to {platform}. Remove it")
+        return self
+
+    @model_validator(mode="after")
+    def validate_hosts(self) -> Self:
+        if self.cloud is Cloud.HOSTS and (error := next(host_rules.errors(self), None)):
+            raise ValueError(error)
         return self
 
     @model_validator(mode="after")
@@ -478,6 +499,8 @@ class Settings(Group):
     @property
     def chosen_zones(self) -> tuple[str, ...]:
         """Zones of a self-managed control plane: the configured zones, or else the region's first zones."""
+        if self.hosts:
+            return host_rules.topology(self).zones
         return self.zones or REGIONS[self.cloud][self.region][: SHAPES[self.scenario].min_zones]
 
     @property
@@ -489,7 +512,10 @@ class Settings(Group):
 
     @property
     def runs_applications_on_control_plane(self) -> bool:
-        default = self.scenario is Scenario.DEVELOPMENT and not self.workers
+        if self.hosts:
+            default = not any(group.count for group in host_rules.worker_groups(self))
+        else:
+            default = self.scenario is Scenario.DEVELOPMENT and not self.workers
         return default if self.schedule_on_control_plane is None else self.schedule_on_control_plane
 
     @property
@@ -507,6 +533,8 @@ class Settings(Group):
         if self.control_plane is Management.MANAGED:
             plane = MANAGED_PLANS[self.cloud][self.scenario]
             return managed(self.scenario, self.used_zones, plane.zones, plane.survives)
+        if self.hosts:
+            return host_rules.topology(self)
         topology = plan(self.scenario, self.chosen_zones, masters=self.masters, members=self.etcd.members)
         topology = replace(topology, snapshots=self.backups.plan(topology.snapshots))
         return topology if self.load_balancer.endpoint is None else replace(topology, load_balancer=False)
@@ -526,9 +554,10 @@ def load(config: Mapping[str, str]) -> Settings:
     texts = {key.removeprefix(prefix): value for key, value in config.items() if key.startswith(prefix)}
     raw = {key: decode_value(text if key in VERBATIM else clean_pasted(text)) for key, text in texts.items()}
     try:
-        return Settings.model_validate(raw)
+        settings = Settings.model_validate(raw)
     except ValidationError as error:
         raise SettingsError("\n".join(setting_errors.format_errors(error, Settings, NAMESPACE))) from None
+    return settings.model_copy(update={"workers": host_rules.worker_groups(settings)}) if settings.hosts else settings
 
 
 def clean_pasted(text: str) -> str:

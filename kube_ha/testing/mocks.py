@@ -13,6 +13,7 @@ CREATE: Final = {
     "aws": aws.create,
     "azure-native": azure.create,
     "gcp": gcp.create,
+    "hosts": lambda _type, name, *_: (f"{name}-id", {"revision": "mocked"}),
     **dict.fromkeys(("local", "random", "tls"), keys.create),
 }
 LOOKUPS: Final[Mapping[str, Lookup]] = {

@@ -168,7 +168,9 @@ def manifest_path(cloud: str, architecture: str) -> Path:
 
 
 def inputs_hash(cloud: str, architecture: str) -> str:
-    tools = [versions.tool(name) for name in (*catalogue.ROLES, "cni-plugins", cloud_controller.TOOLS[cloud])]
+    # A platform without a cloud controller manager has no cloud disks either.
+    own_tool = cloud_controller.TOOLS.get(cloud, "local-path-provisioner")
+    tools = [versions.tool(name) for name in (*catalogue.ROLES, "cni-plugins", own_tool)]
     hashed_inputs = (
         FORMAT,
         [(tool.name, tool.version, tool.revision) for tool in tools],

@@ -4,7 +4,7 @@ A stack can allow building the images on the workstation when the registry is un
 build leaves out the EBS CSI driver and cluster-autoscaler.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -58,8 +58,10 @@ building them would delay the first `pulumi up`.
 """
 
 
-def build(architecture: str, installer: Installer) -> list[Artifact]:
+def build(architecture: str, installer: Installer, add_on_images: Sequence[str] = NEVER_BUILT) -> list[Artifact]:
     """Return the container images for control plane nodes. Pull or build the images that are not cached.
+
+    `add_on_images` are the images of a cloud's own add-ons.
 
     Raises:
         InstallMethodError: A pull failed, or the registry is unreachable and local builds are not allowed.
@@ -78,7 +80,7 @@ def build(architecture: str, installer: Installer) -> list[Artifact]:
         from kube_ha.offline.images import plain_images  # noqa: PLC0415 - optional package
 
         archives = plain_images.build(references, architecture, installer)
-    for reference in NEVER_BUILT:
+    for reference in add_on_images:
         try:
             archives[reference] = pull_official(reference, architecture, fetcher)
         except UnreachableError as error:

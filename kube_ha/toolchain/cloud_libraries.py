@@ -19,7 +19,7 @@ from kube_ha.toolchain.progress import step
 
 LOCK_FILE: Final = shipped_path("requirements.lock")
 
-SDKS: Final[Mapping[str, tuple[str, ...]]] = {"aws": ("boto3",)}
+SDKS: Final[Mapping[str, tuple[str, ...]]] = {"aws": ("boto3",), "hosts": ("boto3",)}
 """Maps each cloud to the Python SDK packages that the node agent needs on that cloud."""
 
 ROLES: Final = ("master", "member")

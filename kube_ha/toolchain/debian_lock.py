@@ -34,11 +34,13 @@ PURPOSES: Final[Mapping[str, tuple[str, ...]]] = {
     # Packages for building container images when no registry is reachable (plain_images.py).
     "images": ("ca-certificates", "catatonit", "conntrack", "iptables", "nftables"),
     "nginx": ("nginx", "libnginx-mod-stream"),  # for local load balancers that run Nginx
+    # dash and coreutils are for the image of local-path-provisioner.
+    "hosts": ("python3", "haproxy", "keepalived", "nftables", "curl", "dash", "coreutils"),
 }
 """The Debian packages that kube-ha needs, grouped by use.
 
-`machines` are installed on cloud machines, `images` go into container images, and `nginx` is for local load balancers.
-Dependencies are not listed.
+`machines` are installed on cloud machines, `images` go into container images, `nginx` is for local load balancers, and
+`hosts` are uploaded to the user's own servers. Dependencies are not listed.
 """
 
 PURPOSES_BY_SUITE: Final[Mapping[str, Mapping[str, tuple[str, ...]]]] = {
@@ -63,7 +65,7 @@ INDEX_FIELDS: Final = (
 """Fields of a Debian package index that the lock file keeps. apt needs them to resolve dependencies and find files."""
 
 PURPOSE: Final = "Purpose"
-"""Name of an extra field in the lock file. It lists what each package is used for: `machines`, `images` or `nginx`."""
+"""Name of an extra field in the lock file. It lists the keys of `PURPOSES` that need the package."""
 
 MERGED: Final = "usr-is-merged"
 """Name of the Debian package that marks a system as having the merged /usr layout. Without this package, apt would add

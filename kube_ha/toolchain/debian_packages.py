@@ -109,7 +109,7 @@ def fetch(
     If no reachable mirror has the pinned versions, download newer versions instead.
 
     Args:
-        purpose: Name of the group: `machines`, `images` or `nginx`.
+        purpose: Name of the group, which is a key of `debian_lock.PURPOSES`.
         substitutes: Decides whether newer versions are allowed. By default, they are.
 
     Raises:

@@ -6,7 +6,7 @@ from typing import Final
 from kube_ha.policy import declared
 from kube_ha.policy.iam_document import document, statements
 from kube_ha.policy.resources import CONTROL_PLANE, Resource, Stack
-from kube_ha.policy.rule import ALWAYS, Config, Severity, checkov, resource_rule, stack_rule
+from kube_ha.policy.rule import ALWAYS, CRITICAL_ONLY, Config, Severity, checkov, resource_rule, stack_rule
 
 DAY_SECONDS: Final = 86_400
 LOCAL_BUCKET: Final = "local:index:Bucket"
@@ -105,6 +105,18 @@ def snapshots_are_locked(control_plane: Resource, config: Config) -> Iterator[st
             "the etcd snapshots are not locked against deletion. Set the control plane's `snapshots.locked`"
             " input to true."
         )
+
+
+@resource_rule(
+    types=(CONTROL_PLANE,),
+    severity=Severity.HIGH,
+    satisfy="Set kube-ha:backups.bucket to an S3-compatible bucket in another place.",
+    levels=CRITICAL_ONLY,
+)
+def hosts_copy_their_backups(control_plane: Resource, config: Config) -> Iterator[str]:
+    """On your own hosts, copy the backups to a bucket. Otherwise the loss of the hosts also loses all backups."""
+    if control_plane.properties.flag("backupBucket") is False:
+        yield "the backups exist only on the cluster's own hosts; set kube-ha:backups.bucket."
 
 
 @resource_rule(

@@ -20,6 +20,7 @@ ALARMS: Final = (
     "gcp:monitoring/alertPolicy:AlertPolicy",
 )
 LOCAL_PLANE: Final = "kube-ha:local:ControlPlane"
+HOSTS_PLANE: Final = "kube-ha:hosts:ControlPlane"
 
 
 @stack_rule(
@@ -102,5 +103,5 @@ def clusters_report_metrics(cluster: Resource, config: Config) -> Iterator[str]:
 )
 def somebody_is_told(control_plane: Resource, stack: Stack, config: Config) -> Iterator[str]:
     """A control plane needs an alarm. Otherwise redundancy hides the first failure until a second one occurs."""
-    if not control_plane.is_a(LOCAL_PLANE) and not any(stack.of_type(*ALARMS)):
+    if not control_plane.is_a(LOCAL_PLANE, HOSTS_PLANE) and not any(stack.of_type(*ALARMS)):
         yield "the Pulumi program has no alarm, so nobody is notified of a control plane failure; add a cloud alarm."

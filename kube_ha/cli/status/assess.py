@@ -22,6 +22,8 @@ RETEST: Final = "Run `kube-ha snapshot --stack {stack}`, then `kube-ha verify-sn
 CHECK_LINK: Final = "Check the network traffic of {machine} and its bandwidth limit"
 NEXT_STEPS: Final = {
     "aggregated-apis": "Repair the Service behind the aggregated API, or delete its APIService with kubectl",
+    "backup-space": "Enlarge the disk of {machine}, or shorten kube-ha:backups.retention",
+    "bucket-copy": "Check that {machine} reaches the bucket, and the settings in kube-ha:backups.bucket",
     "changes-proof": "Run `kube-ha snapshot --stack {stack}`, so that point-in-time restores have a new snapshot",
     "clock": "Repair time synchronization on {machine}",
     "disk": "Free disk space on {machine}, or give it a larger disk",

@@ -88,4 +88,4 @@ def all_steps() -> tuple[Step, ...]:
 
 
 def steps_of(machine: Machine) -> tuple[Step, ...]:
-    return tuple(step for step in all_steps() if step.applies(machine))
+    return tuple(step for step in machine.platform.adapt_steps(all_steps()) if step.applies(machine))

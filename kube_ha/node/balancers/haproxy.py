@@ -5,7 +5,7 @@ from typing import Final
 
 from kube_ha.node.balancers import dead_sessions
 from kube_ha.node.balancers.dead_sessions import UNCHECKED_SUFFIX
-from kube_ha.node.boot.machine import Machine, Peer
+from kube_ha.node.boot.machine import Machine, Peer, Role
 from kube_ha.node.health import API_PORT, FRONT, LEADER_CHECK_MILLISECONDS, LEADER_PORT, Haproxy
 
 METRICS_PORT: Final = 8405
@@ -55,6 +55,11 @@ def servers(peers: Sequence[Peer], port: int) -> str:
     return "\n".join([*checked, "  option allbackups", *unchecked])
 
 
+def script_path(machine: Machine) -> str:
+    """Return the path of the load balancer's Lua script. A control plane node has a second script for etcd's proxy."""
+    return "/etc/kube-ha/balancer.lua" if machine.role is Role.MASTER else dead_sessions.SCRIPT
+
+
 def render(machine: Machine) -> str:
     if machine.balancing is None:
         raise ValueError(
@@ -64,11 +69,11 @@ def render(machine: Machine) -> str:
     return f"""\
 global
   stats socket {SOCKET} mode 600 level admin
-  lua-load {dead_sessions.SCRIPT}
+  lua-load {script_path(machine)}
 {defaults(FRONT)}
 frontend api
   # Every address, not the virtual one alone: it is served the moment it arrives, and each balancer can be probed.
-  bind :{API_PORT}
+  bind :{machine.balancing.port}
   default_backend {BACKEND}
 
 backend {BACKEND}
@@ -105,9 +110,9 @@ Type=notify
 User=haproxy
 NoNewPrivileges=yes
 RuntimeDirectory={runtime_folder}
-ExecStartPre=/usr/sbin/haproxy -c -q -f {configuration}
-ExecStart=/usr/sbin/haproxy -Ws -f {configuration} -p /run/{runtime_folder}/haproxy.pid
-ExecReload=/usr/sbin/haproxy -c -q -f {configuration}
+ExecStartPre=/usr/bin/env haproxy -c -q -f {configuration}
+ExecStart=/usr/bin/env haproxy -Ws -f {configuration} -p /run/{runtime_folder}/haproxy.pid
+ExecReload=/usr/bin/env haproxy -c -q -f {configuration}
 ExecReload=/bin/kill -USR2 $MAINPID
 {extra}# A check that is late because this is busy would be taken for a server that is.
 Nice=-10

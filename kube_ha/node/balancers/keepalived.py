@@ -11,7 +11,7 @@ from kube_ha.node.health import VRRP_ADVERTISEMENT_SECONDS
 
 UNIT: Final = "kube-ha-address.service"
 CONFIGURATION: Final = "/etc/kube-ha/address.conf"
-INTERFACE: Final = "eth0"
+INTERFACE: Final = Balancing.model_fields["interface"].default
 RUNTIME_FOLDER: Final = "kube-ha-balancer"
 STATE: Final = f"/run/{RUNTIME_FOLDER}/haproxy-is-down"
 """Path of the file that Keepalived watches for the proxy's state. It holds 0 while the proxy runs, and 1 otherwise.
@@ -95,13 +95,13 @@ vrrp_instance api {{
   # the connections through it, and both are equal.
   state BACKUP
   nopreempt
-  interface {INTERFACE}
-  virtual_router_id 64
+  interface {balancing.interface}
+  virtual_router_id {balancing.router_id}
   priority {_priority(machine, balancing)}
   advert_int {VRRP_ADVERTISEMENT_SECONDS}
   unicast_src_ip {machine.address}
 {_peers(machine, balancing)}  virtual_ipaddress {{
-    {balancing.virtual_address} dev {INTERFACE}
+    {balancing.virtual_address} dev {balancing.interface}
   }}
   track_file {{
     # Weight 0: a fault, which gives the address away at once, whatever the priorities.
@@ -216,10 +216,10 @@ Type=simple
 RuntimeDirectory=kube-ha-address
 ExecStartPre=/sbin/sysctl -q -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2
 ExecStartPre=/sbin/ip address flush dev lo to {address}
-ExecStart=/usr/sbin/keepalived --dont-fork --vrrp --use-file={CONFIGURATION} --log-console --no-syslog \\
+ExecStart=/usr/bin/env keepalived --dont-fork --vrrp --use-file={CONFIGURATION} --log-console --no-syslog \\
   --pid=/run/kube-ha-address/keepalived.pid --vrrp_pid=/run/kube-ha-address/vrrp.pid
 ExecReload=/bin/kill -HUP $MAINPID
-ExecStop=/bin/sh -c '{_release_commands(str(address))}'
+ExecStop=/bin/sh -c '{_release_commands(str(address), machine.balancing.interface)}'
 # Keepalived itself would stay a second after the address has left, and HAProxy as long.
 KillSignal=SIGKILL
 SuccessExitStatus=SIGKILL
@@ -234,7 +234,7 @@ WantedBy=multi-user.target
 """
 
 
-def _release_commands(address: str) -> str:
+def _release_commands(address: str, interface: str) -> str:
     """Return shell commands that make Keepalived release the virtual IP `address`, and wait for the release.
 
     The commands do nothing if Keepalived has already exited.
@@ -243,6 +243,6 @@ def _release_commands(address: str) -> str:
         '[ -n "$MAINPID" ] || exit 0; '
         f"ip address replace {address}/32 dev lo scope host; "
         "kill -TERM $MAINPID; "
-        f"while ip -4 -oneline address show dev {INTERFACE} to {address} | grep -q .; do sleep 0.01; done; "
+        f"while ip -4 -oneline address show dev {interface} to {address} | grep -q .; do sleep 0.01; done; "
         f"sleep {IN_FLIGHT_SECONDS}"
     )

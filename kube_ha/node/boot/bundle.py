@@ -11,6 +11,7 @@ import io
 import secrets
 import tarfile
 import time
+from collections.abc import Collection
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
@@ -23,9 +24,10 @@ EXCLUDED: Final = (
     *("boot/bare_source.py", "boot/bundle.py"),
     *("boot/worker.py", "boot/worker_files.py", "kubernetes/draining.py", "kubernetes/worker_drain.py"),
     "kubernetes/configuring.py",
+    "hosts",
 )
-"""Source files that are left out of the agent's archive: build tools and code that only workers run. Changing them
-therefore does not replace control plane nodes.
+"""Files and folders that are left out of the agent's archive: build tools, and code that only workers or existing hosts
+run. Changing them therefore does not replace control plane nodes in a cloud.
 """
 
 BUILT: Final = "built-"
@@ -52,12 +54,14 @@ class Bundle:
         return f"agent/{self.sha256}.tar"
 
 
-def build(folder: Path, package: Path = _PACKAGE, project: Path = _PROJECT) -> Bundle:
+def build(
+    folder: Path, package: Path = _PACKAGE, project: Path = _PROJECT, excluded: Collection[str] = EXCLUDED
+) -> Bundle:
     """Build the tar archive of the agent's source in `folder`. The same source always produces the same bytes.
 
     Building takes about a second, so an existing archive is reused if its hash is correct.
     """
-    source = hashlib.sha256()
+    source = hashlib.sha256(repr(excluded).encode())
     for path in sorted(package.rglob("*.py")):  # Includes the build tools, which affect the output.
         content = path.read_bytes()
         source.update(f"{path.relative_to(project).as_posix()} {len(content)}\n".encode() + content)
@@ -68,7 +72,7 @@ def build(folder: Path, package: Path = _PACKAGE, project: Path = _PROJECT) -> B
         if hashlib.sha256(file.read_bytes()).hexdigest() == sha256:
             return Bundle(file, sha256)
 
-    archive = _archive(package, project)
+    archive = _archive(package, project, excluded)
     sha256 = hashlib.sha256(archive).hexdigest()
     bundle = Bundle(folder / f"{sha256}.tar", sha256)
     folder.mkdir(parents=True, exist_ok=True)
@@ -83,10 +87,12 @@ def build(folder: Path, package: Path = _PACKAGE, project: Path = _PROJECT) -> B
     return bundle
 
 
-def _archive(package: Path, project: Path) -> bytes:
+def _archive(package: Path, project: Path, excluded: Collection[str]) -> bytes:
     archive = io.BytesIO()
     with tarfile.open(fileobj=archive, mode="w", format=tarfile.USTAR_FORMAT) as tar:
-        for path in sorted(set(package.rglob("*.py")) - {package / name for name in EXCLUDED}):
+        for path in sorted(package.rglob("*.py")):
+            if any(path.is_relative_to(package / name) for name in excluded):
+                continue
             content = bare(path.read_text(encoding="utf-8")).encode()
             entry = tarfile.TarInfo(path.relative_to(project).as_posix())
             entry.size = len(content)

@@ -122,6 +122,11 @@ class Balancing(Document):
     masters: tuple[Peer, ...]
     balancers: tuple[Peer, ...]
     proxy: Proxy = Proxy.HAPROXY
+    port: int = 6443
+    """Port of HAProxy. A control plane node needs another port, because its API server uses 6443."""
+    interface: str = "eth0"
+    router_id: int = 64
+    """VRRP router ID, which must be unique on the network segment."""
 
 
 class Snapshots(Document):

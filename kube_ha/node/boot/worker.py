@@ -92,11 +92,23 @@ class Worker:
     """Name of the Auto Scaling lifecycle hook that delays termination until the Node is drained."""
     group: str = ""
     """Name of the worker group. Only a worker in a group applies the stack's kubelet, registry and proxy settings."""
+    address: str = ""
+    """Address of the Node. If empty, the kubelet chooses the address."""
+    mtu: int | None = None
+    """MTU of the pods, if the pod network is an overlay."""
     host: Host
 
 
 def render(worker: Worker) -> str:
     """Render a `#cloud-config`. If it contains the bootstrap token, treat it as a secret until the token expires."""
+    # Write one line per entry, because indentation would use 1 kB of the 16 kB that clouds allow.
+    sections = cloud_config(worker).items()
+    parts = (f'"{key}": [\n' + ",\n".join(map(compact_json, entries)) + "]" for key, entries in sections)
+    return "#cloud-config\n{" + ",\n".join(parts) + "}\n"
+
+
+def cloud_config(worker: Worker) -> dict[str, list[Any]]:
+    """Return the files, packages and commands that set up a worker, in cloud-init's format."""
     files = {
         **pod_network(worker),
         **({} if worker.secret else {JOIN: json.dumps(join(worker), indent=2) + "\n"}),
@@ -135,9 +147,7 @@ def render(worker: Worker) -> str:
     if fetches(worker, worker_session_manager.PROGRAM):
         config["packages"] += worker_session_manager.PACKAGES
         config["runcmd"].append(worker_session_manager.START)
-    # Write one line per entry, because indentation would use 1 kB of the 16 kB that clouds allow.
-    parts = (f'"{key}": [\n' + ",\n".join(map(compact_json, entries)) + "]" for key, entries in config.items())
-    return "#cloud-config\n{" + ",\n".join(parts) + "}\n"
+    return config
 
 
 def file_entry(path: str, text: str) -> dict[str, str]:
@@ -227,7 +237,7 @@ def pod_network(worker: Worker) -> dict[str, str]:
         return {containerd.CONFIGURATION: containerd.render(worker.host), **rules}
     return {
         containerd.CONFIGURATION: containerd.render(worker.host, pod_network=cni.TEMPLATE),
-        cni.TEMPLATE: compact_json(cni.template()),
+        cni.TEMPLATE: compact_json(cni.template(worker.mtu)),
         **rules,
     }
 
@@ -240,6 +250,8 @@ def join(worker: Worker) -> dict[str, Any]:
     """
     labels = ",".join(f"{name}={value}" for name, value in worker.labels.items())
     flags = {"node-labels": labels, **(identity(worker.cloud) if worker.secret else {})}
+    if worker.address:
+        flags["node-ip"] = worker.address
     # kubeadm's preflight check rejects cgroup v1, although the cluster's kubelet configuration allows it. The same
     # check fails in a container, which has no kernel configuration or modules.
     unverifiable = worker.host.cgroup_v1 or worker.host.container

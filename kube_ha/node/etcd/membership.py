@@ -78,6 +78,10 @@ class Quorum:
     def at(self, peer_url: str) -> Voter | None:
         return next((member for member in self.members if member.peer_url == peer_url), None)
 
+    def predecessor(self, name: str, peer_url: str) -> Voter | None:
+        """Return the member that a machine with an empty disk replaces: at its own address, or else with its name."""
+        return self.at(peer_url) or next((member for member in self.members if member.name == name), None)
+
     def survives_removal(self, member_id: int) -> bool:
         rest = [member for member in self.members if not member.learner and member.member_id != member_id]
         return sum(member.healthy for member in rest) >= len(rest) // 2 + 1
@@ -307,7 +311,7 @@ def _row_6_forming(situation: Situation) -> Decision | None:
 
 
 def _row_7_in_the_list(situation: Situation) -> Decision | None:
-    old = situation.quorum.at(situation.peer_url) if situation.quorum else None
+    old = situation.quorum.predecessor(situation.member, situation.peer_url) if situation.quorum else None
     if situation.quorum is None or old is None:
         return None
     if not situation.quorum.survives_removal(old.member_id):

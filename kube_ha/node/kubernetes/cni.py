@@ -1,6 +1,7 @@
 """Pod network configuration: the reference CNI plugins on a bridge per node, with cloud routes between nodes."""
 
 import ipaddress
+from pathlib import Path
 from typing import Any, Final
 
 BINARIES: Final = "/opt/cni/bin"
@@ -14,6 +15,8 @@ RULES: Final = "/etc/kube-ha/pods.nft"
 METADATA: Final = "169.254.169.254"
 """Address of the instance metadata service, which also provides the credentials of the machine's role."""
 BRIDGE: Final = "cni0"
+OVERLAY: Final = "kube-ha0"
+"""Network interface that carries traffic between nodes on platforms without cloud routes."""
 
 
 NODE_PREFIX: Final = 24
@@ -24,9 +27,15 @@ class PodCidrError(ValueError):
     """A Node's pod CIDR is invalid."""
 
 
-def render(node_cidr: str, pod_cidr: str) -> dict[str, Any]:
+def overlay_mtu(root: Path = Path("/")) -> int | None:
+    """Return the MTU of this machine's overlay interface, or None if it has none."""
+    file = root / "sys/class/net" / OVERLAY / "mtu"
+    return int(file.read_text()) if file.exists() else None
+
+
+def render(node_cidr: str, pod_cidr: str, mtu: int | None = None) -> dict[str, Any]:
     check(node_cidr, pod_cidr)
-    return _conflist(node_cidr)
+    return _conflist(node_cidr, mtu)
 
 
 def check(node_cidr: str, pod_cidr: str) -> None:
@@ -46,12 +55,12 @@ def check(node_cidr: str, pod_cidr: str) -> None:
         )
 
 
-def template() -> dict[str, Any]:
+def template(mtu: int | None = None) -> dict[str, Any]:
     """Return the conflist template for workers. containerd fills in the pod CIDR that it receives from the kubelet."""
-    return _conflist("{{.PodCIDR}}")
+    return _conflist("{{.PodCIDR}}", mtu)
 
 
-def _conflist(subnet: str) -> dict[str, Any]:
+def _conflist(subnet: str, mtu: int | None) -> dict[str, Any]:
     return {
         "cniVersion": "1.0.0",
         "name": "kube-ha",
@@ -60,6 +69,7 @@ def _conflist(subnet: str) -> dict[str, Any]:
                 "type": "bridge",
                 "bridge": BRIDGE,
                 "isGateway": True,
+                **({"mtu": mtu} if mtu else {}),
                 # This lets a pod reach itself through its own Service.
                 "hairpinMode": True,
                 # The plugin would also masquerade traffic to pods on other nodes. `rules` masquerades only external

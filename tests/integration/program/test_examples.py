@@ -49,7 +49,11 @@ print(ComponentProvider(components(), "kube-ha").schema)
     )
     resources = {name.rpartition(":")[2]: resource for name, resource in schema["resources"].items()}
     assert resources.pop("ControlPlane")["requiredInputs"] == ["cloud", "scenario"]
-    assert [resource["requiredInputs"] for resource in resources.values()] == [["scenario"]] * 5
+    assert [resource["requiredInputs"] for resource in resources.values()] == [["scenario"]] * 6
+    assert {"hosts", "ssh"} <= resources["HostsControlPlane"]["inputProperties"].keys()
+    host = schema["types"]["kube-ha:index:HostSettings"]["properties"]
+    assert [name for name in ("name", "address", "hostKey") if host[name].get("plain")] == ["name"]
+    assert host["role"]["$ref"].endswith(":HostRole")
     eks = resources["EksControlPlane"]
     assert {"kubeconfig", "workerRoleArn"} <= eks["properties"].keys()
     assert "plain" not in eks["inputProperties"]["vpcId"]

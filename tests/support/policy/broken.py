@@ -53,6 +53,7 @@ POOL = "agentPoolProfiles[0]"
 
 TABLE = (
     with_property("masters-span-zones", "local", PLANE, "masters[2].zone", "zone-b"),
+    with_property("hosts-copy-their-backups", "local", PLANE, "backupBucket", False),
     with_property("every-member-zone-has-a-master", "local", PLANE, "members[3].zone", "zone-d"),
     with_property("machines-stand-where-declared", "local", "MachineGroup/masters", "slots[2].zone", "zone-x"),
     with_property("machines-stand-where-declared", "aws", "Subnet/private-c", "availabilityZone", "eu-west-1b"),

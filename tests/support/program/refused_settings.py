@@ -29,7 +29,7 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
         {"scenario": "prod"},
         "kube-ha:scenario: got 'prod'; input should be 'development', 'production' or 'critical'.",
     ),
-    ({"cloud": "locl"}, "kube-ha:cloud: got 'locl'; input should be 'local', 'aws', 'azure' or 'gcp'."),
+    ({"cloud": "locl"}, "kube-ha:cloud: got 'locl'; input should be 'local', 'aws', 'azure', 'gcp' or 'hosts'."),
     (
         {"kubernetesVersion": "1.20.1"},
         f"kube-ha:kubernetesVersion: got '1.20.1'; accepted: {', '.join(KUBERNETES_VERSIONS)}.",

@@ -256,3 +256,13 @@ def test_concurrent_record_creation_yields_one_record() -> None:
         for name in ("m2", "m1", "m0"):
             world.settle(name)
         assert world.commit(1, world.group("m0", 1), Write((1,)))
+
+
+def test_a_host_at_a_new_address_replaces_the_member_with_its_name() -> None:
+    world = formed()
+    assert world.commit(1, world.group("m0", 1), Write((1,)))
+    assert world.joining("m0").finish_forming()
+    world.wipe("m0")
+    world.urls["m0"] = "https://10.0.0.99:2380"
+    assert world.settle("m0") == "REPLACE"
+    assert sorted(url for _, url in world.configuration("m1").urls) == sorted(world.urls.values())

@@ -80,6 +80,9 @@ def test_pack_recognizes_the_resources_of_each_stack(stack: str) -> None:
         (cluster,) = resources.of_type(*CLUSTERS)
         assert cluster.in_control_plane
         return
+    if settings_of(stack).hosts:
+        assert len(list(resources.inside(plane, "hosts:index:Host"))) == len(topology.masters) == 3
+        return
     volumes = [
         volume for volume in resources.of_type("aws:ebs/volume:Volume", "local:index:Volume") if volume.in_control_plane
     ]

@@ -46,7 +46,7 @@ def test_shutdown_delay_and_grace_period_let_the_api_server_drain(cloud: str) ->
 
 
 def test_unknown_cloud_is_rejected_with_the_supported_clouds() -> None:
-    with pytest.raises(ValueError, match=r"cloud 'mars'\. Use one of: local, aws, azure, gcp"):
+    with pytest.raises(ValueError, match=r"cloud 'mars'\. Use one of: local, aws, hosts, azure, gcp"):
         shutdown_delay_seconds("mars")
 
 

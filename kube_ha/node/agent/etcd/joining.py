@@ -398,7 +398,7 @@ class Joining:
                     f" preparing to join. The agent will try again. Current state: {decision.reason} (rule"
                     f" {decision.row} in kube_ha/node/etcd/membership.py)"
                 )
-            if old := quorum.at(self.peer_url):
+            if old := quorum.predecessor(self.member, self.peer_url):
                 self.retry_change(lambda: self.cluster.remove(old.member_id))
             self.retry_change(self.await_format)
             member_id, initial_cluster = self.retry_change(lambda: self.cluster.add_learner(self.member, self.peer_url))

@@ -14,7 +14,17 @@ from kube_ha.node.agent.step import Context
 
 CONDITIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "ControlPlaneProblem": (),
-    "BackupProblem": ("snapshots", "restore-drill", "proof", "keepsakes", "changes", "old-changes", "changes-proof"),
+    "BackupProblem": (
+        "snapshots",
+        "restore-drill",
+        "proof",
+        "keepsakes",
+        "changes",
+        "old-changes",
+        "changes-proof",
+        "bucket-copy",
+        "backup-space",
+    ),
     "CertificateProblem": ("certificates",),
     "ClockProblem": ("clock",),
     "DiskProblem": ("disk", "disk-speed"),

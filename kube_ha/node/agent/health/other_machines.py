@@ -36,9 +36,11 @@ def describe_unhealthy(context: Context) -> str:
         problems.append(
             f"only {len(masters)} of {desired_count} control plane nodes have registered their address in the bucket"
         )
+    # A host can move to another address before this machine's own document says so.
+    moved = (stack and machine.platform.updates_in_place and stack.members) or {}
     for member in machine.etcd.members:
         stays = member.name != machine.name and not (stack and stack.is_removed(member.name))
-        if stays and not is_healthy_voter(member.address):
+        if stays and not is_healthy_voter(moved.get(member.name, member.address)):
             problems.append(f"etcd member {member.name} is unhealthy or still a learner")
     return ", ".join(problems)
 

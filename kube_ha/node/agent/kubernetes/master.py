@@ -103,7 +103,8 @@ class Kubernetes(Step):
         context.services.stop(kubelet.UNIT)
         with contextlib.suppress(KubectlError):
             withdraw(local_kubectl(context, REQUEST_TIMEOUT_SECONDS), context.machine.name)
-        context.log(self.name, leave(grace_period_seconds(context.machine.cloud)))
+        keep_pods = context.machine.platform.updates_in_place
+        context.log(self.name, leave(grace_period_seconds(context.machine.cloud), keep_pods=keep_pods))
 
     def _wait(self, context: Context) -> None:
         deadline = time.monotonic() + READY_SECONDS

@@ -14,7 +14,8 @@ def configure(context: Context, node_cidr: str) -> None:
     pod_cidr = context.machine.kubernetes.pod_cidr
     conflist = context.paths.root / cni.CONFIGURATION.lstrip("/")
     existed = conflist.is_file()
-    changed = write(conflist, json.dumps(cni.render(node_cidr, pod_cidr), indent=2).encode())
+    content = cni.render(node_cidr, pod_cidr, cni.overlay_mtu(context.paths.root))
+    changed = write(conflist, json.dumps(content, indent=2).encode())
     if changed and existed:
         # The bridge would keep its old address next to the new one, and pods could get either as their gateway.
         subprocess.run(["ip", "link", "delete", cni.BRIDGE], check=False, capture_output=True)

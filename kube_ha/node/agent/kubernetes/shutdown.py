@@ -47,8 +47,8 @@ def going_down() -> bool:
     return result.stdout.strip() == "stopping"
 
 
-def leave(seconds: float) -> str:
-    """Stop this node's control plane gracefully, then stop all other pods. Return a log message.
+def leave(seconds: float, *, keep_pods: bool = False) -> str:
+    """Stop this node's control plane gracefully, then all other pods unless `keep_pods` is set. Return a log message.
 
     The API server first reports that it is not ready. It keeps serving until the load balancers stop sending traffic,
     and then exits. Meanwhile, this function releases the leader election Leases of the controller managers.
@@ -70,7 +70,8 @@ def leave(seconds: float) -> str:
         messages.append(f"{API_SERVER} drained and exited in {time.monotonic() - started:.1f} s")
     except StopError as error:
         messages.append(str(error))
-    stop_pods()
+    if not keep_pods:
+        stop_pods()
     return "; ".join(messages)
 
 

@@ -36,7 +36,7 @@ class Haproxy:
 
     def run(self) -> None:
         context = self._context
-        script = context.paths.root / dead_sessions.SCRIPT.lstrip("/")
+        script = context.paths.root / haproxy.script_path(context.machine).lstrip("/")
         changed = write(script, dead_sessions.render(haproxy.BACKEND).encode(), mode=0o644)
         configuration = haproxy.render(context.machine)
         changed |= install(context, haproxy.CONFIGURATION, configuration, ("haproxy", "-c", "-q", "-f"))

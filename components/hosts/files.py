@@ -1,0 +1,42 @@
+"""Choose the files that hosts need, and download them unless this is a preview."""
+
+from collections.abc import Sequence
+from dataclasses import asdict, replace
+from typing import Any, Final
+
+from kube_ha.components.base import ControlPlaneArgs
+from kube_ha.control_plane import downloads
+from kube_ha.toolchain import artifacts, cloud_artifacts, host_artifacts, versions
+from kube_ha.toolchain.artifacts import NOT_DOWNLOADED, Artifact
+
+SAVED: Final = "hostFiles"
+"""Key under which the stack's state lists the files, so that a preview on another workstation needs no download."""
+
+
+class Files:
+    def __init__(self, args: ControlPlaneArgs) -> None:
+        self._args = args
+        self._found: dict[tuple[str, str, str], Sequence[Artifact] | None] = {}
+        self.to_save: dict[str, list[dict[str, Any]]] = {}
+
+    def get(self, architecture: str, kubernetes: str, etcd: str) -> Sequence[Artifact] | None:
+        """Return the files, or None if a preview cannot know their checksums."""
+        if (key := (architecture, kubernetes, etcd)) not in self._found:
+            with downloads.show_progress(), versions.use_release(kubernetes, etcd):
+                self._found[key] = self._provide(architecture)
+        return self._found[key]
+
+    def _provide(self, architecture: str) -> Sequence[Artifact] | None:
+        if downloads.is_mocked():
+            return host_artifacts.planned()
+        substitutes = downloads.substitutes_allowed(self._args.settings)
+        files = host_artifacts.provide(architecture, substitutes=substitutes, download=downloads.is_real_update())
+        fingerprint = cloud_artifacts.inputs_hash(host_artifacts.PLATFORM, architecture)
+        if files is None and (saved := self._args.saved.get(SAVED, {}).get(fingerprint)):
+            files = tuple(map(artifacts.parse_artifact, saved))
+        if files is not None:
+            portable = (asdict(replace(file, source=NOT_DOWNLOADED)) for file in files)
+            self.to_save[fingerprint] = [
+                {**entry, "source": str(entry["source"]), "roles": list(entry["roles"])} for entry in portable
+            ]
+        return files

@@ -1,0 +1,63 @@
+"""The hosts of one cluster, with a session for each."""
+
+from collections.abc import Callable, Iterable, Sequence
+from typing import Self, TypeVar
+
+from kube_ha.hosts.session import RemoteStore, Session
+from kube_ha.hosts.ssh import Target
+from kube_ha.node.agent.base.parallel import parallel_map
+from kube_ha.node.etcd.record import Stored
+from kube_ha.node.hosts.release import Entry, HostRole, Roster
+
+T = TypeVar("T")
+
+
+class Host(Entry):
+    target: Target
+    zone: str = ""
+    ports: tuple[str, ...] = ()
+    """Ports on which the host serves other hosts."""
+
+
+class Inventory(Stored):
+    """What the workstation must know to reach a cluster. It is a secret input of the `Rollout` resource."""
+
+    uid: str
+    hosts: tuple[Host, ...]
+
+    @property
+    def roster(self) -> Roster:
+        return Roster(hosts=tuple(Entry.model_validate(host.model_dump()) for host in self.hosts))
+
+
+class Fleet:
+    def __init__(self, inventory: Inventory) -> None:
+        self.inventory, self.uid, self.hosts = inventory, inventory.uid, inventory.hosts
+        self._sessions = {host.name: Session(host.target, inventory.uid) for host in self.hosts}
+        self.control_plane = self.with_role(HostRole.CONTROL_PLANE)
+        self.workers = self.with_role(HostRole.WORKER)
+        self.with_agent = [*self.control_plane, *self.with_role(HostRole.ETCD)]
+        self.members = [host for host in self.hosts if host.member]
+        self.store = RemoteStore(self[host] for host in self.with_agent)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        for session in self._sessions.values():
+            session.close()
+
+    def __getitem__(self, host: Entry) -> Session:
+        return self._sessions[host.name]
+
+    def with_role(self, role: HostRole) -> list[Host]:
+        return [host for host in self.hosts if host.role is role]
+
+    @staticmethod
+    def each(hosts: Iterable[Host], action: Callable[[Host], T]) -> dict[str, T]:
+        """Run an action for all hosts at once, and return the results by host name."""
+        listed: Sequence[Host] = list(hosts)
+        return dict(zip((host.name for host in listed), parallel_map(action, listed), strict=True))

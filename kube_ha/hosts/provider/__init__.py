@@ -1,0 +1,1 @@
+"""The Pulumi provider `hosts`, which installs kube-ha on existing servers."""

@@ -1,0 +1,155 @@
+"""Bring all hosts to their wanted releases. Every step can be repeated, so an interrupted rollout resumes.
+
+The agents update the control plane themselves, one host at a time (`node/agent/health/rolling.py`). This module starts
+new hosts, publishes what is wanted, and waits.
+"""
+
+import secrets
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any, Final
+
+from kube_ha.hosts import first_start, removal
+from kube_ha.hosts.fleet import Fleet, Host
+from kube_ha.hosts.ssh import HostError
+from kube_ha.hosts.waiting import Reporter
+from kube_ha.hosts.workers import WorkerRollout
+from kube_ha.node.agent.cloud import CloudError, NotFoundError
+from kube_ha.node.boot import size
+from kube_ha.node.hosts import sealing
+from kube_ha.node.hosts.release import BUCKET_KEY, ROSTER_KEY, Roster
+
+SILENT_AGENT_SECONDS: Final = 60.0
+"""Time after which an outdated host without a running agent is switched from the workstation."""
+STORE_SECONDS: Final = 120.0
+
+READ_LOG: Final = (
+    "Read that host's log with `kube-ha logs HOST`, then run `pulumi up` again. To go back, undo your change first."
+)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Goal:
+    size: str
+    """Content of the store object `size.KEY`."""
+    bucket: str = ""
+    """The settings of the backup bucket as JSON, or empty."""
+    wrapping_key: str = ""
+    """Encrypts the bucket's settings, because etcd hosts can read the store but must not get the cluster's keys."""
+    locked: bool = False
+    """Whether the bucket must have object lock."""
+    pod_network: bool = True
+
+
+class Rollout:
+    def __init__(self, fleet: Fleet, goal: Goal, reporter: Reporter) -> None:
+        self._fleet, self._goal, self._reporter = fleet, goal, reporter
+        self._silent_since: dict[str, float] = {}
+
+    def run(self, *, is_first: bool, previous: Sequence[Host] = ()) -> None:
+        """Raise `HostError` or `CloudError` on failure.
+
+        Args:
+            is_first: Whether no rollout of this cluster has finished. Only then may the store be founded.
+            previous: The hosts of the last finished rollout.
+        """
+        fleet = self._fleet
+        statuses = fleet.each(fleet.hosts, lambda host: fleet[host].call("status"))
+        new = [host for host in fleet.hosts if not (statuses[host.name]["release"] or statuses[host.name]["switching"])]
+        self._check_first(new)
+        if is_first and not any(status["has_etcd_data"] for status in statuses.values()) and not self._has_store():
+            self._found_store()
+            new = [host for host in new if host in fleet.workers]
+        elif not self._has_store():
+            raise HostError(
+                "the cluster's store has no quorum, because too many hosts are down or have lost their data. Start the"
+                " hosts that are down. If they were reinstalled, run `kube-ha restore`, which recovers the cluster from"
+                " the remaining hosts. If no host has data, see `kube-ha recover` in docs/hosts.md"
+            )
+        roster = self._publish()
+        fleet.each((host for host in new if host not in fleet.workers), lambda host: fleet[host].call("switch"))
+        self._reporter.wait(self._pending_agents, READ_LOG)
+        WorkerRollout(fleet, self._reporter, pod_network=self._goal.pod_network).run()
+        if roster.leaving:
+            removal.finish(fleet, roster.leaving, previous, self._reporter)
+            self._distribute(fleet.inventory.roster)
+
+    def _check_first(self, new: Sequence[Host]) -> None:
+        fleet = self._fleet
+        if new:
+            self._reporter.progress("testing ports and disks")
+            first_start.require_open_ports(fleet, new)
+            for warning in first_start.disk_warnings(fleet, new):
+                self._reporter.warn(warning)
+        if self._goal.bucket:
+            try:
+                fleet[fleet.control_plane[0]].call("check_bucket", bucket=self._goal.bucket, locked=self._goal.locked)
+            except CloudError as error:
+                raise HostError(f"cannot use the backup bucket: {error}. Correct kube-ha:backups.bucket") from None
+
+    def _has_store(self) -> bool:
+        with suppress(CloudError):
+            return bool(self._fleet.store.call("store_members"))
+        return False
+
+    def _found_store(self) -> None:
+        """Found the store on all member hosts, none of which has data of a cluster, and start the agents."""
+        fleet, roster = self._fleet, self._fleet.inventory.roster
+        founding = {"token": secrets.token_hex(16), "members": roster.members, "from_file": False}
+        self._reporter.progress("starting the hosts")
+        fleet.each(fleet.with_agent, lambda host: fleet[host].call("stop"))
+        fleet.each(fleet.members, lambda host: fleet[host].call("found_store", **founding))
+        fleet.each(fleet.with_agent, lambda host: fleet[host].call("set_roster", roster=roster.model_dump_json()))
+        fleet.each(fleet.with_agent, lambda host: fleet[host].call("switch"))
+        advice = "Check `journalctl -u kube-ha-switch -u kube-ha-store` on the hosts."
+        self._reporter.wait(lambda: {} if self._has_store() else {"store": "starting"}, advice, STORE_SECONDS)
+
+    def _publish(self) -> Roster:
+        store, wanted = self._fleet.store, self._fleet.inventory.roster
+        try:
+            roster = removal.with_leaving(wanted, Roster.model_validate_json(store.get(ROSTER_KEY)[0]))
+        except NotFoundError:
+            roster = wanted
+        if self._goal.bucket:
+            store.put(BUCKET_KEY, sealing.seal(self._goal.bucket.encode(), self._goal.wrapping_key))
+        else:
+            store.delete(BUCKET_KEY)
+        store.put(size.KEY, self._goal.size.encode())
+        self._distribute(roster)
+        return roster
+
+    def _distribute(self, roster: Roster) -> None:
+        fleet = self._fleet
+        fleet.store.put(ROSTER_KEY, roster.encode())
+        fleet.each(fleet.hosts, lambda host: fleet[host].call("set_roster", roster=roster.model_dump_json()))
+
+    def _pending_agents(self) -> Mapping[str, str]:
+        reasons = self._fleet.each(self._fleet.with_agent, self._pending_reason)
+        return {name: reason for name, reason in reasons.items() if reason}
+
+    def _pending_reason(self, host: Host) -> str:
+        try:
+            status = self._fleet[host].call("status")
+        except HostError as error:
+            return str(error).removeprefix(f"{host.name}: ")
+        if status["agent"] or status["release"] == host.release:
+            self._silent_since.pop(host.name, None)
+        elif time.monotonic() - self._silent_since.setdefault(host.name, time.monotonic()) > SILENT_AGENT_SECONDS:
+            # The host is stuck in a bad release, and only its agent would otherwise start the switch.
+            self._silent_since.clear()
+            self._fleet[host].call("switch")
+        return describe(host, status)
+
+
+def describe(host: Host, status: Mapping[str, Any]) -> str:
+    """Return why a host with an agent has not finished, or an empty string."""
+    agent = status["agent"]
+    if status["switching"]:
+        return "switching to the new release"
+    if agent is None:
+        return "the agent is not running"
+    if not agent["ready"]:
+        return f"{agent['phase']}: {agent['message']}"
+    return "" if agent["template"] == host.release else "waiting for its turn"

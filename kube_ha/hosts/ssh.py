@@ -1,0 +1,204 @@
+"""Run commands as root on a host, with OpenSSH's client and the user's own SSH configuration."""
+
+import re
+import shlex
+import shutil
+import subprocess
+import tempfile
+import threading
+from collections.abc import Sequence
+from pathlib import Path
+from typing import IO, Final, Self
+
+from pydantic import Field
+
+from kube_ha.node.etcd.record import Stored
+
+DESTINATION: Final = re.compile(r"(?:(?P<user>\w[\w.@-]*)@)?(?P<host>\w[\w.-]*)(?::(?P<port>\d{1,5}))?", re.ASCII)
+SSH_FAILED: Final = 255
+CONNECT_SECONDS: Final = 60
+AS_ROOT: Final = 'PATH=$PATH:/usr/sbin:/sbin; if [ "$(id -u)" = 0 ]; then exec "$@"; fi; exec sudo -n "$@"'
+CONNECTED: Final = "kube-ha connected"
+
+OPTIONS: Final = """\
+BatchMode yes
+ConnectTimeout 10
+ServerAliveInterval 5
+ServerAliveCountMax 4
+ForwardAgent no
+RequestTTY no
+RemoteCommand none
+ControlPersist no
+"""
+"""Settings that come before the user's, and therefore win. OpenSSH applies them to a bastion too."""
+
+
+class HostError(Exception):
+    """An operation on a host failed. The message names the host and the fix."""
+
+
+class UnreachableError(HostError):
+    """SSH could not connect or log in, or the connection broke."""
+
+
+class HostKeyError(UnreachableError):
+    """The host's key is unknown or has changed."""
+
+
+class Target(Stored):
+    """How to reach one host."""
+
+    name: str
+    destination: str
+    """`[user@]host[:port]`, where `host` may be an alias from the user's SSH configuration."""
+    user: str = ""
+    host_key: str = ""
+    config_file: str = ""
+    jump_host: str = ""
+    accept_new_host_keys: bool = False
+    private_key: str = Field(default="", repr=False)
+
+
+def configuration(target: Target, folder: Path) -> str:
+    """Render an ssh_config that enforces host key checks, and then includes the user's configuration."""
+    own = [str(Path(target.config_file).expanduser().absolute())] if target.config_file else []
+    included = own or ["~/.ssh/config", "/etc/ssh/ssh_config"]
+    lines = [
+        f"StrictHostKeyChecking {'accept-new' if target.accept_new_host_keys else 'yes'}",
+        *([f'IdentityFile "{folder}/key"'] if target.private_key else []),
+        *(f'Include "{file}"' for file in included),
+        # Unless the user has chosen ciphers, prefer the cipher that processors accelerate. It speeds up the upload.
+        "Ciphers ^aes128-gcm@openssh.com",
+    ]
+    return OPTIONS + "".join(f"{line}\n" for line in lines)
+
+
+def arguments(target: Target, folder: Path) -> list[str]:
+    """Return ssh's options for a host, followed by the host."""
+    match = DESTINATION.fullmatch(target.destination)
+    if match is None:
+        raise HostError(f"{target.name}: {target.destination!r} is not of the form [user@]host[:port]")
+    options = {"User": match["user"] or target.user, "Port": match["port"], "ProxyJump": target.jump_host}
+    if target.host_key:
+        pinned = {"UserKnownHostsFile": f"{folder}/known_hosts", "GlobalKnownHostsFile": "/dev/null"}
+        options |= {**pinned, "HostKeyAlias": target.name, "StrictHostKeyChecking": "yes"}
+    return ["-F", f"{folder}/config", *(f"-o{name}={value}" for name, value in options.items() if value), match["host"]]
+
+
+def connection_error(target: Target, output: str) -> UnreachableError:
+    """Turn ssh's error output into an error with the fix."""
+    lines = [line.strip() for line in output.splitlines() if line.strip(" @")]
+    if "IDENTIFICATION HAS CHANGED" in output:
+        forget = next((line for line in lines if line.startswith("ssh-keygen ")), "ssh-keygen -R <host>")
+        fix = "set its new `hostKey`" if target.host_key else f"run `{forget}`, then connect once with ssh"
+        return HostKeyError(f"{target.name}: an SSH host key has changed. If you reinstalled the host, {fix}")
+    if "Host key verification failed" in output:
+        return HostKeyError(
+            f"{target.name}: the SSH host key of {target.destination}, or of its bastion, is unknown. Connect once with"
+            " ssh and compare the fingerprint, or set the host's `hostKey`, or set kube-ha:ssh.acceptNewHostKeys"
+        )
+    fix = (
+        "Load your key into ssh-agent, and check kube-ha:ssh.user. kube-ha cannot type passwords"
+        if "Permission denied" in output
+        else "If the host is gone for good, reinstall it or replace it in kube-ha:hosts"
+    )
+    reason = "; ".join(lines[-3:]).rstrip(".") or "no response"
+    return UnreachableError(f"{target.name}: `ssh {target.destination}` failed ({reason}). {fix}")
+
+
+class Ssh:
+    """One connection to a host, which all commands share. It ends when this process ends."""
+
+    def __init__(self, target: Target) -> None:
+        """Connect, or raise `UnreachableError`."""
+        if not shutil.which("ssh"):
+            raise HostError("OpenSSH's client `ssh` is not installed on this workstation. Install it")
+        if target.config_file and not Path(target.config_file).expanduser().is_file():
+            raise HostError(f"kube-ha:ssh.configFile: {target.config_file} does not exist. Correct the path")
+        self.target = target
+        # The path of a socket is limited to about 100 characters, and macOS has a long temporary directory.
+        self._temporary = tempfile.TemporaryDirectory(prefix="kube-ha-ssh-", dir="/tmp")
+        folder = self._folder = Path(self._temporary.name)
+        (folder / "config").write_text(configuration(target, folder))
+        (folder / "known_hosts").write_text(f"{target.name} {target.host_key}\n")
+        (folder / "key").touch(mode=0o600)
+        (folder / "key").write_text(f"{target.private_key.strip()}\n")
+        with (folder / "errors").open("wb") as errors:
+            command = self.command("-M", "-oClearAllForwardings=yes", remote=f"echo; echo {CONNECTED}; exec cat")
+            self._master = start(command, stderr=errors)
+        connected = await_line(self._master, CONNECTED, CONNECT_SECONDS)
+        (folder / "key").unlink()
+        if not connected:
+            output = (folder / "errors").read_text(errors="replace")
+            self.close()
+            raise connection_error(target, output)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        stop(self._master)
+        self._temporary.cleanup()
+
+    @property
+    def is_open(self) -> bool:
+        return self._master.poll() is None
+
+    def command(self, *options: str, remote: str = "") -> list[str]:
+        """Return an ssh command line that uses this connection."""
+        shared = ("-S", str(self._folder / "socket"), *(() if "-M" in options else ("-oControlMaster=no",)))
+        return ["ssh", *shared, *options, *arguments(self.target, self._folder), *filter(None, [remote])]
+
+    def as_root(self, words: Sequence[object]) -> list[str]:
+        remote = shlex.join(["sh", "-c", AS_ROOT, "sh", *map(str, words)])
+        return self.command("-oClearAllForwardings=yes", remote=remote)
+
+    def run(self, *words: object, stdin: bytes | IO[bytes] = b"") -> str:
+        """Run a command as root and return its output. Raises `HostError`."""
+        result = subprocess.run(
+            self.as_root(words),
+            input=stdin if isinstance(stdin, bytes) else None,
+            stdin=None if isinstance(stdin, bytes) else stdin,
+            capture_output=True, check=False, start_new_session=True,
+        )  # fmt: skip
+        name, output = self.target.name, result.stderr.decode(errors="replace").strip()
+        if result.returncode == SSH_FAILED:
+            raise connection_error(self.target, output)
+        if result.returncode != 0 and "sudo" in output.partition("\n")[0]:
+            raise HostError(
+                f"{name}: the SSH user cannot run sudo without a password ({output}). Log in as root, or add"
+                " `<user> ALL=(ALL) NOPASSWD: ALL` with visudo"
+            )
+        if result.returncode != 0:
+            raise HostError(f"{name}: {output or f'a command failed with exit code {result.returncode}'}")
+        return result.stdout.decode(errors="replace")
+
+    def script(self, text: str, *words: object) -> str:
+        """Run a shell script as root, with `words` as its arguments. The script may contain secrets."""
+        # The braces make the shell read the whole script first, so a broken connection cannot run a part of it.
+        return self.run("sh", "-s", "--", *words, stdin=f"{{\n{text}\n}} </dev/null\n".encode())
+
+
+def start(command: Sequence[str], stderr: IO[bytes]) -> subprocess.Popen[bytes]:
+    # Without a terminal, ssh cannot prompt, and Ctrl-C reaches only the caller.
+    return subprocess.Popen(
+        command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=stderr, start_new_session=True
+    )
+
+
+def await_line(process: subprocess.Popen[bytes], line: str, seconds: float) -> bool:
+    """Skip a process's output up to `line`. Return False if the process ends or times out first."""
+    timer = threading.Timer(seconds, process.kill)
+    timer.start()
+    try:
+        return any(text.strip() == line.encode() for text in process.stdout or ())
+    finally:
+        timer.cancel()
+
+
+def stop(process: subprocess.Popen[bytes]) -> None:
+    process.kill()
+    process.communicate()

@@ -1,0 +1,1 @@
+"""Code that runs on the user's own servers (`cloud: hosts`), in place of a cloud. See docs/architecture.md."""

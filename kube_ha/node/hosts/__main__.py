@@ -1,0 +1,34 @@
+"""The programs of a release. A host's units and the workstation start them as `/opt/kube-ha/<link>/run <program>`."""
+
+import os
+import sys
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Final
+
+from kube_ha.node.hosts import control, network, switch, units
+from kube_ha.node.hosts.release import Release
+from kube_ha.node.hosts.store.service import Service
+
+
+def run_agent(_: Release) -> None:
+    from kube_ha.node.agent import __main__ as agent  # noqa: PLC0415 - the other programs do not need the steps
+
+    agent.main(["run"])
+
+
+PROGRAMS: Final[Mapping[str, Callable[[Release], object]]] = {
+    "agent": run_agent,
+    "control": control.serve,
+    "network": network.configure,
+    "watch-network": network.watch,
+    "retire": lambda _: units.stop_all(),
+    "store": lambda release: Service(release).run(),
+    "switch": switch.switch,
+}
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3 or sys.argv[2] not in PROGRAMS:
+        sys.exit(f"usage: run {{{','.join(PROGRAMS)}}}")
+    os.environ.pop("PYTHONPATH", None)
+    PROGRAMS[sys.argv[2]](Release.read(Path(sys.argv[1])))

@@ -1,0 +1,27 @@
+"""Run the host's own programs, such as `ip` and `systemctl`."""
+
+import json
+import subprocess
+from typing import Any
+
+from kube_ha.node.agent.step import StepError
+
+
+def run(*command: object, stdin: str = "", check: bool = True, timeout: float = 120) -> str:
+    """Return a program's output. Raise `StepError` if it times out, or if it fails and `check` is set."""
+    words = [str(word) for word in command]
+    try:
+        result = subprocess.run(words, input=stdin, capture_output=True, text=True, check=False, timeout=timeout)
+    except subprocess.TimeoutExpired:
+        raise StepError(f"`{' '.join(words)}` timed out after {timeout:.0f} s") from None
+    if check and result.returncode != 0:
+        raise StepError(f"`{' '.join(words)}` failed: {result.stderr.strip() or result.returncode}")
+    return result.stdout
+
+
+def interface_with(address: str) -> dict[str, Any]:
+    """Return the network interface that has `address`, as `ip -json` describes it."""
+    for interface in json.loads(run("ip", "-json", "-4", "address", "show")):
+        if any(entry.get("local") == address for entry in interface.get("addr_info", ())):
+            return dict(interface)
+    raise StepError(f"no network interface has the address {address}. Restore it, or change it in kube-ha:hosts")

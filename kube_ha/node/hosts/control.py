@@ -1,0 +1,179 @@
+"""The requests that the workstation sends to a host through SSH.
+
+Each line of standard input is a JSON object with the name of a method of `Control` and its arguments. Each response is
+one line of standard output. Secrets therefore never appear on a command line.
+"""
+
+import json
+import sys
+import tempfile
+import urllib.request
+from base64 import b64decode, b64encode
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, suppress
+from dataclasses import asdict
+from functools import cached_property
+from pathlib import Path
+from typing import IO, Any, Final
+
+from kube_ha.node.agent.base.files import write
+from kube_ha.node.agent.base.kubectl import KUBECONFIG
+from kube_ha.node.agent.cloud import CloudError
+from kube_ha.node.agent.step import Paths, StepError
+from kube_ha.node.boot import worker
+from kube_ha.node.health import AGENT_PORT, API_PORT
+from kube_ha.node.hosts import layout, probes, switch, units
+from kube_ha.node.hosts.adapter import Hosts
+from kube_ha.node.hosts.commands import run
+from kube_ha.node.hosts.release import Bucket, Release, Roster
+from kube_ha.node.hosts.store.keeper import list_members
+from kube_ha.node.hosts.store.member import MemberFolder
+
+GREETING: Final = "kube-ha control 1"
+"""First line of the output. The workstation skips earlier lines, such as those from a login script."""
+CHUNK_BYTES: Final = 8 * 2**20
+
+
+class Control:
+    """Bytes are encoded in base64. Large content passes through one temporary file, in chunks."""
+
+    def __init__(self, release: Release) -> None:
+        self._release = release
+        self._sockets = ExitStack()
+        self._member = MemberFolder(layout.STORE, release.address)
+        layout.STATE.mkdir(exist_ok=True)
+
+    @cached_property
+    def _cloud(self) -> Hosts:
+        return Hosts(self._release)
+
+    @cached_property
+    def _file(self) -> IO[bytes]:
+        return tempfile.NamedTemporaryFile(dir=layout.STATE, prefix=".transfer-")
+
+    def status(self) -> dict[str, Any]:
+        agent = None
+        with suppress(OSError, ValueError):
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with opener.open(f"http://127.0.0.1:{AGENT_PORT}/status", timeout=3) as response:
+                agent = json.load(response)
+        return {
+            "release": layout.CURRENT.resolve().name if layout.CURRENT.exists() else "",
+            "switching": layout.NEXT.exists(),
+            "agent": agent,
+            "joined": Path(worker.CERTIFICATE).exists(),
+            "has_etcd_data": any(Paths().etcd_volume.glob("*/member/wal/*.wal")),
+        }
+
+    def set_roster(self, roster: str) -> None:
+        write(layout.ROSTER, Roster.model_validate_json(roster).encode(), mode=0o644)
+
+    def switch(self) -> None:
+        switch.request(self._release.id)
+
+    def stop(self) -> None:
+        units.stop_all()
+
+    def kubectl(self, arguments: Sequence[str], timeout: float) -> str:
+        server = f"--server=https://{self._release.address}:{API_PORT}"
+        return run("kubectl", f"--kubeconfig=/{KUBECONFIG}", server, *arguments, timeout=timeout)
+
+    def give_worker(self, key: str, content: str) -> None:
+        """Store a worker's copy of a store object."""
+        write(layout.WORKER_OBJECTS / key, b64decode(content))
+
+    # -- checks before the first start
+
+    def sync_milliseconds(self) -> float:
+        volume = Paths().etcd_volume
+        return probes.sync_milliseconds(volume if volume.is_dir() else layout.STATE)
+
+    def listen(self, ports: Sequence[probes.Port]) -> None:
+        self._sockets.close()
+        probes.listen(ports, self._sockets)
+
+    def blocked_ports(self, ports: Sequence[probes.Port]) -> list[probes.Port]:
+        with ThreadPoolExecutor(64) as pool:
+            blocked = pool.map(lambda port: probes.is_blocked(port, self._release.address), ports)
+        return [port for port, is_blocked in zip(ports, blocked, strict=True) if is_blocked]
+
+    def check_bucket(self, bucket: str, locked: bool) -> None:
+        from kube_ha.node.hosts.s3 import S3Bucket  # noqa: PLC0415 - slow to import
+
+        S3Bucket(Bucket.model_validate_json(bucket)).check(self._release.uid, locked=locked)
+
+    # -- objects
+
+    def get(self, key: str) -> tuple[str, str]:
+        content, etag = self._cloud.get(key)
+        return b64encode(content).decode(), etag
+
+    def put(self, key: str, content: str, **conditions: Any) -> str:
+        return self._cloud.put(key, b64decode(content), **conditions)
+
+    def delete(self, key: str) -> None:
+        self._cloud.delete(key)
+
+    def list_objects(self, prefix: str) -> list[dict[str, Any]]:
+        return [asdict(entry) for entry in self._cloud.list(prefix)]
+
+    def download(self, key: str) -> None:
+        self._cloud.download(key, self._file.name)
+
+    def upload(self, key: str) -> None:
+        self._cloud.upload(key, self._file.name)
+
+    def read_chunk(self, offset: int) -> str:
+        with Path(self._file.name).open("rb") as file:
+            file.seek(offset)
+            return b64encode(file.read(CHUNK_BYTES)).decode()
+
+    def write_chunk(self, offset: int, content: str) -> None:
+        self._file.seek(offset)
+        self._file.write(b64decode(content))
+        self._file.truncate()
+        self._file.flush()
+
+    def unwrap(self, content: str) -> str:
+        return b64encode(self._cloud.unwrap(b64decode(content))).decode()
+
+    # -- the store's members
+
+    def store_members(self) -> list[dict[str, Any]]:
+        return [asdict(member) for member in list_members(self._cloud.store)]
+
+    def known_voters(self) -> list[str] | None:
+        return self._member.voters()
+
+    def stop_store(self) -> int | None:
+        """Stop the store's service. If the host has data, copy it to the temporary file, and return its revision."""
+        run("systemctl", "stop", layout.STORE_UNIT, check=False)
+        if self._member.voters() is None:
+            return None
+        Path(self._file.name).write_bytes(self._member.database.read_bytes())
+        status = run(layout.STORE_ETCDUTL, "snapshot", "status", self._file.name, "--write-out=json", check=False)
+        return int(json.loads(status)["revision"]) if status else None
+
+    def start_store(self) -> None:
+        run("systemctl", "start", layout.STORE_UNIT, check=False)
+
+    def found_store(self, token: str, members: Sequence[str], from_file: bool) -> None:
+        """Replace this host's member with a founding member of a new store. The caller has stopped the service."""
+        etcdutl = next(
+            layout.FILES / file.sha256 for file in self._release.files if file.path == str(layout.STORE_ETCDUTL)
+        )
+        etcdutl.chmod(0o755)
+        self._member.found(token, members, (etcdutl, Path(self._file.name)) if from_file else None)
+
+
+def serve(release: Release) -> None:
+    control = Control(release)
+    print(f"\n{GREETING}", flush=True)
+    for line in sys.stdin:
+        request = json.loads(line)
+        try:
+            response = {"result": getattr(control, request["method"])(**request["arguments"])}
+        except (CloudError, StepError, OSError) as error:
+            response = {"error": str(error), "kind": type(error).__name__}
+        print(json.dumps(response), flush=True)

@@ -1,0 +1,121 @@
+"""The pod network between hosts: one VXLAN segment that the kernel runs by itself.
+
+Each host routes the whole pod range to the VXLAN interface. ARP requests go to all hosts, and the host that has the
+pod answers them (proxy ARP). A host therefore needs only the other hosts' addresses. It reads nothing from the
+Kubernetes API, so pods can reach each other after a reboot while the control plane is down.
+"""
+
+import hashlib
+import json
+import time
+from collections.abc import Collection
+from ipaddress import IPv4Network
+from pathlib import Path
+from typing import Final, NoReturn
+
+from kube_ha.node.hosts.commands import interface_with, run
+from kube_ha.node.hosts.release import HostRole, Overlay, Release, Roster
+from kube_ha.node.kubernetes import cni
+from kube_ha.node.kubernetes.cni import OVERLAY
+
+VNI: Final = 6443
+HEADER_BYTES: Final = 50
+"""Size of the outer IP, UDP, VXLAN and Ethernet headers."""
+FLOOD: Final = "00:00:00:00:00:00"
+"""MAC address of the forwarding entries that receive broadcasts."""
+SYSCTLS: Final = {f"net/ipv4/conf/{OVERLAY}/proxy_arp": 1, f"net/ipv4/neigh/{OVERLAY}/proxy_delay": 0}
+NEIGHBOURS: Final = {"net/ipv4/neigh/default/gc_thresh2": 32768, "net/ipv4/neigh/default/gc_thresh3": 65536}
+"""Minimum limits of the ARP table, which has an entry for each remote pod in use. The kernel's default is 1,024."""
+REVIEW_SECONDS: Final = 30.0
+
+
+def mtu(address: str) -> int:
+    return int(interface_with(address)["mtu"]) - HEADER_BYTES
+
+
+def mac_address(release: Release) -> str:
+    """Return a fixed, locally administered MAC address, so that other hosts' ARP entries survive a reinstallation."""
+    return "02:" + hashlib.sha256(f"{release.uid} {release.name}".encode()).digest()[:5].hex(":")
+
+
+def peers(release: Release) -> set[str]:
+    roster = Roster.read()
+    nodes = (host for host in (*roster.hosts, *roster.leaving) if host.role is not HostRole.ETCD)
+    return {host.address for host in nodes} - {release.address}
+
+
+def node_range() -> IPv4Network | None:
+    """Return this node's pod range from the CNI configuration, or None before the Node has a range."""
+    for file in sorted(Path(cni.CONFIGURATION).parent.glob("10-*.conflist")):
+        try:
+            return IPv4Network(json.loads(file.read_bytes())["plugins"][0]["ipam"]["ranges"][0][0]["subnet"])
+        except (OSError, ValueError, LookupError):
+            continue
+    return None
+
+
+def rules(overlay: Overlay, interface: str, hosts: Collection[str]) -> str:
+    """Render nftables rules that accept VXLAN packets only from the cluster's hosts.
+
+    The second rule does the same as `cni.rules` for an interface with any name, such as bond0.
+    """
+    strangers = f"ip saddr != {{ {', '.join(sorted(hosts))} }} " if hosts else ""
+    return f"""\
+table ip kube-ha-hosts
+delete table ip kube-ha-hosts
+table ip kube-ha-hosts {{
+  chain input {{
+    type filter hook input priority filter; policy accept;
+    udp dport {overlay.port} {strangers}drop
+  }}
+  chain untranslated {{
+    type filter hook postrouting priority filter; policy accept;
+    ip daddr {overlay.service_cidr} oifname "{interface}" drop
+  }}
+}}
+"""
+
+
+def configure(release: Release) -> None:
+    """Create or correct the interface, its peers and its route."""
+    if (overlay := release.overlay) is None:
+        return
+    hosts = peers(release)
+    run("nft", "--file", "-", stdin=rules(overlay, interface_with(release.address)["ifname"], hosts))
+    if cni.overlay_mtu() is None:
+        vxlan = ("type", "vxlan", "id", VNI, "local", release.address, "dstport", overlay.port)
+        run("ip", "link", "add", OVERLAY, "address", mac_address(release), "mtu", mtu(release.address), *vxlan)
+    for name, value in SYSCTLS.items():
+        Path("/proc/sys", name).write_text(str(value))
+    for name, value in NEIGHBOURS.items():
+        # A container has no such files.
+        if (file := Path("/proc/sys", name)).exists() and int(file.read_text()) < value:
+            file.write_text(str(value))
+    run("ip", "link", "set", OVERLAY, "up")
+    entries = {
+        (entry["mac"], entry.get("dst")) for entry in json.loads(run("bridge", "-j", "fdb", "show", "dev", OVERLAY))
+    }
+    for mac, address in entries:
+        if address and address not in hosts:
+            run("bridge", "fdb", "del", mac, "dev", OVERLAY, "dst", address, check=False)
+    for address in hosts:
+        if (FLOOD, address) not in entries:
+            run("bridge", "fdb", "append", FLOOD, "dev", OVERLAY, "dst", address)
+    source: tuple[object, ...] = ()
+    if own_range := node_range():
+        # The host's own packets to pods need a source in the pod range, so that the replies return through VXLAN.
+        source = ("src", own_range[0])
+        if f" {own_range[0]}/32 " not in run("ip", "-4", "address", "show", "dev", OVERLAY):
+            run("ip", "-4", "address", "flush", "dev", OVERLAY)
+            run("ip", "address", "add", f"{own_range[0]}/32", "dev", OVERLAY)
+    run("ip", "route", "replace", overlay.pod_cidr, "dev", OVERLAY, *source)
+
+
+def watch(release: Release) -> NoReturn:
+    """Follow changes of the roster and of the node's pod range, and undo changes by other programs."""
+    applied, due = None, 0.0
+    while True:
+        if (inputs := (peers(release), node_range())) != applied or time.monotonic() > due:
+            configure(release)
+            applied, due = inputs, time.monotonic() + REVIEW_SECONDS
+        time.sleep(1)

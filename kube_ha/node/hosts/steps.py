@@ -1,0 +1,184 @@
+"""The agent's steps on the user's own servers."""
+
+import copy
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from ipaddress import ip_interface
+from pathlib import Path
+from typing import Final
+
+from kube_ha.node.agent.base.files import write
+from kube_ha.node.agent.base.kubectl import KUBECONFIG, KubectlError, local_kubectl
+from kube_ha.node.agent.kubernetes.master import Kubernetes
+from kube_ha.node.agent.kubernetes.routes import Routes
+from kube_ha.node.agent.machine import volume
+from kube_ha.node.agent.machine.balancer import Balancer
+from kube_ha.node.agent.step import Context, NotYetError, Step, StepError
+from kube_ha.node.balancers import haproxy, keepalived
+from kube_ha.node.boot.machine import Machine, Peer, Role
+from kube_ha.node.health import API_PORT
+from kube_ha.node.hosts import layout
+from kube_ha.node.hosts.bucket_copy import BucketCopy
+from kube_ha.node.hosts.commands import interface_with, run
+from kube_ha.node.hosts.release import HostRole, Release, Roster
+from kube_ha.node.hosts.store.service import read_status
+
+DRAIN_SECONDS: Final = 300
+"""Time for evicting a control plane node's pods. It must be well within the lock's `rolling.LOCK_SECONDS`."""
+DRAIN_OPTIONS: Final = ("--ignore-daemonsets", "--delete-emptydir-data", "--force", f"--timeout={DRAIN_SECONDS}s")
+
+
+def adapt(common: Sequence[Step]) -> Iterator[Step]:
+    for step in common:
+        if isinstance(step, volume.Volume):
+            yield from (Store(), HostVolume())
+        elif isinstance(step, Kubernetes):
+            # The kubelet and kubeadm use the virtual address, so it must exist before Kubernetes starts.
+            yield from (HostBalancer(), step)
+        elif not isinstance(step, Routes):
+            yield step
+    yield from (BucketCopy(), InPlace())
+
+
+class Store(Step):
+    """Step that reports the health of the embedded store, so that an update never takes the store's quorum."""
+
+    name = "store"
+
+    def run(self, context: Context) -> None:
+        """Do not wait. A member with data must start even if the store has no quorum."""
+
+    def tick(self, context: Context) -> str | None:
+        problem, thinned = read_status()
+        context.warnings.pop("backup-space", None)
+        if thinned:
+            context.warnings["backup-space"] = (
+                f"snapshots were deleted early, because the disk of {layout.STORE} is getting full. Enlarge the disk,"
+                " or shorten kube-ha:backups.retention"
+            )
+        return problem
+
+
+class HostVolume(volume.Volume):
+    """Step that mounts `etcdDevice`, or else a folder. etcd's unit starts only on a mount point."""
+
+    def mount(self, context: Context) -> None:
+        target = context.paths.etcd_volume
+        if volume.mounted_from(target):
+            return
+        target.mkdir(parents=True, exist_ok=True)
+        if not (device := context.cloud.attach_volume()):
+            run("mount", "--bind", target, target)
+            return
+        label = layout.disk_label(context.machine.uid)
+        if not volume.signatures(Path(device)):
+            context.log(self.name, f"{device} is blank, so the agent is formatting it")
+            run("mkfs.ext4", "-q", "-L", label, "-m", "0", device)
+        elif run("blkid", "--probe", "--output=value", "--match-tag=LABEL", device, check=False).strip() != label:
+            raise StepError(
+                f"{device} holds data that is not this cluster's, and was not changed. Correct `etcdDevice`"
+            )
+        run("mount", "-t", volume.FILE_SYSTEM, "-o", "noatime", device, target)
+
+    def look(self, context: Context) -> None:
+        """Grow only kube-ha's own file system."""
+        if context.cloud.attach_volume():
+            super().look(context)
+
+    def leave(self, context: Context) -> None:
+        """Keep the volume mounted for the next release."""
+
+
+class HostBalancer(Balancer):
+    """Step that runs HAProxy and Keepalived on a control plane node.
+
+    It follows the roster at once. Otherwise a new host would get no advertisements, and would also take the address.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._peers: tuple[Peer, ...] = ()
+
+    def applies(self, machine: Machine) -> bool:
+        return machine.balancing is not None
+
+    def run(self, context: Context) -> None:
+        # No API server is ready yet in a new cluster.
+        with suppress(NotYetError):
+            self._configure(context)
+
+    def tick(self, context: Context) -> str | None:
+        if control_plane_peers() != self._peers:
+            self._configure(context)
+        return super().tick(context)
+
+    def _configure(self, context: Context) -> None:
+        machine, self._peers = context.machine, control_plane_peers()
+        assert machine.balancing is not None  # noqa: S101 - by `applies`
+        interface = interface_with(machine.address)["ifname"]
+        changes = {"masters": self._peers, "balancers": self._peers, "interface": interface}
+        current = copy.copy(context)
+        current.machine = machine.model_copy(update={"balancing": machine.balancing.model_copy(update=changes)})
+        self._front = None
+        try:
+            super().run(current)
+        except StepError:
+            self._peers = ()
+            raise
+
+
+def control_plane_peers() -> tuple[Peer, ...]:
+    roster = Roster.read()
+    hosts = (host for host in (*roster.hosts, *roster.leaving) if host.role is HostRole.CONTROL_PLANE)
+    return tuple(Peer(name=host.name, zone="", address=host.address) for host in hosts)
+
+
+class InPlace(Step):
+    """Step that prepares a control plane node for a switch of release. As the last step, it leaves first.
+
+    Applications keep running, except before a reboot or a change of Kubernetes' minor version.
+    """
+
+    name = "in-place"
+
+    def applies(self, machine: Machine) -> bool:
+        return machine.role is Role.MASTER
+
+    def run(self, context: Context) -> None:
+        if (marker := cordon_marker(context)).exists():
+            local_kubectl(context)("uncordon", context.machine.name)
+            marker.unlink()
+
+    def leave(self, context: Context) -> None:
+        machine = context.machine
+        if must_drain(context):
+            try:
+                self._drain(context)
+            except (KubectlError, StepError) as error:
+                context.log(self.name, f"continuing with pods that were not evicted: {error}")
+        if machine.balancing:
+            context.services.stop(keepalived.UNIT)
+            context.services.stop(haproxy.UNIT)
+            # Keepalived's unit leaves the address on `lo`, where this host's own clients would no longer be served.
+            run("ip", "address", "flush", "dev", "lo", "to", ip_interface(machine.balancing.virtual_address).ip)
+
+    def _drain(self, context: Context) -> None:
+        name = context.machine.name
+        if not (local_kubectl(context).get("node", name) or {}).get("spec", {}).get("unschedulable"):
+            write(cordon_marker(context), b"")
+        context.log(self.name, "evicting this node's pods")
+        server = (f"--kubeconfig=/{KUBECONFIG}", f"--server=https://{context.machine.address}:{API_PORT}")
+        run("kubectl", *server, "drain", name, *DRAIN_OPTIONS, timeout=DRAIN_SECONDS + 30)
+
+
+def cordon_marker(context: Context) -> Path:
+    """Return the file that exists while kube-ha, and not the user, has cordoned this node."""
+    return context.paths.state / "cordoned"
+
+
+def must_drain(context: Context) -> bool:
+    instance = context.instance
+    if instance.template == instance.desired_template:
+        return True
+    following = Release.read(layout.RELEASES / instance.desired_template).machine or context.machine
+    return len({machine.kubernetes.version.rpartition(".")[0] for machine in (context.machine, following)}) > 1

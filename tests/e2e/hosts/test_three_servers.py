@@ -1,0 +1,61 @@
+"""The tutorial's path on plain Debian servers behind a bastion. The tests run in order, on one cluster."""
+
+import pytest
+
+from tests.support.hosts import application, clients
+from tests.support.hosts.fixtures import add_three, assert_as_found
+
+pytestmark = pytest.mark.timeout(1800)
+
+FOUND = {}
+
+
+def test_preview_reports_the_problems_of_all_hosts_and_changes_nothing(cluster):
+    add_three(cluster)
+    cluster["a"].shell("mkdir /etc/kubernetes; touch /etc/kubernetes/admin.conf")
+    cluster["b"].shell("mv /etc/sudoers.d/admin /root/")
+    cluster["c"].shell("hostname other")
+    before = cluster["a"].fingerprint()
+    output = cluster.up(fails=True).output
+    assert "a: the host has another Kubernetes or container runtime, or its remains: /etc/kubernetes." in output
+    assert "b: the SSH user cannot run sudo without a password" in output
+    assert "run `hostnamectl set-hostname c` on it" in output
+    assert_as_found(cluster["a"], before)
+    cluster["a"].shell("rm -r /etc/kubernetes")
+    cluster["b"].shell("mv /root/admin /etc/sudoers.d/")
+    cluster["c"].shell("hostname c")
+
+
+def test_up_gives_a_cluster_that_runs_applications(cluster):
+    FOUND.update({name: cluster[name].fingerprint() for name in "abc"})
+    print(f"kube-ha up took {cluster.up().seconds:.0f} s")
+    assert cluster.nodes() == dict.fromkeys("abc", "Ready")
+    assert "node-role.kubernetes.io/control-plane" not in cluster.kubectl("get", "nodes", "-o=jsonpath={..taints}")
+    application.deploy(cluster)
+    application.assert_connected(cluster)
+    assert "stack site: healthy" in cluster.cli("status").output
+
+
+def test_the_first_host_dies_and_is_reinstalled(cluster):
+    before = cluster.etcd_members("b")
+    with clients.writing(cluster):
+        cluster["a"].cut_power()
+    assert len(cluster.address_holders()) == 1
+    cluster["a"].install()
+    FOUND["a"] = cluster["a"].fingerprint()
+    untouched = cluster.agent("b")["incarnation"]
+    cluster.up()
+    after = cluster.etcd_members("b")
+    assert after.pop("a") != before.pop("a")
+    assert after == before
+    assert cluster.agent("b")["incarnation"] == untouched
+    application.assert_connected(cluster)
+
+
+def test_destroy_asks_first_and_leaves_the_hosts_as_found(cluster):
+    assert "protect" in cluster.pulumi("destroy", "--yes", fails=True).output
+    assert "confirmation requires a terminal" in cluster.cli("down", fails=True).output
+    cluster.await_healthy()
+    cluster.down()
+    for name, before in FOUND.items():
+        assert_as_found(cluster[name], before)

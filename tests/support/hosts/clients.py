@@ -1,0 +1,79 @@
+"""Clients on the servers' network that write to the API during a fault."""
+
+import json
+import time
+from contextlib import contextmanager
+
+from kube_ha.drills import journal, kubeconfig, linearizability, outage, probe, record, registers
+from kube_ha.drills.api import Api
+from kube_ha.drills.child import run_child
+from kube_ha.local.provider import netns
+from kube_ha.waiting import wait_until
+from tests.support.hosts.site import PREFIX
+from tests.support.machines import steady_writer
+
+
+@contextmanager
+def writing(cluster):
+    """Write slowly during the block. Assert that the API serves before and after it, and that no write is lost."""
+    selector = f"--selector={steady_writer.LABEL}"
+    cluster.kubectl("delete", "configmaps", selector, "--wait=false")
+    writer = steady_writer.Writer(cluster.kubeconfig, steady_writer.PAUSE_SECONDS)
+    # A thread stays in the network of the thread that starts it.
+    netns.run_inside(PREFIX, writer.__enter__)
+    try:
+        writer.await_service()
+        yield writer
+        writer.await_service()
+    finally:
+        writer.__exit__()
+    print(f"{len(writer.acknowledged)} written, {len(writer.failed)} failed, longest gap {writer.longest_gap:.1f} s")
+    listed = cluster.kubectl("get", "configmaps", selector, "--output=name").split()
+    writer.assert_none_lost({name.removeprefix("configmap/") for name in listed})
+    path = f"{steady_writer.CONFIG_MAPS}?labelSelector={steady_writer.LABEL.replace('=', '%3D')}"
+    cluster.kubectl("delete", f"--raw={path}")
+
+
+def drill(cluster, fault, seconds=15):
+    """Inject a fault while the clients of `kube-ha drill` run. Return each client's longest gap between responses.
+
+    Assert that the history is linearizable, and that no acknowledged write is lost.
+    """
+    access, file = kubeconfig.load(cluster.kubeconfig), cluster.clone / "records.jsonl"
+    file.unlink(missing_ok=True)
+
+    def run():
+        registers.prepare(Api(access))
+        plan = probe.Plan(str(cluster.kubeconfig), str(file), probe.streams((access.host, access.port), {}))
+        with run_child("kube_ha.drills.probe", probe.encode(plan)):
+            assert wait_until(file.exists, 60, 0.1)
+            time.sleep(5)
+            started = time.monotonic()
+            fault()
+            time.sleep(seconds)
+        return started
+
+    started = netns.run_inside(PREFIX, run)
+    records = list(record.read(file))
+    assert all(map(linearizability.is_linearizable, linearizability.histories(records).values()))
+    stored = json.loads(cluster.kubectl("get", f"--raw={registers.CONFIGMAPS}"))["items"]
+    assert journal.acknowledged(records) <= {item["metadata"]["name"] for item in stored}
+    assert any(entry.acknowledged and entry.intended > started + seconds / 2 for entry in records), "no recovery"
+    gaps = {}
+    for stream in sorted({entry.stream for entry in records}):
+        times = sorted(entry.end for entry in records if entry.stream == stream and entry.acknowledged)
+        gaps[stream] = outage.longest_gap(times, started, started + seconds - 2, started + seconds)
+    return gaps
+
+
+def etcd_leader(cluster):
+    status = json.loads(cluster.etcdctl(name := cluster.with_agent()[0], "endpoint status --write-out=json"))
+    return next(host for host, member in cluster.etcd_members(name).items() if member == status[0]["Status"]["leader"])
+
+
+def lead_from_address_holder(cluster):
+    """Move etcd's leadership to the host with the virtual address, and return that host."""
+    (holder,) = cluster.address_holders()
+    if (leader := etcd_leader(cluster)) != holder:
+        cluster.etcdctl(leader, f"move-leader {cluster.etcd_members(leader)[holder]:x}")
+    return cluster[holder]

@@ -1,0 +1,88 @@
+"""`HostsControlPlane` under Pulumi's mocks."""
+
+import json
+
+import pulumi
+import pytest
+
+from kube_ha import testing
+from kube_ha.components.hosts import HostsControlPlane
+from kube_ha.hosts.fleet import Inventory
+from kube_ha.hosts.ssh import Target
+from kube_ha.node.agent.steps import steps_of
+from kube_ha.node.hosts.release import Release
+from tests.support.hosts.stacks import BUCKET, host
+
+PRIVATE_KEY = "-----BEGIN OPENSSH PRIVATE KEY-----\nabc\n-----END OPENSSH PRIVATE KEY-----\n"
+
+
+def reveal(value):
+    return value["value"] if isinstance(value, dict) and "value" in value else value
+
+
+@pytest.fixture(scope="module")
+def result():
+    def program():
+        hosts = [
+            *(host(name) for name in "bc"),
+            host("a", address=pulumi.Output.from_input("192.0.2.1"), host_key=pulumi.Output.from_input("ssh-rsa AAAA")),
+            *(host(name, role="etcd", zone=zone) for name, zone in zip("def", "abc", strict=True)),
+            host("w", role="worker", ssh="admin@w.example.com:2222"),
+        ]
+        cluster = HostsControlPlane(
+            "shop",
+            scenario="production",
+            hosts=hosts,
+            ssh={"private_key": pulumi.Output.secret(PRIVATE_KEY)},
+            load_balancer={"virtual_address": "192.0.2.10"},
+            backups={"bucket": BUCKET},
+        )
+        pulumi.export("endpoint", cluster.endpoint)
+
+    return testing.run(program)
+
+
+def inputs(result, name):
+    (resource,) = (resource for resource in result.of_type("hosts:index:Host") if resource.name == f"shop-{name}")
+    return resource.inputs
+
+
+def release(result, name):
+    return Release.model_validate_json(reveal(inputs(result, name)["release"]))
+
+
+def test_outputs_reach_the_hosts(result):
+    target = Target.model_validate_json(reveal(inputs(result, "a")["ssh"]))
+    assert (target.destination, target.host_key, target.private_key) == ("192.0.2.1", "ssh-rsa AAAA", PRIVATE_KEY)
+    assert result.outputs["endpoint"] == "https://192.0.2.10:7443"
+    (rollout,) = result.of_type("hosts:index:Rollout")
+    assert Inventory.model_validate_json(reveal(rollout.inputs["inventory"])).roster.members == [
+        "192.0.2.100", "192.0.2.101", "192.0.2.102",
+    ]  # fmt: skip
+
+
+def test_each_role_gets_only_its_own_secrets(result):
+    assert release(result, "w").secrets == {}
+    assert "PRIVATE KEY" not in release(result, "w").model_dump_json()
+    assert set(release(result, "d").secrets) == {"etcd-client-ca", "etcd-peer-ca", "store-ca"}
+    assert {"kubernetes-ca", "etcd-peer-ca"} & set(release(result, "a").secrets) == {"kubernetes-ca"}
+
+
+def test_keys_and_logins_are_only_in_secret_inputs(result):
+    for resource in (*result.of_type("hosts:index:Host"), *result.of_type("hosts:index:Rollout")):
+        plain = json.dumps([value for value in resource.inputs.values() if reveal(value) is value])
+        assert "PRIVATE KEY" not in plain
+        assert BUCKET["passphrase"] not in plain
+
+
+def test_a_release_keeps_its_id_on_the_host(result):
+    for name in "adw":
+        assert Release.model_validate_json(release(result, name).encode()).id == release(result, name).id
+
+
+def test_the_balancer_starts_before_kubernetes_and_leaves_first(result):
+    names = [step.name for step in steps_of(release(result, "a").machine)]
+    assert names.index("balancer") == names.index("kubernetes") - 1
+    assert names[-1] == "in-place"
+    assert "routes" not in names
+    assert {"store", "volume", "etcd"} <= {step.name for step in steps_of(release(result, "d").machine)}

@@ -1,0 +1,112 @@
+"""The order of a rollout's requests, with hosts that only record them."""
+
+import pytest
+
+from kube_ha.hosts import removal, rollout, waiting
+from kube_ha.hosts.fleet import Fleet, Host, Inventory
+from kube_ha.hosts.session import Session
+from kube_ha.hosts.ssh import HostError, Target
+from kube_ha.hosts.waiting import Reporter
+from kube_ha.node.agent.cloud import CloudError, NotFoundError
+from kube_ha.node.hosts import sealing
+from kube_ha.node.hosts.release import Entry, HostRole, Roster
+from kube_ha.node.hosts.store.copies import snapshots_to_delete
+
+READY = {"ready": True, "template": "new"}
+BLANK = {"release": "", "switching": False, "agent": None, "has_etcd_data": False}
+RUNNING = {**BLANK, "release": "new", "agent": READY, "has_etcd_data": True}
+
+
+def entry(name, address=None):
+    return Entry(name=name, address=address or name, role=HostRole.CONTROL_PLANE, member=True, release="new")
+
+
+class Hosts:
+    def __init__(self, monkeypatch):
+        self.statuses, self.requests, self.blocked, self.has_store = {}, [], [], False
+        monkeypatch.setattr(Session, "call", lambda session, method, **_: self.call(session.name, method))
+        monkeypatch.setattr(waiting, "POLL_SECONDS", 0)
+        monkeypatch.setattr(rollout, "SILENT_AGENT_SECONDS", 0)
+
+    def call(self, name, method):
+        self.requests.append((name, method))
+        if method == "switch":
+            self.statuses[name] = RUNNING
+        self.has_store |= method == "found_store"
+        if method == "store_members" and not self.has_store:
+            raise CloudError("no quorum")
+        if method == "get":
+            raise NotFoundError
+        return {"status": self.statuses[name], "blocked_ports": self.blocked, "sync_milliseconds": 1}.get(method, [1])
+
+    def run(self, *, is_first, **statuses):
+        self.statuses = statuses
+        hosts = (Host(**entry(name).model_dump(), target=Target(name=name, destination=name)) for name in statuses)
+        fleet = Fleet(Inventory(uid="u", hosts=tuple(hosts)))
+        rollout.Rollout(fleet, rollout.Goal(size="{}"), Reporter(print, print)).run(is_first=is_first)
+
+    def asked_to(self, method):
+        return sorted(name for name, requested in self.requests if requested == method)
+
+
+@pytest.fixture
+def hosts(monkeypatch):
+    return Hosts(monkeypatch)
+
+
+def test_the_first_rollout_founds_the_store_on_all_hosts_before_any_starts(hosts):
+    hosts.run(is_first=True, a=BLANK, b=BLANK, c=BLANK)
+    assert [method for _, method in hosts.requests if method in ("found_store", "switch")] == [
+        *["found_store"] * 3, *["switch"] * 3,
+    ]  # fmt: skip
+
+
+@pytest.mark.parametrize(("is_first", "third"), [(False, BLANK), (False, RUNNING), (True, RUNNING)])
+def test_a_store_without_a_quorum_is_never_founded_again(hosts, is_first, third):
+    with pytest.raises(HostError, match="kube-ha restore"):
+        hosts.run(is_first=is_first, a=BLANK, b=BLANK, c=third)
+    assert hosts.asked_to("found_store") == hosts.asked_to("switch") == hosts.asked_to("stop") == []
+
+
+def test_only_a_reinstalled_host_is_started(hosts):
+    hosts.has_store = True
+    hosts.run(is_first=False, a=BLANK, b=RUNNING, c=RUNNING)
+    assert (hosts.asked_to("switch"), hosts.asked_to("found_store")) == (["a"], [])
+
+
+def test_a_host_whose_agent_cannot_start_is_switched_from_the_workstation(hosts):
+    hosts.has_store = True
+    hosts.run(is_first=False, a=RUNNING, b={**RUNNING, "release": "bad", "agent": None}, c=RUNNING)
+    assert hosts.asked_to("switch") == ["b"]
+
+
+def test_a_blocked_port_stops_the_rollout_before_any_host_starts(hosts):
+    hosts.blocked = [["b", "tcp", 2380], ["b", "udp", 8472]]
+    with pytest.raises(HostError, match="a cannot reach b on tcp/2380, udp/8472"):
+        hosts.run(is_first=True, a=BLANK, b=BLANK, c=BLANK)
+    assert hosts.asked_to("switch") == []
+
+
+def test_a_removed_host_stays_until_it_has_left_but_a_moved_host_does_not():
+    published = Roster(hosts=(entry("a"), entry("b"), entry("c")), leaving=(entry("x"),))
+    wanted = Roster(hosts=(entry("a", "moved"), entry("b"), entry("d")))
+    assert removal.with_leaving(wanted, published).addresses == {"moved", "b", "c", "d", "x"}
+
+
+def test_thinning_keeps_the_oldest_and_the_newest_snapshots():
+    sizes = dict.fromkeys("0123456789", 10)
+    assert snapshots_to_delete(sizes, disk_bytes=1000, free_bytes=200) == []
+    assert snapshots_to_delete(sizes, disk_bytes=1000, free_bytes=189) == ["1", "3"]
+    assert snapshots_to_delete(sizes, disk_bytes=1000, free_bytes=0) == ["1", "3", "5"]
+
+
+def test_snapshots_are_kept_if_other_data_fills_the_disk():
+    assert snapshots_to_delete(dict.fromkeys("0123456789", 10), disk_bytes=10_000, free_bytes=0) == []
+
+
+def test_sealed_keys_open_only_with_their_passphrase():
+    sealed = sealing.seal(b"the keys", "right")
+    assert b"the keys" not in sealed
+    assert sealing.unseal(sealed, "right") == b"the keys"
+    with pytest.raises(CloudError, match="passphrase"):
+        sealing.unseal(sealed, "wrong")
