@@ -27,8 +27,8 @@ def test_up(cluster):
 @pytest.mark.parametrize("run", range(RUNS))
 def test_the_host_with_the_address_and_the_etcd_leader_dies(cluster, run):
     victim = clients.lead_from_address_holder(cluster)
-    gaps = clients.drill(cluster, victim.unplug)
-    print("longest gaps:", {stream: round(gap, 2) for stream, gap in gaps.items()})
+    outage, gap = clients.drill(cluster, victim.unplug)
+    print(f"outage {outage:.2f} s, longest gap of any client {gap:.2f} s")
     assert set(cluster.address_holders()) - {victim.name}
     victim.cut_power()
     victim.boot()
@@ -37,7 +37,11 @@ def test_the_host_with_the_address_and_the_etcd_leader_dies(cluster, run):
 
 
 def test_a_host_rebuilds_both_of_its_etcd_members_by_itself(cluster):
-    before, files = cluster.etcd_members("a"), set(cluster["b"].shell("ls /var/lib/kube-ha/store/files").split())
+    before = cluster.etcd_members("a")
+    # An older file may belong to a deleted object, which is not copied again.
+    files = set(
+        cluster["b"].shell("find /var/lib/kube-ha/store/files -name '[!.]*' -type f -mmin -1 -printf '%f '").split()
+    )
     assert files
     with clients.writing(cluster):
         cluster["b"].shell("rm -rf /var/lib/etcd/*-*-* /var/lib/kube-ha/store/member /var/lib/kube-ha/store/files/*")

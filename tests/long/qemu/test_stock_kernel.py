@@ -4,17 +4,14 @@ Run with `make test-long GROUP=qemu`. The guest is emulated in software, with sl
 """
 
 import json
-import os
 import shlex
 
 import pytest
 
 from kube_ha.local.provider import host_kernel
 from kube_ha.toolchain import cache
-from kube_ha.toolchain.packages import Apt
-from kube_ha.toolchain.tool import DebianPackage
 from tests.support.machines import pods
-from tests.support.qemu.guest import booted
+from tests.support.qemu.guest import booted, install_qemu
 
 pytestmark = pytest.mark.timeout(5400)
 
@@ -38,9 +35,7 @@ print("limit", open("/sys/fs/cgroup/memory.max").read())
 
 @pytest.fixture(scope="module")
 def guest(tmp_path_factory):
-    assert os.geteuid() == 0, "writing the guest's disk needs root"
-    for package in ("qemu-system-x86", "libfaketime"):
-        Apt().obtain(DebianPackage(package=package))
+    install_qemu()
     with booted(tmp_path_factory.mktemp("guest")) as running:
         yield running
 

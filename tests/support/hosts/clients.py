@@ -34,8 +34,10 @@ def writing(cluster):
     cluster.kubectl("delete", f"--raw={path}")
 
 
-def drill(cluster, fault, seconds=15):
-    """Inject a fault while the clients of `kube-ha drill` run. Return each client's longest gap between responses.
+def drill(cluster, fault, seconds=15, pace=2):
+    """Inject a fault while the clients of `kube-ha drill` run. Return the outage and the longest gap between responses.
+
+    As in `kube-ha drill`, the outage is the time from the fault to the last failed request on a new connection.
 
     Assert that the history is linearizable, and that no acknowledged write is lost.
     """
@@ -44,7 +46,7 @@ def drill(cluster, fault, seconds=15):
 
     def run():
         registers.prepare(Api(access))
-        plan = probe.Plan(str(cluster.kubeconfig), str(file), probe.streams((access.host, access.port), {}))
+        plan = probe.Plan(str(cluster.kubeconfig), str(file), probe.streams((access.host, access.port), {}, pace))
         with run_child("kube_ha.drills.probe", probe.encode(plan)):
             assert wait_until(file.exists, 60, 0.1)
             time.sleep(5)
@@ -59,11 +61,12 @@ def drill(cluster, fault, seconds=15):
     stored = json.loads(cluster.kubectl("get", f"--raw={registers.CONFIGMAPS}"))["items"]
     assert journal.acknowledged(records) <= {item["metadata"]["name"] for item in stored}
     assert any(entry.acknowledged and entry.intended > started + seconds / 2 for entry in records), "no recovery"
-    gaps = {}
-    for stream in sorted({entry.stream for entry in records}):
-        times = sorted(entry.end for entry in records if entry.stream == stream and entry.acknowledged)
-        gaps[stream] = outage.longest_gap(times, started, started + seconds - 2, started + seconds)
-    return gaps
+    mark = outage.Mark(started, started, outage.MarkKind.FAULT, "fault")
+    windows = {
+        result.stream: result.windows[0] for result in outage.stream_results(records, [mark], started + seconds - 2)
+    }
+    last_failure = max(window.last_failure for stream, window in windows.items() if "/new/" in stream)
+    return last_failure, max(window.longest_gap for window in windows.values())
 
 
 def etcd_leader(cluster):

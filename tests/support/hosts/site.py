@@ -37,14 +37,14 @@ INCIDENTAL = re.compile(r"etc/(passwd-|group-|shadow-|gshadow-|\.pwd\.lock)|var/
 """Backups that `useradd` and `userdel` write, and the records of logins."""
 
 
-def system(suite):
+def system(suite, packages=PACKAGES):
     """Return the root file system of a freshly installed server, which is built once and kept in the cache."""
-    root = cache.root() / "servers" / f"{suite}-{stage.fingerprint({'packages': PACKAGES})}"
+    root = cache.root() / "servers" / f"{suite}-{stage.fingerprint({'packages': packages})}"
     if not root.exists():
         partial = root.with_suffix(".partial")
         shutil.rmtree(partial, ignore_errors=True)
         partial.parent.mkdir(parents=True, exist_ok=True)
-        debian.bootstrap(partial, PACKAGES, suite=suite)
+        debian.bootstrap(partial, packages, suite=suite)
         run(*map(str, chroot_command(partial, "useradd", "--create-home", "--password=*", USER)))
         (partial / "etc/sudoers.d/admin").write_text(f"{USER} ALL=(ALL) NOPASSWD: ALL\n")
         (partial / "etc/resolv.conf").write_text("nameserver 192.0.2.53\n")

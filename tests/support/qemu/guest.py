@@ -1,13 +1,16 @@
-"""Boot a guest under software emulation, without a network, and run commands through the QEMU guest agent."""
+"""Boot a guest under software emulation, and run commands through the QEMU guest agent."""
 
 import base64
 import json
 import os
 import socket
 import subprocess
+import threading
 import time
 from contextlib import contextmanager
 
+from kube_ha.toolchain.packages import Apt
+from kube_ha.toolchain.tool import DebianPackage
 from kube_ha.waiting import wait_until
 from tests.support.machines.stack import CommandResult
 from tests.support.qemu import image
@@ -28,10 +31,12 @@ class Guest:
         self.connection.settimeout(BOOT_SECONDS)
         self.connection.connect(str(address))
         self.responses = self.connection.makefile("rb")
+        self.lock = threading.Lock()
 
     def call(self, command, **arguments):
-        self.connection.sendall(json.dumps({"execute": command, "arguments": arguments}).encode() + b"\n")
-        response = json.loads(self.responses.readline())
+        with self.lock:
+            self.connection.sendall(json.dumps({"execute": command, "arguments": arguments}).encode() + b"\n")
+            response = json.loads(self.responses.readline())
         assert "return" in response, response
         return response["return"]
 
@@ -57,15 +62,24 @@ class Guest:
         self.connection.close()
 
 
+def install_qemu():
+    assert os.geteuid() == 0, "writing the guest's disk needs root"
+    for package in ("qemu-system-x86", "libfaketime"):
+        Apt().obtain(DebianPackage(package=package))
+
+
 @contextmanager
-def booted(folder):
-    """Yield a running guest. Its console is written to `console.log` in `folder`."""
+def booted(folder, image=image, network="none"):
+    """Yield a running guest. Its console is written to `console.log` in `folder`.
+
+    `image` is a module with the functions `system` and `write`. `network` is the value of QEMU's option `-nic`.
+    """
     disk, address = folder / "disk.raw", folder / "agent.sock"
     image.write(disk)
     command = [
         "setpriv", "--pdeathsig", "KILL", "env", f"LD_PRELOAD={FAKETIME}", f"FAKETIME=+0 x{1 / SLOWDOWN}",
         "qemu-system-x86_64", "-accel", "tcg,thread=multi,tb-size=2048",
-        "-cpu", "max", "-smp", str(min(4, os.cpu_count())), "-m", "6144", "-nic", "none", "-display", "none",
+        "-cpu", "max", "-smp", str(min(4, os.cpu_count())), "-m", "6144", "-nic", network, "-display", "none",
         "-kernel", image.system() / "vmlinuz", "-initrd", image.system() / "initrd.img",
         # Without address randomization, QEMU translates the code of a program only once.
         "-append", "root=/dev/vda rw console=ttyS0 mitigations=off norandmaps", "-serial", f"file:{folder}/console.log",

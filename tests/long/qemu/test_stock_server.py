@@ -1,0 +1,87 @@
+"""`cloud: hosts` on a server with Debian's stock kernel: cgroup v2, loadable modules, AppArmor and swap.
+
+The server is a QEMU guest, and this machine is the workstation. The tests run in order.
+"""
+
+import socket
+import threading
+import time
+from types import SimpleNamespace
+
+import pytest
+
+from kube_ha.toolchain.cache import binary
+from tests.support.hosts import application, site
+from tests.support.hosts.cluster import HostsCluster
+from tests.support.machines import clone as clones
+from tests.support.qemu import server
+from tests.support.qemu.guest import booted, install_qemu
+
+pytestmark = pytest.mark.timeout(5400)
+
+STATE = "ls -A /opt /etc/systemd/system /var/lib; ip -brief link; ip route; sysctl net.ipv4.ip_forward vm.panic_on_oom"
+
+
+class GuestCluster(HostsCluster):
+    def __init__(self, guest, folder, api_port):
+        super().__init__(SimpleNamespace(config=folder / "ssh_config"), folder / "kube-ha")
+        self.guest, self.api_port = guest, api_port
+        self.settings["scenario"] = "development"
+        del self.settings["loadBalancer"]
+
+    def __getitem__(self, name):
+        return self
+
+    def shell(self, script):
+        return self.guest.as_root(f"PATH=/opt/kube-ha/bin:{site.PATH}\n{script}").output
+
+    def kubectl(self, *words, fails=False):
+        forwarded = (f"--server=https://127.0.0.1:{self.api_port}", f"--tls-server-name={server.ADDRESS}")
+        return self.run(binary("kubectl"), "--kubeconfig", self.kubeconfig, *forwarded, *words, fails=fails).output
+
+
+def free_port():
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        return listener.getsockname()[1]
+
+
+def keep_time(guest, stopped):
+    """Step the guest's slowed clock, as NTP would. Certificates need the right time."""
+    while not stopped.wait(5):
+        guest.as_root(f"date --set=@{time.time():.0f}")
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    install_qemu()
+    folder, ssh_port, api_port = tmp_path_factory.mktemp("server"), free_port(), free_port()
+    clones.make(folder / "kube-ha")
+    (folder / "ssh_config").write_text(f"User {site.USER}\nIdentityFile {folder}/id\n")
+    forwards = f"hostfwd=tcp:127.0.0.1:{ssh_port}-:22,hostfwd=tcp:127.0.0.1:{api_port}-:6443"
+    with booted(folder, server, f"user,model=virtio-net-pci,restrict=on,{forwards}") as guest:
+        cluster, stopped = GuestCluster(guest, folder, api_port), threading.Event()
+        key = server.set_up(guest, "a", site.new_key(folder / "id"))
+        cluster.hosts = [{"name": "a", "address": server.ADDRESS, "ssh": f"127.0.0.1:{ssh_port}", "hostKey": key}]
+        cluster.found = cluster.shell(STATE)
+        clock = threading.Thread(target=keep_time, args=(guest, stopped))
+        clock.start()
+        yield cluster
+        stopped.set()
+        clock.join()
+
+
+def test_up_gives_a_cluster_that_runs_applications(cluster):
+    print(cluster.shell("uname -r"))
+    assert cluster.shell("stat --file-system --format=%T /sys/fs/cgroup").strip() == "cgroup2fs"
+    cluster.up()
+    assert cluster.nodes() == {"a": "Ready"}
+    application.deploy(cluster)
+    application.assert_connected(cluster)
+    assert "kubepods-besteffort.slice" in cluster.shell("ls /sys/fs/cgroup/kubepods.slice")
+    assert "vxlan" in cluster.shell("cut -d ' ' -f 1 /proc/modules").split()
+
+
+def test_destroy_leaves_the_server_as_found(cluster):
+    cluster.down()
+    assert cluster.shell(STATE) == cluster.found
+    assert cluster.shell("ps -e -o comm= | grep -E 'kube|containerd|etcd|python|pause' || :") == ""
