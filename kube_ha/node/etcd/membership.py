@@ -128,10 +128,12 @@ class Situation:
     """Member list of the etcd cluster that is being restored from a snapshot. It is None if no quorum responds."""
     stack: frozenset[str] | None = None
     """Names of the desired members, as last written by the Pulumi program, or None if unknown."""
+    has_moved: bool = False
+    """Whether the stack gives this member's name to another address. This machine must not replace that member."""
 
     @property
     def is_removed(self) -> bool:
-        return self.stack is not None and self.member not in self.stack
+        return self.has_moved or (self.stack is not None and self.member not in self.stack)
 
 
 class Action(Enum):

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.agent.kubernetes import static_pods
 from kube_ha.node.hosts import control, network, switch, units
 from kube_ha.node.hosts.release import Release
 from kube_ha.node.hosts.store.service import Service
@@ -17,12 +18,18 @@ def run_agent(_: Release) -> None:
     agent.main(["run"])
 
 
+def retire(_: Release) -> None:
+    units.stop_all()
+    # The cluster runs these pods elsewhere now.
+    static_pods.stop_pods()
+
+
 PROGRAMS: Final[Mapping[str, Callable[[Release], object]]] = {
     "agent": run_agent,
     "control": control.serve,
     "network": network.configure,
     "watch-network": network.watch,
-    "retire": lambda _: units.stop_all(),
+    "retire": retire,
     "store": lambda release: Service(release).run(),
     "switch": switch.switch,
 }

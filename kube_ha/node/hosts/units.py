@@ -75,7 +75,7 @@ def stop_all() -> None:
     installed = set(run("systemctl", "list-unit-files", "--no-legend", "--type=service").split())
     for group in (MANAGERS, SERVICES):
         if names := [name for name in group if name in installed]:
-            run("systemctl", "disable", "--quiet", *names)
+            run("systemctl", "disable", "--quiet", "--no-reload", *names)
             run("systemctl", "stop", *names)
     for component in (static_pods.API_SERVER, *static_pods.ELECTED):
         static_pods.kill(component)

@@ -8,7 +8,7 @@ import pytest
 from kube_ha.node.hosts.switch import STEPS
 from kube_ha.waiting import wait_until
 from tests.support.hosts import application, clients
-from tests.support.hosts.fixtures import add_three, assert_as_found
+from tests.support.hosts.fixtures import add_three, assert_as_found, leave_out_add_ons
 
 pytestmark = pytest.mark.timeout(3600)
 
@@ -17,6 +17,7 @@ FOUND = {}
 
 def test_up_with_a_worker_in_another_subnet(cluster):
     add_three(cluster)
+    leave_out_add_ons(cluster)
     FOUND["w"] = cluster.add("w", "10.210.2.11", role="worker", group="web").fingerprint()
     cluster.settings["workers"] = [{"name": "web", "labels": {"tier": "front"}}]
     cluster.up()
@@ -50,6 +51,7 @@ def test_a_dead_host_moves_to_another_address_and_stops_when_it_returns(cluster)
     old.plug_in()
     active = "systemctl list-units --plain --no-legend kube-ha-agent* kube-ha-address* kube-ha-store* kubelet*"
     assert wait_until(lambda: old.shell(active) == "", 300, 2), old.shell(active)
+    assert wait_until(lambda: old.shell("grep -l kubepods /proc/[0-9]*/cgroup 2>/dev/null || :") == "", 60, 1)
     assert len(cluster.address_holders()) == 1
     old.cut_power()
     cluster.await_healthy()

@@ -8,6 +8,7 @@ from kube_ha.node.etcd.snapshots import SnapshotKeys
 from kube_ha.toolchain import artifacts
 from kube_ha.waiting import wait_until
 from tests.support.hosts import bucket, clients
+from tests.support.hosts.fixtures import leave_out_add_ons
 from tests.support.hosts.site import BASTION, PREFIX
 
 pytestmark = pytest.mark.timeout(3600)
@@ -27,6 +28,7 @@ def balancer(cluster):
         cluster.add(f"api{number}", f"10.210.1.{11 + number}", zone=f"rack{number}")
     for number in range(5):
         cluster.add(f"etcd{number}", f"10.210.2.{11 + number}", role="etcd", zone=f"rack{number % 3}")
+    leave_out_add_ons(cluster)
     bucket.use(cluster)
     root = cluster["api0"].root.with_name("haproxy.cfg")
     root.write_text(cluster.run("sh", "-c", "bin/kube-ha balancer --kind haproxy --stack site 2>/dev/null").output)

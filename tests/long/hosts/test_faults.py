@@ -7,7 +7,7 @@ import pytest
 
 from kube_ha.waiting import wait_until
 from tests.support.hosts import application, clients
-from tests.support.hosts.fixtures import add_three
+from tests.support.hosts.fixtures import add_three, leave_out_add_ons
 from tests.support.machines.drilling import RUNS
 
 pytestmark = pytest.mark.timeout(3600)
@@ -19,6 +19,7 @@ def has(cluster, name):
 
 def test_up(cluster):
     add_three(cluster)
+    leave_out_add_ons(cluster)
     cluster.up()
     application.deploy(cluster)
     application.assert_connected(cluster)

@@ -41,6 +41,11 @@ def logs_on_failure(site, request):
             print(f"--- {server.name}\n{server.shell('journalctl -u kube-ha-* -o short --no-pager -n 60')}")
 
 
+def leave_out_add_ons(cluster):
+    """Save processor time for the hosts, which all share this machine."""
+    cluster.settings |= {"addOns": {"metricsServer": False, "storage": False}, "networkPolicies": False}
+
+
 def add_three(cluster):
     """Install the control plane hosts a and b with Debian 12, and c with Debian 13."""
     cluster.add("a", "10.210.1.11")

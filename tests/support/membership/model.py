@@ -135,7 +135,7 @@ class Etcd:
             return None
         self.generation = static.generation
         running = {self.world.running[name].member_id for name in group}
-        names = {url: name for name, url in (*self.world.first_urls.items(), *self.world.urls.items())}
+        names = {url: name for name, url in (*self.world.former_urls.items(), *self.world.urls.items())}
         learners = self.world.configuration(leader).learners
         return Quorum(
             tuple(
@@ -215,7 +215,7 @@ class World:
     def __init__(self, members: int) -> None:
         self.counter = itertools.count()
         self.urls = {f"m{i}": f"https://10.0.0.{i}:2380" for i in range(members)}
-        self.first_urls = dict(self.urls)
+        self.former_urls = dict(self.urls)
         self.objects: dict[str, tuple[bytes, str]] = {}
         self.snapshots: dict[str, tuple[int, ...]] = {}
         self.disks = {name: Disk(self, name) for name in self.urls}

@@ -266,3 +266,18 @@ def test_a_host_at_a_new_address_replaces_the_member_with_its_name() -> None:
     world.urls["m0"] = "https://10.0.0.99:2380"
     assert world.settle("m0") == "REPLACE"
     assert sorted(url for _, url in world.configuration("m1").urls) == sorted(world.urls.values())
+
+
+def test_a_replaced_host_that_returns_leaves_its_successor_alone() -> None:
+    world = formed()
+    assert world.commit(1, world.group("m0", 1), Write((1,)))
+    assert world.joining("m0").finish_forming()
+    world.wipe("m0")
+    world.urls["m0"] = "https://10.0.0.99:2380"
+    world.resize(len(world.urls))
+    assert world.settle("m0") == "REPLACE"
+    members = world.configuration("m1")
+    world.wipe("m0")
+    world.urls["m0"], world.former_urls["m0"] = world.former_urls["m0"], world.urls["m0"]
+    world.settle("m0")
+    assert world.configuration("m1") == members

@@ -196,6 +196,7 @@ class Joining:
             uid=self.uid, member=self.member, peer_url=self.peer_url, data=data, record=record, joined=joined,
             quorum=None, order=order, restored=restored, ordered_quorum=ordered_quorum,
             stack=None if stack is None else frozenset(stack),
+            has_moved=(stack or {}).get(self.member, self.peer_url) != self.peer_url,
         )  # fmt: skip
         if not isinstance(record, Record) or decide(situation).row == 1:
             return situation
