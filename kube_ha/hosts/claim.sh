@@ -15,6 +15,8 @@ fi
 if [ ! -s /opt/kube-ha/owner ]; then
   before=$(
     for path; do if [ -e "$path" ]; then echo "kept $path"; else echo "created $path"; fi; done
+    # Pods that mount these folders create them.
+    for path in /etc/ssl/certs /etc/ssl /lib/modules; do [ -e "$path" ] || echo "absent $path"; done
     if grep -q " /var/lib/etcd " /proc/self/mounts; then echo "mounted /var/lib/etcd"; fi
     for user in etcd haproxy; do getent passwd "$user" >/dev/null || echo "user $user"; done
     for name in net.ipv4.ip_forward net.ipv4.tcp_retries2 net.ipv4.tcp_rto_max_ms net.ipv4.conf.all.arp_ignore \

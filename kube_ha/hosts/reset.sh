@@ -50,6 +50,7 @@
 
   rm -rf kube-ha-* kubelet.service containerd.service containerd.service.requires multi-user.target.wants/kube-ha-*
   rm -f /usr/local/sbin/kube-ha-* /etc/sysctl.d/90-kube-ha.conf /etc/ssl/certs/kube-ha.pem
+  for path in $(recorded absent); do rmdir "$path" 2>/dev/null; done
   systemctl daemon-reload
   for user in $(recorded user); do userdel "$user" 2>/dev/null; done
   remove() {

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.agent.kubernetes import static_pods
-from kube_ha.node.hosts import control, network, switch, units
+from kube_ha.node.hosts import control, layout, network, switch, units
 from kube_ha.node.hosts.release import Release
 from kube_ha.node.hosts.store.service import Service
 
@@ -38,4 +38,5 @@ if __name__ == "__main__":
     if len(sys.argv) != 3 or sys.argv[2] not in PROGRAMS:
         sys.exit(f"usage: run {{{','.join(PROGRAMS)}}}")
     os.environ.pop("PYTHONPATH", None)
+    os.environ["KUBECACHEDIR"] = str(layout.KUBECTL_CACHE)
     PROGRAMS[sys.argv[2]](Release.read(Path(sys.argv[1])))

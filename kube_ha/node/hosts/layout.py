@@ -27,6 +27,7 @@ STORE_ETCDUTL: Final = BINARIES / "store-etcdutl"
 STATE: Final = Path("/var/lib/kube-ha")
 ROSTER: Final = STATE / "roster.json"
 STORE: Final = STATE / "store"
+KUBECTL_CACHE: Final = STATE / "kubectl"
 WORKER_OBJECTS: Final = STATE / "objects"
 """A worker's copies of the store objects that it reads. Workers have no access to the store."""
 STORE_CREDENTIALS: Final = Path("/etc/kube-ha/store")

@@ -18,7 +18,9 @@ SERVICES: Final = (
     *(local_proxy.UNIT, etcd.UNIT, layout.NETWORK_UNIT, layout.STORE_UNIT),
 )
 
-SEARCH_PATH: Final = {"kube-ha-.service.d/path.conf": f"[Service]\nEnvironment=PATH={worker.PATH}\n"}
+SEARCH_PATH: Final = {
+    "kube-ha-.service.d/path.conf": f"[Service]\nEnvironment=PATH={worker.PATH} KUBECACHEDIR={layout.KUBECTL_CACHE}\n"
+}
 """Drop-in for all units named `kube-ha-*`, so that they use the uploaded programs, such as HAProxy."""
 
 

@@ -33,7 +33,9 @@ VIRTUAL = "10.210.1.10"
 USER = "admin"
 PACKAGES = ("systemd", "systemd-sysv", "dbus", "openssh-server", "sudo", "iproute2", "procps", "kmod", "e2fsprogs")
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-INCIDENTAL = re.compile(r"etc/(passwd-|group-|shadow-|gshadow-|\.pwd\.lock)|var/log/(wtmp|lastlog|faillog).*")
+INCIDENTAL = re.compile(
+    r"etc/(passwd-|group-|shadow-|gshadow-|\.pwd\.lock)|var/log/(wtmp|lastlog|faillog).*|.*/\.sudo_as_admin.*"
+)
 """Backups that `useradd` and `userdel` write, and the records of logins."""
 
 
