@@ -31,7 +31,8 @@ Bucket = Annotated[
     str,
     Parameter(
         show_default=False,
-        help="Read this bucket instead of a stack's: s3://NAME, or local://NAME. It needs no Pulumi state.",
+        help="Read this bucket instead of a stack's: s3://NAME, https://ENDPOINT/NAME or local://NAME. It needs no"
+        " Pulumi state.",
     ),
 ]
 At = Annotated[

@@ -58,7 +58,7 @@ def test_kubernetes_goes_back_and_forward_by_a_minor_version(cluster):
 def test_keys_are_rotated(cluster):
     cluster.kubectl("create", "secret", "generic", "login", "--from-literal=password=tea")
     before = cluster["a"].shell("cat /etc/kubernetes/pki/sa.pub")
-    for options in ((), (), ("--now",)):
+    for options in ((), ("--now",), ("--now",)):
         cluster.cli("rotate-keys", "--yes", *options)
     assert before.strip() not in cluster["a"].shell("cat /etc/kubernetes/pki/sa.pub")
     stored = cluster.etcdctl("a", "get /registry/secrets/default/login --print-value-only | head -c 26")

@@ -42,8 +42,9 @@ def running(*, locked=False):
     key = {"accessKey": SETTINGS["accessKeyId"], "secretKey": SETTINGS["secretAccessKey"]}
     identity = {"name": "test", "credentials": [key], "actions": ["Admin", "Read", "Write", "List"]}
     (folder / "s3.json").write_text(json.dumps({"identities": [identity]}))
+    # SeaweedFS uses half a core even when it is idle.
     command = [
-        "ip", "netns", "exec", PREFIX, program(), "server", f"-dir={folder}", f"-ip={BASTION}", "-s3",
+        "nice", "-15", "ip", "netns", "exec", PREFIX, program(), "server", f"-dir={folder}", f"-ip={BASTION}", "-s3",
         f"-s3.config={folder}/s3.json", "-master.volumeSizeLimitMB=256", "-volume.max=40",
     ]  # fmt: skip
     client = S3Bucket(Bucket(url=SETTINGS["url"], access_key_id=key["accessKey"], secret_access_key=key["secretKey"]))
