@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from kube_ha.cli.refused import RefusedError
+from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.hosts import sealing
 from kube_ha.node.hosts.release import Bucket
@@ -37,7 +38,12 @@ def open_bucket(address: str, configured: Mapping[str, str]) -> tuple[BucketStor
     region = os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION") or "us-east-1"
     store = BucketStore(Bucket(**configured) if configured.get("url") == url else Bucket(url=url, region=region))
     try:
-        uids = [found for found in store.cluster_ids() if uid in ("", found)]
+        # Some products keep the empty folder of a cluster that never started.
+        uids = [
+            found
+            for found in store.cluster_ids()
+            if uid in ("", found) and SnapshotStore(store, found).catalogue().snapshots
+        ]
     except CloudError as error:
         raise RefusedError(
             f"cannot read {url}: {error}. Check the address, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"

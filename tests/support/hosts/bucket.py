@@ -53,7 +53,7 @@ def running(*, locked=False):
         with suppress(Exception):
             client.client.create_bucket(Bucket=client.name, ObjectLockEnabledForBucket=locked)
         with suppress(Exception):
-            client.check("start", locked=False)
+            client.put("ready", b"yes")
             return True
 
     with (folder / "log").open("wb") as log, subprocess.Popen(command, stdout=log, stderr=log) as server:
