@@ -17,7 +17,7 @@ STACKS = {"aws": "small-aws", "EKS": "small-eks", "AKS": "small-aks", "GKE": "sm
 
 
 def test_every_setting_has_a_documented_effect_and_an_example_change(tmp_path):
-    names = {platform: set(reference.settings_of_platform(platform)) for platform in STACKS}
+    names = {platform: set(reference.settings_of_platform(platform)) for platform in (*STACKS, "hosts")}
     assert set(RULES) == set().union(*names.values())
     for platform, stack in STACKS.items():
         assert names[platform] - set(examples(settings_of(stack), tmp_path)) == set()
