@@ -402,12 +402,12 @@ class HostSettings(TypedDict, total=False):
     address: Required[pulumi.Input[str]]
     """Fixed IPv4 address on one of the server's interfaces, at which the other hosts reach it."""
     role: Literal["control-plane", "etcd", "worker"]
-    """What the host runs. Control plane hosts also run etcd, unless some hosts have the role `etcd`. Default: control-
+    """Role of the host. Control plane hosts also run etcd, unless some hosts have the role `etcd`. Default: control-
     plane."""
     zone: str
-    """What fails together with the host, such as a rack or a hypervisor. Default: the host's name."""
+    """Failure domain of the host, such as a rack or a hypervisor. Default: the host's name."""
     group: str
-    """For a worker: name of an entry of `workers`, which supplies labels, taints and kubelet settings."""
+    """Name of the entry of `workers` that gives a worker its labels, taints and kubelet settings."""
     ssh: pulumi.Input[str]
     """SSH destination as [user@]host[:port], or an alias from your SSH configuration. Default: `address`."""
     host_key: pulumi.Input[str]

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 def self_managed() -> type[ControlPlane]:
-    from kube_ha.components.hosts.control_plane import ControlPlane
+    from kube_ha.components.hosts.self_managed.control_plane import ControlPlane
 
     return ControlPlane
 

@@ -33,6 +33,8 @@ class CloudCommands:
 
     has_account = True
     """Whether `check_account` applies."""
+    has_existing_machines = False
+    """Whether the user supplies the machines and their operating system. Updates then change workers in place."""
 
     def check_machines(self, engine: Engine, settings: Settings) -> list[Finding]:
         """Return the problems of machines that the user supplies. The program repeats these checks in each preview."""

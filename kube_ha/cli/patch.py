@@ -14,7 +14,6 @@ from kube_ha.cli.status.show import show_status
 from kube_ha.cli.up import up
 from kube_ha.cli.upgrade_state import DesiredVersions
 from kube_ha.components.aws.images import RELEASES
-from kube_ha.node.platforms import get_platform
 from kube_ha.settings.stack import NAMESPACE
 from kube_ha.toolchain.progress import print_info
 
@@ -38,7 +37,7 @@ def patch(engine: Engine, *, debian: int | None, dry_run: bool, timeout: int) ->
             )
         cloud.patch_managed(engine, dry_run=dry_run)
         return 0
-    if get_platform(declaration["cloud"]).updates_in_place:
+    if cloud.has_existing_machines:
         raise RefusedError(
             f"stack {engine.stack} runs on your own hosts, whose system kube-ha does not manage. Update and reboot them"
             " one at a time, and run `kube-ha status --wait` after each"

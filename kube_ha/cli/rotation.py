@@ -9,7 +9,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Final
 
-from kube_ha.cli import configuration, pod_trust
+from kube_ha.cli import cloud_commands, configuration, pod_trust
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.key_generations import (
@@ -22,9 +22,7 @@ from kube_ha.cli.key_generations import (
 from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.restore import read_machine_records
-from kube_ha.cli.stack_state import control_plane_inputs
 from kube_ha.cli.up import up
-from kube_ha.node.platforms import get_platform
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.toolchain.progress import console, print_info
 
@@ -90,7 +88,8 @@ class CaRotation(Rotation):
         pod_trust.wait_for_ca_bundle(engine)
 
     def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
-        if get_platform((control_plane_inputs(engine.resources()) or {}).get("cloud", "")).updates_in_place:
+        declaration = deployed_declaration(engine)
+        if declaration and cloud_commands.for_cloud(declaration["cloud"]).has_existing_machines:
             return
         if current.signing != current.next_step.signing and (workers := pod_trust.workers_with_old_bundle(engine)):
             print_info(

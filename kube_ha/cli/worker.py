@@ -6,13 +6,14 @@ from typing import Any, Final
 
 import yaml
 
-from kube_ha.cli import kubeconfig, stack_state
+from kube_ha.cli import cloud_commands, kubeconfig, stack_state
 from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.aws import workers
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import run
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.stack_state import Resource, is_managed
+from kube_ha.components.registry import Cloud
 from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
 from kube_ha.node.agent.machine import host
 from kube_ha.node.boot import worker
@@ -20,7 +21,6 @@ from kube_ha.node.boot.machine import Artifact
 from kube_ha.node.kubernetes import bootstrap_token, draining
 from kube_ha.node.kubernetes.certificates import public_key_hash
 from kube_ha.node.kubernetes.kubelet import REGION_LABEL, ZONE_LABEL, Host
-from kube_ha.node.platforms import get_platform
 from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 
 SECRET: Final = ("aws:secretsmanager/secret:Secret", f"-{bootstrap_token.SECRET}")
@@ -53,7 +53,7 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
             f"stack {engine.stack} has a managed control plane, so the cloud creates its workers. Configure"
             " them with the setting kube-ha:nodes"
         )
-    if get_platform(declaration.get("cloud", "")).updates_in_place:
+    if cloud_commands.for_cloud(declaration.get("cloud", Cloud.LOCAL)).has_existing_machines:
         raise RefusedError(
             f"stack {engine.stack} runs on your own hosts, which need no user data. Add the worker to kube-ha:hosts"
             " with `role: worker`, and update the stack"

@@ -1,11 +1,13 @@
 """The hosts of one cluster, with a session for each."""
 
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from typing import Self, TypeVar
 
 from kube_ha.hosts.session import RemoteStore, Session
 from kube_ha.hosts.ssh import Target
 from kube_ha.node.agent.base.parallel import parallel_map
+from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.etcd.record import Stored
 from kube_ha.node.hosts.release import Entry, HostRole, Roster
 
@@ -20,7 +22,7 @@ class Host(Entry):
 
 
 class Inventory(Stored):
-    """What the workstation must know to reach a cluster. It is a secret input of the `Rollout` resource."""
+    """The ID and the hosts of a cluster, with their SSH settings. It is a secret input of the `Rollout` resource."""
 
     uid: str
     hosts: tuple[Host, ...]
@@ -52,6 +54,12 @@ class Fleet:
 
     def __getitem__(self, host: Entry) -> Session:
         return self._sessions[host.name]
+
+    def has_store(self) -> bool:
+        """Return whether the store has a quorum."""
+        with suppress(CloudError):
+            return bool(self.store.call("store_members"))
+        return False
 
     def with_role(self, role: HostRole) -> list[Host]:
         return [host for host in self.hosts if host.role is role]

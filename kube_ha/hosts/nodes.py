@@ -5,7 +5,9 @@ from typing import Final
 
 from kube_ha.hosts.fleet import Fleet
 from kube_ha.hosts.ssh import HostError
+from kube_ha.hosts.waiting import Reporter
 from kube_ha.node.agent.kubernetes import nodes
+from kube_ha.node.hosts.commands import drain_arguments
 
 DRAINED: Final = "kube-ha/drained-for-update"
 """Annotation on a Node that kube-ha has cordoned. A Node that the user has cordoned stays cordoned."""
@@ -13,7 +15,7 @@ DRAIN_SECONDS: Final = 600
 
 
 class Nodes:
-    """Every method raises `HostError`."""
+    """The methods raise `HostError` if kubectl fails on every control plane host."""
 
     def __init__(self, fleet: Fleet) -> None:
         self._fleet = fleet
@@ -32,12 +34,16 @@ class Nodes:
     def all(self) -> dict[str, nodes.Node]:
         return {nodes.name(node): node for node in json.loads(self.kubectl("get", "nodes", "--output=json"))["items"]}
 
-    def drain(self, node: nodes.Node) -> None:
+    def drain(self, node: nodes.Node, reporter: Reporter) -> None:
+        """Evict the Node's pods. A failure is only a warning, so that one pod cannot block an update."""
         name = nodes.name(node)
-        if not node["spec"].get("unschedulable"):
-            self.kubectl("annotate", "node", name, f"{DRAINED}=true", "--overwrite")
-        options = ("--ignore-daemonsets", "--delete-emptydir-data", "--force", f"--timeout={DRAIN_SECONDS}s")
-        self.kubectl("drain", name, *options, timeout=DRAIN_SECONDS + 30)
+        reporter.progress(f"{name}: draining")
+        try:
+            if not node["spec"].get("unschedulable"):
+                self.kubectl("annotate", "node", name, f"{DRAINED}=true", "--overwrite")
+            self.kubectl(*drain_arguments(name, DRAIN_SECONDS), timeout=DRAIN_SECONDS + 30)
+        except HostError as error:
+            reporter.warn(f"{name}: continuing with pods that were not evicted: {error}")
 
     def undo_drain(self, node: nodes.Node) -> None:
         if DRAINED in node["metadata"].get("annotations", {}):

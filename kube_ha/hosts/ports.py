@@ -25,8 +25,13 @@ def listening_ports(settings: Settings, role: HostRole, *, member: bool) -> list
     if role is HostRole.CONTROL_PLANE:
         numbers += [API_PORT, LEADER_PORT]
         numbers += [layout.BALANCER_PORT, BALANCER_METRICS_PORT] if settings.load_balancer.virtual_address else []
-    has_overlay = role is not HostRole.ETCD and settings.network_plugin is NetworkPlugin.REFERENCE
-    return [*(f"tcp/{number}" for number in sorted(numbers)), *[f"udp/{settings.network.vxlan_port}"] * has_overlay]
+    overlay = [f"udp/{settings.network.vxlan_port}"] if has_overlay(settings, role) else []
+    return [*(f"tcp/{number}" for number in sorted(numbers)), *overlay]
+
+
+def has_overlay(settings: Settings, role: HostRole) -> bool:
+    """Return whether a host is part of kube-ha's own pod network."""
+    return role is not HostRole.ETCD and settings.network_plugin is NetworkPlugin.REFERENCE
 
 
 def connects_to(host: Entry, port: str) -> bool:

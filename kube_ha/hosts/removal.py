@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from kube_ha.hosts.fleet import Fleet, Host
 from kube_ha.hosts.nodes import Nodes
-from kube_ha.hosts.session import Session
+from kube_ha.hosts.session import Session, agent_problem
 from kube_ha.hosts.ssh import HostError, Target
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.node.agent.kubernetes import nodes
@@ -41,11 +41,7 @@ def finish(fleet: Fleet, leaving: Sequence[Entry], previous: Sequence[Host], rep
     registered = kubernetes.all()
     for host in leaving:
         if host.name in registered and nodes.ready(registered[host.name]):
-            reporter.progress(f"{host.name}: draining")
-            try:
-                kubernetes.drain(registered[host.name])
-            except HostError as error:
-                reporter.warn(f"{host.name}: continuing with pods that were not evicted: {error}")
+            kubernetes.drain(registered[host.name], reporter)
         # A running kubelet would register its Node again.
         for target in (old.target for old in previous if old.name == host.name):
             with suppress(HostError), Session(target, fleet.uid) as session:
@@ -59,9 +55,9 @@ def require_healthy_others(others: Sequence[Target], uid: str, replaced: Sequenc
     """Raise `HostError` unless the members that stay are ready, so that etcd keeps its quorum without the replaced."""
     for target in others:
         with Session(target, uid) as session:
-            agent = session.call("status")["agent"]
-        if not (agent and agent["ready"]):
+            problem = agent_problem(session.call("status")["agent"])
+        if problem:
             raise HostError(
-                f"{target.name}: the host is not ready ({agent['message'] if agent else 'its agent is not running'}),"
+                f"{target.name}: the host is not ready ({problem}),"
                 f" so etcd may need the data of {', '.join(replaced)}. Repair {target.name} first"
             )

@@ -7,12 +7,12 @@ new hosts, publishes what is wanted, and waits.
 import secrets
 import time
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Final
 
 from kube_ha.hosts import first_start, removal
 from kube_ha.hosts.fleet import Fleet, Host
+from kube_ha.hosts.session import agent_problem
 from kube_ha.hosts.ssh import HostError
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.hosts.workers import WorkerRollout
@@ -24,10 +24,12 @@ from kube_ha.node.hosts.release import BUCKET_KEY, ROSTER_KEY, Roster
 SILENT_AGENT_SECONDS: Final = 60.0
 """Time after which an outdated host without a running agent is switched from the workstation."""
 STORE_SECONDS: Final = 120.0
+VRRP_SECONDS: Final = 30.0
 
 READ_LOG: Final = (
     "Read that host's log with `kube-ha logs HOST`, then run `pulumi up` again. To go back, undo your change first."
 )
+ALLOW_VRRP: Final = "Allow VRRP (IP protocol 112) between the control plane hosts, then run `pulumi up` again."
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -59,10 +61,10 @@ class Rollout:
         statuses = fleet.each(fleet.hosts, lambda host: fleet[host].call("status"))
         new = [host for host in fleet.hosts if not (statuses[host.name]["release"] or statuses[host.name]["switching"])]
         self._check_first(new)
-        if is_first and not any(status["has_etcd_data"] for status in statuses.values()) and not self._has_store():
+        if is_first and not any(status["has_etcd_data"] for status in statuses.values()) and not fleet.has_store():
             self._found_store()
             new = [host for host in new if host in fleet.workers]
-        elif not self._has_store():
+        elif not fleet.has_store():
             raise HostError(
                 "the cluster's store has no quorum, because too many hosts are down or have lost their data. Start the"
                 " hosts that are down. If they were reinstalled, run `kube-ha restore`, which recovers the cluster from"
@@ -71,6 +73,7 @@ class Rollout:
         roster = self._publish()
         fleet.each((host for host in new if host not in fleet.workers), lambda host: fleet[host].call("switch"))
         self._reporter.wait(self._pending_agents, READ_LOG)
+        self._reporter.wait(self._address_conflict, ALLOW_VRRP, VRRP_SECONDS)
         WorkerRollout(fleet, self._reporter, pod_network=self._goal.pod_network).run()
         if roster.leaving:
             removal.finish(fleet, roster.leaving, previous, self._reporter)
@@ -89,11 +92,6 @@ class Rollout:
             except CloudError as error:
                 raise HostError(f"cannot use the backup bucket: {error}. Correct kube-ha:backups.bucket") from None
 
-    def _has_store(self) -> bool:
-        with suppress(CloudError):
-            return bool(self._fleet.store.call("store_members"))
-        return False
-
     def _found_store(self) -> None:
         """Found the store on all member hosts, none of which has data of a cluster, and start the agents."""
         fleet, roster = self._fleet, self._fleet.inventory.roster
@@ -104,7 +102,7 @@ class Rollout:
         fleet.each(fleet.with_agent, lambda host: fleet[host].call("set_roster", roster=roster.model_dump_json()))
         fleet.each(fleet.with_agent, lambda host: fleet[host].call("switch"))
         advice = "Check `journalctl -u kube-ha-switch -u kube-ha-store` on the hosts."
-        self._reporter.wait(lambda: {} if self._has_store() else {"store": "starting"}, advice, STORE_SECONDS)
+        self._reporter.wait(lambda: {} if fleet.has_store() else {"store": "starting"}, advice, STORE_SECONDS)
 
     def _publish(self) -> Roster:
         store, wanted = self._fleet.store, self._fleet.inventory.roster
@@ -124,6 +122,13 @@ class Rollout:
         fleet = self._fleet
         fleet.store.put(ROSTER_KEY, roster.encode())
         fleet.each(fleet.hosts, lambda host: fleet[host].call("set_roster", roster=roster.model_dump_json()))
+
+    def _address_conflict(self) -> Mapping[str, str]:
+        """Report the hosts that hold the virtual address at once, which happens if a firewall drops VRRP."""
+        fleet = self._fleet
+        holds = fleet.each(fleet.control_plane, lambda host: fleet[host].call("holds_virtual_address"))
+        holders = [name for name in holds if holds[name]]
+        return {", ".join(holders): "these hosts all hold the virtual address"} if len(holders) > 1 else {}
 
     def _pending_agents(self) -> Mapping[str, str]:
         reasons = self._fleet.each(self._fleet.with_agent, self._pending_reason)
@@ -148,8 +153,4 @@ def describe(host: Host, status: Mapping[str, Any]) -> str:
     agent = status["agent"]
     if status["switching"]:
         return "switching to the new release"
-    if agent is None:
-        return "the agent is not running"
-    if not agent["ready"]:
-        return f"{agent['phase']}: {agent['message']}"
-    return "" if agent["template"] == host.release else "waiting for its turn"
+    return agent_problem(agent) or ("" if agent["template"] == host.release else "waiting for its turn")

@@ -5,7 +5,7 @@ import subprocess
 import tempfile
 import threading
 from base64 import b64decode, b64encode
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, Final, Self
@@ -20,8 +20,11 @@ ERRORS: Final = {kind.__name__: kind for kind in (CloudError, AccessDeniedError,
 START_SECONDS: Final = 120
 
 
-class NotInstalledError(HostError):
-    """The host responds, but kube-ha is not installed on it."""
+def agent_problem(agent: Mapping[str, Any] | None) -> str:
+    """Return why an agent is not ready, or an empty string. `agent` is that field of a host's status."""
+    if agent is None:
+        return "the agent is not running"
+    return "" if agent["ready"] else f"{agent['phase']}: {agent['message']}"
 
 
 class Session:
@@ -70,7 +73,7 @@ class Session:
         if not openssh.await_line(process, GREETING, START_SECONDS):
             status, output = process.wait(), self._close_with_error()
             if status == 3:
-                raise NotInstalledError(f"{self.name}: kube-ha is not installed on this host. Run `pulumi up`")
+                raise HostError(f"{self.name}: kube-ha is not installed on this host. Run `pulumi up`")
             raise HostError(f"{self.name}: kube-ha's programs do not start on this host: {output}")
         self._process = process
         return process

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from kube_ha.hosts.ssh import HostError
+from kube_ha.local.provider.processors import scale_timeout
 from kube_ha.node.agent.cloud import CloudError
 
 POLL_SECONDS: Final = 1.0
@@ -24,8 +25,12 @@ class Reporter:
         """Wait until `pending` returns nothing. It maps each unfinished host to the reason.
 
         Raises:
-            HostError: No host finished for `seconds`, or the user cancelled.
+            HostError: No host finished for `seconds` times `KUBE_HA_TIMEOUT_FACTOR`, or the user cancelled.
         """
+        try:
+            seconds = scale_timeout(seconds)
+        except ValueError as error:
+            raise HostError(str(error)) from None
         shown, fewest, deadline = "", None, time.monotonic() + seconds
         while True:
             try:

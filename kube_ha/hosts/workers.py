@@ -7,7 +7,6 @@ from typing import Final
 from kube_ha.hosts.fleet import Fleet, Host
 from kube_ha.hosts.nodes import Nodes
 from kube_ha.hosts.session import encode
-from kube_ha.hosts.ssh import HostError
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.node.agent.cloud import NotFoundError
 from kube_ha.node.agent.kubernetes import nodes
@@ -36,11 +35,7 @@ class WorkerRollout:
         self._switch([*idle, *broken])
         self._await([host for host in fleet.workers if host in broken or host not in outdated])
         for host in (host for host in outdated if host not in broken):
-            self._reporter.progress(f"{host.name}: draining")
-            try:
-                self._nodes.drain(registered[host.name])
-            except HostError as error:
-                self._reporter.warn(f"{host.name}: continuing with pods that were not evicted: {error}")
+            self._nodes.drain(registered[host.name], self._reporter)
             self._switch([host])
             self._await([host])
 

@@ -45,11 +45,11 @@ class HostSettings(Group):
     address: str
     """Fixed IPv4 address on one of the server's interfaces, at which the other hosts reach it."""
     role: HostRole = HostRole.CONTROL_PLANE
-    """What the host runs. Control plane hosts also run etcd, unless some hosts have the role `etcd`."""
+    """Role of the host. Control plane hosts also run etcd, unless some hosts have the role `etcd`."""
     zone: str | None = Field(default=None, pattern=ZONE)
-    """What fails together with the host, such as a rack or a hypervisor. Default: the host's name."""
+    """Failure domain of the host, such as a rack or a hypervisor. Default: the host's name."""
     group: str | None = None
-    """For a worker: name of an entry of `workers`, which supplies labels, taints and kubelet settings."""
+    """Name of the entry of `workers` that gives a worker its labels, taints and kubelet settings."""
     ssh: Destination | None = None
     """SSH destination as [user@]host[:port], or an alias from your SSH configuration. Default: `address`."""
     host_key: str | None = None

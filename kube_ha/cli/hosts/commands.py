@@ -1,7 +1,6 @@
 """CLI behavior that is specific to the user's own servers."""
 
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from typing import Final
 
 from kube_ha.cli.api_access import Forwarding
@@ -16,22 +15,24 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.snapshots import request_and_wait
 from kube_ha.cli.stack_state import CONTROL_PLANES, Resource, outputs_of
 from kube_ha.cli.status.model import Instance
-from kube_ha.components.hosts.releases import ROLES
+from kube_ha.components.hosts.self_managed.releases import ROLES
 from kube_ha.hosts import recovery, survey
 from kube_ha.hosts.fleet import Fleet, Host
+from kube_ha.hosts.session import agent_problem
 from kube_ha.hosts.ssh import HostError, Ssh
 from kube_ha.hosts.waiting import Reporter
-from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.etcd.snapshots import RequestKind
 from kube_ha.node.hosts.release import HostRole
 from kube_ha.settings.stack import Settings
 from kube_ha.toolchain.progress import print_info, warn
 
 LOG_LINES: Final = 2000
+START_OR_REPLACE: Final = 'Start the host, or replace it (docs/hosts.md, "Replace, add and remove hosts")'
 
 
 class HostsCommands(CloudCommands):
     has_account = False
+    has_existing_machines = True
 
     def check_machines(self, engine: Engine, settings: Settings) -> list[Finding]:
         uid = outputs_of(engine.resources(), "random:index/randomId:RandomId", f"{engine.cluster}-uid").get("hex", "")
@@ -60,8 +61,8 @@ class HostsCommands(CloudCommands):
 
     def prepare_restore(self, engine: Engine, *, dry_run: bool, yes: bool) -> bool:
         fleet = open_fleet(engine)
-        with suppress(CloudError):
-            return bool(fleet.store.call("store_members"))
+        if fleet.has_store():
+            return True
         try:
             names = ", ".join(host.name for host in recovery.reached_members(fleet))
             print_info(
@@ -106,16 +107,15 @@ def describe(fleet: Fleet, host: Host) -> Instance:
     try:
         status = fleet[host].call("status")
     except HostError as error:
-        return Instance(host.name, host.name, role, host.zone, problem=str(error).removeprefix(f"{host.name}: "))
-    agent, reason = status["agent"], ""
-    if host.role is not HostRole.WORKER and not (agent and agent["ready"]):
-        reason = f"{agent['phase']}: {agent['message']}" if agent else "the agent is not running"
+        reason = str(error).removeprefix(f"{host.name}: ")
+        return Instance(host.name, host.name, role, host.zone, problem=reason, next_step=START_OR_REPLACE)
+    agent = status["agent"]
     return Instance(
         id=status["release"] if agent else host.name,
         machine=host.name,
         role=role,
         zone=host.zone,
         outdated=status["release"] != host.release,
-        problem=reason,
+        problem="" if host.role is HostRole.WORKER else agent_problem(agent),
         ready=bool(agent and agent["ready"]),
     )

@@ -7,7 +7,7 @@ from functools import cache
 from kube_ha.cli import component_state
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
-from kube_ha.components.hosts.resources import HOST
+from kube_ha.components.hosts.self_managed.resources import HOST
 from kube_ha.hosts.fleet import Fleet, Host, Inventory
 from kube_ha.hosts.ssh import Target
 from kube_ha.node.hosts.release import Release

@@ -178,7 +178,9 @@ def cluster_problems(observed: Observations, machines: Sequence[MachineStatus]) 
         )
     for machine in machines:
         if not machine.healthy:
-            yield Issue(f"{machine.name}: {machine.state}", READ_LOG.format(machine=machine.name, stack=stack))
+            instance = find_instance(observed, machine.name)
+            next_step = (instance and instance.next_step) or READ_LOG.format(machine=machine.name, stack=stack)
+            yield Issue(f"{machine.name}: {machine.state}", next_step)
     for part in observed.parts:
         if part.problem:
             yield Issue(f"{part.name}: {part.problem}", "See the cluster's page in the cloud's console")

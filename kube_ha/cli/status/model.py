@@ -26,6 +26,8 @@ class Instance:
     problem: str = ""
     ready: bool = False
     """Whether the cloud currently reports the machine's kube-ha agent as ready. False can also mean unknown."""
+    next_step: str = ""
+    """Advice for `problem`. Empty if the user should read the machine's log."""
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""What the provider does for each type of resource. Inputs are strings, most of them JSON."""
+"""Create, update and delete each type of the provider's resources. Inputs are strings, most of them JSON."""
 
 import json
 import os

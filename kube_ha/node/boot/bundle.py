@@ -24,7 +24,7 @@ EXCLUDED: Final = (
     *("boot/bare_source.py", "boot/bundle.py"),
     *("boot/worker.py", "boot/worker_files.py", "kubernetes/draining.py", "kubernetes/worker_drain.py"),
     "kubernetes/configuring.py",
-    "hosts",
+    *("hosts", "platforms/hosts.py"),
 )
 """Files and folders that are left out of the agent's archive: build tools, and code that only workers or existing hosts
 run. Changing them therefore does not replace control plane nodes in a cloud.

@@ -25,3 +25,8 @@ def interface_with(address: str) -> dict[str, Any]:
         if any(entry.get("local") == address for entry in interface.get("addr_info", ())):
             return dict(interface)
     raise StepError(f"no network interface has the address {address}. Restore it, or change it in kube-ha:hosts")
+
+
+def drain_arguments(node: str, seconds: int) -> tuple[str, ...]:
+    """Return kubectl's arguments for evicting all pods of a node within `seconds`."""
+    return "drain", node, "--ignore-daemonsets", "--delete-emptydir-data", "--force", f"--timeout={seconds}s"

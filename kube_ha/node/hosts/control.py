@@ -25,7 +25,7 @@ from kube_ha.node.boot import worker
 from kube_ha.node.health import AGENT_PORT, API_PORT
 from kube_ha.node.hosts import layout, probes, switch, units
 from kube_ha.node.hosts.adapter import Hosts
-from kube_ha.node.hosts.commands import run
+from kube_ha.node.hosts.commands import interface_with, run
 from kube_ha.node.hosts.release import Bucket, Release, Roster
 from kube_ha.node.hosts.store.keeper import list_members
 from kube_ha.node.hosts.store.member import MemberFolder
@@ -65,6 +65,13 @@ class Control:
             "joined": Path(worker.CERTIFICATE).exists(),
             "has_etcd_data": any(Paths().etcd_volume.glob("*/member/wal/*.wal")),
         }
+
+    def holds_virtual_address(self) -> bool:
+        """Return whether the virtual address is on this host's interface. The other hosts keep it on `lo`."""
+        if not (self._release.machine and (balancing := self._release.machine.balancing)):
+            return False
+        addresses = {entry.get("local") for entry in interface_with(self._release.address)["addr_info"]}
+        return balancing.virtual_address.partition("/")[0] in addresses
 
     def set_roster(self, roster: str) -> None:
         write(layout.ROSTER, Roster.model_validate_json(roster).encode(), mode=0o644)

@@ -19,13 +19,12 @@ from kube_ha.node.boot.machine import Machine, Peer, Role
 from kube_ha.node.health import API_PORT
 from kube_ha.node.hosts import layout
 from kube_ha.node.hosts.bucket_copy import BucketCopy
-from kube_ha.node.hosts.commands import interface_with, run
+from kube_ha.node.hosts.commands import drain_arguments, interface_with, run
 from kube_ha.node.hosts.release import HostRole, Release, Roster
 from kube_ha.node.hosts.store.service import read_status
 
 DRAIN_SECONDS: Final = 300
 """Time for evicting a control plane node's pods. It must be well within the lock's `rolling.LOCK_SECONDS`."""
-DRAIN_OPTIONS: Final = ("--ignore-daemonsets", "--delete-emptydir-data", "--force", f"--timeout={DRAIN_SECONDS}s")
 
 
 def adapt(common: Sequence[Step]) -> Iterator[Step]:
@@ -168,7 +167,7 @@ class InPlace(Step):
             write(cordon_marker(context), b"")
         context.log(self.name, "evicting this node's pods")
         server = (f"--kubeconfig=/{KUBECONFIG}", f"--server=https://{context.machine.address}:{API_PORT}")
-        run("kubectl", *server, "drain", name, *DRAIN_OPTIONS, timeout=DRAIN_SECONDS + 30)
+        run("kubectl", *server, *drain_arguments(name, DRAIN_SECONDS), timeout=DRAIN_SECONDS + 30)
 
 
 def cordon_marker(context: Context) -> Path:

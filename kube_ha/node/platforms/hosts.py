@@ -6,16 +6,15 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from kube_ha.node.agent.cloud import Cloud
+from kube_ha.node.hosts import layout
 from kube_ha.node.platform_spec import Platform
 
 if TYPE_CHECKING:
     from kube_ha.node.agent.step import Step
 
-OBJECTS: Final = "/var/lib/kube-ha/objects"
-
 
 def connect(bucket: str) -> Cloud:
-    from kube_ha.node.hosts import adapter, layout, release
+    from kube_ha.node.hosts import adapter, release
 
     return adapter.Hosts(release.Release.read(layout.CURRENT))
 
@@ -30,11 +29,11 @@ PLATFORM: Final = Platform(
     connect=connect,
     # The key of an uploaded file is artifacts/<sha256>/<name>.
     fetch=(
-        f'{{ cp "{OBJECTS}/$KEY" "$FILE" 2>/dev/null'
-        ' || cp "/opt/kube-ha/files/$(echo "$KEY" | cut -d/ -f2)" "$FILE"; }'
+        f'{{ cp "{layout.WORKER_OBJECTS}/$KEY" "$FILE" 2>/dev/null'
+        f' || cp "{layout.FILES}/$(echo "$KEY" | cut -d/ -f2)" "$FILE"; }}'
     ),
     worker_boot=f"""\
-TOKEN=$(cat {OBJECTS}/hosts/join-token)
+TOKEN=$(cat {layout.WORKER_OBJECTS}/hosts/join-token)
 PROVIDER_ID=hosts:///$(uname -n)
 """,
     region=lambda zone: "hosts",

@@ -41,6 +41,7 @@ def test_the_first_host_dies_and_is_reinstalled(cluster):
     with clients.writing(cluster):
         cluster["a"].cut_power()
     assert len(cluster.address_holders()) == 1
+    assert "Start the host, or replace it" in cluster.cli("status", fails=True).output
     cluster["a"].install()
     FOUND["a"] = cluster["a"].fingerprint()
     untouched = cluster.agent("b")["incarnation"]

@@ -8,7 +8,13 @@ import pytest
 from kube_ha.components.registry import Cloud
 from tests.support.program.stacks import NAMES, settings_of
 
-SDKS = {Cloud.LOCAL: None, Cloud.AWS: "pulumi_aws", Cloud.AZURE: "pulumi_azure_native", Cloud.GCP: "pulumi_gcp"}
+SDKS = {
+    Cloud.LOCAL: None,
+    Cloud.HOSTS: None,
+    Cloud.AWS: "pulumi_aws",
+    Cloud.AZURE: "pulumi_azure_native",
+    Cloud.GCP: "pulumi_gcp",
+}
 
 PROGRAMS = {
     cloud: {

@@ -16,7 +16,8 @@ SUFFIX_LENGTH = 8
 LONG = "stack-of-the-whole-house"
 
 
-@pytest.mark.parametrize("stack", IN_A_CLOUD)
+# A stack on existing hosts creates no resource that a cloud names.
+@pytest.mark.parametrize("stack", [stack for stack in IN_A_CLOUD if not settings_of(stack).hosts])
 def test_longest_stack_name_fits_the_resource_name_limits(stack: str) -> None:
     assert len(LONG) == MAX_LENGTH
     check(LONG, settings_of(stack).cloud)

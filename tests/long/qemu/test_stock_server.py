@@ -15,7 +15,7 @@ from tests.support.hosts import application, site
 from tests.support.hosts.cluster import HostsCluster
 from tests.support.machines import clone as clones
 from tests.support.qemu import server
-from tests.support.qemu.guest import booted, install_qemu
+from tests.support.qemu.guest import SLOWDOWN, booted, install_qemu
 
 pytestmark = pytest.mark.timeout(5400)
 
@@ -23,6 +23,8 @@ STATE = "ls -A /opt /etc/systemd/system /var/lib; ip -brief link; ip route; sysc
 
 
 class GuestCluster(HostsCluster):
+    hang_seconds = 4500
+
     def __init__(self, guest, folder, api_port):
         super().__init__(SimpleNamespace(config=folder / "ssh_config"), folder / "kube-ha")
         self.guest, self.api_port = guest, api_port
@@ -73,7 +75,7 @@ def cluster(tmp_path_factory):
 def test_up_gives_a_cluster_that_runs_applications(cluster):
     print(cluster.shell("uname -r"))
     assert cluster.shell("stat --file-system --format=%T /sys/fs/cgroup").strip() == "cgroup2fs"
-    cluster.up()
+    cluster.up(KUBE_HA_TIMEOUT_FACTOR=str(SLOWDOWN))
     assert cluster.nodes() == {"a": "Ready"}
     application.deploy(cluster)
     application.assert_connected(cluster)

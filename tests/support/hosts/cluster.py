@@ -14,11 +14,12 @@ from kube_ha.waiting import wait_until
 from tests.support.hosts.site import PREFIX, VIRTUAL
 from tests.support.machines.stack import CommandResult
 
-HANG_SECONDS = 1800
 PASSPHRASE = "a passphrase for the state of a test"  # noqa: S105
 
 
 class HostsCluster:
+    hang_seconds = 1800
+
     def __init__(self, site, clone, name="site"):
         self.site, self.clone, self.name = site, clone, name
         self.hosts = []
@@ -63,7 +64,7 @@ class HostsCluster:
         started = time.monotonic()
         with self.start(*command, **options) as process:
             try:
-                output, _ = process.communicate(timeout=HANG_SECONDS)
+                output, _ = process.communicate(timeout=self.hang_seconds)
             finally:
                 process.kill()
         assert (process.returncode != 0) == fails, f"{command} ended with {process.returncode}:\n{output}"

@@ -1,5 +1,7 @@
 """The order of a rollout's requests, with hosts that only record them."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from kube_ha.hosts import removal, rollout, waiting
@@ -24,6 +26,7 @@ def entry(name, address=None):
 class Hosts:
     def __init__(self, monkeypatch):
         self.statuses, self.requests, self.blocked, self.has_store = {}, [], [], False
+        self.holders = "a"
         monkeypatch.setattr(Session, "call", lambda session, method, **_: self.call(session.name, method))
         monkeypatch.setattr(waiting, "POLL_SECONDS", 0)
         monkeypatch.setattr(rollout, "SILENT_AGENT_SECONDS", 0)
@@ -35,6 +38,8 @@ class Hosts:
         self.has_store |= method == "found_store"
         if method == "store_members" and not self.has_store:
             raise CloudError("no quorum")
+        if method == "holds_virtual_address":
+            return name in self.holders
         if method == "get":
             raise NotFoundError
         return {"status": self.statuses[name], "blocked_ports": self.blocked, "sync_milliseconds": 1}.get(method, [1])
@@ -85,6 +90,26 @@ def test_a_blocked_port_stops_the_rollout_before_any_host_starts(hosts):
     with pytest.raises(HostError, match="a cannot reach b on tcp/2380, udp/8472"):
         hosts.run(is_first=True, a=BLANK, b=BLANK, c=BLANK)
     assert hosts.asked_to("switch") == []
+
+
+def test_several_holders_of_the_virtual_address_fail_the_rollout(hosts, monkeypatch):
+    monkeypatch.setattr(rollout, "VRRP_SECONDS", 0)
+    hosts.holders = "ac"
+    with pytest.raises(HostError, match=r"a, c: these hosts all hold the virtual address\nAllow VRRP"):
+        hosts.run(is_first=True, a=BLANK, b=BLANK, c=BLANK)
+
+
+def test_the_timeout_factor_lengthens_a_wait(monkeypatch):
+    seconds = iter(range(100))
+    monkeypatch.setattr(waiting, "time", SimpleNamespace(monotonic=lambda: next(seconds)))
+    monkeypatch.setattr(waiting, "POLL_SECONDS", 0)
+    monkeypatch.setenv("KUBE_HA_TIMEOUT_FACTOR", "3")
+    with pytest.raises(HostError, match="no progress for 30 s"):
+        Reporter(print, print).wait(lambda: {"a": "starting"}, "", 10)
+    assert next(seconds) > 30
+    monkeypatch.setenv("KUBE_HA_TIMEOUT_FACTOR", "slow")
+    with pytest.raises(HostError, match="KUBE_HA_TIMEOUT_FACTOR=slow is invalid"):
+        Reporter(print, print).wait(dict, "")
 
 
 def test_a_removed_host_stays_until_it_has_left_but_a_moved_host_does_not():

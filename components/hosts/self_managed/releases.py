@@ -6,6 +6,7 @@ from typing import Final
 from kube_ha.control_plane import machine_document
 from kube_ha.control_plane.machine_document import Cluster, Identity
 from kube_ha.control_plane.secret_readers import readers
+from kube_ha.hosts.ports import has_overlay
 from kube_ha.node.boot.machine import Balancing, Peer, Role
 from kube_ha.node.hosts import layout
 from kube_ha.node.hosts.release import STORE_CA, WRAPPING_KEY, Archives, HostRole, Overlay, Release, WorkerSettings
@@ -13,7 +14,6 @@ from kube_ha.node.kubernetes.certificates import parse_ca
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL, REGION_LABEL, ZONE_LABEL, region
 from kube_ha.releases import NEWEST_ETCD, release
 from kube_ha.settings.hosts import HostSettings, runs_member
-from kube_ha.settings.self_managed import NetworkPlugin
 from kube_ha.toolchain import cloud_images, host_artifacts
 from kube_ha.toolchain.artifacts import Artifact
 from kube_ha.toolchain.image import catalogue, container_images
@@ -33,7 +33,6 @@ def build(
     placed = tuple(machine_document.artifact(file) for file in needed if file.name not in ARCHIVES)
     network = settings.network
     overlay = Overlay(pod_cidr=str(network.pod_cidr), service_cidr=str(network.service_cidr), port=network.vxlan_port)
-    has_overlay = host.role is not HostRole.ETCD and settings.network_plugin is NetworkPlugin.REFERENCE
     common = Release(
         uid=cluster.uid,
         name=host.name,
@@ -42,7 +41,7 @@ def build(
         role=host.role,
         archives=Archives(userland=userland, libraries=libraries, agent=agent),
         files=placed,
-        overlay=overlay if has_overlay else None,
+        overlay=overlay if has_overlay(settings, host.role) else None,
         etcd_device=host.etcd_device or "",
     )
     if role is None:

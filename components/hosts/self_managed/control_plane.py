@@ -9,9 +9,9 @@ import pulumi
 import pulumi_random as random
 
 from kube_ha.components.base import ControlPlaneArgs
-from kube_ha.components.hosts import files as host_files
-from kube_ha.components.hosts import releases
-from kube_ha.components.hosts.resources import HOST, ROLLOUT, STORE_OBJECT, HostsResource
+from kube_ha.components.hosts.self_managed import files as host_files
+from kube_ha.components.hosts.self_managed import releases
+from kube_ha.components.hosts.self_managed.resources import HOST, ROLLOUT, STORE_OBJECT, HostsResource
 from kube_ha.components.inputs import unknown
 from kube_ha.components.platform_spec import UNKNOWN
 from kube_ha.components.self_managed import SelfManaged
