@@ -32,6 +32,7 @@ class Service:
         self._release, self._log = release, Log(console=None)
         self._store = objects.connect(release.address)
         self._credentials = Credentials(layout.STORE_CREDENTIALS)
+        self._ca = parse_ca(release.secrets[STORE_CA].encode(), STORE_CA)
         self._keeper: Keeper | None = None
         self._copy_problem: str | None = None
         self._synchronize_now = threading.Event()
@@ -93,7 +94,7 @@ class Service:
                 self._synchronize_now.wait(SYNCHRONIZE_SECONDS)
 
     def _renew_certificate(self) -> None:
-        self._credentials.ensure(parse_ca(self._release.secrets[STORE_CA].encode(), STORE_CA), self._release.address)
+        self._credentials.ensure(self._ca, self._release.address)
 
     def _publish(self, problem: str | None) -> None:
         self._log.changed("store", problem or "healthy")
