@@ -15,11 +15,20 @@ pytestmark = pytest.mark.timeout(3600)
 FOUND = {}
 
 
-def test_up_with_a_worker_in_another_subnet(cluster):
+def test_up_fails_while_a_firewall_drops_vrrp(cluster):
     add_three(cluster)
     leave_out_add_ons(cluster)
     FOUND["w"] = cluster.add("w", "10.210.2.11", role="worker", group="web").fingerprint()
     cluster.settings["workers"] = [{"name": "web", "labels": {"tier": "front"}}]
+    rule = "chain input { type filter hook input priority 0; ip protocol vrrp drop; }"
+    for name in "abc":
+        cluster[name].inside("nft", f"table ip firewall {{ {rule}; }}")
+    assert "a, b, c: these hosts all hold the virtual address" in cluster.up(fails=True).output
+    for name in "abc":
+        cluster[name].inside("nft", "delete table ip firewall")
+
+
+def test_up_resumes_and_joins_a_worker_in_another_subnet(cluster):
     cluster.up()
     assert cluster.kubectl("get", "nodes", "--selector=tier=front", "--output=name").split() == ["node/w"]
     application.deploy(cluster)

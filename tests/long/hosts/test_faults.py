@@ -17,15 +17,9 @@ def has(cluster, name):
     return f"configmap/{name}" in cluster.kubectl("get", "configmaps", "--output=name").split()
 
 
-def test_up_fails_until_the_firewall_allows_vrrp(cluster):
+def test_up(cluster):
     add_three(cluster)
     leave_out_add_ons(cluster)
-    rule = "chain input { type filter hook input priority 0; ip protocol vrrp drop; }"
-    for name in "abc":
-        cluster[name].inside("nft", f"table ip firewall {{ {rule}; }}")
-    assert "a, b, c: these hosts all hold the virtual address" in cluster.up(fails=True).output
-    for name in "abc":
-        cluster[name].inside("nft", "delete table ip firewall")
     cluster.up()
     application.deploy(cluster)
     application.assert_connected(cluster)

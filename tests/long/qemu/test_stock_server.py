@@ -13,6 +13,7 @@ import pytest
 from kube_ha.toolchain.cache import binary
 from tests.support.hosts import application, site
 from tests.support.hosts.cluster import HostsCluster
+from tests.support.hosts.fixtures import leave_out_add_ons
 from tests.support.machines import clone as clones
 from tests.support.qemu import server
 from tests.support.qemu.guest import SLOWDOWN, booted, install_qemu
@@ -30,6 +31,7 @@ class GuestCluster(HostsCluster):
         self.guest, self.api_port = guest, api_port
         self.settings["scenario"] = "development"
         del self.settings["loadBalancer"]
+        leave_out_add_ons(self)
 
     def __getitem__(self, name):
         return self
