@@ -18,6 +18,7 @@ from kube_ha.node.hosts.store.tls import CONNECT_SECONDS, Credentials
 
 CLOCK_SECONDS: Final = 30.0
 """Time after which the hosts' clocks are read again."""
+STEP_SECONDS: Final = 1.0
 
 
 class FileClient:
@@ -26,6 +27,7 @@ class FileClient:
     def __init__(self, credentials: Credentials, addresses: Callable[[], Sequence[str]]) -> None:
         self._credentials, self._addresses = credentials, addresses
         self._clock: tuple[float, float] | None = None
+        self._own_offset = 0.0
 
     def write(self, open_source: Callable[[], IO[bytes]]) -> tuple[str, int]:
         """Return a new file's name and size once a majority has the file on disk. Slower hosts finish afterwards."""
@@ -68,11 +70,14 @@ class FileClient:
 
     def time(self) -> float:
         """Return the median of the hosts' clocks, so that one wrong clock cannot make all snapshots look expired."""
-        if self._clock is None or time.monotonic() - self._clock[0] > CLOCK_SECONDS:
+        # NTP often steps a new server's clock. The agent would then compare the new time with the cached old time.
+        own_offset = time.time() - time.monotonic()
+        is_stepped = abs(own_offset - self._own_offset) > STEP_SECONDS
+        if self._clock is None or is_stepped or time.monotonic() - self._clock[0] > CLOCK_SECONDS:
             offsets = [offset for offset in parallel_map(self._offset, self._addresses()) if offset is not None]
             if not offsets:
                 raise CloudError("cannot read the time, because no host of the store responds")
-            self._clock = (time.monotonic(), statistics.median_low(offsets))
+            self._clock, self._own_offset = (time.monotonic(), statistics.median_low(offsets)), own_offset
         return time.monotonic() + self._clock[1]
 
     def _offset(self, address: str) -> float | None:
