@@ -3,6 +3,7 @@
 import json
 import threading
 import time
+from contextlib import suppress
 from dataclasses import asdict, dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Final
@@ -89,6 +90,11 @@ def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> Threa
     """
 
     class Handler(BaseHTTPRequestHandler):
+        def handle(self) -> None:
+            # A health check that timed out has closed its connection. A traceback would only clutter the agent's log.
+            with suppress(ConnectionError):
+                super().handle()
+
         def do_GET(self) -> None:
             if self.path == "/metrics":
                 self._answer(METRICS, context.metrics.render())
