@@ -88,8 +88,8 @@ class CaRotation(Rotation):
         pod_trust.wait_for_ca_bundle(engine)
 
     def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
-        declaration = deployed_declaration(engine)
-        if declaration and cloud_commands.for_cloud(declaration["cloud"]).has_existing_machines:
+        cloud = (deployed_declaration(engine) or {}).get("cloud")
+        if cloud and cloud_commands.for_cloud(cloud).has_existing_machines:
             return
         if current.signing != current.next_step.signing and (workers := pod_trust.workers_with_old_bundle(engine)):
             print_info(
