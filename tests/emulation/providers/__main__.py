@@ -16,6 +16,7 @@ from importlib import import_module
 from importlib.metadata import version
 
 from kube_ha.offline.plugins.mock_provider import MockProvider, Plugin, serve
+from tests.emulation.providers.bridge import Bridge
 from tests.emulation.providers.published import SpecMockProvider
 
 
@@ -24,8 +25,7 @@ def plugin(name: str) -> Plugin:
     sdk_version, module = version(f"pulumi-{name}"), f"tests.emulation.providers.{name.replace('-', '_')}"
     match name:
         case "aws":
-            provider: Plugin = import_module(f"{module}.provider").MockAwsProvider(sdk_version)
-            return provider
+            return Bridge(import_module(f"{module}.provider").MockAwsProvider(sdk_version))
         case "azure-native" | "gcp":
             return SpecMockProvider(import_module(f"{module}.package").package(sdk_version))
     return MockProvider(sdk_version, import_module(f"kube_ha.offline.plugins.{name}.kinds").KINDS)
