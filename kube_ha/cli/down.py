@@ -13,13 +13,21 @@ from kube_ha.local.provider.client import root
 from kube_ha.toolchain.progress import console, print_info
 
 
-def down(engine: Engine) -> int:
+def down(engine: Engine, *, confirmed_name: str = "") -> int:
     """Destroy the stack. After a failure, running the command again resumes the deletion.
 
+    Args:
+        confirmed_name: The stack's name, which confirms the deletion without a prompt.
+
     Raises:
-        RefusedError: A local stack was created from another clone of the repository, or the user did not confirm the
-            deletion of a cloud stack.
+        RefusedError: `confirmed_name` is not the stack's name, a local stack was created from another clone of the
+            repository, or the user did not confirm the deletion of a cloud stack.
     """
+    if confirmed_name and confirmed_name != engine.stack:
+        raise RefusedError(
+            f"nothing was changed, because --confirm {confirmed_name} does not match the stack {engine.stack}. Give"
+            " --stack and --confirm the same name"
+        )
     resources = engine.resources()
     local = stack_state.is_local(resources)
     if local:
@@ -38,12 +46,13 @@ def down(engine: Engine) -> int:
         )
     else:
         print_deletion_plan(engine.stack, resources)
-        if not local:
+        if not local and not confirmed_name:
             confirm(
                 engine.stack,
                 "delete the cluster and its data",
-                f"Run `kube-ha down --stack {engine.stack}` in a terminal",
+                f"To delete without a prompt, run `kube-ha down --stack {engine.stack} --confirm {engine.stack}`",
             )
+        if not local:
             remaining = disable_cloud_protections(engine, resources)
             buckets = cloud_commands.for_cloud(configuration.load_settings(engine).cloud).kept_buckets(resources)
             provider_guards.disable(engine, resources)

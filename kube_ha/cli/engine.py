@@ -11,10 +11,16 @@ from kube_ha.cli import login
 from kube_ha.toolchain.cache import binary
 
 READ_ONLY_COMMANDS: Final = ("config get", "preview", "stack export", "stack output")
+LOCAL_STACK: Final = "local"
 
 
 class EngineError(Exception):
     """A Pulumi command or another operation on the stack failed."""
+
+
+def stack_names(repository: Path) -> list[str]:
+    """Return the names of the stacks that have a file in `stacks/`."""
+    return sorted(path.name.split(".")[1] for path in (repository / "stacks").glob("Pulumi.*.yaml"))
 
 
 class Engine:
@@ -24,7 +30,7 @@ class Engine:
     """
 
     def __init__(self, stack: str, repository: Path) -> None:
-        stacks = sorted(path.name.split(".")[1] for path in (repository / "stacks").glob("Pulumi.*.yaml"))
+        stacks = stack_names(repository)
         if stack not in stacks:
             raise EngineError(
                 f"stack {stack} not found: there is no file stacks/Pulumi.{stack}.yaml. Available stacks:"
@@ -69,7 +75,16 @@ class Engine:
             )
 
     def select(self) -> None:
-        """Select the stack, and create it if it does not exist."""
+        """Create the stack if it does not exist, and select it.
+
+        In a project without a stack `local`, an existing selection is kept, because it is the default of all commands.
+        """
+        if LOCAL_STACK not in stack_names(self.repository):
+            stacks = json.loads(self.read("stack", "ls", "--json"))
+            if any(stack["current"] for stack in stacks):
+                if self.stack not in (stack["name"] for stack in stacks):
+                    self.read("stack", "init", "--no-select", self.stack)
+                return
         self.read("stack", "select", "--create", self.stack)
 
     def read(self, *arguments: str, typed: str | None = None) -> str:

@@ -49,7 +49,15 @@ def expand_home(_: type, tokens: Sequence[Token]) -> Path:
 
 
 DEFAULT_STACK: Final = "local"
-Stack = Annotated[str, Parameter(name=("--stack", "-s"), help="Name of the Pulumi stack.")]
+"""Default of `--stack`. In a project without this stack, `running.run` passes the stack that is selected in Pulumi."""
+Stack = Annotated[
+    str,
+    Parameter(
+        name=("--stack", "-s"),
+        help="Name of the Pulumi stack.",
+        show_default=lambda name: f"{name} if it exists, or else the selected stack",
+    ),
+]
 Cluster = Annotated[
     str,
     Parameter(

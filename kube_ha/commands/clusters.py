@@ -192,8 +192,18 @@ def cis(*, stack: Stack = DEFAULT_STACK, as_json: Json = False, cluster: Cluster
 
 
 @command(CLUSTERS)
-def down(*, stack: Stack = DEFAULT_STACK) -> int:
-    """Destroy the stack. Lists the data that is deleted and the resources that are kept."""
+def down(*, stack: Stack = DEFAULT_STACK, confirm: str | None = None) -> int:
+    """Destroy the stack. Lists the data that is deleted and the resources that are kept.
+
+    Unless the stack is local, asks you to type its name.
+
+    Parameters
+    ----------
+    confirm
+        Name of the stack, to delete it without a prompt. With any other name, nothing is changed.
+    """
     from kube_ha.cli.down import down
 
-    return down(open_stack(stack))
+    if confirm == "":
+        raise UsageError(f"nothing was changed, because --confirm is empty. To delete {stack}, give that name")
+    return down(open_stack(stack), confirmed_name=confirm or "")

@@ -10,6 +10,11 @@ from kube_ha.commands.base import EXIT_CODES
 from kube_ha.commands.old_forms import OLD_NAMES
 
 SHARED = ("--stack", "--cluster", "--json", "--yes")
+DEFAULT_STACK_RULE = """\
+The default stack is `local`. In a project without that stack, a command uses the stack that is selected in Pulumi, and
+prints its name on standard error. That is `PULUMI_STACK`, or else the stack that `pulumi stack ls` marks in the same
+shell, or else the project's only stack once `kube-ha up` has created it.
+`kube-ha up --stack` leaves an existing selection unchanged there."""
 
 
 def lines() -> Iterator[str]:
@@ -21,7 +26,7 @@ def lines() -> Iterator[str]:
     shared = {argument.name: argument for name in COMMANDS for argument in arguments[name] if argument.name in SHARED}
     yield "Shared options:\n"
     yield from (f"- `{name}`: {shared[name].parameter.help}" for name in SHARED)
-    yield "\nThe default stack is `local`."
+    yield f"\n{DEFAULT_STACK_RULE}"
     group = None
     for name in sorted(COMMANDS, key=lambda name: COMMANDS[name].group.sort_key):
         if group is not COMMANDS[name].group:

@@ -12,14 +12,16 @@ from cyclopts import CycloptsError
 
 from kube_ha import sudo
 from kube_ha.commands import COMMANDS, UsageError, app
-from kube_ha.commands.base import Command, module_command
-from kube_ha.places import adapt_commands, find_project, is_installed
+from kube_ha.commands.base import DEFAULT_STACK, Command, module_command
+from kube_ha.places import FILE, adapt_commands, find_project, is_installed
 
 FAILED: Final = 1
 INVALID_ARGUMENTS: Final = 2
 
 WRITTEN_FOLDERS: Final = (".state", "stacks", "build", "monitoring")
 OUTPUT_OPTIONS: Final = ("file", "folder", "output")
+INSTEAD_OF_STACK: Final = ("bucket", "inventory")
+"""Options with which a command needs no stack."""
 
 
 def run(words: Sequence[str], *, prepare: bool = True) -> int:
@@ -28,12 +30,18 @@ def run(words: Sequence[str], *, prepare: bool = True) -> int:
     Pass `prepare=False` if the tools are already installed and the environment is already set up.
     """
     try:
-        function, arguments = parse(words)
-        if prepare and function.__module__.startswith(__package__):
-            if (user := sudo.invoking_user(find_project())) is not None:
-                return run_for_sudo_user(user, arguments)
-            if status := prepare_command(words[0], COMMANDS[words[0]], arguments):
-                return status
+        function, arguments = parse(words, defaults=False)
+        needs_stack = lacks_stack(arguments)
+        arguments.apply_defaults()
+        prepare = prepare and function.__module__.startswith(__package__)
+        if prepare and (user := sudo.invoking_user(find_project())) is not None:
+            return run_for_sudo_user(user, arguments)
+        if needs_stack:
+            # A missing stack must not hide that the command cannot run here at all.
+            require_emulators(words[0], COMMANDS[words[0]], arguments)
+            arguments.arguments["stack"] = default_stack()
+        if prepare and (status := prepare_command(words[0], COMMANDS[words[0]], arguments)):
+            return status
         return function(*arguments.args, **arguments.kwargs) or 0
     except UsageError as error:
         return report(error, INVALID_ARGUMENTS)
@@ -43,22 +51,51 @@ def run(words: Sequence[str], *, prepare: bool = True) -> int:
         return report(error, FAILED)
 
 
-def parse(words: Sequence[str]) -> tuple[Callable[..., int | None], BoundArguments]:
+def parse(words: Sequence[str], *, defaults: bool = True) -> tuple[Callable[..., int | None], BoundArguments]:
     try:
         function, arguments, _ = app.parse_args(list(words), print_error=False, exit_on_error=False)
     except CycloptsError as error:
         name = f" {words[0]}" if words[0] in COMMANDS else ""
         raise UsageError(f"{error} See `kube-ha{name} --help`") from None
-    arguments.apply_defaults()
+    if defaults:
+        arguments.apply_defaults()
     return function, arguments
 
 
-def prepare_command(name: str, needs: Command, arguments: BoundArguments) -> int:
-    """Install the tools and set the environment variables that a command needs. Return the exit status."""
+def lacks_stack(given: BoundArguments) -> bool:
+    """Return whether the command needs a stack, and the command line names none."""
+    stack = given.signature.parameters.get("stack")
+    if stack is None or stack.default != DEFAULT_STACK or "stack" in given.arguments:
+        return False
+    return not any(given.arguments.get(name) for name in INSTEAD_OF_STACK)
+
+
+def default_stack() -> str:
+    """Return `local` if the project has that stack, or else the stack that is selected in Pulumi.
+
+    Outside a project, return `local`, because the commands for local machines need no project.
+    """
+    project, file = find_project(), f"Pulumi.{DEFAULT_STACK}.yaml"
+    if (project / "stacks" / file).is_file() or (project / file).is_file() or not (project / FILE).is_file():
+        return DEFAULT_STACK
+    from kube_ha.cli import selected_stack
+
+    try:
+        return selected_stack.choose(project)
+    except selected_stack.NoStackError as error:
+        raise UsageError(str(error)) from None
+
+
+def require_emulators(name: str, needs: Command, arguments: BoundArguments) -> None:
     if (needs.emulated or arguments.arguments.get("emulated")) and is_installed():
         raise UsageError(
             f"`kube-ha {name}` uses the cloud emulators, which are not installed. Run it in a git clone of kube-ha"
         )
+
+
+def prepare_command(name: str, needs: Command, arguments: BoundArguments) -> int:
+    """Install the tools and set the environment variables that a command needs. Return the exit status."""
+    require_emulators(name, needs, arguments)
     if (stack := arguments.arguments.get("stack")) is None:
         return 0
     from kube_ha.toolchain.environment import local_networks, no_proxy_variables

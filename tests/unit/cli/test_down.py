@@ -13,6 +13,7 @@ from kube_ha.cli.aws import leftovers as aws_leftovers
 from kube_ha.cli.aws import session as aws_session
 from kube_ha.cli.engine import EngineError
 from kube_ha.cli.refused import RefusedError
+from kube_ha.commands import clusters, old_forms, running
 from tests.support.cli.engines import LOCAL_RESOURCES, DeployedEngine, resource
 
 
@@ -77,7 +78,7 @@ def test_stack_with_a_cloud_resource_is_not_local() -> None:
     [
         (True, "prod-aws", ""),
         (True, "prod-azure", "nothing was changed, because the name that you typed did not match prod-aws"),
-        (False, "", "nothing was changed: confirmation requires a terminal. Run `kube-ha down --stack prod-aws` in a"),
+        (False, "", "nothing was changed: confirmation requires a terminal.* --stack prod-aws --confirm prod-aws`"),
     ],
 )
 def test_cloud_stack_is_destroyed_only_after_its_name_is_typed(
@@ -90,6 +91,40 @@ def test_cloud_stack_is_destroyed_only_after_its_name_is_typed(
     with pytest.raises(RefusedError, match=refused) if refused else nullcontext():
         down.down(engine)
     assert engine.commands == ([] if refused else ["state unprotect", "destroy"])
+
+
+def test_confirmed_name_destroys_a_cloud_stack_without_a_terminal(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr(sys.stdin, "isatty", lambda: False, raising=False)
+    monkeypatch.setattr(down, "kubeconfig_path", lambda stack: tmp_path / stack)
+    monkeypatch.setattr(down, "disable_cloud_protections", lambda engine, _: engine.commands.append("unlock") or [])
+    engine = DeployedEngine(resource("aws:ec2/vpc:Vpc", "network"))
+    monkeypatch.setattr(clusters, "open_stack", lambda _: engine)
+    variables = {"STACK": "prod-aws", "CONFIRM": "prod-aws"}
+    assert running.run(old_forms.from_make("down", variables), prepare=False) == 1, "an exported variable is ignored"
+    assert engine.commands == []
+    assert running.run(old_forms.from_make("down", {**variables, "KUBE_HA_TYPED": "CONFIRM"}), prepare=False) == 0
+    assert engine.commands == ["unlock", "state unprotect", "destroy"]
+
+
+@pytest.mark.parametrize("resources", [LOCAL_RESOURCES, [resource("aws:ec2/vpc:Vpc", "network")], []])
+@pytest.mark.parametrize(
+    ("name", "message"), [("prod", "--confirm prod does not match the stack prod-aws"), ("", "--confirm is empty")]
+)
+def test_another_name_changes_nothing(
+    resources: list[dict[str, Any]],
+    name: str,
+    message: str,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    engine = DeployedEngine(*resources)
+    monkeypatch.setattr(clusters, "open_stack", lambda _: engine)
+    monkeypatch.setattr(down.interrupted, "release_lock", lambda _: pytest.fail("the lock was released"))
+    assert running.run(["down", "--stack", "prod-aws", "--confirm", name], prepare=False) != 0
+    assert f"nothing was changed, because {message}" in capsys.readouterr().err
+    assert engine.commands == []
 
 
 def test_pod_volumes_are_listed_after_the_destroy(
