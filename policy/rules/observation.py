@@ -1,10 +1,10 @@
 """Rules for logs, metrics and alarms."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kube_ha.policy.clusters import AKS, EKS, GKE, MANAGED
-from kube_ha.policy.properties import Properties
+from kube_ha.policy.properties import UNKNOWN, Properties, UndecidedError
 from kube_ha.policy.resources import CONTROL_PLANE, Resource, Stack
 from kube_ha.policy.rule import Config, Framework, Identifier, Severity, checkov, resource_rule, stack_rule
 
@@ -49,7 +49,7 @@ def clusters_log_the_control_plane(cluster: Resource, stack: Stack, config: Conf
             )
     elif cluster.is_a(AKS):
         settings = stack.referring_to(cluster, "resourceUri", *DIAGNOSTICS)
-        if not any(keeps_audit(setting.properties) for setting in settings):
+        if not keeps_audit([setting.properties for setting in settings]):
             yield (
                 "the AKS cluster's audit log is not stored; add a DiagnosticSetting with the category kube-audit"
                 " or kube-audit-admin."
@@ -58,12 +58,27 @@ def clusters_log_the_control_plane(cluster: Resource, stack: Stack, config: Conf
         yield from missing_gke_components(properties, "loggingConfig.enableComponents")
 
 
-def keeps_audit(setting: Properties) -> bool:
-    return any(
-        log.flag("enabled") is not False
-        and (log.text("category") in AUDIT_LOGS or log.text("categoryGroup") in ("allLogs", "audit"))
-        for log in setting.groups("logs")
-    )
+def keeps_audit(settings: Sequence[Properties]) -> bool:
+    """Return whether an Azure diagnostic setting stores the audit log.
+
+    Raises:
+        UndecidedError: The answer depends on an unknown value.
+    """
+    # In a preview, each property that the program does not set is unknown. Check the settings that list logs first.
+    for setting in sorted(settings, key=lambda setting: setting.values.get("logs") is UNKNOWN):
+        if any(is_audit(log) and log.flag("enabled") is not False for log in setting.groups("logs")):
+            return True
+    return False
+
+
+def is_audit(log: Properties) -> bool:
+    """Return whether a log entry selects the audit log. An entry has a category or a category group, never both."""
+    for path, accepted in (("category", AUDIT_LOGS), ("categoryGroup", ("allLogs", "audit"))):
+        if log.values.get(path) not in (UNKNOWN, None, ""):
+            return log.text(path) in accepted
+    if UNKNOWN in (log.values.get("category"), log.values.get("categoryGroup")):
+        raise UndecidedError(log.full_path("category"))
+    return False
 
 
 def missing_gke_components(cluster: Properties, path: str) -> Iterator[str]:

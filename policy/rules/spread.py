@@ -154,10 +154,15 @@ def declared_zones(cluster: Resource, stack: Stack) -> set[str]:
 def aks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
     pools = list(cluster.properties.groups("agentPoolProfiles"))
     pools += [pool.properties for pool in stack.referring_to(cluster, "resourceName", AKS_POOL)]
+    # The provider does not return `resourceName`. A pool that sets it as plain text may belong to any cluster.
+    pools += [
+        pool.properties
+        for pool in stack.of_type(AKS_POOL)
+        if not pool.properties.has("resourceName") and not any(stack.sources(pool, "resourceName", AKS))
+    ]
     for pool in pools:
-        zones = set(pool.texts("availabilityZones"))
-        if pool.text("mode") == "System" and len(zones) < needed:
-            name = pool.text("name") or "(unnamed)"
+        if pool.text("mode") == "System" and len(zones := set(pool.texts("availabilityZones"))) < needed:
+            name = pool.values.get("name") if isinstance(pool.values.get("name"), str) else "(unnamed)"
             yield (
                 f"the AKS system node pool {name} has {len(zones)} zone(s); list {needed} zones in its"
                 " availabilityZones."
