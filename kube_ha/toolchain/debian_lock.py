@@ -45,8 +45,7 @@ PURPOSES: Final[Mapping[str, tuple[str, ...]]] = {
 
 PURPOSES_BY_SUITE: Final[Mapping[str, Mapping[str, tuple[str, ...]]]] = {
     SUITE: PURPOSES,
-    # gpgv verifies the SSM agent's package. Debian 13 no longer installs it by default.
-    NEWER_SUITE: {"machines": (*PURPOSES["machines"], "gpgv")},
+    NEWER_SUITE: {"machines": PURPOSES["machines"]},
 }
 
 STANDALONE_PURPOSE: Final = "nginx"

@@ -46,7 +46,7 @@ NAME: Final = "debian-packages"
 PATH: Final = "/opt/kube-ha/packages/debian.tar"
 """Path where a cloud machine stores the tar file with its extra Debian packages."""
 
-ROLES: Final = ("master", "member")
+ROLES: Final = ("master",)
 
 INDEX: Final = "Packages"
 WANTED: Final = "wanted"

@@ -124,7 +124,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             self.provisions if self.args.workers_version in ("", version) else provide(self.args.workers_version)
         )
         installer = [user_data.session_manager_script()] if self.settings.machines.worker_session_manager else []
-        self.worker_files = [*worker_provisions.worker_files, *installer]
+        # Workers download in this order and stop at a failure. Shell access must not wait for the other files.
+        self.worker_files = [*installer, *worker_provisions.worker_files]
         self.to_save[user_data.CHECKSUMS] = {**provisions.checksums, **worker_provisions.checksums}
 
     @property

@@ -45,10 +45,10 @@ from kube_ha.node.boot.machine import Machine
 
 def all_steps() -> tuple[Step, ...]:
     return (
+        SessionManager(),  # Give operators shell access, even if a later step is stuck.
         Kernel(),  # Apply the kernel settings that pods and etcd need.
         Healing(),  # Monitor later steps: restart components, set Node conditions, replace the machine.
         Diagnosis(),  # Name the cause of a failure: a full disk, a component that exits, a wrong clock.
-        SessionManager(),  # Give operators shell access, even if a later step is stuck.
         Volume(),  # Attach, check and mount the volume. This proves that the previous instance is off.
         Identity(),  # Take over the IP address of the previous instance.
         Secrets(),  # Fetch the etcd CAs with the machine's own role.

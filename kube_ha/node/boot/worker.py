@@ -145,7 +145,6 @@ def cloud_config(worker: Worker) -> dict[str, list[Any]]:
         ],
     }
     if fetches(worker, worker_session_manager.PROGRAM):
-        config["packages"] += worker_session_manager.PACKAGES
         config["runcmd"].append(worker_session_manager.START)
     return config
 

@@ -118,14 +118,10 @@ def test_apt_reads_the_archive_as_a_repository(repository: Path, tmp_path: Path)
     assert list((folder / "cache").glob("haproxy*.deb"))
 
 
-@pytest.mark.parametrize(
-    ("suite", "role", "names"),
-    [("trixie", Role.MASTER, "haproxy nftables gpgv"), ("trixie", Role.MEMBER, "gpgv"), ("bookworm", Role.MEMBER, "")],
-)
-def test_packages_depend_on_the_release_and_the_role(context, apt, monkeypatch, *, suite, role, names) -> None:
+@pytest.mark.parametrize("suite", ["trixie", "bookworm"])
+def test_repository_depends_on_the_release(context, apt, monkeypatch, suite) -> None:
     monkeypatch.setattr(platform, "freedesktop_os_release", lambda: {"VERSION_CODENAME": suite})
-    context.machine = context.machine.model_copy(update={"role": role})
     Packages().run(context)
     calls = "\n".join(apt(0))
-    assert calls.partition("--no-install-recommends ")[2] == names
+    assert calls.partition("--no-install-recommends ")[2] == "haproxy nftables"
     assert ("/trixie/sources.list" in calls) is (suite == "trixie")

@@ -2,9 +2,12 @@
 
 import base64
 import os
+import shutil
 import subprocess
+import sys
+import threading
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -12,10 +15,11 @@ from pathlib import Path
 import pytest
 
 from kube_ha.node.agent.base.background import Background
-from kube_ha.node.agent.machine import session_manager
+from kube_ha.node.agent.machine import session_manager, signed_package
 from kube_ha.node.agent.machine.session_manager import SessionManager, ensure_running
 from kube_ha.node.agent.machine.session_manager_key import FINGERPRINT, KEY
 from kube_ha.node.agent.step import Context, StepError
+from kube_ha.node.agent.steps import steps_of
 from kube_ha.node.boot import worker_session_manager
 from kube_ha.node.boot.machine import Role
 from tests.support.agent.fixtures import idle_member
@@ -24,6 +28,19 @@ from tests.support.rendering.fixtures import program
 
 CONTROL = (
     f"Package: amazon-ssm-agent\nVersion: {session_manager.VERSION}\nArchitecture: all\nMaintainer: t\nDescription: t\n"
+)
+PROGRAMS = (
+    "curl",
+    "diff",
+    "dpkg",
+    "dpkg-deb",
+    "dpkg-split",
+    "ldconfig",
+    "mktemp",
+    "rm",
+    "sh",
+    "start-stop-daemon",
+    "tar",
 )
 
 
@@ -77,7 +94,23 @@ def master(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
         (tmp_path / "var/lib/dpkg" / folder).mkdir(parents=True)
     (tmp_path / "var/lib/dpkg/status").touch()
     monkeypatch.setattr(context.services, "start", lambda unit, wait: (tmp_path / "started").write_text(unit))
+    # Debian 13's image has no gpgv.
+    (tmp_path / "bin").mkdir()
+    for name in PROGRAMS:
+        (tmp_path / "bin" / name).symlink_to(shutil.which(name, path=f"{os.defpath}:/usr/sbin:/sbin"))
+    (tmp_path / "bin/python3").symlink_to(sys.executable)
+    monkeypatch.setenv("PATH", str(tmp_path / "bin"))
     return context
+
+
+@contextmanager
+def dpkg_lock(root: Path) -> Iterator[subprocess.Popen]:
+    """Hold dpkg's lock in another process, as apt does, until that process's standard input is closed."""
+    script = "import fcntl, sys; fcntl.lockf(lock := open(sys.argv[1], 'w'), fcntl.LOCK_EX); print(); sys.stdin.read()"
+    command = [sys.executable, "-uc", script, root / "var/lib/dpkg/lock-frontend"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+        holder.stdout.readline()
+        yield holder
 
 
 def test_signed_package_is_installed_and_started(master: Context, bucket: Bucket) -> None:
@@ -88,7 +121,7 @@ def test_signed_package_is_installed_and_started(master: Context, bucket: Bucket
 
 
 def test_package_not_signed_by_aws_is_not_installed(master: Context, bucket: Bucket) -> None:
-    with pytest.raises(StepError, match=r"amazon-ssm-agent\.deb is not signed by AWS: .*No public key"):
+    with pytest.raises(StepError, match=r"amazon-ssm-agent\.deb is not signed by AWS: .*does not match"):
         ensure_running(master, bucket.source)
     assert not (master.paths.root / "usr").exists()
 
@@ -97,11 +130,51 @@ def test_tampered_package_is_not_installed(master: Context, bucket: Bucket) -> N
     content = bucket.package.read_bytes()
     bucket.package.write_bytes(content[:-1] + b"x")
     try:
-        with pytest.raises(StepError, match="BAD signature"):
+        with pytest.raises(StepError, match="does not match the package"):
             ensure_running(master, bucket.source, bucket.key)
     finally:
         bucket.package.write_bytes(content)
     assert not (master.paths.root / "usr").exists()
+
+
+def test_installation_waits_for_the_lock_of_dpkg(master: Context, bucket: Bucket) -> None:
+    root = master.paths.root
+    with dpkg_lock(root) as holder:
+        with pytest.raises(signed_package.PackageError, match=r"another process has held .*lock-frontend"):
+            signed_package.install(bucket.package, root, lock_seconds=0.3)
+        assert not (root / "usr").exists()
+        threading.Timer(1, holder.stdin.close).start()
+        ensure_running(master, bucket.source, bucket.key)
+    assert (root / "usr/bin/amazon-ssm-agent").is_file()
+
+
+@pytest.mark.parametrize("armor", ["--armor", "--no-armor"])
+@pytest.mark.parametrize("digest", ["SHA1", "SHA256", "SHA384", "SHA512"])
+def test_signatures_of_gnupg_are_accepted(bucket: Bucket, tmp_path: Path, digest: str, armor: str) -> None:
+    signature = tmp_path / "sig"
+    bucket.gpg(armor, f"--digest-algo={digest}", "--detach-sign", f"--output={signature}", str(bucket.package))
+    signed_package.verify(bucket.package, signature, bucket.key)
+
+
+def test_no_changed_or_truncated_signature_is_accepted(bucket: Bucket, tmp_path: Path) -> None:
+    original, signature = Path(f"{bucket.package}.sig").read_bytes(), tmp_path / "sig"
+    ((_, body),) = signed_package.packets(original)
+    hashed_end = len(original) - len(body) + 6 + int.from_bytes(body[4:6])
+    # The bytes between the hashed fields and the RSA value are only hints.
+    signed_positions = [*range(len(original) - len(body), hashed_end), *range(len(original) - 255, len(original))]
+    changed = [original[:at] + bytes([original[at] ^ 1]) + original[at + 1 :] for at in signed_positions]
+    for content in (*changed, *(original[:end] for end in range(len(original))), b"<Error>AccessDenied</Error>"):
+        signature.write_bytes(content)
+        with pytest.raises(signed_package.PackageError):
+            signed_package.verify(bucket.package, signature, bucket.key)
+
+
+def test_self_signature_of_the_key_of_aws_is_verified() -> None:
+    """This is a real signature by AWS's signing software."""
+    key, user, signature = (body for _, body in signed_package.packets(base64.b64decode(KEY)))
+    content = b"\x99" + len(key).to_bytes(2) + key + b"\xb4" + len(user).to_bytes(4) + user
+    assert signed_package.is_signed(content, signature, key, kind=0x13)
+    assert not signed_package.is_signed(content, signature, key), "a certification does not sign a document"
 
 
 def test_failed_download_causes_only_a_one_line_warning(master: Context) -> None:
@@ -121,18 +194,21 @@ def test_signing_key_has_the_fingerprint_that_aws_publishes(tmp_path: Path) -> N
 
 
 def test_step_applies_to_control_plane_nodes_and_etcd_machines_on_aws(master: Context) -> None:
-    assert SessionManager().applies(master.machine)
+    assert steps_of(master.machine)[0].name == SessionManager.name, "no other step may delay the shell"
     assert not SessionManager().applies(master.machine.model_copy(update={"cloud": "local"}))
     assert SessionManager().applies(master.machine.model_copy(update={"role": Role.MEMBER}))
 
 
 @pytest.mark.parametrize("trusted", [True, False])
-def test_worker_script_installs_only_a_signed_package(bucket: Bucket, tmp_path: Path, trusted: bool) -> None:
-    log = tmp_path / "log"
-    for name in ("cloud-init", "dpkg", "systemctl"):
-        program(tmp_path / name, f'echo "{name} $*" >> {log}')
-    script = worker_session_manager.script(bucket.source, bucket.key if trusted else KEY)
-    environment = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "HOME": str(tmp_path)}
-    result = subprocess.run(["sh"], input=script, env=environment, text=True, capture_output=True, check=False)
+def test_worker_script_installs_only_a_signed_package(master: Context, bucket: Bucket, trusted: bool) -> None:
+    root = master.paths.root
+    for name in ("cloud-init", "systemctl"):
+        program(root / "bin" / name, f'echo "{name} $*" >> {root}/log')
+    script = worker_session_manager.script(bucket.source, bucket.key if trusted else KEY, str(root))
+    with dpkg_lock(root) as holder:
+        (release := threading.Timer(1, holder.stdin.close)).start()
+        result = subprocess.run(["sh", "-c", script], text=True, capture_output=True, check=False)
+        release.join()
     assert (result.returncode == 0) is trusted, result.stderr
-    assert ("dpkg --install agent.deb\nsystemctl enable --now" in log.read_text()) is trusted
+    assert (root / "usr/bin/amazon-ssm-agent").exists() is trusted
+    assert ("systemctl enable --now" in (root / "log").read_text()) is trusted

@@ -92,7 +92,7 @@ def test_autoscaler_image_is_mirrored_only_when_enabled() -> None:
     assert key not in {resource.inputs["key"] for resource in built("dev-aws") if resource.type == worker.OBJECT}
 
 
-def test_control_plane_nodes_and_etcd_machines_get_the_debian_packages() -> None:
-    """Control plane nodes need the etcd proxy, and on Debian 13 all machines need gpgv."""
+def test_only_control_plane_nodes_get_the_debian_packages() -> None:
     for machine in documents("prod-aws").values():
-        assert any(file["path"].startswith(packages.FOLDER) for file in machine["artifacts"])
+        has_packages = any(file["path"].startswith(packages.FOLDER) for file in machine["artifacts"])
+        assert has_packages is (machine["role"] == "master")

@@ -29,7 +29,8 @@ def test_workers_get_session_manager_only_on_request(enabled):
     config = json.loads(
         user_data(of_type(registered, "LaunchTemplate")["small-aws-workers-general"]).partition("\n")[2]
     )
-    assert ("gpgv" in config["packages"]) is enabled
+    (downloads,) = (file["content"] for file in config["write_files"] if file["path"].endswith("kube-ha-obtain"))
+    assert ("kube-ha-session-manager" in downloads.partition("files() {\n")[2].splitlines()[0]) is enabled
     assert any("/usr/local/sbin/kube-ha-session-manager" in command for command in config["runcmd"]) is enabled
     assert (
         "ssmmessages:OpenDataChannel" in inputs_of(registered, "RolePolicy")["small-aws-worker"]["policy"]

@@ -74,6 +74,7 @@ def test_command_with_a_bucket_needs_no_stack(project, monkeypatch):
 
 def test_missing_emulators_are_reported_before_a_missing_stack(project, monkeypatch, capsys):
     monkeypatch.setattr(running, "is_installed", lambda: True)
+    monkeypatch.setattr("os.execv", lambda *_: pytest.fail("the benchmark was started"))
     assert running.run(["bench"], prepare=False) == 2
     assert "Run it in a git clone" in capsys.readouterr().err
 

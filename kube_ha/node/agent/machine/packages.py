@@ -7,20 +7,16 @@ import os
 import platform
 import shutil
 import subprocess
-from collections.abc import Collection
 from pathlib import Path
 from typing import Final
 
 from kube_ha.node.agent.base.files import sha256_of, write
 from kube_ha.node.agent.step import Context, Step, StepError
-from kube_ha.node.boot.machine import Artifact, Machine, Role
+from kube_ha.node.boot.machine import Artifact, Machine
 
 FOLDER: Final = "/opt/kube-ha/packages/"
 PACKAGE_LIST: Final = "wanted"
 """Name of the file in a package archive that lists the Debian packages to install, one per line."""
-
-MEMBER_PACKAGES: Final = ("gpgv",)
-"""The only listed packages that a dedicated etcd machine needs."""
 
 MASKED_SERVICES: Final = ("haproxy.service",)
 """systemd services to mask, so that installing their Debian packages does not start them. The agent runs these programs
@@ -49,8 +45,7 @@ class Packages(Step):
             digest = sha256_of(archive).encode()
             if marker.is_file() and marker.read_bytes() == digest:
                 continue
-            only = MEMBER_PACKAGES if context.machine.role is Role.MEMBER else None
-            if installed := install(archive, archive.with_suffix(""), only):
+            if installed := install(archive, archive.with_suffix("")):
                 context.log(self.name, f"installed {', '.join(installed)}")
             write(marker, digest)
 
@@ -65,11 +60,10 @@ def mask(unit: Path) -> None:
         unit.symlink_to("/dev/null")
 
 
-def install(archive: Path, folder: Path, only: Collection[str] | None = None) -> list[str]:
+def install(archive: Path, folder: Path) -> list[str]:
     """Unpack the APT repository in `archive` into `folder`, install the packages it lists, and return their names.
 
-    If the archive has a folder for this machine's Debian release, that folder is the repository. `only` limits the
-    packages to install.
+    If the archive has a folder for this machine's Debian release, that folder is the repository.
 
     Raises:
         StepError: A command failed. The message includes its last output lines.
@@ -79,9 +73,7 @@ def install(archive: Path, folder: Path, only: Collection[str] | None = None) ->
     run("tar", "--extract", "--no-same-owner", "--file", str(archive), "--directory", str(folder))
     release = folder / platform.freedesktop_os_release().get("VERSION_CODENAME", "")
     folder = release if release.is_dir() else folder
-    names = [name for name in (folder / PACKAGE_LIST).read_text().split() if only is None or name in only]
-    if not names:
-        return []
+    names = (folder / PACKAGE_LIST).read_text().split()
     sources = folder / "sources.list"
     # The repository is trusted because the archive's SHA-256 was checked against the machine configuration.
     sources.write_text(f"deb [trusted=yes] file:{folder} ./\n")

@@ -2,19 +2,17 @@
 
 Debian's EC2 image does not include the SSM agent. The package comes from AWS's regional bucket through the VPC's S3
 endpoint, and is installed only if AWS signed it. The step runs in the background, and a failure is only a warning.
+It needs no other step, because a shell matters most on a machine that is stuck.
 """
 
-import base64
 import platform
 import shutil
-import subprocess
-import time
 import urllib.request
 from pathlib import Path
 from typing import Final
 
 from kube_ha.node.agent.base.background import Background
-from kube_ha.node.agent.machine import packages
+from kube_ha.node.agent.machine import signed_package
 from kube_ha.node.agent.machine.session_manager_key import KEY
 from kube_ha.node.agent.step import Context, Step, StepError
 from kube_ha.node.boot.machine import Machine
@@ -66,21 +64,14 @@ def ensure_running(context: Context, source: str = SOURCE, key: str = KEY) -> No
         package, signature = folder / f"{PACKAGE}.deb", folder / f"{PACKAGE}.deb.sig"
         fetch(url, package)
         fetch(f"{url}.sig", signature)
-        await_gpgv()
         verify(package, signature, key)
-        packages.run("dpkg", f"--root={root}", "--install", str(package))
+        try:
+            signed_package.install(package, root)
+        except signed_package.PackageError as error:
+            raise StepError(str(error)) from None
         shutil.rmtree(folder)
     context.services.start(UNIT, wait=False)
     context.log(SessionManager.name, f"{PACKAGE} {VERSION} is installed and started")
-
-
-def await_gpgv() -> None:
-    """Wait for the `packages` step to install gpgv, which Debian 13's image lacks."""
-    deadline = time.monotonic() + packages.TIMEOUT_SECONDS
-    while shutil.which("gpgv") is None:
-        if time.monotonic() > deadline:
-            raise StepError(f"cannot verify the {PACKAGE} package, because gpgv is not installed yet")
-        time.sleep(1)
 
 
 def fetch(url: str, path: Path) -> None:
@@ -92,10 +83,8 @@ def fetch(url: str, path: Path) -> None:
 
 
 def verify(package: Path, signature: Path, key: str) -> None:
-    keyring = package.with_name("keyring.gpg")
-    keyring.write_bytes(base64.b64decode(key))
-    command = ["gpgv", "--keyring", str(keyring), str(signature), str(package)]
-    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
-    if result.returncode != 0:
+    try:
+        signed_package.verify(package, signature, key)
+    except signed_package.PackageError as error:
         package.unlink()
-        raise StepError(f"{package.name} is not signed by AWS: {result.stderr.strip().splitlines()[-1]}")
+        raise StepError(f"{package.name} is not signed by AWS: {error}") from None

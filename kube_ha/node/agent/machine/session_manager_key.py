@@ -26,4 +26,4 @@ GaL/S2xTex25ZaNQaKXv2JUmriGycpCjIaniEHz60bBN1kSgO0m0a5Yg3X9Qw+ezt51oPi6H6NdE0IwN
 eRNTht/+zKPxk4iDYibpQ804cPfA0mJBODwzqL5BBfVJ0/rLtQ2ymuHaqKbKEc0KuJ6vWMoH9qlMBlv5YiZeUw5Ls2uuaxhKTUYrCE4LuUlAtNW63+/T
 P+ciBg1bq5H5aBn5tSCYVw==
 """
-"""AWS's public signing key for the SSM agent package, as a base64-encoded keyring for `gpgv`."""
+"""AWS's public signing key for the SSM agent package, as a base64-encoded OpenPGP keyring."""
