@@ -26,7 +26,10 @@ def plugin(name: str) -> Plugin:
     match name:
         case "aws":
             return Bridge(import_module(f"{module}.provider").MockAwsProvider(sdk_version))
-        case "azure-native" | "gcp":
+        case "azure-native":
+            azure: Plugin = import_module(f"{module}.provider").MockAzureProvider(sdk_version)
+            return azure
+        case "gcp":
             return SpecMockProvider(import_module(f"{module}.package").package(sdk_version))
     return MockProvider(sdk_version, import_module(f"kube_ha.offline.plugins.{name}.kinds").KINDS)
 

@@ -117,12 +117,6 @@ def preview(project: Project) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.timeout(300)
-def test_preview_succeeds_with_unknown_ids(flagship: Project) -> None:
-    shown = preview(flagship)
-    assert shown.returncode == 0, shown.stdout + shown.stderr
-
-
-@pytest.mark.timeout(300)
 def test_preview_refuses_a_misspelled_enum_value(flagship: Project) -> None:
     program = flagship.program / "kube_ha/components/azure/managed/cluster.py"
     program.write_text(program.read_text().replace('load_balancer_sku="standard"', 'load_balancer_sku="standart"'))

@@ -60,6 +60,13 @@ class Api:
     def name_property(self) -> str:
         return list(self.parameters)[-1]
 
+    @cached_property
+    def is_nested(self) -> bool:
+        """Whether the path has several parameters after its last namespace. The provider then adds no name suffix."""
+        (template,) = (text for text in self.builder.__code__.co_consts if isinstance(text, str) and text[:1] == "/")
+        _, namespace, rest = template.lower().rpartition("microsoft.")
+        return bool(namespace) and bool(rest.count("{") > 1)
+
     def identity(self, properties: Mapping[str, Any], subscription: str) -> str:
         """Return the Azure resource ID, which is the path of the create request.
 

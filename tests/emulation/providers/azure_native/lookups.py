@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from kube_ha.offline.plugins.mock_provider import Properties
+from tests.emulation.providers.azure_native import records
 from tests.emulation.providers.azure_native.outputs import TENANT, stable_uuid
 from tests.emulation.providers.ledger import Ledger
 from tests.emulation.providers.published import Config
@@ -13,7 +14,6 @@ from tests.emulation.providers.published import Config
 SUBSCRIPTION: Final = "00000000-0000-4000-8000-000000000002"
 AKS_SERVER_ID: Final = "6dae42f8-4368-4678-94ff-3960e28e3630"
 """Application ID of the AKS server in Entra ID. It is the same in every tenant."""
-CLUSTER: Final = "azure-native:containerservice:ManagedCluster"
 
 
 def client(args: Properties, config: Config) -> dict[str, Any]:
@@ -26,13 +26,7 @@ def client(args: Properties, config: Config) -> dict[str, Any]:
 
 
 def managed_cluster(args: Properties, config: Config) -> dict[str, Any]:
-    name = args["resourceName"]
-    for entry in Ledger.from_environment().entries(CLUSTER):
-        if entry.identity.endswith(
-            f"/{args['resourceGroupName']}/providers/Microsoft.ContainerService/managedClusters/{name}"
-        ):
-            return entry.state
-    raise ValueError(f"managed cluster {name} does not exist")
+    return find(records.CLUSTER, args["resourceGroupName"], args["resourceName"])
 
 
 def credentials(args: Properties, config: Config) -> dict[str, Any]:
@@ -57,25 +51,20 @@ def kubeconfigs(name: str, host: str) -> dict[str, Any]:
 
 
 def virtual_network(args: Properties, config: Config) -> dict[str, Any]:
-    network = find_network_resource("VirtualNetwork", args["resourceGroupName"], args["virtualNetworkName"])
-    subnets = [
-        {"id": entry.identity, "name": entry.identity.rpartition("/")[2], **entry.state}
-        for entry in Ledger.from_environment().entries("azure-native:network:Subnet")
-        if entry.identity.lower().startswith(f"{network['id'].lower()}/")
-    ]
-    return {**network, "subnets": subnets}
+    return find("azure-native:network:VirtualNetwork", args["resourceGroupName"], args["virtualNetworkName"])
 
 
 def route_table(args: Properties, config: Config) -> dict[str, Any]:
-    return find_network_resource("RouteTable", args["resourceGroupName"], args["routeTableName"])
+    return find("azure-native:network:RouteTable", args["resourceGroupName"], args["routeTableName"])
 
 
-def find_network_resource(kind: str, group: str, name: str) -> dict[str, Any]:
-    id_suffix = f"/resourcegroups/{group}/providers/microsoft.network/{kind}s/{name}".lower()
-    for entry in Ledger.from_environment().entries(f"azure-native:network:{kind}"):
-        if entry.identity.lower().endswith(id_suffix):
-            return {**entry.state, "id": entry.identity, "name": name}
-    raise ValueError(f"ResourceNotFound: {kind} {name} in resource group {group} does not exist")
+def find(token: str, group: str, name: str) -> dict[str, Any]:
+    ledger = Ledger.from_environment()
+    for entry in ledger.entries(token):
+        _, _, _, _, entry_group, *_, entry_name = entry.identity.lower().split("/")
+        if (entry_group, entry_name) == (group.lower(), name.lower()):
+            return records.read(ledger, entry)
+    raise ValueError(f"ResourceNotFound: {token.rpartition(':')[2]} {name} in resource group {group} does not exist")
 
 
 LOOKUPS: Final[Mapping[str, Callable[[Properties, Config], Properties]]] = {

@@ -35,6 +35,7 @@ def typespec_properties(model: Any) -> shapes.Properties:
                     shape=shape(hint),
                     required=type(None) not in typing.get_args(hint),
                     read_only=field._visibility == ["read"],
+                    write_only=bool(field._visibility) and "read" not in field._visibility,
                     is_discriminator=field._is_discriminator,
                 )
     return result

@@ -11,8 +11,17 @@ TENANT: Final = "72f988bf-0000-4000-8000-000000000001"
 SYSTEM_ASSIGNED: Final = "SystemAssigned"
 
 
+def reported_id(path: str) -> str:
+    """Return the ID that Azure reports for a request's path. AKS and resource groups each change its spelling."""
+    if path.rpartition("/providers/")[2].startswith("Microsoft.ContainerService/"):
+        return path.replace("/resourceGroups/", "/resourcegroups/")
+    return path if "/providers/" in path else path.replace("/resourcegroups/", "/resourceGroups/")
+
+
 def common(resource_id: str, inputs: Properties) -> dict[str, Any]:
     outputs: dict[str, Any] = {"name": resource_id.rsplit("/", 1)[1], "type": type_of(resource_id)}
+    if "location" in inputs:
+        outputs["location"] = inputs["location"].lower().replace(" ", "")
     if "identity" in inputs:
         outputs["identity"] = identities(resource_id, inputs["identity"])
     return outputs
@@ -56,13 +65,12 @@ def cluster(resource_id: str, inputs: Properties) -> dict[str, Any]:
     )
     return {
         **address,
-        "currentKubernetesVersion": f"{inputs.get('kubernetesVersion', '1.36')}.0",
+        "currentKubernetesVersion": f"{inputs['kubernetesVersion']}.0",
         "oidcIssuerProfile": {
             **inputs.get("oidcIssuerProfile", {}),
             "issuerURL": f"https://{region}.oic.prod-aks.azure.com/{TENANT}/{stable_uuid(resource_id, 'issuer')}/",
         },
-        "powerState": {"code": "Running"},
-        "provisioningState": "Succeeded",
+        "type": "Microsoft.ContainerService/ManagedClusters",
     }
 
 

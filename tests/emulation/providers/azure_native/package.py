@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from kube_ha.offline.plugins.mock_provider import UNKNOWN, Properties
-from tests.emulation.providers.azure_native import outputs, validation
+from tests.emulation.providers.azure_native import defaults, outputs, validation
 from tests.emulation.providers.azure_native.api import Api
 from tests.emulation.providers.azure_native.kinds import TYPES
 from tests.emulation.providers.azure_native.lookups import LOOKUPS, SUBSCRIPTION
@@ -24,7 +24,7 @@ REPLACED_FOR: Final = {
     "containerservice:AgentPool": ("gpuInstanceProfile", "vmSize"),
     "containerservice:ManagedCluster": (
         *("diskEncryptionSetID", "dnsPrefix", "fqdnSubdomain", "linuxProfile", "nodeResourceGroup", "windowsProfile"),
-        *("serviceCidr", "serviceCidrs", "dnsServiceIP", "podCidr", "outboundType"),
+        *("serviceCidr", "serviceCidrs", "dnsServiceIP", "podCidr", "podCidrs", "ipFamilies", "outboundType"),
         *("networkMode", "networkPlugin", "networkPluginMode", "networkDataplane", "networkPolicy"),
     ),
     "storage:StorageAccount": ("isHnsEnabled",),
@@ -50,17 +50,19 @@ def kind(token: str, api: Api) -> Kind:
     type_outputs = outputs.TYPE_OUTPUTS.get(token)
 
     def identify(inputs: Properties, config: Config) -> str:
-        return api.identity(with_assignment_name(token, inputs), config.get("subscriptionId", SUBSCRIPTION))
+        identity = api.identity(with_assignment_name(token, inputs), config.get("subscriptionId", SUBSCRIPTION))
+        return outputs.reported_id(identity)
 
     def build_outputs(identity: str, inputs: Properties, config: Config) -> dict[str, Any]:
-        return {**outputs.common(identity, inputs), **(type_outputs(identity, inputs) if type_outputs else {})}
+        filled_in = defaults.filled_in(token, inputs)
+        computed = type_outputs(identity, {**inputs, **filled_in}) if type_outputs else {}
+        return {**filled_in, **outputs.common(identity, inputs), **computed}
 
     return Kind(
         checked_against=api.sdk_description,
         check=lambda inputs: problems(token, api, inputs),
         identify=identify,
         outputs=build_outputs,
-        unforeseen=frozenset({"identity"}),
         named=None if token == ROLE_ASSIGNMENT or api.fixed_properties else api.name_property,
         fixed=frozenset({*api.parameters, IMMUTABLE_PROPERTY, *REPLACED_FOR.get(token, ())}),
         needs=lambda inputs, config: parent_ids(identify(inputs, config)),

@@ -61,6 +61,7 @@ class Property:
     shape: Shape
     required: bool
     read_only: bool
+    write_only: bool = False
     is_discriminator: bool = False
 
 
