@@ -52,6 +52,8 @@ class ControlPlaneArgs:
 
     None if the stack uses kube-ha's own Pulumi program.
     """
+    has_transforms: bool = False
+    """Whether the user passed transforms to `parent`. They run after the transforms of each resource."""
 
 
 class IncompleteNetworkError(SettingsError):

@@ -72,6 +72,7 @@ class Component(pulumi.ComponentResource):
             guard=lambda target: program.guard_upgrade(target, name),
             inputs=inputs,
             state=state,
+            has_transforms=bool(opts.transforms),
         )
         for output in OUTPUTS:
             setattr(self, output, getattr(plane, output))

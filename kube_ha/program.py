@@ -98,6 +98,7 @@ def control_plane(
     *,
     inputs: Resolved | None = None,
     state: Mapping[str, Any] | None = None,
+    has_transforms: bool = False,
 ) -> base.ControlPlane:
     """Validate the settings, compare them with those of the last update, and create the platform's control plane.
 
@@ -107,6 +108,7 @@ def control_plane(
         inputs: The arguments of the kube-ha component, if a user's program created one. That component is then the
             parent in `opts`.
         state: The stack's resources, if they were already read.
+        has_transforms: Whether the user passed transforms to the kube-ha component.
 
     Raises:
         RunError: The settings are invalid, or they cannot be applied to the running control plane.
@@ -158,6 +160,7 @@ def control_plane(
         account=providers.account_in(state, name, platform.cloud.account),
         network=inputs.network if inputs else NetworkSource.LITERAL,
         parent=parent,
+        has_transforms=has_transforms,
     )
     component = platform.component()(name, args, opts)
     if inputs:

@@ -1,13 +1,15 @@
 """Managed identities of an AKS cluster."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import pulumi
 from pulumi_azure_native import managedidentity
 
 from kube_ha.components.azure.placement import Placement
 from kube_ha.components.azure.roles import Role, after_propagation, assign
+from kube_ha.components.azure.unchanging import unchanging
+from kube_ha.components.deployed import Deployed
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -15,6 +17,7 @@ class IdentityArgs:
     place: Placement
     subnets: Mapping[str, pulumi.Input[str]]
     """Subnets that the cluster uses, as a map from a label (`nodes` or `api-server`) to the subnet's ID."""
+    deployed: Deployed = field(default_factory=Deployed)
 
 
 class Identity(pulumi.ComponentResource):
@@ -32,13 +35,17 @@ class Identity(pulumi.ComponentResource):
     """
     principal_id: pulumi.Output[str]
     kubelet: managedidentity.UserAssignedIdentity
+    kubelet_principal_id: pulumi.Output[str]
+    kubelet_client_id: pulumi.Output[str]
 
     def __init__(self, name: str, args: IdentityArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:azure:Identity", name, None, opts)
         self.args, self.child = args, pulumi.ResourceOptions(parent=self)
         control_plane = self.create_identity(f"{name}-control-plane")
         self.kubelet = self.create_identity(f"{name}-kubelet")
-        self.principal_id = control_plane.principal_id
+        self.principal_id = unchanging(control_plane, "principalId", control_plane.principal_id, args.deployed)
+        self.kubelet_principal_id = unchanging(self.kubelet, "principalId", self.kubelet.principal_id, args.deployed)
+        self.kubelet_client_id = unchanging(self.kubelet, "clientId", self.kubelet.client_id, args.deployed)
         operator_assignment = assign(
             f"{name}-hands-kubelets-theirs",
             Role.MANAGED_IDENTITY_OPERATOR,

@@ -1,7 +1,7 @@
 """Azure Backup for an AKS cluster: Kubernetes objects go to a storage account, and volumes to disk snapshots."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 import pulumi
@@ -12,6 +12,8 @@ from kube_ha.components.azure.managed.availability_settings import BackupPlan
 from kube_ha.components.azure.managed.backup_policy import CLUSTERS, policy
 from kube_ha.components.azure.placement import Placement
 from kube_ha.components.azure.roles import Role, after_propagation, assign, principal_of
+from kube_ha.components.azure.unchanging import unchanging
+from kube_ha.components.deployed import Deployed
 
 CONTAINER: Final = "backups"
 EXTENSION: Final = "azure-aks-backup"
@@ -34,6 +36,7 @@ class BackupsArgs:
     subscription: pulumi.Input[str]
     after: Sequence[pulumi.Resource] = ()
     """Resources that change the cluster first. AKS rejects a change while another is in progress."""
+    deployed: Deployed = field(default_factory=Deployed)
 
 
 class Backups(pulumi.ComponentResource):
@@ -136,7 +139,8 @@ class Backups(pulumi.ComponentResource):
         )
 
     def grant_vault_access(self) -> list[authorization.RoleAssignment]:
-        vault_principal = principal_of(self.vault, self.vault.identity)
+        principal = principal_of(self.vault, self.vault.identity)
+        vault_principal = unchanging(self.vault, "identity.principalId", principal, self.args.deployed)
         scopes = {"cluster": self.args.cluster.id, "snapshots": self.snapshots.id}
         return [
             assign(f"{self.name}-vault-reads-{label}", Role.READER, to=vault_principal, on=scope, opts=self.child)
@@ -156,6 +160,8 @@ class Backups(pulumi.ComponentResource):
         """Install the AKS backup extension, and give it write access to the storage account. Return that role
         assignment.
         """
+        deployed = self.args.deployed
+        endpoint = unchanging(self.account, "primaryEndpoints.blob", self.account.primary_endpoints.blob, deployed)
         extension = kubernetesconfiguration.Extension(
             self.name,
             extension_name=EXTENSION,
@@ -173,7 +179,7 @@ class Backups(pulumi.ComponentResource):
                 "configuration.backupStorageLocation.bucket": self.container.name,
                 "configuration.backupStorageLocation.config.resourceGroup": self.args.place.resource_group,
                 "configuration.backupStorageLocation.config.storageAccount": self.account.name,
-                "configuration.backupStorageLocation.config.storageAccountURI": self.account.primary_endpoints.blob,
+                "configuration.backupStorageLocation.config.storageAccountURI": endpoint,
                 "configuration.backupStorageLocation.config.subscriptionId": self.args.subscription,
                 # Shared keys are disabled, so the extension authenticates with its own identity.
                 "configuration.backupStorageLocation.config.useAAD": "true",
@@ -181,10 +187,11 @@ class Backups(pulumi.ComponentResource):
             },
             opts=self.within_cluster.merge(pulumi.ResourceOptions(depends_on=list(after))),
         )
+        principal = principal_of(extension, extension.aks_assigned_identity)
         return assign(
             f"{self.name}-agent-writes",
             Role.STORAGE_BLOB_DATA_CONTRIBUTOR,
-            to=principal_of(extension, extension.aks_assigned_identity),
+            to=unchanging(extension, "aksAssignedIdentity.principalId", principal, deployed),
             on=self.account.id,
             opts=self.child,
         )

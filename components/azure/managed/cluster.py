@@ -11,13 +11,14 @@ from pulumi_azure_native import containerservice as aks
 
 from kube_ha.components.azure.existing_network import ExistingNetwork
 from kube_ha.components.azure.identity import Identity
-from kube_ha.components.azure.managed import node_pools
+from kube_ha.components.azure.managed import listed_pools, node_pools, running
 from kube_ha.components.azure.managed.availability_settings import AvailabilitySettings
 from kube_ha.components.azure.managed.encryption import Encryption
 from kube_ha.components.azure.managed.node_pools import Nodes
 from kube_ha.components.azure.network import Network
 from kube_ha.components.azure.placement import Placement
-from kube_ha.components.deployed import Outputs
+from kube_ha.components.azure.unchanging import unchanging
+from kube_ha.components.deployed import Deployed, Outputs
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.node_pools import NodePool
 from kube_ha.settings.managed import CloudAddOn, MaintenanceSettings
@@ -57,6 +58,9 @@ class ClusterArgs:
     system_pool: Outputs = field(default_factory=dict)
     """The running system pool, whose zones and machines cannot change. Empty for a new cluster."""
     zone_pool_names: Mapping[str, str] | None = None
+    deployed: Deployed = field(default_factory=Deployed)
+    live: Outputs = field(default_factory=dict)
+    """The cluster as Azure reports it now. If empty, the cluster's list of pools is never ignored."""
 
 
 class Cluster(pulumi.ComponentResource):
@@ -87,8 +91,12 @@ class Cluster(pulumi.ComponentResource):
         for window, day in zip(WINDOWS, (days[0], days[-1]), strict=True):
             self.create_maintenance_window(window, day.title(), deleted_with_cluster)
         host = self.resource.fqdn if args.public_cidrs else self.resource.private_fqdn
-        self.host = host.apply(str)
-        self.issuer = pulumi.Output.all(url=self.resource.oidc_issuer_profile.issuer_url)
+        host_path = "fqdn" if args.public_cidrs else "privateFQDN"
+        self.host = unchanging(self.resource, host_path, host.apply(str), args.deployed)
+        issuer_url = self.resource.oidc_issuer_profile.issuer_url
+        self.issuer = pulumi.Output.all(
+            url=unchanging(self.resource, "oidcIssuerProfile.issuerURL", issuer_url, args.deployed)
+        )
         self.register_outputs({"host": self.host})
 
     def create_cluster(self) -> aks.ManagedCluster:
@@ -127,8 +135,16 @@ class Cluster(pulumi.ComponentResource):
                 parent=self,
                 protect=True,
                 depends_on=[args.identity, *([args.encryption] if args.encryption else [])],
+                transforms=[listed_pools.ignore_if_unchanged(args.live)] if self.keeps_other_pools() else None,
             ),
         )
+
+    def keeps_other_pools(self) -> bool:
+        """Return whether the running cluster has pools besides its system pool, and the update deletes none of them."""
+        args = self.args
+        deployed = {pool["name"] for pool in args.deployed.of_type(running.POOL).values()}
+        wanted = {*(args.zone_pool_names or {}).values(), *(pool.name for pool in args.workers)}
+        return len(args.live.get(listed_pools.POOLS, ())) > 1 and deployed <= wanted
 
     def system_pool(self) -> aks.ManagedClusterAgentPoolProfileArgs:
         """Return the system pool. If it has only system pods, it keeps AKS's default disk size."""
@@ -143,9 +159,11 @@ class Cluster(pulumi.ComponentResource):
         return node_pools.system_pool(nodes, zones, exclusive=is_exclusive)
 
     def kubelet_identity(self) -> aks.UserAssignedIdentityArgs:
-        kubelet = self.args.identity.kubelet
+        identity = self.args.identity
         return aks.UserAssignedIdentityArgs(
-            resource_id=kubelet.id, client_id=kubelet.client_id, object_id=kubelet.principal_id
+            resource_id=identity.kubelet.id,
+            client_id=identity.kubelet_client_id,
+            object_id=identity.kubelet_principal_id,
         )
 
     def access_profile(self) -> aks.ManagedClusterAPIServerAccessProfileArgs:

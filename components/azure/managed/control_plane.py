@@ -3,7 +3,8 @@
 import re
 from base64 import b64decode
 from collections.abc import Mapping, Sequence
-from functools import partial
+from contextlib import suppress
+from functools import cached_property, partial
 from typing import Any, Final
 
 import pulumi
@@ -31,6 +32,7 @@ from kube_ha.components.azure.placement import Placement
 from kube_ha.components.azure.roles import Role, assign
 from kube_ha.components.azure.virtual_network import ResourceId
 from kube_ha.components.base import ControlPlaneArgs, check_account, provider_options, report_settings_errors
+from kube_ha.components.deployed import Outputs
 from kube_ha.components.inputs import NetworkSource
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.managed import MANAGED_PLANS
@@ -113,19 +115,26 @@ class ControlPlane(control_plane.ControlPlane):
             "node_subnet_id": nodes_subnet,
             "api_server_subnet_id": self.network.api_server_subnet,
             "control_plane_principal_id": self.identity.principal_id,
-            "kubelet_principal_id": self.identity.kubelet.principal_id,
-            "kubelet_client_id": self.identity.kubelet.client_id,
+            "kubelet_principal_id": self.identity.kubelet_principal_id,
+            "kubelet_client_id": self.identity.kubelet_client_id,
             "key_vault_id": encryption.vault_id if encryption else "",
             "action_group_id": self.action_group,
         }
 
+    @cached_property
+    def live(self) -> Outputs:
+        """The cluster as Azure reports it now, or an empty mapping if the cluster is new or cannot be read."""
+        # The SDK raises no more specific type. A cluster that was deleted by hand must not block a refresh.
+        with suppress(Exception):
+            if self.running:
+                group = self.running["nodeResourceGroup"].removesuffix("-nodes")
+                arguments = {"resourceGroupName": group, "resourceName": self.running["name"]}
+                token = "azure-native:containerservice:getManagedCluster"  # noqa: S105 - the name of a function
+                return dict(pulumi.runtime.invoke(token, arguments, self.invoke_options).value)
+        return {}
+
     def look_up_version(self) -> str:
-        group = self.running["nodeResourceGroup"].removesuffix("-nodes")
-        arguments = {"resourceGroupName": group, "resourceName": self.running["name"]}
-        cluster = pulumi.runtime.invoke(
-            "azure-native:containerservice:getManagedCluster", arguments, self.invoke_options
-        )
-        return str(cluster.value["currentKubernetesVersion"])
+        return str(self.live.get("currentKubernetesVersion", ""))
 
     def zone_pool_names(self) -> dict[str, str]:
         nodes = self.settings.nodes
@@ -171,7 +180,8 @@ class ControlPlane(control_plane.ControlPlane):
 
     def create_identity(self) -> Identity:
         subnets = {"nodes": self.network.nodes_subnet, "api-server": self.network.api_server_subnet}
-        return Identity(self.name, IdentityArgs(place=self.place, subnets=subnets), opts=self.child)
+        identity_args = IdentityArgs(place=self.place, subnets=subnets, deployed=self.args.deployed)
+        return Identity(self.name, identity_args, opts=self.child)
 
     def create_logs(self) -> Logs | None:
         if not self.availability.log_days:
@@ -188,6 +198,7 @@ class ControlPlane(control_plane.ControlPlane):
                 users_key=self.settings.encryption_key,
                 tenant=self.account.tenant_id,
                 cluster_principal=self.identity.principal_id,
+                deployed=self.args.deployed,
                 disks=self.availability.disk_key,
             ),
             opts=self.child,
@@ -222,6 +233,9 @@ class ControlPlane(control_plane.ControlPlane):
                 add_ons=settings.cloud_add_ons,
                 system_pool=running.system_pool(self.running),
                 zone_pool_names=self.zone_pool_names(),
+                deployed=self.args.deployed,
+                # A user's transform runs after the comparison with the live cluster, and may change the system pool.
+                live={} if self.args.has_transforms else self.live,
             ),
             opts=self.child,
         )
@@ -278,6 +292,7 @@ class ControlPlane(control_plane.ControlPlane):
                 tenant=self.account.tenant_id,
                 subscription=self.account.subscription_id,
                 after=self.cluster.pools[-1:],
+                deployed=self.args.deployed,
             ),
             opts=self.child,
         )

@@ -1,6 +1,6 @@
 """Customer-managed encryption keys of an AKS cluster."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 import pulumi
@@ -8,6 +8,8 @@ from pulumi_azure_native import compute, keyvault
 
 from kube_ha.components.azure.placement import Placement
 from kube_ha.components.azure.roles import Role, after_propagation, assign, principal_of
+from kube_ha.components.azure.unchanging import unchanging
+from kube_ha.components.deployed import Deployed
 from kube_ha.components.registry import Cloud
 from kube_ha.settings.managed_checks import KEYS
 
@@ -30,6 +32,7 @@ class EncryptionArgs:
     """Whether to create an encryption key for disks, in addition to the key for Secrets in etcd."""
     users_key: str | None = None
     """Resource ID of a key version that encrypts both Secrets and disks. No vault is created then."""
+    deployed: Deployed = field(default_factory=Deployed)
 
 
 class Encryption(pulumi.ComponentResource):
@@ -114,10 +117,11 @@ class Encryption(pulumi.ComponentResource):
             # Changing the type would replace the encryption set, and therefore the cluster.
             opts=pulumi.ResourceOptions.merge(self.retained, pulumi.ResourceOptions(ignore_changes=["encryptionType"])),
         )
+        principal = principal_of(encryption, encryption.identity)
         key_access = assign(
             f"{self.name}-encrypts-disks",
             Role.KEY_VAULT_CRYPTO_SERVICE_ENCRYPTION_USER,
-            to=principal_of(encryption, encryption.identity),
+            to=unchanging(encryption, "identity.principalId", principal, self.args.deployed),
             on=self.vault_id,
             opts=self.child,
         )
