@@ -563,8 +563,8 @@ class EksControlPlaneArgs(TypedDict, total=False):
     cloud_add_ons: Sequence[CloudAddOn]
     """The cloud's add-ons to install, configure or remove, compared with kube-ha's choice (docs/managed.md)."""
     encryption_key: pulumi.Input[str]
-    """ID of your own key for the cluster's Secrets, disks and backups (docs/managed.md). Default: the stack creates a
-    key."""
+    """ID of your own key for the cluster's Secrets and node disks. Volumes and backups differ by cloud
+    (docs/managed.md). Default: the stack creates the keys that its scenario needs."""
     dns: DnsSettings
     """DNS failover between two clusters."""
     monitoring: MonitoringSettings
@@ -615,8 +615,8 @@ class AksControlPlaneArgs(TypedDict, total=False):
     cloud_add_ons: Sequence[CloudAddOn]
     """The cloud's add-ons to install, configure or remove, compared with kube-ha's choice (docs/managed.md)."""
     encryption_key: pulumi.Input[str]
-    """ID of your own key for the cluster's Secrets, disks and backups (docs/managed.md). Default: the stack creates a
-    key."""
+    """ID of your own key for the cluster's Secrets and node disks. Volumes and backups differ by cloud
+    (docs/managed.md). Default: the stack creates the keys that its scenario needs."""
     maintenance: MaintenanceSettings
     """Maintenance window and release channel."""
     monitoring: MonitoringSettings
@@ -669,8 +669,8 @@ class GkeControlPlaneArgs(TypedDict, total=False):
     cloud_add_ons: Sequence[CloudAddOn]
     """The cloud's add-ons to install, configure or remove, compared with kube-ha's choice (docs/managed.md)."""
     encryption_key: pulumi.Input[str]
-    """ID of your own key for the cluster's Secrets, disks and backups (docs/managed.md). Default: the stack creates a
-    key."""
+    """ID of your own key for the cluster's Secrets and node disks. Volumes and backups differ by cloud
+    (docs/managed.md). Default: the stack creates the keys that its scenario needs."""
     maintenance: MaintenanceSettings
     """Maintenance window and release channel."""
     monitoring: MonitoringSettings

@@ -15,6 +15,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.stack_state import Resource, control_plane_inputs
 from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane import storage_class
+from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.control_plane.spreading import manifests
 from kube_ha.control_plane.storage_class import GKE_BUILT_IN, GKE_KEY_PARAMETER, NAME
 from kube_ha.node.kubernetes.storage_class import DEFAULT_ANNOTATION
@@ -53,12 +54,14 @@ def storage_classes(resources: Sequence[Resource]) -> list[dict[str, Any]]:
     """Return the StorageClasses that kube-ha must create in a managed cluster.
 
     EKS needs one unless its EBS driver is turned off, and AKS never does. GKE gets one in production and critical
-    stacks, which are those whose node disks use the stack's KMS key.
+    stacks, whose node disks use the stack's KMS key.
     """
     if cluster := next((resource for resource in resources if resource["type"] == EKS), None):
         add_ons = [resource["outputs"]["addonName"] for resource in resources if resource["type"] == ADD_ON_TYPE]
         key = cluster["outputs"]["encryptionConfig"]["provider"]["keyArn"]
         return [storage_class.eks(key)] if "aws-ebs-csi-driver" in add_ons else []
+    if (control_plane_inputs(resources) or {}).get("scenario") == Scenario.DEVELOPMENT:
+        return []
     node_configs = [resource["outputs"]["nodeConfig"] for resource in resources if resource["type"] == NODE_POOL_TYPE]
     return [storage_class.gke(config["resourceLabels"]) for config in node_configs[:1] if config.get("bootDiskKmsKey")]
 

@@ -40,6 +40,9 @@ GKE_ADD_ONS: Final = (
     "configConnector", "gcpFilestoreCsiDriver", "gcsFuseCsiDriver", "horizontalPodAutoscaling", "httpLoadBalancing",
     "statefulHa",
 )  # fmt: skip
+GKE_NOT_IN_EXTENDED: Final = ("configConnector",)
+"""Add-ons that GKE refuses in the extended channel. No setting enables the other features that this channel excludes,
+such as beta APIs, Windows nodes and multi-cluster features."""
 
 
 def key_errors(key: str | None, cloud: Cloud, region: str) -> Iterator[str]:
@@ -77,6 +80,15 @@ def maintenance_errors(maintenance: MaintenanceSettings, cloud: Cloud) -> Iterat
             yield (
                 f"maintenance: the windows last {hours} hours a week, but GKE requires {GKE_WEEKLY_HOURS}. Add days, or"
                 " raise `hours`"
+            )
+
+
+def channel_errors(channel: str | None, add_ons: Sequence[CloudAddOn], cloud: Cloud) -> Iterator[str]:
+    for add_on in add_ons if cloud is Cloud.GCP and channel == "extended" else ():
+        if add_on.enabled and add_on.name in GKE_NOT_IN_EXTENDED:
+            yield (
+                f"maintenance.channel: GKE does not offer {add_on.name} in the extended channel. Use another channel,"
+                " or list the add-on in `cloudAddOns` with `enabled: false`"
             )
 
 

@@ -212,8 +212,8 @@ class Settings(Group):
     cloud_add_ons: tuple[CloudAddOn, ...] = ()
     """The cloud's add-ons to install, configure or remove, compared with kube-ha's choice (docs/managed.md)."""
     encryption_key: str | None = None
-    """ID of your own key for the cluster's Secrets, disks and backups (docs/managed.md). Default: the stack creates a
-    key.
+    """ID of your own key for the cluster's Secrets and node disks. Volumes and backups differ by cloud
+    (docs/managed.md). Default: the stack creates the keys that its scenario needs.
     """
     maintenance: MaintenanceSettings = MaintenanceSettings()
     """Maintenance window and release channel."""
@@ -377,6 +377,7 @@ class Settings(Group):
                 *managed_checks.access_errors(self.access, self.administrators, self.cloud),
                 *managed_checks.maintenance_errors(self.maintenance, self.cloud),
                 *managed_checks.add_on_errors(self.cloud_add_ons, self.cloud),
+                *managed_checks.channel_errors(self.maintenance.channel, self.cloud_add_ons, self.cloud),
             ):
                 raise ValueError(error)
         return self

@@ -38,7 +38,7 @@ class AvailabilitySettings:
     etcd_key: bool
     """Whether Secrets in etcd are encrypted with a customer-managed key."""
     disk_key: bool
-    """Whether node disks and volumes are encrypted with a customer-managed key."""
+    """Whether node disks and volumes are encrypted with a customer-managed key, even without `encryptionKey`."""
     control_plane_logs: tuple[str, ...]
     """Log categories for the cluster's diagnostic setting."""
     log_days: int

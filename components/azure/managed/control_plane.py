@@ -55,7 +55,8 @@ class ControlPlane(control_plane.ControlPlane):
         saved_disk_gb = args.saved.get(running.DISK) if args.saved else args.settings.nodes.disk_gb
         self.saved_disk_gb = saved_disk_gb and int(saved_disk_gb)
         with report_settings_errors(name):
-            running.validate(args.settings, self.running, self.saved_disk_gb)
+            for_users_key = running.has_disks_for_users_key(name, args.deployed)
+            running.validate(args.settings, self.running, self.saved_disk_gb, disks_for_users_key=for_users_key)
         provider = providers.callers_provider(opts, "azure-native")
         if provider is None:
             provider_config = provider_settings.configured_arguments("azure-native", azure.ProviderArgs, {"location"})
@@ -191,6 +192,7 @@ class ControlPlane(control_plane.ControlPlane):
     def create_encryption(self) -> Encryption | None:
         if not (self.availability.etcd_key or self.settings.encryption_key):
             return None
+        for_users_key = bool(self.settings.encryption_key) and not self.availability.disk_key
         return Encryption(
             self.name,
             EncryptionArgs(
@@ -199,7 +201,9 @@ class ControlPlane(control_plane.ControlPlane):
                 tenant=self.account.tenant_id,
                 cluster_principal=self.identity.principal_id,
                 deployed=self.args.deployed,
-                disks=self.availability.disk_key,
+                disks=self.availability.disk_key or (for_users_key and not running.lacks_disk_encryption(self.running)),
+                disks_suffix=running.USERS_KEY_SUFFIX if for_users_key else "",
+                outlives_the_stack=self.retained_group is not None,
             ),
             opts=self.child,
         )

@@ -33,6 +33,10 @@ class EncryptionArgs:
     users_key: str | None = None
     """Resource ID of a key version that encrypts both Secrets and disks. No vault is created then."""
     deployed: Deployed = field(default_factory=Deployed)
+    disks_suffix: str = ""
+    """Suffix of the disk encryption set's name."""
+    outlives_the_stack: bool = True
+    """Whether to keep the disk encryption set when the stack is destroyed, because retained snapshots need it."""
 
 
 class Encryption(pulumi.ComponentResource):
@@ -106,8 +110,9 @@ class Encryption(pulumi.ComponentResource):
         key = (
             self.users_key_uri or self.create_key(f"{self.name}-disks", "disks", yearly_rotation()).key_uri_with_version
         )
+        options = self.retained if self.args.outlives_the_stack else self.child
         encryption = compute.DiskEncryptionSet(
-            self.name,
+            f"{self.name}{self.args.disks_suffix}",
             **self.args.place.arguments,
             # The built-in storage classes of AKS require this encryption type.
             encryption_type="EncryptionAtRestWithCustomerKey",
@@ -115,7 +120,7 @@ class Encryption(pulumi.ComponentResource):
             active_key=compute.KeyForDiskEncryptionSetArgs(key_url=key),
             rotation_to_latest_key_version_enabled=True,
             # Changing the type would replace the encryption set, and therefore the cluster.
-            opts=pulumi.ResourceOptions.merge(self.retained, pulumi.ResourceOptions(ignore_changes=["encryptionType"])),
+            opts=pulumi.ResourceOptions.merge(options, pulumi.ResourceOptions(ignore_changes=["encryptionType"])),
         )
         principal = principal_of(encryption, encryption.identity)
         key_access = assign(

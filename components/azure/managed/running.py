@@ -14,6 +14,10 @@ from kube_ha.settings.stack import Settings, SettingsError
 CLUSTER: Final = "azure-native:containerservice:ManagedCluster"
 POOL: Final = "azure-native:containerservice:AgentPool"
 BACKUP_POLICY: Final = "azure-native:dataprotection:BackupPolicy"
+DISK_ENCRYPTION_SET: Final = "azure-native:compute:DiskEncryptionSet"
+USERS_KEY_SUFFIX: Final = "-users-key"
+"""Suffix of the name of a disk encryption set that exists only because of `encryptionKey`. Without the suffix, the set
+marks a critical cluster."""
 SYSTEM_POOL: Final = "system"
 DRAIN: Final = "KUBE_HA_DRAIN"
 """Environment variable that turns off the drain of node pools before their deletion."""
@@ -23,10 +27,20 @@ DISK: Final = "nodes.diskGb"
 """Key of the saved disk size. The cloud's own answer does not show whether the size was chosen or is the default."""
 
 
-def scenario_of(cluster: Outputs) -> Scenario:
-    if cluster.get("diskEncryptionSetID"):
+def scenario_of(cluster: Outputs, *, disks_for_users_key: bool = False) -> Scenario:
+    if cluster.get("diskEncryptionSetID") and not disks_for_users_key:
         return Scenario.CRITICAL
     return Scenario.DEVELOPMENT if cluster["sku"]["tier"] == "Free" else Scenario.PRODUCTION
+
+
+def has_disks_for_users_key(name: str, deployed: Deployed) -> bool:
+    """Return whether the stack has a disk encryption set that its scenario does not require."""
+    return f"{name}{USERS_KEY_SUFFIX}" in deployed.of_type(DISK_ENCRYPTION_SET)
+
+
+def lacks_disk_encryption(cluster: Outputs) -> bool:
+    """Return whether a cluster runs without a disk encryption set. Adding a set would replace the cluster."""
+    return bool(cluster) and not cluster.get("diskEncryptionSetID")
 
 
 def system_pool(cluster: Outputs) -> Outputs:
@@ -34,7 +48,9 @@ def system_pool(cluster: Outputs) -> Outputs:
     return next((pool for pool in cluster.get("agentPoolProfiles", ()) if pool["name"] == SYSTEM_POOL), {})
 
 
-def validate(settings: Settings, cluster: Outputs, saved_disk_gb: int | None) -> None:
+def validate(
+    settings: Settings, cluster: Outputs, saved_disk_gb: int | None, *, disks_for_users_key: bool = False
+) -> None:
     """Raise `SettingsError` if AKS cannot create the cluster, or cannot change the running cluster, as configured."""
     if not cluster:
         if BURSTABLE.match(settings.nodes.type or ""):
@@ -42,7 +58,7 @@ def validate(settings: Settings, cluster: Outputs, saved_disk_gb: int | None) ->
                 f"kube-ha:nodes.type: got {settings.nodes.type}; AKS does not run system pods on the B series. Use"
                 " another size, such as Standard_D4ds_v5. Worker groups may use the B series."
             )
-    elif (running := scenario_of(cluster)) is not settings.scenario:
+    elif (running := scenario_of(cluster, disks_for_users_key=disks_for_users_key)) is not settings.scenario:
         raise SettingsError(
             f"kube-ha:scenario: got {settings.scenario}, but the running cluster is {running}. AKS cannot change a"
             f" cluster's system pool or disk encryption. To use another scenario: {MOVE_HINT}."
@@ -61,6 +77,11 @@ def validate(settings: Settings, cluster: Outputs, saved_disk_gb: int | None) ->
 
 
 def warnings(settings: Settings, cluster: Outputs) -> Iterator[str]:
+    if settings.encryption_key and lacks_disk_encryption(cluster):
+        yield (
+            "kube-ha:encryptionKey: the key encrypts only the Secrets of this cluster. Its disks use Microsoft's keys,"
+            f" and AKS cannot change that on a running cluster. To encrypt the disks with your key: {MOVE_HINT}."
+        )
     if settings.load_balancer.public and (cluster.get("apiServerAccessProfile") or {}).get("enablePrivateCluster"):
         yield (
             "kube-ha:loadBalancer.public: making a private cluster public is a preview feature of AKS. If AKS rejects"

@@ -29,6 +29,7 @@ from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.settings import provider as provider_settings
+from kube_ha.settings.immutable import MOVE_HINT
 from kube_ha.settings.stack import Settings, SettingsError
 
 BACKUP: Final = "gkebackup"
@@ -191,12 +192,27 @@ class ControlPlane(control_plane.ControlPlane):
                     cluster=self.cluster.name,
                     location=self.location,
                     pool=pool,
-                    key_id=self.key.id if self.availability.disks_under_own_key else None,
+                    key_id=self.boot_disk_key(f"{self.name}-{pool.use}"),
                     node_account=self.identity.email,
                     labels=self.labels,
                 ),
                 opts=self.child,
             )
+
+    def boot_disk_key(self, pool_name: str) -> pulumi.Output[str] | None:
+        """Return the key of a node pool's boot disks, or None for Google's key."""
+        if self.availability.disks_under_own_key:
+            return self.key.id
+        if not self.settings.encryption_key:
+            return None
+        if running.lacks_disk_key(self.args.deployed, pool_name):
+            pulumi.warn(
+                f"kube-ha:encryptionKey: the boot disks of node pool {pool_name} use Google's key, because another key"
+                f" would replace the pool. New groups in kube-ha:workers use your key. For all nodes: {MOVE_HINT}.",
+                self,
+            )
+            return None
+        return self.key.id
 
     def create_backups(self) -> Backups:
         local_store = Store(region=self.settings.region, key_id=self.key.id)

@@ -9,6 +9,7 @@ from kube_ha.settings.immutable import MOVE_HINT
 from kube_ha.settings.stack import Settings, SettingsError
 
 CLUSTER: Final = "gcp:container/cluster:Cluster"
+NODE_POOL: Final = "gcp:container/nodePool:NodePool"
 BACKUP_PLAN: Final = "gcp:gkebackup/backupPlan:BackupPlan"
 IAM_MEMBER: Final = "gcp:projects/iAMMember:IAMMember"
 
@@ -30,6 +31,12 @@ def client_range_problems(settings: Settings) -> Iterator[str]:
             f"kube-ha:loadBalancer.cidrs: got {', '.join(public)}; a private GKE endpoint accepts only private ranges."
             " Remove these ranges, or set loadBalancer.public to true."
         )
+
+
+def lacks_disk_key(deployed: Deployed, pool_name: str) -> bool:
+    """Return whether a node pool runs with Google's key on its boot disks. Adding a key would replace the pool."""
+    pool = deployed.outputs(NODE_POOL, pool_name)
+    return bool(pool) and not pool["nodeConfig"].get("bootDiskKmsKey")
 
 
 def binding_names(deployed: Deployed, role: str) -> dict[str, str]:

@@ -72,6 +72,8 @@ def test_gke_storage_class_uses_googles_key_so_that_backups_work(capsys) -> None
     assert create_storage_class(api, pool) == 0
     assert api.classes == [gke_default], "without a custom boot disk key, GKE's default class is kept"
     node["bootDiskKmsKey"] = "projects/p/locations/l/keyRings/r/cryptoKeys/k"
+    development = {**PLANE, "inputs": {**PLANE["inputs"], "scenario": "development"}}
+    assert add_ons.storage_classes([development, pool]) == [], "a development stack may have the user's key"
     assert create_storage_class(api, pool, pool) == create_storage_class(api, pool, pool) == 0
     _, storage_class = api.classes
     assert storage_class["parameters"] == {"type": "pd-balanced", "labels": "kube-ha-cluster=small-gke"}

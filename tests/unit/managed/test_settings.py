@@ -135,6 +135,12 @@ def test_gke_has_maintenance_add_ons_gpus_and_the_disk_type_of_its_machines():
     assert result.registration("Cluster", "dev-gke").protect
 
 
+def test_config_connector_can_be_turned_off_for_the_extended_channel():
+    add_ons = [{"name": "configConnector", "enabled": False}, {"name": "statefulHa"}]
+    result = update("dev-gke", {"cloudAddOns": add_ons, "maintenance": {"channel": "extended"}})
+    assert result.of("Cluster")["dev-gke"]["releaseChannel"] == {"channel": "EXTENDED"}
+
+
 @pytest.mark.parametrize(
     ("stack", "changes", "message"),
     [
@@ -152,6 +158,11 @@ def test_gke_has_maintenance_add_ons_gpus_and_the_disk_type_of_its_machines():
         ),
         ("dev-eks", {"maintenance": {"hours": 5}}, "maintenance: this setting does not apply"),
         ("dev-gke", {"cloudAddOns": [{"name": "istio"}]}, "on GKE, use one of: configConnector"),
+        (
+            "dev-gke",
+            {"cloudAddOns": [{"name": "configConnector"}], "maintenance": {"channel": "extended"}},
+            "GKE does not offer configConnector in the extended channel",
+        ),
         ("dev-gke", {"maintenance": {"days": ["sunday"]}}, "last 6 hours a week, but GKE requires 12"),
         ("dev-aks", {"maintenance": {"channel": "regular"}}, "use one of: patch, stable, rapid"),
         ("dev-aks", {"maintenance": {"days": ["monday", "tuesday", "friday"]}}, "List one or two days"),
