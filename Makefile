@@ -18,7 +18,7 @@ COMMANDS := check preview up status logs upgrade patch drift cis down \
 	snapshot snapshots verify-snapshot fetch-snapshot restore recover changes undelete \
 	rotate-cas rotate-keys recovery-keys adopt-keys \
 	machines console kill cut heal purge \
-	faults drill drill-reference drill-controls bench emulate \
+	faults drill drill-reference drill-controls bench emulate acceptance-test \
 	env tools cloud-tools outdated \
 	prove rotate-authorities rehearse
 

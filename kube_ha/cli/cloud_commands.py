@@ -5,6 +5,7 @@ Each cloud subclasses `CloudCommands` and registers the subclass in its `platfor
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING
@@ -149,6 +150,23 @@ class CloudCommands:
     def pod_volumes(self, engine: Engine) -> list[str]:
         """Return a message for each PersistentVolume disk that remains after a self-managed cluster is deleted."""
         return []
+
+    def require_api_access(self, settings: Settings) -> None:
+        """Raise `RefusedError` if this workstation lacks a program that it needs to reach the stack's API."""
+
+    def delete_workload_data(self, engine: Engine) -> None:
+        """Delete the disks and logs that a deleted cluster's workloads left. Only an acceptance test may do this."""
+
+    def find_leftovers(self, engine: Engine, created: Sequence[Resource]) -> list[str]:
+        """Ask the cloud which billed resources of a deleted stack still exist. `created` is its former state."""
+        return []
+
+
+def require_program(name: str, page: str) -> None:
+    if shutil.which(name) is None:
+        raise RefusedError(
+            f"kubectl needs the program {name} to reach the cluster, but it is not installed. See {page}"
+        )
 
 
 def for_cloud(cloud: Cloud) -> CloudCommands:

@@ -1,7 +1,7 @@
 """Results of the account and upgrade checks, in one format for all clouds."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TypeVar
 
@@ -25,6 +25,8 @@ class Finding:
 
     kind: Kind
     text: str
+    monthly_dollars: float = field(default=0.0, compare=False)
+    """The stack's estimated cost, in the one finding that states it."""
 
     def __str__(self) -> str:
         return f"{self.kind}{self.text}"
@@ -74,7 +76,7 @@ def problem(text: str) -> Finding:
 
 def cost_findings(bill: Bill, grown: Bill) -> Iterator[Finding]:
     """Yield the monthly cost, total first. `grown` is the bill with every worker group at its maximum size."""
-    yield fact(f"estimated cost: US$ {bill.dollars:,.0f} per month, based on {bill.source}")
+    yield Finding(Kind.FACT, f"estimated cost: US$ {bill.dollars:,.0f} per month, based on {bill.source}", bill.dollars)
     if grown.dollars > bill.dollars:
         yield fact(f"the cost rises to US$ {grown.dollars:,.0f} per month with all worker groups at their maximum size")
     for item in bill.items:

@@ -15,8 +15,13 @@ from kube_ha.commands.base import (
     Json,
     OptionalFile,
     Stack,
+    Text,
+    UsageError,
+    Yes,
     command,
     exec_module,
+    open_stack,
+    writable,
 )
 
 Faults = Annotated[tuple[str, ...], Parameter(show_default=False)]
@@ -199,3 +204,34 @@ def emulate(*, stack: Stack, boot: Flag = False) -> int:
         Also boot the machines of an AWS stack from their user data. Needs root.
     """
     exec_module("tests.emulation.runs", "run", "--stack", stack, *(["--boot"] if boot else []))
+
+
+@command(DRILLS, tools=True)
+def acceptance_test(
+    *,
+    stack: Annotated[str | None, Parameter(name=("--stack", "-s"), help="Name of the Pulumi stack.")] = None,
+    file: OptionalFile = None,
+    yes: Yes = False,
+    clean_up: Text = "",
+) -> int:
+    """Create a copy of a stack in your cloud account, test it, and delete it. This costs money.
+
+    First states the cost and asks. The copy has a new name, and is deleted also after a failure. The stack itself is
+    not changed, and need not be deployed.
+
+    Parameters
+    ----------
+    file
+        Path of the HTML report, which contains no secrets. Default: build/acceptance/STACK.html.
+    clean_up
+        Name of an earlier test's stack, such as acceptance-3f9a1c. Only finish the deletion of that stack.
+    """
+    from kube_ha.acceptance import command as acceptance
+    from kube_ha.toolchain.environment import REPOSITORY
+
+    if clean_up and not stack:
+        return acceptance.clean_up(clean_up, REPOSITORY)
+    if clean_up or not stack:
+        raise UsageError("give either --stack, such as `--stack dev-aws`, or --clean-up")
+    report = writable(file) if file else REPOSITORY / "build" / "acceptance" / f"{stack}.html"
+    return acceptance.run(open_stack(stack), report, yes=yes)

@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import socket
 from typing import Any, Final
 
 from kube_ha.drills.kubeconfig import Access
@@ -35,7 +36,7 @@ class Api:
     ) -> None:
         self._host, self._port, self._timeout = host or access.host, port or access.port, timeout
         self._headers = access.headers()
-        self._tls = access.tls()
+        self._tls, self._server_name = access.tls(), access.server_name or self._host
 
     def call(self, method: str, path: str, body: Any = None, *, timeout: float | None = None) -> Any:
         """Send a request on a new connection. Return the decoded JSON response, or the text if it is not JSON.
@@ -50,6 +51,9 @@ class Api:
             self._host, self._port, timeout=timeout or self._timeout, context=self._tls
         )
         try:
+            with socket.create_connection((self._host, self._port), connection.timeout) as plain:
+                plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                connection.sock = self._tls.wrap_socket(plain, server_hostname=self._server_name)
             connection.request(method, path, None if body is None else json.dumps(body), headers)
             response = connection.getresponse()
             content = response.read().decode()

@@ -45,7 +45,7 @@ def acknowledged_share(lines: Iterable[str], until: float) -> float | None:
 class Generator:
     def __init__(self, access: kubeconfig.Access, declaration: Declaration, output: TextIO) -> None:
         self._access, self._declaration, self._output = access, declaration, output
-        self._pool = Pool(access.host, access.port, access.tls())
+        self._pool = Pool(access.host, access.port, access.tls(), server_name=access.server_name)
         self._open: set[asyncio.Task[None]] = set()
 
     async def run(self) -> None:

@@ -169,8 +169,8 @@ class Stream:
 class SharedPool(Pool):
     """A pool whose requests share one connection if the server supports HTTP/2."""
 
-    def __init__(self, host: str, port: int, tls: ssl.SSLContext) -> None:
-        super().__init__(host, port, tls)
+    def __init__(self, host: str, port: int, tls: ssl.SSLContext, server_name: str | None = None) -> None:
+        super().__init__(host, port, tls, server_name=server_name)
         self._session: Session | None = None
         self._connecting = asyncio.Lock()
 

@@ -23,6 +23,8 @@ class Access:
     """Client certificate in PEM format. It is used only together with `key`."""
     key: str | None
     token: str | None
+    server_name: str | None = None
+    """Name to expect in the server's certificate, if `host` is the local end of a tunnel."""
 
     def tls(self, *protocols: str) -> ssl.SSLContext:
         """Return a client TLS context that trusts only the cluster CA and offers `protocols` through ALPN."""
@@ -82,7 +84,7 @@ def load(path: Path) -> Access:
             f"{path}: this kubeconfig has no credentials that drills can use. Its user needs a token, or a client"
             " certificate and key."
         )
-    access = Access(server.hostname, server.port or 443, ca, certificate, key, token)
+    access = Access(server.hostname, server.port or 443, ca, certificate, key, token, cluster.get("tls-server-name"))
     try:
         access.tls()
     except ssl.SSLError as error:

@@ -122,7 +122,7 @@ class Probe:
     def __init__(self, access: kubeconfig.Access, output: TextIO) -> None:
         self._tls: ssl.SSLContext = access.tls()
         self._http2_tls = access.tls("h2", "http/1.1")
-        self._headers = access.headers()
+        self._headers, self._server_name = access.headers(), access.server_name
         self._output = output
         self._values: Iterator[int] = itertools.count(1)
         self._running: set[asyncio.Task[None]] = set()
@@ -145,8 +145,10 @@ class Probe:
 
     def _pool(self, stream: Stream) -> Pool:
         if stream.connection is Connection.PATIENT:
-            return SharedPool(stream.host, stream.port, self._http2_tls)
-        return Pool(stream.host, stream.port, None if stream.via == APPLICATION else self._tls)
+            return SharedPool(stream.host, stream.port, self._http2_tls, self._server_name)
+        if stream.via == APPLICATION:
+            return Pool(stream.host, stream.port, None)
+        return Pool(stream.host, stream.port, self._tls, server_name=self._server_name)
 
     async def cancel_pending(self) -> None:
         for task in self._running:

@@ -104,10 +104,14 @@ class Pool:
     tls: ssl.SSLContext | None
     """TLS context, or None for plain HTTP."""
     idle: list[HttpConnection] = field(default_factory=list)
+    server_name: str | None = None
+    """Name to expect in the server's certificate. Default: `host`."""
 
     async def connect(self) -> HttpConnection:
         try:
-            reader, writer = await asyncio.open_connection(self.host, self.port, ssl=self.tls)
+            reader, writer = await asyncio.open_connection(
+                self.host, self.port, ssl=self.tls, server_hostname=self.server_name
+            )
         except (OSError, ssl.SSLError, EOFError) as error:
             raise ConnectError(f"{type(error).__name__}: {error}") from error
         return HttpConnection(reader, writer)

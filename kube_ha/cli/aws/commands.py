@@ -13,6 +13,7 @@ from kube_ha.cli.aws import (
     leftovers,
     machine_images,
     nodes,
+    plugin,
     protections,
     restored_volumes,
     session,
@@ -20,13 +21,14 @@ from kube_ha.cli.aws import (
     store,
 )
 from kube_ha.cli.aws.store import AwsStore
-from kube_ha.cli.cloud_commands import CloudCommands
+from kube_ha.cli.cloud_commands import CloudCommands, require_program
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
 from kube_ha.cli.machine_images import Image
 from kube_ha.cli.object_store import Store
 from kube_ha.cli.stack_state import Resource, outputs_of
 from kube_ha.cli.status.model import Instance, ManagedPart
+from kube_ha.components.registry import Management
 from kube_ha.settings.stack import Settings
 
 
@@ -92,3 +94,15 @@ class AwsCommands(CloudCommands):
 
     def pod_volumes(self, engine: Engine) -> list[str]:
         return list(leftovers.pod_volumes(session.for_stack(engine), engine.stack))
+
+    def require_api_access(self, settings: Settings) -> None:
+        if not settings.load_balancer.public:
+            plugin.require()
+        if settings.control_plane is Management.MANAGED:
+            require_program("aws", "https://aws.amazon.com/cli/")
+
+    def delete_workload_data(self, engine: Engine) -> None:
+        leftovers.delete_workload_data(session.for_stack(engine), engine.stack)
+
+    def find_leftovers(self, engine: Engine, created: Sequence[Resource]) -> list[str]:
+        return list(leftovers.find_tagged(session.for_stack(engine), engine.stack))

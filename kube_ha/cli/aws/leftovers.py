@@ -10,12 +10,20 @@ from kube_ha.cli.aws.restored_volumes import claim_of
 from kube_ha.cli.aws.session import Aws, explain_errors
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.stack_state import Resource
-from kube_ha.components.aws.policies import OWNED, kubernetes_tag
+from kube_ha.components.aws.policies import CLUSTER_TAG, OWNED, kubernetes_tag
 from kube_ha.policy.clusters import EKS
 
 LOGS: Final = "aws:cloudwatch/logGroup:LogGroup"
 
 BALANCERS: Final = "elasticloadbalancing:loadbalancer"
+
+EC2_RESOURCES: Final = (
+    ("describe_volumes", "Volumes[?State != 'deleting'].VolumeId"),
+    ("describe_instances", "Reservations[].Instances[] | [?State.Name != 'terminated'].InstanceId"),
+    ("describe_network_interfaces", "NetworkInterfaces[].NetworkInterfaceId"),
+    ("describe_vpcs", "Vpcs[].VpcId"),
+)
+"""EC2 operations, with the JMESPath of the IDs in their responses. A VPC outlives its gateways and load balancers."""
 
 
 def sweep(aws: Aws, stack: str, resources: Sequence[Resource]) -> Iterator[str]:
@@ -58,11 +66,42 @@ def remove_logs(client: Callable[[str], Any], stack: str, keep: Sequence[str] = 
                 logs.delete_log_group(logGroupName=group)
 
 
+def container_logs(aws: Aws, stack: str) -> list[str]:
+    prefix = f"/aws/containerinsights/{stack}/"
+    groups = aws.list_all("logs", "describe_log_groups", "logGroups", logGroupNamePrefix=prefix)
+    return [group["logGroupName"] for group in groups]
+
+
+def workload_volumes(aws: Aws, stack: str) -> list[Any]:
+    filters = [{"Name": "tag-key", "Values": [kubernetes_tag(stack)]}]
+    return aws.list_all("ec2", "describe_volumes", "Volumes", Filters=filters)
+
+
+def delete_workload_data(aws: Aws, stack: str) -> None:
+    with explain_errors(aws.profile):
+        for volume in workload_volumes(aws, stack):
+            if volume["State"] == "available":
+                aws.client("ec2").delete_volume(VolumeId=volume["VolumeId"])
+        for name in container_logs(aws, stack):
+            aws.client("logs").delete_log_group(logGroupName=name)
+
+
+def find_tagged(aws: Aws, stack: str) -> Iterator[str]:
+    """Yield the IDs of the EC2 resources that have the tag of the stack or of its Kubernetes cluster."""
+    tags = ({"Name": f"tag:{CLUSTER_TAG}", "Values": [stack]}, {"Name": "tag-key", "Values": [kubernetes_tag(stack)]})
+    with explain_errors(aws.profile):
+        ec2 = aws.client("ec2")
+        for operation, path in EC2_RESOURCES:
+            pages = (ec2.get_paginator(operation).paginate(Filters=[tag]) for tag in tags)
+            yield from sorted({identity for found in pages for identity in found.search(path)})
+        addresses = ec2.describe_addresses(Filters=[tags[0]])["Addresses"]
+        yield from (address["AllocationId"] for address in addresses)
+
+
 def describe_container_logs(aws: Aws, stack: str, owned: Sequence[str]) -> Iterator[str]:
     """Yield a message for each log group that the CloudWatch add-on created for the logs of containers and nodes."""
-    prefix = f"/aws/containerinsights/{stack}/"
-    for group in aws.list_all("logs", "describe_log_groups", "logGroups", logGroupNamePrefix=prefix):
-        if (name := group["logGroupName"]) not in owned:
+    for name in container_logs(aws, stack):
+        if name not in owned:
             yield (
                 f"log group {name}: delete it with `aws logs delete-log-group --region {aws.region} --log-group-name"
                 f" {name}`"
@@ -74,8 +113,7 @@ def describe_volumes(aws: Aws, stack: str) -> Iterator[str]:
 
     Deleting a cluster does not delete these volumes.
     """
-    filters = [{"Name": "tag-key", "Values": [kubernetes_tag(stack)]}]
-    for volume in aws.list_all("ec2", "describe_volumes", "Volumes", Filters=filters):
+    for volume in workload_volumes(aws, stack):
         name, claim = volume["VolumeId"], claim_of(volume)
         yield (
             f"volume {name} of PersistentVolumeClaim {claim}: delete it with `aws ec2 delete-volume --region"

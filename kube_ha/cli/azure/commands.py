@@ -6,7 +6,7 @@ from contextlib import AbstractContextManager
 from kube_ha.cli import configuration
 from kube_ha.cli import kubeconfig as kubeconfigs
 from kube_ha.cli.azure import check, command_invoke, node_pools, protections, session, status
-from kube_ha.cli.cloud_commands import CloudCommands
+from kube_ha.cli.cloud_commands import CloudCommands, require_program
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
 from kube_ha.cli.kubectl import Kubectl
@@ -37,3 +37,11 @@ class AzureCommands(CloudCommands):
     def unlock(self, engine: Engine, resources: Sequence[Resource]) -> list[str]:
         protections.disable(session.for_stack(engine), resources)
         return list(protections.describe_retained(configuration.load_settings(engine).region, resources))
+
+    def require_api_access(self, settings: Settings) -> None:
+        require_program("az", command_invoke.INSTALL_URL)
+        if settings.load_balancer.public:
+            require_program("kubelogin", "https://azure.github.io/kubelogin/install.html")
+
+    def find_leftovers(self, engine: Engine, created: Sequence[Resource]) -> list[str]:
+        return protections.existing_groups(session.for_stack(engine), created)

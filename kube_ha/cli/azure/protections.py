@@ -17,12 +17,26 @@ NODES: Final = "-nodes"
 
 LOCKS: Final = "/providers/Microsoft.Authorization/locks"
 LOCKS_VERSION: Final = "2020-05-01"
+GROUPS_VERSION: Final = "2021-04-01"
 BACKUP_VERSION: Final = "2025-07-01"
+
+
+def group_ids(resources: Sequence[Resource]) -> set[str]:
+    return {entry["id"].lower() + suffix for entry in resources if entry["type"] == GROUP for suffix in ("", NODES)}
+
+
+def existing_groups(azure: Azure, resources: Sequence[Resource]) -> list[str]:
+    """Return the IDs of the resource groups in `resources`, and of their node groups, that still exist."""
+    groups = group_ids(resources)
+    with explain_errors():
+        return [
+            group["id"] for group in azure.list_all("/resourcegroups", GROUPS_VERSION) if group["id"].lower() in groups
+        ]
 
 
 def disable(azure: Azure, resources: Sequence[Resource]) -> None:
     """Delete the stack's management locks and suspend its backups. Raise `RefusedError` on failure."""
-    groups = {entry["id"].lower() + suffix for entry in resources if entry["type"] == GROUP for suffix in ("", NODES)}
+    groups = group_ids(resources)
     with explain_errors():
         for lock in azure.list_all(LOCKS, LOCKS_VERSION):
             if "/".join(lock["id"].lower().split("/")[:5]) in groups:

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 
 from kube_ha.cli import configuration
-from kube_ha.cli.cloud_commands import CloudCommands
+from kube_ha.cli.cloud_commands import CloudCommands, require_program
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
 from kube_ha.cli.gcp import check, leftovers, node_pools, protections, session, status
@@ -28,3 +28,13 @@ class GcpCommands(CloudCommands):
 
     def sweep(self, engine: Engine) -> list[str]:
         return list(leftovers.sweep(session.for_stack(engine), engine.stack, engine.resources()))
+
+    def require_api_access(self, settings: Settings) -> None:
+        page = "https://cloud.google.com/kubernetes-engine/docs/how-to/cluster-access-for-kubectl"
+        require_program("gke-gcloud-auth-plugin", page)
+
+    def delete_workload_data(self, engine: Engine) -> None:
+        leftovers.delete_disks(session.for_stack(engine), engine.stack)
+
+    def find_leftovers(self, engine: Engine, created: Sequence[Resource]) -> list[str]:
+        return leftovers.find_labeled(session.for_stack(engine), engine.stack)

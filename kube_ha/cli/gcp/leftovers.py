@@ -1,12 +1,17 @@
 """Cleans up the Google Cloud resources that remain after a GKE cluster is deleted. No Pulumi state tracks them."""
 
 from collections.abc import Iterator, Sequence
+from typing import Any, Final
 
 from kube_ha.cli.gcp.session import ApiError, Google
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.stack_state import Resource
 from kube_ha.components.gcp.ownership import CLUSTER_LABEL
 from kube_ha.policy.clusters import GKE
+from kube_ha.waiting import wait_until_empty
+
+DELETE_SECONDS: Final = 120
+POLL_SECONDS: Final = 3
 
 
 def sweep(google: Google, stack: str, resources: Sequence[Resource]) -> Iterator[str]:
@@ -45,10 +50,34 @@ def describe_disks(google: Google, stack: str) -> Iterator[str]:
 
     GKE does not always delete these disks with the cluster.
     """
-    for place, disk in google.list_aggregated("disks", filter=f'labels.{CLUSTER_LABEL} = "{stack}"'):
+    for place, disk in disks(google, stack):
         location_flag = place.replace("zones/", "--zone=").replace("regions/", "--region=")
         name = disk["name"]
         yield (
             f"disk {name}: delete it with `gcloud compute disks delete {name} {location_flag}"
             f" --project={google.project}`"
         )
+
+
+def disks(google: Google, stack: str) -> list[tuple[str, dict[str, Any]]]:
+    return list(google.list_aggregated("disks", filter=f'labels.{CLUSTER_LABEL} = "{stack}"'))
+
+
+def delete_disks(google: Google, stack: str) -> None:
+    try:
+        for place, disk in disks(google, stack):
+            google.request("compute", f"{google.project_path}/{place}/disks/{disk['name']}", "DELETE")
+        wait_until_empty(lambda: disks(google, stack), DELETE_SECONDS, POLL_SECONDS)
+    except ApiError as error:
+        if not error.is_api_disabled:
+            raise RefusedError(f"Google Cloud: {error}") from None
+
+
+def find_labeled(google: Google, stack: str) -> list[str]:
+    """Return a line for each cluster and disk that has the stack's label."""
+    try:
+        return [*(f"cluster {cluster['name']}" for cluster in google.clusters(stack)), *describe_disks(google, stack)]
+    except ApiError as error:
+        if error.is_api_disabled:
+            return []
+        raise RefusedError(f"Google Cloud: {error}") from None

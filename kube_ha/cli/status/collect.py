@@ -42,12 +42,12 @@ class Collector:
         observed = Observations(self._engine.stack, time.time(), self._declaration)
         try:
             # A raw request skips API discovery, whose retries take most of a minute when the API is down.
-            observed.nodes = self._kubectl.get_raw("/api/v1/nodes")["items"]
+            observed.nodes = self.kubectl.get_raw("/api/v1/nodes")["items"]
         except RefusedError as error:
             observed.api_error = " ".join(str(error).split())
         else:
             with record_error(observed, "disruption budgets"):
-                observed.held_drains = held_drains.find(self._kubectl, observed.nodes)
+                observed.held_drains = held_drains.find(self.kubectl, observed.nodes)
         if is_managed(self._declaration):
             with record_error(observed, "cloud"):
                 observed.parts = self._cloud.managed_parts(self._engine)
@@ -63,7 +63,7 @@ class Collector:
         return observed
 
     @cached_property
-    def _kubectl(self) -> Kubectl:
+    def kubectl(self) -> Kubectl:
         return self._exit_stack.enter_context(self._cloud.remote_kubectl(self._engine) or admin_kubectl(self._engine))
 
     @cached_property

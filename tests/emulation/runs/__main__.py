@@ -4,17 +4,16 @@ import argparse
 import signal
 import sys
 import tempfile
-import time
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from types import FrameType
-from typing import Any, Final
+from typing import Final
 
-from kube_ha.cli.engine import EngineError
+from kube_ha.acceptance import command
+from kube_ha.acceptance.report import Report
+from kube_ha.acceptance.steps import Step
 from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane.topology import TopologyError
-from kube_ha.local.provider.commands import CommandError
 from kube_ha.settings.stack import SettingsError
 from kube_ha.toolchain import environment as environments
 from kube_ha.toolchain.artifacts import MissingArtifactsError
@@ -24,13 +23,11 @@ from kube_ha.toolchain.platforms import host_platform
 from tests.emulation.providers.aws import debian_images
 from tests.emulation.runs import booted, environment, recovery
 from tests.emulation.runs.engine import Engine
-from tests.emulation.runs.lifecycle import Lifecycle, Step
+from tests.emulation.runs.lifecycle import EmulatedLifecycle, Lifecycle
 from tests.emulation.runs.project import REPOSITORY, Project
 from tests.emulation.runs.region import sandbox, worker
-from tests.emulation.runs.region.services import RegionError
-from tests.emulation.runs.report import render_report
-from tests.emulation.runs.scene import EmulationError
 from tests.emulation.runs.scenes import scene
+from tests.emulation.runs.self_managed_aws import SelfManagedAws
 
 PREFLIGHT_ERRORS: Final = (
     RefusedError,
@@ -85,47 +82,36 @@ def exports() -> str:
     return environments.exports(environment.variables(folder / "home", folder / "state"))
 
 
-def run_emulation(project: Project, report: Path, *, boot: bool = False, recover: bool = False) -> int:
-    """Run and print each step, write the HTML report, and return the exit status."""
-    started = time.monotonic()
-    steps: list[Step] = []
-    error = ""
-    mode = "with booted machines (takes several minutes)" if boot else "without machines (takes about a minute)"
+def run_emulation(project: Project, file: Path, *, boot: bool = False, recover: bool = False) -> int:
+    """Run and print each step, write the HTML report to `file`, and return the exit status."""
+    mode = "with booted machines (takes 10 to 60 minutes)" if boot else "without machines (takes a few minutes)"
     print(f"{project.stack}: end-to-end test on an emulated cloud, {mode} …", file=sys.stderr, flush=True)
     if boot:
         worker.prepare(project)
-    with scene(project, project.settings) as cloud, open_lifecycle(project, cloud, boot=boot) as life:
-        try:
-            for step in recovery.steps(life) if recover and isinstance(life, booted.BootedLifecycle) else life.steps():
-                steps.append(step)
-                print(f"{step.title:20} {step.outcome.seconds:5.1f} s  {step.summary}", flush=True)
-        except (EmulationError, RegionError, RefusedError, CommandError, EngineError) as failure:
-            error = f"{failure}{cloud.log()}"
-        checked = cloud.checked(life.created_resources)
-    report.parent.mkdir(parents=True, exist_ok=True)
-    report.write_text(
-        render_report(
-            project.stack, steps, life.created_resources, checked=checked, not_enforced=cloud.not_enforced, error=error
-        )
-    )
-    for method, types in ((method, types) for method, types in checked.items() if types):
+    with scene(project, project.settings) as cloud:
+        if not (boot and isinstance(cloud, SelfManagedAws)):
+            life: EmulatedLifecycle = Lifecycle(Engine(project, cloud.environment), cloud)
+            return run_steps(life, life.steps(), file)
+        with booted.open_region(project, cloud) as (engine, region):
+            if not recover:
+                return booted.run(engine, region, cloud, file)
+            checks = booted.BootedChecks(engine, region, cloud)
+            life = EmulatedLifecycle(engine, checks, cloud)
+            return run_steps(life, recovery.steps(life, checks.cluster), file)
+
+
+def run_steps(life: EmulatedLifecycle, steps: Iterable[Step], file: Path) -> int:
+    """Run steps that include the deletion of their stack."""
+    report = Report(f"End-to-end test of {life.engine.stack}")
+    with command.record_failure(report):
+        command.collect(steps, report)
+    if report.errors:
+        report.logs = life.checks.diagnose() or life.scene.log()
+        print(report.logs, file=sys.stderr)
+    for method, types in ((method, types) for method, types in life.coverage().items() if types):
         type_names = ", ".join(kind.rsplit(":", 1)[1] for kind, _ in types)
         print(f"{type_names if len(types) <= MAX_LISTED_TYPES else f'{len(types)} types'} {method}")
-    print("not tested: " + "; ".join(cloud.not_enforced))
-    if error:
-        print(f"error: {error}", file=sys.stderr)
-    seconds = time.monotonic() - started
-    print(f"{project.stack}: {'failed' if error else 'passed'} after {seconds:.0f} s; report: {report}")
-    return 1 if error else 0
-
-
-@contextmanager
-def open_lifecycle(project: Project, cloud: Any, *, boot: bool) -> Iterator[Lifecycle]:
-    if boot:
-        with booted.booted_lifecycle(project, cloud) as life:
-            yield life
-    else:
-        yield Lifecycle(Engine(project, cloud.environment), cloud)
+    return command.conclude(life.engine.stack, life, report, file)
 
 
 def handle_signal(number: int, frame: FrameType | None) -> None:

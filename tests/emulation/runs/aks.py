@@ -5,6 +5,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
+from kube_ha.acceptance.steps import CheckError
 from kube_ha.components.azure.managed.availability_settings import AVAILABILITY_SETTINGS
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.managed import MANAGED_PLANS
@@ -13,7 +14,7 @@ from kube_ha.settings.stack import Settings
 from tests.emulation.providers.azure_native.package import package
 from tests.emulation.runs.project import Project
 from tests.emulation.runs.published_scene import PublishedScene
-from tests.emulation.runs.scene import WORKERS, EmulationError
+from tests.emulation.runs.scene import WORKERS
 from tests.emulation.runs.second_year import ADMINISTRATORS
 
 CLUSTER: Final = "azure-native:containerservice:ManagedCluster"
@@ -50,7 +51,7 @@ class Aks(PublishedScene):
         (cluster,) = (entry.state for entry in self.ledger.entries(CLUSTER))
         problems = [*self.cluster_problems(cluster), *self.pool_problems(cluster)]
         if problems:
-            raise EmulationError("\n".join(problems))
+            raise CheckError("\n".join(problems))
         zones = len(self.settings.topology.zones)
         return [
             f"a cluster of tier {cluster['sku']['tier']} with nodes in {zones} zone{'s' if zones > 1 else ''}",

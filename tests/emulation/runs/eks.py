@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
+from kube_ha.acceptance.steps import CheckError, Operation
 from kube_ha.cli.aws import leftovers
 from kube_ha.components.aws.managed.availability_settings import AVAILABILITY_SETTINGS
 from kube_ha.components.aws.managed.cluster import LOGS
@@ -16,10 +17,9 @@ from kube_ha.settings.stack import Settings
 from tests.emulation.providers.aws.connection import ENDPOINT_VARIABLE, Aws
 from tests.emulation.runs.emulated_aws import EmulatedAws
 from tests.emulation.runs.emulation import emulator
-from tests.emulation.runs.engine import Operation
 from tests.emulation.runs.inspection import Inspection
 from tests.emulation.runs.project import Project
-from tests.emulation.runs.scene import WORKERS, EmulationError
+from tests.emulation.runs.scene import WORKERS
 from tests.emulation.runs.second_year import ADMINISTRATORS
 
 OFFICE: Final = "9.9.9.0/24"
@@ -92,7 +92,7 @@ class Eks(EmulatedAws):
             *self.backup_problems(),
         ]
         if problems:
-            raise EmulationError("\n".join(problems))
+            raise CheckError("\n".join(problems))
         zones = len(self.settings.topology.zones)
         return [
             f"a {MANAGED_PLANS[self.settings.cloud][self.settings.scenario].tier} cluster with nodes in {zones} zones",

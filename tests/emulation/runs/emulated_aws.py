@@ -3,10 +3,10 @@
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from kube_ha.acceptance.steps import TypeCoverage
 from kube_ha.settings.stack import Settings
 from tests.emulation.providers.aws.connection import Aws
 from tests.emulation.runs import coverage
-from tests.emulation.runs.scene import TypeCoverage
 
 
 class EmulatedAws:

@@ -5,6 +5,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
+from kube_ha.acceptance.steps import CheckError
 from kube_ha.components.gcp.managed.pools import pools as pools_of
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.managed import MANAGED_PLANS
@@ -13,7 +14,7 @@ from kube_ha.settings.stack import Settings
 from tests.emulation.providers.gcp.package import KINDS
 from tests.emulation.runs.project import Project
 from tests.emulation.runs.published_scene import PublishedScene
-from tests.emulation.runs.scene import WORKERS, EmulationError
+from tests.emulation.runs.scene import WORKERS
 from tests.emulation.runs.second_year import ADMINISTRATORS
 
 PROJECT: Final = "kube-ha-rehearsal"
@@ -49,7 +50,7 @@ class Gke(PublishedScene):
         pools = [entry.state for entry in self.ledger.entries(POOL)]
         problems = [*self.cluster_problems(cluster), *self.pool_problems(pools)]
         if problems:
-            raise EmulationError("\n".join(problems))
+            raise CheckError("\n".join(problems))
         zones = len(self.settings.topology.zones)
         return [
             f"a {MANAGED_PLANS[Cloud.GCP][self.settings.scenario].tier} cluster with nodes in {zones} zone(s)",

@@ -4,10 +4,10 @@ import json
 from collections.abc import Iterator
 from typing import Any, Final
 
+from kube_ha.acceptance.steps import CheckError
 from kube_ha.control_plane.topology import Topology
 from kube_ha.node.health import LOAD_BALANCER
 from tests.emulation.providers.aws.connection import Aws
-from tests.emulation.runs.scene import EmulationError
 
 TARGET_ATTRIBUTES: Final = {
     "deregistration_delay.connection_termination.enabled": "false",
@@ -32,7 +32,7 @@ class Inspection:
         """Run all checks and return a summary of what was verified.
 
         Raises:
-            EmulationError: A check failed.
+            CheckError: A check failed.
         """
         problems = [
             *self.subnets(),
@@ -44,7 +44,7 @@ class Inspection:
             *self.policies(),
         ]
         if problems:
-            raise EmulationError("\n".join(problems))
+            raise CheckError("\n".join(problems))
         zones = len(self.topology.zones)
         return [
             f"subnets in {zones} zone{'s' if zones > 1 else ''}",

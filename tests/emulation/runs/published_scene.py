@@ -5,13 +5,12 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
+from kube_ha.acceptance.steps import CheckError, Operation, TypeCoverage
 from kube_ha.components.azure.managed.running import DRAIN
 from kube_ha.settings.kubernetes_version import CHECKS
 from kube_ha.settings.stack import Settings
 from tests.emulation.providers.ledger import FOLDER_VARIABLE, Ledger
 from tests.emulation.providers.published import Kind
-from tests.emulation.runs.engine import Operation
-from tests.emulation.runs.scene import EmulationError, TypeCoverage
 
 NOT_ENFORCED: Final = (
     "rules that appear only in API descriptions or depend on other resources: the cloud's backend is not involved",
@@ -56,7 +55,7 @@ class PublishedScene:
         remaining = Counter(entry.type for entry in self.ledger.entries())
         unexpected = [f"{count} {kind}" for kind, count in remaining.items() if not kind.endswith(self.outliving)]
         if unexpected:
-            raise EmulationError(f"destroy left {', '.join(unexpected)}")
+            raise CheckError(f"destroy left {', '.join(unexpected)}")
         kept = ", ".join(f"{count} {kind.rsplit(':', 1)[1]}" for kind, count in sorted(remaining.items()))
         return f"kept: {kept}" if kept else ""
 

@@ -3,18 +3,11 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol
 
+from kube_ha.acceptance.steps import Operation, TypeCoverage
 from kube_ha.settings.stack import Settings
-from tests.emulation.runs.engine import Operation
 
 WORKERS: Final = [{"name": "batch", "min": 1, "max": 4, "spot": True, "taints": ["batch:NoSchedule"]}]
 """Worker group that the change step adds to a managed stack."""
-
-TypeCoverage = Mapping[str, Sequence[tuple[str, int]]]
-"""Resource types and their counts, grouped by a description of how they were checked."""
-
-
-class EmulationError(Exception):
-    """A check of an emulated run failed. The message has one line for each problem."""
 
 
 class Scene(Protocol):
@@ -35,7 +28,7 @@ class Scene(Protocol):
         """Check the resources after `up` by querying the cloud, and return a summary of what was verified.
 
         Raises:
-            EmulationError: A check failed.
+            CheckError: A check failed.
         """
 
     def running(self) -> set[str]:
@@ -54,7 +47,7 @@ class Scene(Protocol):
         """Describe the resources that remain after the stack is destroyed.
 
         Raises:
-            EmulationError: An unexpected resource remains.
+            CheckError: An unexpected resource remains.
         """
 
     def checked(self, resources: Sequence[Mapping[str, Any]]) -> TypeCoverage:

@@ -4,10 +4,10 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from kube_ha.acceptance.steps import Operation
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.settings.stack import Settings
-from tests.emulation.runs.engine import Operation
 from tests.emulation.runs.scene import WORKERS
 
 VERSION: Final = "1.37"

@@ -5,6 +5,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
+from kube_ha.acceptance.steps import Operation
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.settings.stack import Settings
@@ -14,7 +15,6 @@ from tests.emulation.providers.aws.connection import ENDPOINT_VARIABLE, Aws
 from tests.emulation.runs import coverage
 from tests.emulation.runs.emulated_aws import EmulatedAws
 from tests.emulation.runs.emulation import emulator
-from tests.emulation.runs.engine import Operation
 from tests.emulation.runs.inspection import Inspection
 from tests.emulation.runs.project import Project
 

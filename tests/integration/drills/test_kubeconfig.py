@@ -1,12 +1,16 @@
 """Tests of loading a kubeconfig for a drill."""
 
+import asyncio
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 import yaml
 
 from kube_ha.drills import kubeconfig
+from kube_ha.drills.api import Api, ApiError
 from kube_ha.drills.errors import DrillError
+from kube_ha.drills.transport import ConnectError, Pool
 from tests.support.drills.fake_api import FakeApi
 
 
@@ -44,3 +48,20 @@ def test_file_that_is_not_a_kubeconfig_is_refused(tmp_path: Path, content: str) 
     path.write_text(content)
     with pytest.raises(DrillError, match=r"invalid kubeconfig|is not a complete kubeconfig"):
         kubeconfig.load(path)
+
+
+def test_the_server_name_of_a_tunnel_is_verified_instead_of_its_address(api: FakeApi) -> None:
+    document = yaml.safe_load(api.kubeconfig.read_text())
+    document["clusters"][0]["cluster"] |= {"server": f"https://localhost:{api.port}", "tls-server-name": "127.0.0.1"}
+    api.kubeconfig.write_text(yaml.safe_dump(document))
+    access = kubeconfig.load(api.kubeconfig)
+    Api(access).ensure("/api/v1/namespaces", {"metadata": {"name": "a"}})
+    with pytest.raises(ApiError, match="certificate is not valid for 'localhost'"):
+        Api(replace(access, server_name=None)).call("GET", "/readyz")
+
+    async def connect(server_name: str | None) -> None:
+        (await Pool(access.host, access.port, access.tls(), server_name=server_name).connect()).abort()
+
+    asyncio.run(connect(access.server_name))
+    with pytest.raises(ConnectError, match="certificate is not valid"):
+        asyncio.run(connect(None))

@@ -14,7 +14,10 @@ REPOSITORY = Path(__file__).parents[3]
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
 
-STEPS = "create, nodes, replacement, netplan apply, worker, up again, change, roll, group, refresh, destroy, gone"
+STEPS = (
+    "preview, create, nodes, replacement, netplan apply, worker, up again, change, roll, application, drain, scale-in,"
+    " power loss, deleted Node, volume, refresh, up after refresh, destroy, delete kept, gone"
+)
 
 
 def host_leftovers() -> set[str]:

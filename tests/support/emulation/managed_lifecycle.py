@@ -7,6 +7,7 @@ from typing import Final
 
 import pytest
 
+from kube_ha.acceptance.steps import Step
 from kube_ha.cli import down
 from kube_ha.cli.engine import Engine as Typed
 from kube_ha.cli.engine import EngineError
@@ -14,7 +15,7 @@ from kube_ha.components.registry import Management
 from tests.emulation.providers.aws.connection import ENDPOINT_VARIABLE
 from tests.emulation.runs.eks import Eks
 from tests.emulation.runs.engine import Engine
-from tests.emulation.runs.lifecycle import Lifecycle, Step
+from tests.emulation.runs.lifecycle import Lifecycle
 from tests.emulation.runs.project import cloud_stack_names
 from tests.emulation.runs.scenes import scene
 from tests.support.emulation.previewing import project

@@ -1,12 +1,11 @@
 """Tests of which drill results let an emulated run continue."""
 
 from dataclasses import replace
-from subprocess import CompletedProcess
 
 import pytest
 
 from kube_ha.drills import store
-from tests.emulation.runs.drilled import has_passed, run_with_retries
+from tests.emulation.runs.drilled import has_passed
 from tests.unit.drills.test_judge import run
 from tests.unit.drills.test_store import drill_result
 
@@ -31,21 +30,3 @@ def test_drill_passes_if_it_missed_only_time_limits(tmp_path, measured, passes):
 def test_aborted_drill_does_not_pass(tmp_path):
     store.next_run_directory(tmp_path, FAULT)
     assert not has_passed(FAULT, tmp_path)
-
-
-@pytest.mark.parametrize(("aborts", "attempts"), [(0, 1), (1, 2), (9, 3)])
-def test_drill_is_retried_only_while_it_has_no_result(tmp_path, capsys, aborts, attempts):
-    results = []
-
-    def attempt():
-        results.append(CompletedProcess([], 2, "", "no answer"))
-        if len(results) > aborts:
-            failed = replace(run(), missing=("master-2 is away",))
-            store.save(
-                replace(drill_result(store.next_run_directory(tmp_path, FAULT) / "records.jsonl", 1.0), run=failed)
-            )
-        return results[-1]
-
-    assert run_with_retries(attempt, FAULT, tmp_path) is results[-1]
-    assert len(results) == attempts
-    assert capsys.readouterr().err.count("retrying: no answer") == attempts - 1

@@ -7,10 +7,9 @@ from typing import Any
 
 import pytest
 
+from kube_ha.acceptance.steps import CheckError, Operation, Outcome
 from kube_ha.control_plane.scenarios import Scenario
-from tests.emulation.runs.engine import Operation, Outcome
 from tests.emulation.runs.lifecycle import Lifecycle
-from tests.emulation.runs.scene import EmulationError
 from tests.emulation.runs.self_managed_aws import SelfManagedAws
 
 GROUP = "aws:autoscaling/group:Group"
@@ -33,9 +32,14 @@ class Engine:
 
     def __init__(self, **ends: Iterable[Iterable[Operation]]) -> None:
         self.ends: dict[str, Iterator[Iterable[Operation]]]
-        self.ends = {"up": iter([CREATE, (), CHANGE]), "refresh": iter([REFRESH]), "destroy": iter([DESTROY])}
+        self.ends = {
+            "preview": iter([CREATE]),
+            "up": iter([CREATE, (), CHANGE, ()]),
+            "refresh": iter([(), REFRESH]),
+            "destroy": iter([DESTROY]),
+        }
         self.ends.update({command: iter(operations) for command, operations in ends.items()})
-        self.project = SimpleNamespace(program=Path("program"), configure=lambda changes: None, settings=SETTINGS)
+        self.configure, self.settings = lambda changes: None, SETTINGS
         self.unprotected, self.deployed = False, [{"type": GROUP, "urn": "urn::masters"}]
 
     def operate(self, command: str, *arguments: str) -> Outcome:
@@ -89,7 +93,10 @@ def run_lifecycle(cloud: Cloud | None = None, **ends: Iterable[Iterable[Operatio
 
 def test_healthy_stack_completes_every_step() -> None:
     titles = [line.partition(":")[0] for line in run_lifecycle()]
-    assert titles == ["create", "up again", "change", "refresh", "destroy, protected", "destroy"]
+    assert titles == [
+        "preview", "create", "up again", "change", "refresh", "up after refresh", "destroy, protected",
+        "drift", "destroy",
+    ]  # fmt: skip
 
 
 def test_change_step_reports_which_machines_are_replaced_and_how() -> None:
@@ -99,22 +106,32 @@ def test_change_step_reports_which_machines_are_replaced_and_how() -> None:
 
 def test_changes_in_a_repeated_up_are_reported() -> None:
     with pytest.raises(
-        EmulationError, match=r"made changes although nothing had changed.*\nupdate .*LaunchTemplate masters: userData"
+        CheckError, match=r"made changes although nothing had changed.*\nupdate .*LaunchTemplate masters: userData"
     ):
         run_lifecycle(up=[CREATE, CHANGE])
 
 
 @pytest.mark.parametrize("kind", ["replace", "delete", "delete-replaced", "create-replacement"])
 def test_a_change_that_would_replace_a_group_is_refused(kind: str) -> None:
-    with pytest.raises(EmulationError, match="would replace masters"):
+    with pytest.raises(CheckError, match="would replace masters"):
         run_lifecycle(up=[CREATE, (), [Operation(kind, GROUP, "masters")]])
 
 
 def test_change_that_terminates_instances_directly_is_rejected() -> None:
-    with pytest.raises(EmulationError, match="a settings change terminated machines: i-2, i-3"):
+    with pytest.raises(CheckError, match="a settings change terminated machines: i-2, i-3"):
         run_lifecycle(Cloud({"i-1", "i-2", "i-3"}, {"i-1", "i-4"}))
 
 
 def test_refresh_that_misses_the_deleted_alarm_is_rejected() -> None:
-    with pytest.raises(EmulationError, match="refresh should have found only agents deleted, but found nothing"):
-        run_lifecycle(refresh=[()])
+    with pytest.raises(CheckError, match="refresh should have found only agents deleted, but found nothing"):
+        run_lifecycle(refresh=[(), ()])
+
+
+def test_refresh_that_loses_a_resource_is_rejected() -> None:
+    with pytest.raises(CheckError, match="refresh did not find these resources: agents"):
+        run_lifecycle(refresh=[REFRESH])
+
+
+def test_changes_after_a_refresh_are_reported() -> None:
+    with pytest.raises(CheckError, match="made changes although nothing had changed"):
+        run_lifecycle(up=[CREATE, (), CHANGE, CHANGE])

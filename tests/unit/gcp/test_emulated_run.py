@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
+from kube_ha.acceptance.steps import CheckError
 from tests.emulation.runs.gke import Gke
-from tests.emulation.runs.scene import EmulationError
 from tests.support.gcp.stacks import of
 from tests.support.program.stacks import settings_of
 
@@ -59,7 +59,7 @@ def test_inspect_describes_a_correct_cluster(stage: Gke) -> None:
 )
 def test_inspect_fails_on_an_unexpected_resource_state(stage: Gke, kind: str, changes: Any, says: str) -> None:
     change(stage, kind, **changes)
-    with pytest.raises(EmulationError, match=says):
+    with pytest.raises(CheckError, match=says):
         stage.inspect()
 
 
@@ -70,7 +70,7 @@ def test_delete_out_of_band_removes_an_alert_policy(stage: Gke) -> None:
 
 
 def test_only_retained_resources_may_remain_after_destroy(stage: Gke) -> None:
-    with pytest.raises(EmulationError, match=r"destroy left .*Cluster"):
+    with pytest.raises(CheckError, match=r"destroy left .*Cluster"):
         stage.describe_retained()
     for entry in list(stage.ledger.entries()):
         if not entry.type.endswith(":CryptoKey"):

@@ -1,15 +1,19 @@
-"""Provide local substitutes for the machines' internet downloads: the EBS CSI driver, and nftables for workers."""
+"""Provide local substitutes for the machines' internet downloads: container images, and nftables for workers."""
 
 import tarfile
 import time
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from typing import Final
 
+from kube_ha.acceptance import application
 from kube_ha.components.registry import Cloud
 from kube_ha.local.provider.commands import CommandError
+from kube_ha.offline.images import ebs, plain_images
 from kube_ha.toolchain import cloud_artifacts, debian_packages
+from kube_ha.toolchain.image import debian_programs, oci, stock
 from kube_ha.toolchain.image.machine_root import link_or_copy
 from kube_ha.toolchain.platforms import host_platform
 from tests.emulation.providers.aws import debian_images
@@ -20,6 +24,21 @@ SOURCE: Final = "etc/apt/sources.list.d/world.list"
 PAUSE_SECONDS: Final = 0.5
 SOCKET: Final = "run/containerd/containerd.sock"
 CTR: Final = ("/opt/kube-ha/bin/ctr", "--namespace=k8s.io", "images", "import", "--local")
+
+SHELL_PROGRAMS: Final = ("usr/bin/sh", "usr/bin/cat", "usr/bin/sleep", "usr/bin/sync")
+"""The programs that the test application uses from its image."""
+
+
+@cache
+def images() -> list[Path]:
+    """Return the archives of the images that real machines would pull. Build the missing archives."""
+    root, architecture = stock.build() / "root", host_platform().architecture
+    shell = plain_images.archive_path(application.IMAGE, architecture)
+    if not shell.exists():
+        content = tuple(debian_programs.content(root, SHELL_PROGRAMS))
+        image = oci.Image(reference=application.IMAGE, architecture=architecture, entrypoint=("sh",), content=content)
+        plain_images.write(image, shell)
+    return [*ebs.build(root), shell]
 
 
 def provide(machine: Machine, images: Sequence[Path]) -> None:

@@ -13,7 +13,6 @@ from typing import Final
 from kube_ha.local.provider import cgroups, netns
 from kube_ha.local.provider.commands import run
 from kube_ha.local.provider.disks import Disk, mounts_below, unmount
-from kube_ha.offline.images import ebs
 from kube_ha.toolchain.image import stock
 from tests.emulation.providers.aws import debian_images, metadata
 from tests.emulation.providers.aws.connection import Aws
@@ -199,9 +198,7 @@ class Region:
             ca_certificate=self.ca_certificate,
             label=f"{self.label}-{instance.id}",
         )
-        threading.Thread(
-            target=downloads.provide, args=(machine, ebs.build(stock.build() / "root")), daemon=True
-        ).start()
+        threading.Thread(target=downloads.provide, args=(machine, downloads.images()), daemon=True).start()
 
     def _stop_machine(self, instance_id: str) -> None:
         machine = self.stopping[instance_id] = self.machines.pop(instance_id)

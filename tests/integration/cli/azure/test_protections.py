@@ -76,3 +76,10 @@ def test_retained_resources_are_listed_with_delete_commands_in_order() -> None:
     backups, group = protections.describe_retained("westeurope", STACK)
     assert "--resource-group prod-kept --vault-name safe --backup-instance-name cluster`" in backups
     assert group == "resource group prod-kept: delete it and its contents with `az group delete --name prod-kept`"
+
+
+def test_only_the_stack_s_own_groups_count_as_leftovers(azure, subscription):
+    groups = [f"/subscriptions/{azure.subscription}/resourceGroups/{name}" for name in ("Copy-nodes", "other")]
+    subscription.answers["/resourcegroups"] = {"value": [{"id": group} for group in groups]}
+    created = [{"type": protections.GROUP, "id": groups[0].removesuffix("-nodes").lower()}]
+    assert protections.existing_groups(azure, created) == groups[:1]

@@ -141,3 +141,18 @@ def test_deletion_protection_is_disabled_in_the_pulumi_state() -> None:
     assert written["outputs"] == {"deletionProtection": False, "name": "c"}
     provider_guards.disable(engine, json.loads(calls[1][1])["deployment"]["resources"])
     assert len(calls) == 2, "nothing to write"
+
+
+def test_an_acceptance_test_deletes_the_disks_of_its_pods(project: Project, google: Google, monkeypatch) -> None:
+    monkeypatch.setattr(leftovers, "DELETE_SECONDS", 0)
+    deletion = f"DELETE compute/compute/v1/projects/{NAME}/zones/europe-west1-b/disks/pvc-1"
+    project.answers |= {
+        DISKS: {"items": {"zones/europe-west1-b": {"disks": [{"name": "pvc-1"}]}}},
+        deletion: {},
+        f"GET container/v1/projects/{NAME}/locations/-/clusters": {
+            "clusters": [{"name": name, "resourceLabels": {leftovers.CLUSTER_LABEL: name}} for name in ("copy", "prod")]
+        },
+    }
+    leftovers.delete_disks(google, "copy")
+    assert (deletion, None) in project.asked
+    assert [line.partition(":")[0] for line in leftovers.find_labeled(google, "copy")] == ["cluster copy", "disk pvc-1"]
