@@ -15,18 +15,21 @@ COMPONENTS: Final = "kube-ha:*"
 
 
 class Ancestry:
-    """Records the parent of each resource and the inputs of each kube-ha component.
+    """Records the parent and the input names of each resource, and the inputs of each kube-ha component.
 
     Pulumi sends a component to the policy pack before its children, so a resource's ancestors are always recorded.
     """
 
     def __init__(self) -> None:
         self._parents: dict[str, str] = {}
+        self._input_names: dict[str, frozenset[str]] = {}
         self._scenarios: dict[str, Scenario] = {}
         self._components: dict[str, Properties] = {}
 
     def record(self, resource: Resource) -> None:
         self._parents[resource.urn] = resource.parent
+        inputs = resource.properties.values
+        self._input_names[resource.urn] = frozenset(name for name in inputs if inputs[name] is not None)
         if resource.is_a(COMPONENTS):
             self._components[resource.urn] = resource.properties
         if resource.is_a(CONTROL_PLANE) and (scenario := declared.scenario(resource)):
@@ -34,6 +37,9 @@ class Ancestry:
 
     def has_seen(self, urn: str) -> bool:
         return urn in self._parents
+
+    def input_names(self, urn: str) -> frozenset[str] | None:
+        return self._input_names.get(urn)
 
     def scenario(self, urn: str) -> Scenario:
         """Return the scenario (development, production or critical) of the control plane that a resource belongs to.

@@ -47,15 +47,25 @@ def step_differences(step: Step) -> Iterator[Difference]:
     inputs = old.get("inputs") or {}
     # Some providers return no inputs from a read. In that case, outputs with the same names show the change.
     outputs = {name: value for name, value in (old.get("outputs") or {}).items() if name in inputs}
+    new_outputs = new.get("outputs") or {}
+    # Prefer outputs, because a read may rewrite unchanged inputs, for example by sorting a set.
+    others = {name: value for name, value in inputs.items() if name not in outputs or name not in new_outputs}
     changes = chain(
-        compare(inputs, new.get("inputs") or {}, "", only=inputs),
-        compare(outputs, new.get("outputs") or {}, "", only=inputs),
+        compare(inputs, new.get("inputs") or {}, "", only=others),
+        compare(outputs, new_outputs, "", only=outputs),
     )
     seen = set()
     for path, was, now in changes:
-        if path not in seen:
+        if path not in seen and not is_normalization(path, was, now):
             seen.add(path)
             yield Difference(step["urn"], path, was, now)
+
+
+def is_normalization(path: str, was: Any, now: Any) -> bool:
+    """Return whether a difference is only a provider's bookkeeping, or an unset value that was read as empty."""
+    return any(name.startswith("__") for name in path.split(".")) or all(
+        value in (None, "", [], {}) for value in (was, now)
+    )
 
 
 def compare(old: Any, new: Any, path: str, only: Mapping[str, Any] | None = None) -> Iterator[tuple[str, Any, Any]]:

@@ -94,7 +94,11 @@ class Pack:
     def check_stack(self, rule: StackRule, args: StackValidationArgs, report: ReportViolation) -> None:
         stack = Stack(
             [
-                replace(from_policy_resource(resource), component=self.ancestry.component(resource.urn))
+                replace(
+                    from_policy_resource(resource),
+                    component=self.ancestry.component(resource.urn),
+                    input_names=self.ancestry.input_names(resource.urn),
+                )
                 for resource in args.resources
             ]
         )

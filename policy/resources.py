@@ -50,6 +50,16 @@ class Resource:
 
     It is empty for rules that check only one resource.
     """
+    input_names: frozenset[str] | None = None
+    """Names of the properties that the program sets, or None for a resource that the program only reads."""
+
+    def is_computed(self, name: str) -> bool:
+        """Return whether the program leaves a top-level property to the cloud.
+
+        A stack rule sees outputs. Such an output is unknown in the preview of a new resource. Later it keeps its value
+        from the last refresh, even if another resource changes the setting.
+        """
+        return self.input_names is not None and name not in self.input_names
 
     def is_a(self, *patterns: str) -> bool:
         return matches(self.type, patterns)

@@ -147,7 +147,6 @@ def snapshot_buckets_keep_versions(bucket: Resource, stack: Stack, config: Confi
     """Enable versioning on snapshot buckets. You can then recover an etcd snapshot that was overwritten or deleted."""
     if not keeps_snapshots(bucket):
         return
-    inline = bucket.properties.flag("versioning.enabled")
     separate = [
         *(
             config_resource.properties.text("versioningConfiguration.status") == "Enabled"
@@ -158,11 +157,16 @@ def snapshot_buckets_keep_versions(bucket: Resource, stack: Stack, config: Confi
             for config_resource in stack.referring_to(bucket, "accountName", BLOB_SERVICE)
         ),
     ]
-    if not inline and not any(separate):
+    # A separate resource overrides the bucket's own setting. A computed `versioning` output may be unknown or outdated.
+    if not (any(separate) if separate else has_inline_versioning(bucket)):
         yield (
             "versioning is disabled on the snapshot bucket, so overwritten or deleted snapshots cannot be"
             " recovered. Enable versioning."
         )
+
+
+def has_inline_versioning(bucket: Resource) -> bool:
+    return not bucket.is_computed("versioning") and bool(bucket.properties.flag("versioning.enabled"))
 
 
 @stack_rule(

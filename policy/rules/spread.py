@@ -6,7 +6,7 @@ from typing import Final
 
 from kube_ha.policy import declared
 from kube_ha.policy.clusters import AKS, EKS, MANAGED
-from kube_ha.policy.properties import UndecidedError
+from kube_ha.policy.properties import UNKNOWN, UndecidedError
 from kube_ha.policy.resources import CONTROL_PLANE, Resource, Stack
 from kube_ha.policy.rule import Config, Severity, resource_rule, stack_rule
 
@@ -15,6 +15,8 @@ AWS_GROUP: Final = "aws:autoscaling/group:Group"
 AWS_SUBNET: Final = "aws:ec2/subnet:Subnet"
 AKS_POOL: Final = "azure-native:containerservice:AgentPool"
 
+GKE_DEFAULT_ZONES: Final = 3
+"""Number of zones that GKE chooses for a regional cluster without `nodeLocations`."""
 GCP_ZONE: Final = re.compile(r"-[a-z]$")
 """Pattern that matches the end of a GCP zone name, as in europe-west1-b. Region names do not match."""
 
@@ -176,6 +178,9 @@ def gke_zones(cluster: Resource, needed: int) -> Iterator[str]:
             f"the GKE cluster's location {location} is a single zone; set the location to the region"
             f" {location.rsplit('-', 1)[0]}."
         )
+    elif cluster.is_computed("nodeLocations") and cluster.properties.values.get("nodeLocations") is UNKNOWN:
+        if needed > GKE_DEFAULT_ZONES:
+            raise UndecidedError("nodeLocations")
     elif cluster.properties.has("nodeLocations"):
         zones = cluster.properties.texts("nodeLocations")
         if len(set(zones)) < needed:

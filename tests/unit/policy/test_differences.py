@@ -39,6 +39,18 @@ def test_defaults_added_by_the_cloud_are_not_drift() -> None:
     assert differences([step({"inputs": {"a": 1}}, {"inputs": {"a": 1, "default": 2}})]) == []
 
 
+def test_values_that_a_refresh_only_normalizes_are_not_listed_beside_a_real_change() -> None:
+    old = {
+        "inputs": {"size": 1, "zones": ["b", "a"], "disk": {"__defaults": []}, "__defaults": ["name"]},
+        "outputs": {"size": 1, "zones": ["a", "b"], "disk": {"tags": None}},
+    }
+    new = {
+        "inputs": {"size": 2, "zones": ["a", "b"], "disk": {}},
+        "outputs": {"size": 2, "zones": ["a", "b"], "disk": {"tags": {}}},
+    }
+    assert [change.path for change in differences([step(old, new)])] == ["size"]
+
+
 def test_deleted_resource_is_reported_and_left_out_of_the_policy_check() -> None:
     deleted = step({"inputs": {}}, None)
     assert [str(change) for change in differences([deleted])] == ["aws:lb/loadBalancer:LoadBalancer plane: was deleted"]

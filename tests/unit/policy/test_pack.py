@@ -140,3 +140,42 @@ def test_eks_cluster_in_existing_subnets_is_checked_by_its_declared_zones(zones,
     )
     cluster = request("aws:eks/cluster:Cluster", {"vpcConfig": {"subnetIds": ["s-1", "s-2", "s-3"]}}, component.urn)
     assert ("clusters-span-zones" in violated_stack_rules(component, cluster)) is refused
+
+
+def violations_with_outputs(rule, *resources):
+    """Return a stack rule's messages in strict mode. Each resource is a type, inputs and computed outputs."""
+    pack, stack_request = servicer(strict=True), analyzer_pb2.AnalyzeStackRequest()
+    for kind, inputs, computed in resources:
+        resource = request(kind, inputs)
+        pack.Analyze(resource, None)
+        stack_request.resources.add(type=kind, name="n", urn=resource.urn).properties.update({**computed, **inputs})
+    found = pack.AnalyzeStack(stack_request, None).diagnostics
+    return " ".join(diagnostic.message for diagnostic in found if diagnostic.policyName == rule)
+
+
+@pytest.mark.parametrize("computed", [UNKNOWN_STRING_VALUE, {"enabled": False}, {"enabled": True}], ids=str)
+@pytest.mark.parametrize("status", ["Enabled", "Suspended", None])
+def test_versioning_is_judged_by_the_program_and_not_by_the_buckets_computed_output(computed, status):
+    resources = [("aws:s3/bucket:Bucket", {"bucket": "backups"}, {"versioning": computed})]
+    if status:
+        inputs = {"bucket": "backups", "versioningConfiguration": {"status": status}}
+        resources.append(("aws:s3/bucketVersioning:BucketVersioning", inputs, {}))
+    message = violations_with_outputs("snapshot-buckets-keep-versions", *resources)
+    assert message == "" if status == "Enabled" else "versioning is disabled" in message
+
+
+@pytest.mark.parametrize(
+    ("rule", "kind", "inputs", "name"),
+    [
+        ("snapshot-buckets-keep-versions", "aws:s3/bucket:Bucket", {"bucket": "backups"}, "versioning"),
+        ("clusters-span-zones", "gcp:container/cluster:Cluster", {"location": "europe-west1"}, "nodeLocations"),
+    ],
+)
+def test_unknown_input_is_not_mistaken_for_an_unset_input(rule, kind, inputs, name):
+    assert "cannot be checked yet" in violations_with_outputs(rule, (kind, {**inputs, name: UNKNOWN_STRING_VALUE}, {}))
+
+
+@pytest.mark.parametrize(("zones", "passes"), [(UNKNOWN_STRING_VALUE, True), (["europe-west1-b"], False)])
+def test_default_zones_of_a_gke_cluster_are_checked_once_they_are_known(zones, passes):
+    cluster = ("gcp:container/cluster:Cluster", {"location": "europe-west1"}, {"nodeLocations": zones})
+    assert (violations_with_outputs("clusters-span-zones", cluster) == "") is passes
