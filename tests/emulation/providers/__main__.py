@@ -16,7 +16,7 @@ from importlib import import_module
 from importlib.metadata import version
 
 from kube_ha.offline.plugins.mock_provider import MockProvider, Plugin, serve
-from tests.emulation.providers.bridge import Bridge
+from tests.emulation.providers.bridge.provider import Bridge
 from tests.emulation.providers.published import SpecMockProvider
 
 
@@ -25,13 +25,16 @@ def plugin(name: str) -> Plugin:
     sdk_version, module = version(f"pulumi-{name}"), f"tests.emulation.providers.{name.replace('-', '_')}"
     match name:
         case "aws":
-            return Bridge(import_module(f"{module}.provider").MockAwsProvider(sdk_version))
+            aws = import_module(f"{module}.provider")
+            names = {token: kind.name_property for token, kind in aws.KINDS.items()}
+            return Bridge(name, aws.MockAwsProvider(sdk_version), names)
         case "azure-native":
             azure: Plugin = import_module(f"{module}.provider").MockAzureProvider(sdk_version)
             return azure
         case "gcp":
-            return SpecMockProvider(import_module(f"{module}.package").package(sdk_version))
-    return MockProvider(sdk_version, import_module(f"kube_ha.offline.plugins.{name}.kinds").KINDS)
+            gcp = import_module(f"{module}.package").package(sdk_version)
+            return Bridge(name, SpecMockProvider(gcp), {token: kind.named for token, kind in gcp.kinds.items()})
+    return Bridge(name, MockProvider(sdk_version, import_module(f"kube_ha.offline.plugins.{name}.kinds").KINDS))
 
 
 if __name__ == "__main__":

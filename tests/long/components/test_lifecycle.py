@@ -6,13 +6,16 @@ from functools import partial
 import pytest
 
 from tests.emulation.providers.aws.connection import ENDPOINT_VARIABLE, Aws
+from tests.support.emulation.strict import UNDECIDED
 from tests.support.program.examples import UserProgram
 
 
 def create(program, package):
-    """Create the stack, check that a preview shows no changes, and return the cloud resources."""
-    program.pulumi("preview", *program.policies)
-    program.up(*program.policies)
+    """Create the stack, check that a refresh and a preview show no changes, and return the cloud resources."""
+    outputs = [program.pulumi("preview", *program.policies), program.up(*program.policies)]
+    program.pulumi("refresh", "--yes", "--skip-preview", "--expect-no-changes")
+    outputs.append(program.pulumi("preview", "--expect-no-changes", *program.policies))
+    assert not any(UNDECIDED in output for output in outputs)
     # Use an empty cache, like a second workstation.
     assert program.preview(env={"XDG_CACHE_HOME": str(program.top / "cache")}) == []
     return [resource for resource in program.resources() if resource["type"].startswith(f"{package}:")]
@@ -79,7 +82,7 @@ def test_two_eks_clusters_in_two_accounts(tmp_path, aws):
 
     accounts = {name: named(resources, "Cluster", name)["outputs"]["arn"].split(":")[4] for name in ("staging", "shop")}
     assert accounts == {"staging": "111111111111", "shop": "222222222222"}
-    assert named(resources, "NodeGroup", "shop-nodes")["inputs"]["updateConfig"] == {"maxUnavailable": 2}
+    assert named(resources, "NodeGroup", "shop-nodes")["inputs"]["updateConfig"]["maxUnavailable"] == 2
     role = named(resources, "Role", "shop-nodes")["outputs"]["name"]
     assert named(resources, "RolePolicyAttachment", "shop-tracing")["inputs"]["role"] == role
 

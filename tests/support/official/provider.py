@@ -14,7 +14,13 @@ import pytest
 from kube_ha.toolchain import cache
 from tests.support.official.terraform import Schema, UnknownPropertyError, block, type_of
 
-PACKAGES = {"opentofu": "1.11.5", "terraform-provider-aws": "6.46.0", "terraform-provider-google": "7.33.0"}
+PACKAGES = {
+    "opentofu": "1.11.5",
+    "terraform-provider-aws": "6.46.0",
+    "terraform-provider-google": "7.33.0",
+    "terraform-provider-random": "3.9.0",
+    "terraform-provider-tls": "4.3.0",
+}
 """Versions of the conda-forge packages."""
 INSTALLER = "micromamba"
 
@@ -45,6 +51,7 @@ class OfficialProvider:
 
     def __init__(self, name: str, folder: Path) -> None:
         self.source, self.folder, self.tools = f"registry.terraform.io/hashicorp/{name}", folder, installed()
+        self.name = name
         self.write({})
         self.run("init", f"-plugin-dir={self.tools / 'plugins'}")
         found = json.loads(self.run("providers", "schema", "-json"))["provider_schemas"][self.source]
@@ -71,10 +78,9 @@ class OfficialProvider:
 
     def write(self, resources: Mapping[str, Any], settings: Mapping[str, Any] | None = None) -> None:
         """Write the OpenTofu configuration. Pass `settings` if the provider must call an API."""
-        name = self.source.rpartition("/")[2]
         written = {
-            "terraform": {"required_providers": {name: {"source": self.source}}},
-            **({"provider": {name: settings}} if settings else {}),
+            "terraform": {"required_providers": {self.name: {"source": self.source}}},
+            **({"provider": {self.name: settings}} if settings else {}),
             **({"resource": resources} if resources else {}),
         }
         (self.folder / "main.tf.json").write_text(json.dumps(written, indent=1))

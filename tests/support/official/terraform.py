@@ -12,6 +12,7 @@ TYPES = {
     "aws:iam/openIdConnectProvider:OpenIdConnectProvider": "aws_iam_openid_connect_provider",
     "aws:lb/loadBalancer:LoadBalancer": "aws_lb",
     "aws:s3/bucketObjectv2:BucketObjectv2": "aws_s3_object",
+    "aws:s3/bucketReplicationConfig:BucketReplicationConfig": "aws_s3_bucket_replication_configuration",
     "gcp:gkebackup/backupPlan:BackupPlan": "google_gke_backup_backup_plan",
     "gcp:kms/cryptoKeyIAMMember:CryptoKeyIAMMember": "google_kms_crypto_key_iam_member",
     "gcp:projects/iAMMember:IAMMember": "google_project_iam_member",
@@ -35,7 +36,7 @@ def type_of(token: str, known: Mapping[str, Schema]) -> str:
     _, module, title = token.split(":")
     name = re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", title).lower()
     owner = next(iter(known)).partition("_")[0]
-    candidates = (TYPES.get(token, ""), f"{owner}_{module.partition('/')[0]}_{name}", f"{owner}_{name}")
+    candidates = (TYPES.get(token, ""), f"{owner}_{module.partition('/')[0]}_{name}", f"{owner}_{name}", name)
     return next(candidate for candidate in candidates if candidate in known)
 
 

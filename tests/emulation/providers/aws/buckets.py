@@ -34,7 +34,12 @@ def create_bucket(aws: Aws, request: Request) -> Created:
         ObjectLockEnabledForBucket=inputs.get("objectLockEnabled") or None,
     )
     update_bucket(aws, bucket, {}, request)
-    return Created(bucket, {"arn": f"arn:aws:s3:::{bucket}"})
+    return Created(bucket, {"arn": f"arn:aws:s3:::{bucket}", **read_bucket({})})
+
+
+def read_bucket(versioning: Properties) -> Properties:
+    """Return the bucket's own `versioning` output. A BucketVersioning changes it only at the next refresh."""
+    return {"versioning": {"enabled": versioning.get("Status") == "Enabled", "mfaDelete": False}}
 
 
 def configuration_kind(
@@ -172,7 +177,8 @@ KINDS: Final = {
         replaces=name_set("region bucket objectLockEnabled"),
         create=create_bucket,
         update=update_bucket,
-        find=by_id("s3", "head_bucket", "Bucket"),
+        find=by_id("s3", "get_bucket_versioning", "Bucket"),
+        read=read_bucket,
         delete=delete_bucket,
     ),
     "aws:s3/bucketVersioning:BucketVersioning": configuration_kind(
@@ -219,7 +225,6 @@ KINDS: Final = {
         ),
         default_tags=False,
         replaces=name_set("region bucket key"),
-        changing_outputs=name_set("etag versionId"),
         create=create_object,
         update=update_object,
         find=lambda aws, resource_id, state: aws("s3", "head_object", Bucket=state["bucket"], Key=state["key"]),

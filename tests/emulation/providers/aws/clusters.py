@@ -205,6 +205,7 @@ KINDS: Final = {
             aws, resource_id, before, with_api_names(request)
         ),
         find=lambda aws, resource_id, state: aws(SERVICE, "describe_nodegroup", **parse_node_group_id(resource_id)),
+        read=lambda found: {"scalingConfig": found["nodegroup"]["scalingConfig"]},
         delete=lambda aws, resource_id, state: aws(SERVICE, "delete_nodegroup", **parse_node_group_id(resource_id)),
     ),
     "aws:eks/addon:Addon": Kind(

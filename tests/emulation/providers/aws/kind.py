@@ -72,8 +72,8 @@ class Kind:
     """Properties whose change replaces the resource. If `update` is None, every change replaces the resource."""
     name_property: str | None = None
     """Property that is auto-named if the program does not set it."""
-    changing_outputs: frozenset[str] = frozenset()
-    """Outputs that an update changes."""
+    read: Callable[[Any], Properties] = lambda found: {}
+    """Function that converts the result of `find` to the properties that can change without an update."""
     default_tags: bool = True
     """Whether the provider's default tags apply. An Auto Scaling group, for example, has its own tag list."""
     emulated: bool = True

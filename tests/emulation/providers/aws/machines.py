@@ -148,6 +148,11 @@ def delete_group(aws: Aws, resource_id: str, state: Properties) -> None:
 find_group = by_id("autoscaling", "describe_auto_scaling_groups", "AutoScalingGroupNames", "AutoScalingGroups")
 
 
+def read_group(found: list[Properties]) -> Properties:
+    (group,) = found
+    return {"minSize": group["MinSize"], "maxSize": group["MaxSize"], "desiredCapacity": group["DesiredCapacity"]}
+
+
 def put_hook(aws: Aws, request: Request) -> Created:
     inputs = request.inputs
     parameters = pick(inputs, HOOK)
@@ -161,7 +166,6 @@ KINDS: Final = {
         inputs=TEMPLATE | name_set("name updateDefaultVersion tags"),
         name_property="name",
         replaces=name_set("name"),
-        changing_outputs=name_set("latestVersion defaultVersion"),
         create=create_template,
         update=update_template,
         find=by_id("ec2", "describe_launch_templates", "LaunchTemplateIds", "LaunchTemplates"),
@@ -187,6 +191,7 @@ KINDS: Final = {
         create=create_group,
         update=update_group,
         find=find_group,
+        read=read_group,
         delete=delete_group,
     ),
     "aws:autoscaling/lifecycleHook:LifecycleHook": Kind(

@@ -11,7 +11,6 @@ from pulumi.runtime.proto import provider_pb2
 
 from kube_ha.offline.plugins.messages import to_dict, to_struct
 from kube_ha.offline.plugins.mock_provider import (
-    UNKNOWN,
     Plugin,
     auto_name,
     changed_inputs,
@@ -82,13 +81,12 @@ class MockAwsProvider(Plugin):
             return provider_pb2.UpdateResponse(properties=to_struct({**before, "tags": inputs.get("tags", {})}))
         update = kind.update
         assert update is not None
+        kept = {name: value for name, value in before.items() if name not in kind.inputs}
         if request.preview:
-            unknown = dict.fromkeys(kind.changing_outputs, UNKNOWN)
-            return provider_pb2.UpdateResponse(properties=self.state(kind, {**before, **inputs}, unknown))
+            return provider_pb2.UpdateResponse(properties=self.state(kind, {**kept, **inputs}, {}))
         outputs: Properties = self.run_or_abort(
             context, lambda: update(self.aws_for(inputs), request.id, before, self.request(kind, inputs))
         )
-        kept = {name: value for name, value in before.items() if name not in kind.inputs}
         return provider_pb2.UpdateResponse(properties=self.state(kind, {**kept, **inputs}, outputs))
 
     def Read(self, request: Any, context: grpc.ServicerContext) -> Any:
@@ -100,7 +98,8 @@ class MockAwsProvider(Plugin):
             resource = None
         if not resource:
             return provider_pb2.ReadResponse()
-        return provider_pb2.ReadResponse(id=request.id, properties=request.properties, inputs=request.inputs)
+        current = to_struct({**state, **kind.read(resource)})
+        return provider_pb2.ReadResponse(id=request.id, properties=current, inputs=request.inputs)
 
     def Delete(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind = self.kind(request.type, context)

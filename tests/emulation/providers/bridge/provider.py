@@ -1,0 +1,132 @@
+"""Make a mock provider behave like a Terraform provider behind pulumi-terraform-bridge.
+
+The mock provider talks to the mock cloud, and sees only the properties that the program sets. This layer adds the
+defaults, unknowns and normalized values of the official provider. docs/development.md lists the remaining differences.
+"""
+
+from collections.abc import Mapping
+from typing import Any
+
+import grpc
+
+from kube_ha.offline.plugins.messages import to_dict, to_struct
+from kube_ha.offline.plugins.mock_provider import UNKNOWN, Plugin, Properties, require_supported
+from tests.emulation.providers.bridge import facts, values
+from tests.emulation.providers.bridge.facts import Property, Schema
+
+
+class Bridge(Plugin):
+    def __init__(self, package: str, mock: Plugin, name_properties: Mapping[str, str | None] | None = None) -> None:
+        """Wrap `mock`. `name_properties` maps each type token to the input for which the provider generates a name."""
+        super().__init__(mock.version)
+        self.schemas, self.mock, self.name_properties = facts.load(package), mock, name_properties or {}
+
+    def Configure(self, request: Any, context: grpc.ServicerContext) -> Any:
+        super().Configure(request, context)
+        return self.mock.Configure(request, context)
+
+    def Check(self, request: Any, context: grpc.ServicerContext) -> Any:
+        schema, news = self.schema(request, context), to_dict(request.news)
+        for path in values.asset_paths(news):
+            try:
+                path.open("rb").close()
+            except OSError as error:
+                reason = str(error.strerror).lower()
+                context.abort(grpc.StatusCode.UNKNOWN, f"failed to open asset file '{path}': open {path}: {reason}")
+        response = self.mock.Check(replaced(request, news=values.without_defaults(news, schema)), context)
+        inputs = values.with_defaults(to_dict(response.inputs), schema)
+        name = self.name_properties.get(request.type)
+        if name and name not in news:
+            inputs[values.DEFAULTS] = sorted([*inputs[values.DEFAULTS], name])
+        return replaced(response, inputs=inputs)
+
+    def Diff(self, request: Any, context: grpc.ServicerContext) -> Any:
+        schema = self.schema(request, context)
+        response = self.mock.Diff(self.for_mock(request, schema), context)
+        # The bridge deletes first if the program chose the name, because the replacement could not have it too.
+        news, name = to_dict(request.news), self.name_properties.get(request.type)
+        response.deleteBeforeReplace = bool(
+            response.replaces and name and name not in news.get(values.DEFAULTS, [name])
+        )
+        return response
+
+    def Create(self, request: Any, context: grpc.ServicerContext) -> Any:
+        schema = self.schema(request, context)
+        inputs = values.without_defaults(to_dict(request.properties), schema)
+        response = self.mock.Create(replaced(request, properties=inputs), context)
+        state = {**self.configured(schema), **to_dict(response.properties)}
+        state = values.planned(state, schema) if request.preview else values.stored(state, schema)
+        return replaced(response, properties=values.with_secrets(state, schema))
+
+    def Update(self, request: Any, context: grpc.ServicerContext) -> Any:
+        schema, olds = self.schema(request, context), to_dict(request.olds)
+        response = self.mock.Update(self.for_mock(request, schema), context)
+        ignored = {name: olds[name] for name in request.ignoreChanges if name in olds}
+        state = {**self.configured(schema), **to_dict(response.properties), **ignored}
+        state = values.with_computed(state, schema, olds)
+        if request.preview:
+            changed = {"*", *self.changed(request, schema)}
+            recomputed = {name for name, spec in schema.items() if changed.intersection(spec.recomputed_by)}
+            unknown = recomputed.difference(request.news.fields)
+            state = {**values.planned(state, schema), **dict.fromkeys(unknown, UNKNOWN)}
+        else:
+            state = values.stored(state, schema)
+        return replaced(response, properties=values.with_secrets(state, schema))
+
+    def Read(self, request: Any, context: grpc.ServicerContext) -> Any:
+        schema, response = self.schema(request, context), self.mock.Read(request, context)
+        if not response.id:
+            return response
+        state = values.stored({**self.configured(schema), **to_dict(response.properties)}, schema, refreshed=True)
+        inputs = values.extracted(to_dict(request.inputs), state, Property(type="object", members=schema))
+        return replaced(response, properties=values.with_secrets(state, schema), inputs=inputs)
+
+    def Delete(self, request: Any, context: grpc.ServicerContext) -> Any:
+        state = {name: value for name, value in to_dict(request.properties).items() if value not in (None, "", [], {})}
+        return self.mock.Delete(replaced(request, properties=state), context)
+
+    def Invoke(self, request: Any, context: grpc.ServicerContext) -> Any:
+        return self.mock.Invoke(request, context)
+
+    def schema(self, request: Any, context: grpc.ServicerContext) -> Schema:
+        return require_supported(
+            self.schemas,
+            request.type,
+            context,
+            "not supported by the mock provider. After adding a type, run `python -m tests.support.official.facts`."
+            " Supported types:",
+        )
+
+    def configured(self, schema: Schema) -> dict[str, str]:
+        return {name: self.config[name] for name, spec in schema.items() if spec.configured and name in self.config}
+
+    def changed(self, request: Any, schema: Schema) -> list[str]:
+        old, new = ({**self.configured(schema), **to_dict(message)} for message in (request.olds, request.news))
+        return [name for name in values.changed(old, new, schema) if name not in request.ignoreChanges]
+
+    def for_mock(self, request: Any, schema: Schema) -> Any:
+        """Return a Diff or Update request whose old and new inputs differ only where the state and the inputs do."""
+        olds, changed = to_dict(request.olds), self.changed(request, schema)
+        news, old_inputs = (
+            values.without_defaults(to_dict(part), schema) for part in (request.news, request.old_inputs)
+        )
+        before = {name: value for name, value in news.items() if name not in changed}
+        for name in changed:
+            # The old inputs give the form that the mock provider expects, unless they hide the change.
+            is_changed_input = name in old_inputs and old_inputs[name] != news.get(name)
+            before[name] = old_inputs[name] if is_changed_input else olds.get(name)
+        computed = {name: olds.get(name) for name, spec in schema.items() if spec.computed}
+        return replaced(request, news=news, old_inputs=set_only(before), olds=set_only({**computed, **before}))
+
+
+def set_only(properties: Properties) -> dict[str, Any]:
+    return {name: value for name, value in properties.items() if value is not None}
+
+
+def replaced(message: Any, **fields: Properties) -> Any:
+    """Return a copy of a protobuf message with other values in the given fields of properties."""
+    copy = type(message)()
+    copy.CopyFrom(message)
+    for name, properties in fields.items():
+        getattr(copy, name).CopyFrom(to_struct(properties))
+    return copy

@@ -1,0 +1,11 @@
+"""A stack passes the strict policy pack before and after it exists. The long group `policies` runs all stacks."""
+
+import pytest
+
+from tests.support.emulation.strict import check_stack_settles, strict_engine
+
+
+@pytest.mark.timeout(300)
+def test_stack_passes_the_strict_policies_and_settles(tmp_path):
+    with strict_engine(tmp_path, "dev-gke") as engine:
+        check_stack_settles(engine)
