@@ -38,7 +38,7 @@ class ControlPlaneArgs:
     workers_version: str = ""
     """Kubernetes version of the workers, or empty if it equals the control plane's version."""
     saved: Mapping[str, Any] = field(default_factory=dict)
-    """Values that the last successful Pulumi update saved in the stack's state, such as checksums of downloads."""
+    """Values that the last successful Pulumi update saved in the stack's state."""
     deployed: Deployed = field(default_factory=Deployed)
     configuration: UserConfiguration = field(default_factory=UserConfiguration)
     """The settings that the machines of a self-managed control plane apply in place."""
@@ -140,7 +140,7 @@ class ControlPlane(pulumi.ComponentResource):
         self.member_addresses: Mapping[str, str] = {}
         """Map from machine name to its fixed address. Empty for a managed control plane."""
         self.to_save: dict[str, Any] = {}
-        """Values to save in the stack's state for the next Pulumi run, such as checksums of downloads."""
+        """Values to save in the stack's state for the next Pulumi run."""
         self.zones = pulumi.Output.from_input(list(topology.zones))
         self.masters = pulumi.Output.from_input([master.name for master in topology.masters])
         self.members = pulumi.Output.from_input([member.name for member in topology.members])

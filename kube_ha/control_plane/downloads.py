@@ -45,9 +45,14 @@ def is_real_update() -> bool:
     return not pulumi.runtime.is_dry_run() and not is_mocked()
 
 
-def needs_files() -> bool:
-    """Return whether this Pulumi run must download the machines' binaries."""
-    return is_real_update()
+def needs_files(*, is_deployed: bool = False) -> bool:
+    """Return whether this Pulumi run must download the machines' binaries.
+
+    Args:
+        is_deployed: Whether the state may hold the files as Pulumi assets. Then a preview needs the files too, because
+            the provider opens each asset before it compares the asset with the state.
+    """
+    return not is_mocked() if is_deployed else is_real_update()
 
 
 def substitutes_allowed(settings: Settings) -> bool:

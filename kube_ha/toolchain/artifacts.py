@@ -22,7 +22,7 @@ AGENT_LIBRARIES: Final = "agent-libraries"
 
 
 NOT_DOWNLOADED: Final = Path("not downloaded")
-"""Placeholder for an artifact's source path during a Pulumi preview, which downloads no files."""
+"""Placeholder for an artifact's source path in a Pulumi preview that downloads no files."""
 UNKNOWN_SHA256: Final = "0" * 64
 
 
@@ -81,9 +81,7 @@ class Artifacts:
 
 
 def planned(name: str, path: str, roles: tuple[str, ...], *, executable: bool = False) -> Artifact:
-    """Return a placeholder `Artifact` without a source file or checksum. Pulumi previews use it, because they download
-    no files.
-    """
+    """Return a placeholder `Artifact` without a source file or checksum, for a preview that downloads no files."""
     return Artifact(
         name=name,
         version="",

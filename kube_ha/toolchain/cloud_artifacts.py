@@ -66,7 +66,7 @@ def provide(cloud: str, architecture: str, *, substitutes: bool = False, downloa
 
 
 def planned(cloud: str) -> tuple[Artifact, ...]:
-    """Return a placeholder for each file that a cloud's machines need, for a Pulumi preview.
+    """Return a placeholder for each file that a cloud's machines need, for the preview of a new stack.
 
     Placeholders have no source path or checksum. They must be in the same order as the real files that `fetch_all`
     returns.

@@ -82,7 +82,8 @@ class Backups(pulumi.ComponentResource):
         self.protections = [versioning, self.enable_encryption(), self.restrict_access()]
         self.configure_lifecycle(versioning)
         for key, upload in args.uploads.items():
-            # The file may be missing in a preview. The key and the checksum then show whether the object changes.
+            # Only the preview of a new stack lacks the file. Never add `source` to `ignore_changes`: the engine would
+            # give the provider the path from the state, which exists only on the computer of the last update.
             missing = upload.source == NOT_DOWNLOADED
             s3.BucketObjectv2(
                 f"{name}-{key}",
@@ -97,7 +98,6 @@ class Backups(pulumi.ComponentResource):
                 opts=pulumi.ResourceOptions(
                     parent=self,
                     depends_on=[versioning],
-                    ignore_changes=["source"] if missing else None,
                     # A machine from the last launch template may still need the file. `kube-ha up` deletes it later.
                     retain_on_delete=bucket_retention.is_boot_file(key) or None,
                 ),

@@ -112,7 +112,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             etcd=self.settings.etcd.version,
             architecture=self.types[Role.MASTER].architecture,
             substitutes=downloads.substitutes_allowed(self.settings),
-            checksums=self.args.saved.get(user_data.CHECKSUMS),
+            is_deployed=bool(self.args.deployed.resources),
         )
         version = self.settings.kubernetes_version
         provisions = provide(version)
@@ -126,7 +126,6 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         installer = [user_data.session_manager_script()] if self.settings.machines.worker_session_manager else []
         # Workers download in this order and stop at a failure. Shell access must not wait for the other files.
         self.worker_files = [*installer, *worker_provisions.worker_files]
-        self.to_save[user_data.CHECKSUMS] = {**provisions.checksums, **worker_provisions.checksums}
 
     @property
     def routes_pods(self) -> bool:

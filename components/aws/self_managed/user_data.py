@@ -2,7 +2,7 @@
 
 import hashlib
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass
 from typing import Final
 
 from kube_ha.components.aws.self_managed.backups import Upload
@@ -27,17 +27,6 @@ The archive is uploaded to S3 only if the autoscaler is enabled. In contrast, th
 uploaded. Existing volumes still need that driver after the user disables it.
 """
 
-CHECKSUMS: Final = "checksums"
-"""Key under which the stack's saved state stores the checksums of the machines' downloads.
-
-With the saved checksums, a Pulumi preview does not need to download the files.
-"""
-Checksums = Mapping[str, Mapping[str, str]]
-"""Checksums of the files that machines download, for each set of software versions.
-
-The outer key is a hash of all pinned software versions. The inner map gives each file name's SHA-256.
-"""
-
 
 @dataclass(frozen=True)
 class Provisions:
@@ -46,7 +35,6 @@ class Provisions:
     libraries: artifacts.Artifact
     """Python libraries that the agent imports, including the AWS SDK."""
     agent: bundle.Bundle
-    checksums: Checksums = field(default_factory=dict)
 
     @property
     def uploads(self) -> Mapping[str, Upload]:
@@ -74,15 +62,15 @@ def provisions(
     architecture: str = "",
     *,
     substitutes: bool = False,
-    checksums: Checksums | None = None,
+    is_deployed: bool = False,
 ) -> Provisions:
     """Return the binaries, images and libraries that EC2 machines need.
 
-    Files that are missing from the local cache are downloaded, except in a Pulumi preview.
+    Files that are missing from the local cache are downloaded, except in the preview of a new control plane.
 
     Args:
         architecture: CPU architecture of the machines. Default: this host's architecture.
-        checksums: Checksums that the last update saved. A preview uses them in place of missing files.
+        is_deployed: Whether the state has resources of the control plane, even from an update that failed.
 
     Raises:
         RunError: A download failed.
@@ -90,21 +78,11 @@ def provisions(
     architecture = architecture or host_platform().architecture
     with downloads.show_progress(), versions.use_release(kubernetes, etcd):
         provided = cloud_artifacts.provide(
-            "aws", architecture, substitutes=substitutes, download=downloads.needs_files()
-        )
-        fingerprint = cloud_artifacts.inputs_hash("aws", architecture)
-    if (saved_checksums := (checksums or {}).get(fingerprint)) and provided[0].source == artifacts.NOT_DOWNLOADED:
-        provided = tuple(
-            replace(file, sha256=saved_checksums[file.name]) for file in provided if file.name in saved_checksums
+            "aws", architecture, substitutes=substitutes, download=downloads.needs_files(is_deployed=is_deployed)
         )
     libraries = next(file for file in provided if file.name == LIBRARIES)
     files = [*(worker_script(name) for name in PROGRAMS), *(file for file in provided if file is not libraries)]
-    return Provisions(
-        files=files,
-        libraries=libraries,
-        agent=bundle.build(cache.root() / "agent"),
-        checksums={fingerprint: {file.name: file.sha256 for file in provided}},
-    )
+    return Provisions(files=files, libraries=libraries, agent=bundle.build(cache.root() / "agent"))
 
 
 def check_worker_size(group: str, user_data: str) -> None:

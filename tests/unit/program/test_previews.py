@@ -25,7 +25,7 @@ REWRITE = "python -m tests.unit.program.test_previews"
 
 REFERENCES = ("parent", "provider", "deletedWith")
 OPTIONS = ("protect", "retainOnDelete", "ignoreChanges", "replaceOnChanges", "customTimeouts")
-VOLATILE_INPUTS = re.compile(r"userData|source|image|checksums|sources|\w+Pem")
+VOLATILE_INPUTS = re.compile(r"userData|source|image|sources|\w+Pem")
 """Inputs that vary with the agent's code, the checkout path or the run."""
 HASH = re.compile(r"[0-9a-f]{16,}")
 

@@ -135,14 +135,14 @@ def test_failed_download_is_printed_and_exits_with_status_1(capsys: pytest.Captu
     assert "runc 1.5.2: no way" in capsys.readouterr().err
 
 
-def test_aws_preview_downloads_nothing_and_uses_saved_checksums(got, monkeypatch):
-    monkeypatch.setattr(downloads, "needs_files", lambda: False)
-    versions = (NEWEST.kubernetes, NEWEST_ETCD, "amd64")
-    first = user_data.provisions(*versions)
-    saved = {fingerprint: dict.fromkeys(files, "a" * 64) for fingerprint, files in first.checksums.items()}
-
-    assert f"artifacts/{'0' * 64}/kubelet" in first.uploads
-    assert f"artifacts/{'a' * 64}/kubelet" in user_data.provisions(*versions, checksums=saved).uploads
-    other = user_data.provisions(RELEASES[-1].kubernetes, NEWEST_ETCD, "amd64", checksums=saved)
-    assert f"artifacts/{'0' * 64}/kubelet" in other.uploads
-    assert got() == 0
+@pytest.mark.parametrize(
+    ("preview", "mocked", "is_deployed", "expected"),
+    [(True, False, False, False), (True, False, True, True), (False, False, False, True), (False, True, True, False)],
+    ids=["preview of a new stack", "preview of a deployed stack", "first update", "unit test"],
+)
+def test_which_runs_download_the_files(monkeypatch, preview, mocked, is_deployed, expected):
+    monkeypatch.setattr("pulumi.runtime.is_dry_run", lambda: preview)
+    monkeypatch.setattr(downloads, "is_mocked", lambda: mocked)
+    with mock.patch.object(cloud_artifacts, "fetch_all", return_value=cloud_artifacts.planned("aws")) as fetch:
+        user_data.provisions(NEWEST.kubernetes, NEWEST_ETCD, "amd64", is_deployed=is_deployed)
+    assert fetch.called is expected
