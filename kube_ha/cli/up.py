@@ -29,8 +29,9 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.upgrade_state import require_first_step_done
 from kube_ha.settings import state_secrets
 from kube_ha.settings.stack import SettingsError
+from kube_ha.toolchain import environment, workstation
 from kube_ha.toolchain.cache import binary
-from kube_ha.toolchain.progress import console, print_info, step
+from kube_ha.toolchain.progress import console, print_info, step, warn
 
 LOCAL_NEXT = """\
 Try next:
@@ -63,6 +64,8 @@ def up(engine: Engine, *, yes: bool = False) -> int:
     require_first_step_done(engine)
     balancer.print_setup_reminder(engine)
     previous_resources = engine.resources()
+    if not previous_resources:
+        warn_about_unshared_state(engine)
     with removed_resources.unprotect_removed_volumes(engine):
         review_plan(engine, check_policies(engine), yes=yes)
         removed_resources.unlock_balancers(engine)
@@ -84,6 +87,14 @@ def up(engine: Engine, *, yes: bool = False) -> int:
     steps = next_steps(engine.stack, path, local=stack_state.is_local(resources), direct=direct, own_plugin=own_plugin)
     print_info("\n" + steps)
     return status
+
+
+def warn_about_unshared_state(engine: Engine) -> None:
+    if environment.is_managed_backend(engine.env["PULUMI_BACKEND_URL"]) and not workstation.is_local(engine.stack):
+        warn(
+            f"the state of stack {engine.stack} will exist only in .state/ on this computer, so no other computer can"
+            " change or delete the cluster. To share the state, set PULUMI_BACKEND_URL. See docs/teams.md"
+        )
 
 
 def check_policies(engine: Engine) -> list[plan.Change]:

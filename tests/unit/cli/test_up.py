@@ -94,6 +94,22 @@ def test_failed_check_stops_up(refusing: str, steps: list[str], monkeypatch: pyt
         up.up(FailingEngine())
 
 
+@pytest.mark.parametrize(
+    ("stack", "backend", "warns"),
+    [
+        ("prod-aws", "file:///project/.state", True),
+        ("prod-aws", "s3://team", False),
+        ("local", "file:///p/.state", False),
+    ],
+)
+def test_new_cloud_stack_in_the_checkout_gets_a_warning(stack, backend, warns, steps, capsys) -> None:
+    engine = FailingEngine()
+    engine.stack, engine.env = stack, {"PULUMI_BACKEND_URL": backend}
+    with pytest.raises(EngineError, match="up"):
+        up.up(engine)
+    assert ("only in .state/ on this computer" in " ".join(capsys.readouterr().err.split())) is warns
+
+
 class PreviewEngine:
     """Fake engine whose preview exits with the given status."""
 
