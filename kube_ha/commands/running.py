@@ -98,12 +98,16 @@ def prepare_command(name: str, needs: Command, arguments: BoundArguments) -> int
     require_emulators(name, needs, arguments)
     if (stack := arguments.arguments.get("stack")) is None:
         return 0
+    from kube_ha.toolchain import workstation
     from kube_ha.toolchain.environment import local_networks, no_proxy_variables
 
     os.environ.update(no_proxy_variables(os.environ, local_networks()))
-    if needs.tools:
+    # On a colleague's computer or a CI runner, any command can be the first.
+    if needs.tools or workstation.lacks_cloud_tools(stack):
         ready = module_command("kube_ha.toolchain", "ready", stack, *(["--emulated"] if needs.emulated else []))
-        if status := subprocess.run(ready, check=False).returncode:
+        # The other commands may print JSON or a kubeconfig, and may work without the missing tool.
+        status = subprocess.run(ready, stdout=None if needs.tools else sys.__stderr__, check=False).returncode
+        if status and needs.tools:
             return status
     elif belongs_to_root(stack):
         raise UsageError("the local stacks on this host belong to root: run this command with sudo")

@@ -6,7 +6,7 @@ from typing import Any, Final
 import yaml
 
 from kube_ha.places import find_project
-from kube_ha.toolchain import substitutes
+from kube_ha.toolchain import cache, substitutes
 from kube_ha.toolchain.platforms import host_platform
 from kube_ha.toolchain.tool import Tool
 from kube_ha.toolchain.versions import TEST_ONLY_TOOLS, TOOLS, tool
@@ -45,6 +45,12 @@ def tools(stack: str) -> list[Tool]:
     if is_local(stack):
         return [candidate for candidate in all_tools() if candidate.name not in TEST_ONLY_TOOLS]
     return [tool(name) for name in CLOUD_TOOLS]
+
+
+def lacks_cloud_tools(stack: str) -> bool:
+    """Return whether `stack` is a cloud stack, and Pulumi or kubectl is missing from the cache."""
+    is_cloud_stack = setting(stack, "cloud") is not None and not is_local(stack)
+    return is_cloud_stack and not all((cache.bin_dir() / name).exists() for name in CLOUD_TOOLS)
 
 
 def all_tools() -> list[Tool]:
