@@ -3,11 +3,15 @@
 import json
 import signal
 import subprocess
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.cli import login
+from kube_ha.toolchain import workstation
 from kube_ha.toolchain.cache import binary
 
 READ_ONLY_COMMANDS: Final = ("config get", "preview", "stack export", "stack output")
@@ -61,7 +65,10 @@ class Engine:
         """
         self._deployment = None
         interrupts: list[int] = []
-        with subprocess.Popen([self.pulumi, *arguments], cwd=self.repository, env=self.env) as process:
+        with (
+            self._command_environment() as env,
+            subprocess.Popen([self.pulumi, *arguments], cwd=self.repository, env=env) as process,
+        ):
             previous_handler = signal.signal(signal.SIGINT, lambda number, _: interrupts.append(number))
             try:
                 status = process.wait()
@@ -106,10 +113,24 @@ class Engine:
             self._deployment = None
         command = [self.pulumi, *arguments, "--non-interactive"]
         # Pulumi offers the event log only with this variable. Its own Automation API sets it too.
-        env = {**self.env, "PULUMI_DEBUG_COMMANDS": "true"} if "--event-log" in arguments else self.env
-        return subprocess.run(
-            command, cwd=self.repository, env=env, capture_output=True, text=True, check=False, input=stdin
-        )
+        debug = {"PULUMI_DEBUG_COMMANDS": "true"} if "--event-log" in arguments else {}
+        with self._command_environment() as env:
+            return subprocess.run(
+                command, cwd=self.repository, env=env | debug, capture_output=True, text=True, check=False, input=stdin
+            )
+
+    @contextmanager
+    def _command_environment(self) -> Iterator[dict[str, str]]:
+        """Yield the environment of one Pulumi command. On AWS, the command's temporary files are deleted afterwards.
+
+        The AWS provider copies every upload, about 1 GB, to TMPDIR and leaves it there. Other stacks keep TMPDIR,
+        because their providers start processes that outlive the command, or create sockets whose paths must be short.
+        """
+        if workstation.setting(self.stack, "cloud") != "aws":
+            yield self.env
+            return
+        with tempfile.TemporaryDirectory(prefix="kube-ha-", ignore_cleanup_errors=True) as folder:
+            yield {**self.env, "TMPDIR": folder}
 
     def outputs(self) -> dict[str, Any]:
         values: dict[str, Any] = json.loads(

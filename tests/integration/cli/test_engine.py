@@ -53,6 +53,21 @@ def test_failed_run_raises_engine_error_and_sigint_raises_interrupt(
         engine.run("up")
 
 
+def test_copies_of_uploads_are_deleted_even_after_a_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    temporary = tmp_path / "tmp"
+    temporary.mkdir()
+    monkeypatch.setenv("TMPDIR", str(temporary))
+    monkeypatch.setattr("tempfile.tempdir", None)
+    failing_engine("", tmp_path, monkeypatch)
+    (tmp_path / "stacks/Pulumi.prod-aws.yaml").touch()
+    (tmp_path / "pulumi").write_text('#!/bin/sh\ntouch "$TMPDIR/pulumi-asset-1" && echo "$TMPDIR" && exit 7\n')
+    engine = Engine("prod-aws", tmp_path)
+    assert Path(engine.capture("preview").stdout.strip()).is_relative_to(temporary)
+    with pytest.raises(EngineError, match="exit code 7"):
+        engine.run("up")
+    assert list(temporary.iterdir()) == []
+
+
 def test_state_is_exported_again_only_after_a_modifying_command(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
