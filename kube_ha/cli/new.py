@@ -1,16 +1,17 @@
 """`kube-ha new STACK`: creates a Pulumi project that contains one of the example stacks."""
 
 import json
+import os
 import sys
-from collections.abc import Mapping, Sequence
-from importlib.metadata import distribution
+from collections.abc import Iterator, Mapping, Sequence
+from importlib.metadata import PackageNotFoundError, distribution, version
 from pathlib import Path
 from typing import Any, Final
 
 import yaml
 
 from kube_ha.places import FILE, PACKAGE, shipped_path
-from kube_ha.toolchain.progress import console, print_error, print_info
+from kube_ha.toolchain.progress import console, print_error, print_info, warn
 
 PROGRAM: Final = '''\
 """The program of every stack; what a stack is follows from its file in stacks/."""
@@ -19,7 +20,12 @@ from kube_ha.program import run
 
 run()
 '''
-IGNORED: Final = ".state/\n.venv/\n__pycache__/\n"
+ENVIRONMENT: Final = Path(".venv")
+"""Path of the project's Python environment on every computer. It may be a symbolic link."""
+IGNORED: Final = f".state/\n{ENVIRONMENT}\n__pycache__/\n"
+WORKFLOWS: Final = ("pull-request", "deploy", "destroy")
+SDKS: Final = {"aws": ("pulumi-aws",), "azure": ("pulumi-azure-native",), "gcp": ("pulumi-gcp",)}
+COMMON_SDKS: Final = ("pulumi-random", "pulumi-tls")
 TEMPLATES: Final = Path(__file__).with_name("templates")
 LOGINS: Final = {
     "aws": """\
@@ -76,35 +82,78 @@ def main(arguments: Sequence[str], folder: Path) -> int:
     (stack,) = arguments
     file = f"Pulumi.{stack}.yaml"
     lines = [line for line in (stacks / file).read_text().splitlines() if not line.startswith(SALT)]
-    python = python_environment(folder)
+    config = yaml.safe_load("\n".join(lines))["config"]
+    workflows = WORKFLOWS[:1] if config["kube-ha:cloud"] == "local" else WORKFLOWS
     contents = {
-        FILE: yaml.safe_dump(project_file(python), sort_keys=False),
+        FILE: yaml.safe_dump(project_file(ENVIRONMENT), sort_keys=False),
         "__main__.py": PROGRAM,
-        "requirements.txt": f"{requirement(stack)}\n",
+        "requirements.txt": "\n".join([requirement(stack), *provider_pins(config["kube-ha:cloud"]), ""]),
         ".gitignore": IGNORED,
         f"stacks/{file}": "\n".join([*lines, ""]),
         "tests/test_stacks.py": (TEMPLATES / "test_stacks.py.txt").read_text(),
-        ".github/workflows/pull-request.yml": workflow(stack, yaml.safe_load("\n".join(lines))["config"]),
+        **{f".github/workflows/{name}.yml": workflow(stack, config, name) for name in workflows},
         "policy/__main__.py": (pack / "__main__.py").read_text(),
-        "policy/PulumiPolicy.yaml": (pack / "PulumiPolicy.yaml").read_text().replace("../.venv", str(".." / python)),
+        "policy/PulumiPolicy.yaml": (pack / "PulumiPolicy.yaml").read_text(),
     }
     for name, content in contents.items():
         if not (folder / name).exists():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(content)
             console.print(f"created {name}")
+    link_environment(folder)
+    if " @ file:" in (folder / "requirements.txt").read_text():
+        warn(
+            "requirements.txt installs kube-ha from a path on this computer. Replace the path with a git URL before"
+            " a colleague or a workflow uses the project"
+        )
     print_info(f"Next: review stacks/{file}, then run `kube-ha check --stack {stack}` and `kube-ha up --stack {stack}`")
     return 0
 
 
-def workflow(stack: str, config: Mapping[str, Any]) -> str:
-    text = (TEMPLATES / "pull-request.yml.txt").read_text().replace("@LOGIN@", LOGINS.get(config["kube-ha:cloud"], ""))
-    return text.replace("@STACK@", stack).replace("@REGION@", config.get("kube-ha:region", ""))
+def workflow(stack: str, config: Mapping[str, Any], name: str = "pull-request") -> str:
+    text = (TEMPLATES / f"{name}.yml.txt").read_text()
+    if config["kube-ha:cloud"] == "local":  # A local stack and its state exist on one computer only.
+        return text.partition("\n  preview:")[0]
+    # The order matters, because a part may contain the later placeholders.
+    parts = {
+        "@SETUP@\n": (TEMPLATES / "job-setup.yml.txt").read_text(),
+        "@LOGIN@": LOGINS.get(config["kube-ha:cloud"], ""),
+        # Only a deployment downloads every file, so only that job saves the cache.
+        "@CACHE@": "cache" if name == "deploy" else "cache/restore",
+        "@STACK@": stack,
+        "@REGION@": config.get("kube-ha:region", ""),
+    }
+    for placeholder, part in parts.items():
+        text = text.replace(placeholder, part)
+    return text
+
+
+def link_environment(folder: Path) -> None:
+    """Link the project's .venv to the virtual environment that runs kube-ha, unless .venv exists.
+
+    The project's files then name no path of this computer. Without a .venv, Pulumi creates it from requirements.txt.
+    """
+    link = folder / ENVIRONMENT
+    if sys.prefix != sys.base_prefix and not os.path.lexists(link):
+        link.symlink_to(python_environment(folder))
+        console.print(f"linked {ENVIRONMENT} to {sys.prefix}")
 
 
 def python_environment(folder: Path) -> Path:
     prefix = Path(sys.prefix)
     return prefix.relative_to(folder) if prefix.is_relative_to(folder) else prefix
+
+
+def provider_pins(cloud: str) -> Iterator[str]:
+    """Yield a pip requirement with the installed version of each provider SDK that the stack uses.
+
+    The state records each provider's version. Without pins, each computer would change it to its own version.
+    """
+    for name in (*SDKS.get(cloud, ()), *COMMON_SDKS):
+        try:
+            yield f"{name}=={version(name)}"
+        except PackageNotFoundError:
+            warn(f"{name} is not installed. Install it, and add its exact version to requirements.txt")
 
 
 def project_file(python: Path) -> dict[str, Any]:
@@ -127,5 +176,5 @@ def requirement(stack: str) -> str:
     origin = json.loads(package.read_text("direct_url.json") or "{}")
     if not origin:
         return f"{name}=={package.version}"
-    version = origin.get("vcs_info")
-    return f"{name} @ " + (f"{version['vcs']}+{origin['url']}@{version['commit_id']}" if version else origin["url"])
+    vcs = origin.get("vcs_info")
+    return f"{name} @ " + (f"{vcs['vcs']}+{origin['url']}@{vcs['commit_id']}" if vcs else origin["url"])

@@ -2,6 +2,9 @@
 
 import os
 import subprocess
+import sys
+from importlib.metadata import version
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -19,10 +22,33 @@ def project(tmp_path, monkeypatch):
 
 
 def test_a_new_project_for_hosts_runs_under_the_mocks(project):
-    assert (project / "requirements.txt").read_text() == "kube-ha[hosts]==1.2.3\n"
+    pins = [f"{name}=={version(name)}" for name in ("pulumi-random", "pulumi-tls")]
+    assert (project / "requirements.txt").read_text().splitlines() == ["kube-ha[hosts]==1.2.3", *pins]
     result = testing.run_stack("hosts", project)
     assert len(result.of_type("hosts:index:Host")) == len(result.outputs["zones"]) == 3
     assert result.outputs["endpoint"] == "https://192.0.2.10:7443"
+
+
+def test_no_file_names_the_python_environment_of_this_computer(project):
+    assert (project / ".venv").readlink() == Path(sys.prefix)
+    subprocess.run(["git", "init", "--quiet"], cwd=project, check=True)
+    listed = subprocess.check_output(["git", "ls-files", "--others", "--exclude-standard"], cwd=project, text=True)
+    assert {"Pulumi.yaml", ".venv"} & set(listed.split()) == {"Pulumi.yaml"}
+    assert [name for name in listed.split() if sys.prefix in (project / name).read_text()] == []
+
+
+def test_a_requirement_that_only_this_computer_can_install_is_reported(project, capsys):
+    assert "path on this computer" not in capsys.readouterr().err
+    (project / "requirements.txt").write_text("kube-ha[hosts] @ file:///home/me/kube-ha\n")
+    assert new.main(["hosts"], project) == 0
+    assert "path on this computer" in capsys.readouterr().err
+
+
+def test_a_local_stack_gets_only_the_job_that_needs_no_state(project, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("local")
+    assert new.main(["local"], folder) == 0
+    (file,) = (folder / ".github/workflows").iterdir()
+    assert list(yaml.safe_load(file.read_text())["jobs"]) == ["test"]
 
 
 def test_the_workflow_sets_up_ssh_before_the_preview(project):

@@ -106,7 +106,7 @@ def test_new_writes_a_passing_test_and_a_workflow_that_runs_it(project: Path) ->
     assert "1 passed" in run(project, PYTHON, "-m", "pytest", "-k", "dev-aws")
     jobs = yaml.safe_load((project / ".github/workflows/pull-request.yml").read_text())["jobs"]
     assert jobs["test"]["steps"][-1]["run"].endswith("pytest")
-    assert "--policy-pack policy" in jobs["preview"]["steps"][-1]["run"]
+    assert "kube-ha preview --stack dev-aws" in jobs["preview"]["steps"][-1]["run"]
 
 
 def test_new_keeps_existing_files(project: Path) -> None:
@@ -268,7 +268,7 @@ def test_git_url_installs_the_same_packages_and_is_pinned_for_upgrades(
     install(tmp_path, f"git+file://{repository}")
     assert installed_modules(tmp_path) == installed_modules(project)
     run(tmp_path, KUBE_HA, "new", "dev-aws")
-    assert (tmp_path / "requirements.txt").read_text() == f"kube-ha[aws] @ {url}\n"
+    assert (tmp_path / "requirements.txt").read_text().splitlines()[0] == f"kube-ha[aws] @ {url}"
 
     error = run_offline(tmp_path, tmp_path / "cache", "-m", "kube_ha.toolchain", "tools", "runc")
     pip_command = shlex.split(error.partition("install kube-ha-offline: ")[2])
