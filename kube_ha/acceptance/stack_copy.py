@@ -31,7 +31,7 @@ For example, GKE grants access for a whole project, so deleting the copy would r
 """
 
 RETENTION: Final = [{"every": "1d", "keep": "1d"}]
-"""The shortest retention of snapshots. In the critical scenario, nobody can delete a snapshot before it ends."""
+"""The shortest retention of snapshots. In the critical scenario, a snapshot cannot be deleted before it ends."""
 
 
 def new_name() -> str:
