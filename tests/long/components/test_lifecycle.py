@@ -5,8 +5,8 @@ from functools import partial
 
 import pytest
 
+from kube_ha.acceptance.lifecycle import UNCHECKED
 from tests.emulation.providers.aws.connection import ENDPOINT_VARIABLE, Aws
-from tests.support.emulation.strict import UNDECIDED
 from tests.support.program.examples import UserProgram
 
 
@@ -15,7 +15,7 @@ def create(program, package):
     outputs = [program.pulumi("preview", *program.policies), program.up(*program.policies)]
     program.pulumi("refresh", "--yes", "--skip-preview", "--expect-no-changes")
     outputs.append(program.pulumi("preview", "--expect-no-changes", *program.policies))
-    assert not any(UNDECIDED in output for output in outputs)
+    assert not any(UNCHECKED in output for output in outputs)
     # Use an empty cache, like a second workstation.
     assert program.preview(env={"XDG_CACHE_HOME": str(program.top / "cache")}) == []
     return [resource for resource in program.resources() if resource["type"].startswith(f"{package}:")]

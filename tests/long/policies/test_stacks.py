@@ -4,10 +4,10 @@ import json
 
 import pytest
 
+from kube_ha.acceptance.lifecycle import UNCHECKED
 from tests.emulation.runs import environment
 from tests.emulation.runs.project import Project, cloud_stack_names
 from tests.support.emulation.previewing import preview
-from tests.support.emulation.strict import UNDECIDED
 from tests.support.machines.clone import StackDeclaration
 from tests.support.machines.stack import Stack
 from tests.support.program.stacks import NAMES
@@ -23,7 +23,7 @@ def test_a_cloud_stack_passes_on_mock_providers(stack, tmp_path):
     }
     result = preview(project, variables, "--json", "--policy-pack", str(project.program / "policy"))
     assert result.returncode == 0, result.stdout[-3000:] + result.stderr[-3000:]
-    assert UNDECIDED not in result.stdout + result.stderr
+    assert UNCHECKED not in result.stdout + result.stderr
     assert any(step["urn"].endswith(f":ControlPlane::{stack}") for step in json.loads(result.stdout)["steps"])
 
 

@@ -4,25 +4,25 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from tests.emulation.runs.engine import Engine, Outcome
+from kube_ha.acceptance.lifecycle import UNCHECKED
+from kube_ha.acceptance.steps import Outcome
+from tests.emulation.runs.engine import Engine
 from tests.emulation.runs.scenes import scene
 from tests.support.emulation.previewing import project
-
-UNDECIDED = "cannot be checked yet"
 
 
 @contextmanager
 def strict_engine(folder: Path, stack: str) -> Iterator[Engine]:
     stack_project = project(folder, stack)
     with scene(stack_project, stack_project.settings) as stage:
-        yield Engine(stack_project, {**stage.environment, "CI": "true"})
+        yield Engine(stack_project, stage.environment)
 
 
 def checked_update(engine: Engine) -> Outcome:
     """Preview and update the stack. Every policy rule must reach a verdict, and no mandatory rule may fail."""
     outcome = engine.operate("up", "--policy-pack", str(engine.project.program / "policy"))
     assert outcome.ok, outcome.output[-8000:]
-    assert [line for line in outcome.output.splitlines() if UNDECIDED in line] == []
+    assert [line for line in outcome.output.splitlines() if UNCHECKED in line] == []
     return outcome
 
 
