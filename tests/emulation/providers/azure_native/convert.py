@@ -3,13 +3,16 @@
 The rules come from the provider's source: provider/pkg/convert, and `Read` and `Diff` in provider/pkg/provider.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
 from kube_ha.offline.plugins.mock_provider import UNKNOWN, Properties
 from tests.emulation.providers.azure_native.schema import Array, Map, Object, Scalar, Schema, Type
 
-SPELLINGS: Final = {"resourceGroupName": str.lower, "location": lambda name: name.lower().replace(" ", "")}
+SPELLINGS: Final[Mapping[str, Callable[[str], str]]] = {
+    "resourceGroupName": str.lower,
+    "location": lambda name: name.lower().replace(" ", ""),
+}
 """Functions that normalize the inputs whose spelling does not count as a change."""
 
 

@@ -15,7 +15,7 @@ CHILDREN: Final[Mapping[str, tuple[str, str]]] = {
     CLUSTER: (POOLS, "azure-native:containerservice:AgentPool"),
     "azure-native:network:VirtualNetwork": ("subnets", "azure-native:network:Subnet"),
 }
-"""For each parent type, the property that lists its sub-resources, and their type."""
+"""Maps each parent type to the property that lists its sub-resources, and to their type."""
 
 
 def read(ledger: Ledger, entry: Entry) -> dict[str, Any]:
