@@ -4,9 +4,10 @@ import json
 from pathlib import Path
 from typing import Any, Final
 
+from kube_ha.acceptance.steps import Outcome
 from tests.emulation.providers.azure_native.records import CLUSTER
 from tests.emulation.runs.aks import Aks
-from tests.emulation.runs.engine import Engine, Outcome
+from tests.emulation.runs.engine import Engine
 from tests.support.emulation.previewing import project
 
 UNDECIDED: Final = "cannot be checked yet"
