@@ -13,7 +13,6 @@ from pulumi.runtime.proto import provider_pb2
 
 from kube_ha.offline.plugins.messages import to_dict, to_struct
 from kube_ha.offline.plugins.mock_provider import (
-    UNKNOWN,
     Plugin,
     Properties,
     changed_inputs,
@@ -47,8 +46,6 @@ class Kind:
     """Function that returns the resource ID that the cloud would assign."""
     outputs: Callable[[str, Properties, Config], Properties] = lambda identity, inputs, config: {}
     """Deterministic function that returns the additional outputs, given the ID, inputs and configuration."""
-    unforeseen: frozenset[str] = frozenset()
-    """Input properties that the provider returns in another form, so they are unknown during a preview."""
     named: str | None = "name"
     """Property that gets a generated name if the program does not set it."""
     fixed: frozenset[str] = frozenset()
@@ -98,8 +95,7 @@ class SpecMockProvider(Plugin):
     def Create(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind, inputs = self.kind(request.type, context), user_properties(request.properties)
         if request.preview:
-            unknowns = {name: UNKNOWN for name in kind.unforeseen if name in request.properties.fields}
-            return provider_pb2.CreateResponse(properties=to_struct({**to_dict(request.properties), **unknowns}))
+            return provider_pb2.CreateResponse(properties=request.properties)
 
         def create() -> tuple[str, Properties]:
             ledger = Ledger.from_environment()
