@@ -103,11 +103,16 @@ class Lifecycle:
     def change(self) -> Step:
         """Change settings, and check that no running resource is replaced."""
         self.engine.configure(self.checks.changes)
-        outcome = self.with_policies("up", *SKIP_PREVIEW)
-        replaced = [op for op in outcome.operations if "replace" in op.kind or op.kind == "delete"]
-        if lost := [op.name for op in replaced if op.type.endswith(self.checks.kept)]:
-            raise CheckError(f"a settings change would replace {', '.join(lost)}")
+        # A preview can plan replacements that the update would not make, because it knows fewer values.
+        self.require_kept(self.with_policies("preview"))
+        outcome = self.require_kept(self.with_policies("up", *SKIP_PREVIEW))
         return Step("change", outcome, f"{', '.join(self.checks.changes)}: {outcome.describe()}")
+
+    def require_kept(self, outcome: Outcome) -> Outcome:
+        replaced = [op for op in outcome.operations if "replace" in op.kind or op.kind == "delete"]
+        if lost := {op.name for op in replaced if op.type.endswith(self.checks.kept)}:
+            raise CheckError(f"{outcome.command}: a settings change would replace {', '.join(sorted(lost))}")
+        return outcome
 
     def refresh(self) -> Step:
         outcome = self.require_success(self.engine.operate("refresh", *SKIP_PREVIEW))

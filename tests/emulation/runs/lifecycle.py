@@ -60,6 +60,7 @@ class Lifecycle(EmulatedLifecycle):
         """Upgrade a managed cluster, change its node type and remove an administrator."""
         settings = self.engine.settings
         self.engine.configure(second_year.changes(settings))
+        self.with_policies("preview")
         outcome = self.with_policies("up", *SKIP_PREVIEW)
         if problems := list(second_year.problems(settings.cloud, outcome.operations, self.engine.resources())):
             raise CheckError("\n".join(problems))

@@ -33,7 +33,7 @@ class Engine:
     def __init__(self, **ends: Iterable[Iterable[Operation]]) -> None:
         self.ends: dict[str, Iterator[Iterable[Operation]]]
         self.ends = {
-            "preview": iter([CREATE]),
+            "preview": iter([CREATE, CHANGE]),
             "up": iter([CREATE, (), CHANGE, ()]),
             "refresh": iter([(), REFRESH]),
             "destroy": iter([DESTROY]),
@@ -115,6 +115,11 @@ def test_changes_in_a_repeated_up_are_reported() -> None:
 def test_a_change_that_would_replace_a_group_is_refused(kind: str) -> None:
     with pytest.raises(CheckError, match="would replace masters"):
         run_lifecycle(up=[CREATE, (), [Operation(kind, GROUP, "masters")]])
+
+
+def test_a_change_whose_preview_would_replace_a_group_is_refused() -> None:
+    with pytest.raises(CheckError, match="preview: a settings change would replace masters"):
+        run_lifecycle(preview=[CREATE, [Operation("replace", GROUP, "masters")]])
 
 
 def test_change_that_terminates_instances_directly_is_rejected() -> None:
