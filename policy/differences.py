@@ -1,10 +1,12 @@
 """Compare real resources with Pulumi's state, using the events of a refresh preview."""
 
 import json
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain
-from typing import Any
+from typing import Any, Final
+
+AKS_POOLS: Final = "agentPoolProfiles"
 
 Step = Mapping[str, Any]
 """The refresh result for one resource: the `metadata` of a `resOutputsEvent`."""
@@ -35,8 +37,28 @@ class Difference:
         return f"{kind} {name}: {self.path} changed from {json.dumps(self.was)} to {json.dumps(self.now)}"
 
 
-def differences(changed_steps: Sequence[Step]) -> list[Difference]:
-    return [difference for step in changed_steps for difference in step_differences(step)]
+def differences(changed_steps: Sequence[Step], resources: Sequence[Mapping[str, Any]] = ()) -> list[Difference]:
+    """Return the changes made outside Pulumi. `resources` is the stack's state."""
+    ids = {resource["id"].lower() for resource in resources if resource.get("id")}
+    trimmed = (
+        {**step, **{side: own_part(step.get(side) or {}, ids) for side in ("old", "new")}} for step in changed_steps
+    )
+    return [difference for step in trimmed for difference in step_differences(step)]
+
+
+def own_part(state: Mapping[str, Any], ids: Collection[str]) -> Mapping[str, Any]:
+    """Return a resource's state without the AKS node pools that are resources of their own, with one of the `ids`.
+
+    Azure lists these pools in their cluster too, from the moment of their creation.
+    """
+
+    def trim(properties: Mapping[str, Any]) -> Mapping[str, Any]:
+        if not isinstance(pools := properties.get(AKS_POOLS), list):
+            return properties
+        own = [pool for pool in pools if f"{state.get('id')}/agentPools/{pool['name']}".lower() not in ids]
+        return {**properties, AKS_POOLS: own}
+
+    return {**state, **{name: trim(state.get(name) or {}) for name in ("inputs", "outputs")}}
 
 
 def step_differences(step: Step) -> Iterator[Difference]:

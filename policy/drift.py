@@ -32,13 +32,14 @@ def main(stack: str, folder: Path = REPOSITORY) -> int:
         print('pulumi is not on PATH. Use `kube-ha drift`, or run eval "$(kube-ha env)" first', file=sys.stderr)
         return 2
     changed_steps = steps(json.loads(line) for line in events.splitlines() if line.startswith("{"))
-    changes = differences(changed_steps)
+    state = json.loads(exported)
+    changes = differences(changed_steps, state["deployment"].get("resources", ()))
     print(f"stack {stack}: {len(changes) or 'no'} change{'s' * (len(changes) != 1)} made outside Pulumi", flush=True)
     for difference in changes:
         print(f"  {difference}", flush=True)
     if changes:
         print(f"To revert the changes, run `pulumi up --refresh --stack {stack}`.", flush=True)
-    compliant = analyze_state(folder, real_state(json.loads(exported), changed_steps))
+    compliant = analyze_state(folder, real_state(state, changed_steps))
     return int(bool(changes) or not compliant)
 
 

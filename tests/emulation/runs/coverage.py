@@ -9,7 +9,7 @@ from tests.emulation.providers.aws.kinds import KINDS
 ALWAYS: Final = (
     "IAM policy conditions, and permissions for Pulumi's own requests, which use the account owner's credentials",
     "account quotas and capacity",
-    "property drift: a refresh detects only deleted resources",
+    "changes that the cloud makes by itself, and that a refresh would find",
     "Debian's public image parameter: the emulator substitutes another image",
 )
 

@@ -32,7 +32,7 @@ NOT_ENFORCED: Final = (
     "a cluster's deletion protection, tier, zonal shift, upgrade policy and node repair: the emulator does"
     " not store them, so the requests are only validated against the AWS service model",
     "nodes and add-ons: they exist as records but do not run",
-    "property drift: a refresh detects only deleted resources",
+    "changes that the cloud makes by itself, and that a refresh would find",
 )
 
 

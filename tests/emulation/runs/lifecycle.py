@@ -1,5 +1,6 @@
 """The steps of an acceptance test on an emulated cloud, with the checks that only an emulator allows."""
 
+import json
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -9,6 +10,7 @@ from kube_ha.acceptance.lifecycle import SKIP_PREVIEW, Checks
 from kube_ha.acceptance.steps import CheckError, Step, TypeCoverage
 from kube_ha.cli import plan, provider_guards
 from kube_ha.components.registry import Management
+from kube_ha.policy import differences
 from tests.emulation.runs import second_year
 from tests.emulation.runs.scene import Scene
 
@@ -55,6 +57,16 @@ class Lifecycle(EmulatedLifecycle):
         if gone := before - self.scene.running():
             raise CheckError(f"a settings change terminated machines: {', '.join(sorted(gone))}")
         return replace(step, summary=f"{step.summary}; {self.scene.describe_change(before, step.outcome.operations)}")
+
+    def refresh(self) -> Step:
+        """Also check that `kube-ha drift` would report nothing."""
+        step = super().refresh()
+        changed = differences.steps(map(json.loads, self.engine.last_events))
+        if drift := differences.differences(changed, self.engine.resources()):
+            raise CheckError(
+                "\n".join(["nothing was changed outside Pulumi, but drift is reported:", *map(str, drift)])
+            )
+        return step
 
     def second_year(self) -> Iterator[Step]:
         """Upgrade a managed cluster, change its node type and remove an administrator."""

@@ -17,7 +17,7 @@ NOT_ENFORCED: Final = (
     "account permissions, quotas, capacity and prices",
     "machines, the Kubernetes API and etcd: resources exist only as records, and nothing runs",
     "the official provider's code: the mock provider has its own mapping of properties",
-    "property drift: a refresh detects only deleted resources",
+    "changes that the cloud makes by itself, and that a refresh would find",
 )
 
 

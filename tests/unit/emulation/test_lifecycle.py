@@ -39,7 +39,7 @@ class Engine:
             "destroy": iter([DESTROY]),
         }
         self.ends.update({command: iter(operations) for command, operations in ends.items()})
-        self.configure, self.settings = lambda changes: None, SETTINGS
+        self.configure, self.settings, self.last_events = lambda changes: None, SETTINGS, ()
         self.unprotected, self.deployed = False, [{"type": GROUP, "urn": "urn::masters"}]
 
     def operate(self, command: str, *arguments: str) -> Outcome:

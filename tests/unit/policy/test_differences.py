@@ -86,3 +86,14 @@ def test_path_is_reported_if_and_only_if_values_differ(value: Any, other: Any) -
     assert bool(list(compare(value, other, ""))) is (
         json.dumps(value, sort_keys=True) != json.dumps(other, sort_keys=True)
     )
+
+
+def test_an_aks_pool_is_drift_in_its_cluster_only_if_it_is_no_resource_of_the_stack() -> None:
+    def cluster(*pools: str) -> dict[str, Any]:
+        properties = {"agentPoolProfiles": [{"name": name} for name in pools]}
+        return {"id": "/managedClusters/shop", "inputs": properties, "outputs": properties}
+
+    state = [{"id": "/managedclusters/shop/agentPools/zone1"}, {}]
+    assert differences([step(cluster("system"), cluster("system", "zone1"))], state) == []
+    (difference,) = differences([step(cluster("system"), cluster("system", "zone1", "manual"))], state)
+    assert difference.now == [{"name": "system"}, {"name": "manual"}]
