@@ -7,7 +7,8 @@ import yaml
 
 from kube_ha.toolchain.cache import binary
 
-INSTALL = "python -m venv .venv && .venv/bin/pip install -r requirements.txt"
+INSTALL = "python -m venv --without-pip .venv && .venv/bin/python -m pip install -r requirements.txt"
+"""pip comes from the tests' environment, because installing it again takes seconds."""
 
 
 class KubeHa:

@@ -82,9 +82,8 @@ class Team:
         """Run `kube-ha new` from an installation outside the project, as pipx makes it, and push the result."""
         subprocess.run(["git", "init", "--quiet", "--bare", self.repository], check=True)
         with self.laptop("founder") as founder:
-            founder.run(
-                f"python -m venv ~/tool && ~/tool/bin/pip install kube-ha && ~/tool/bin/kube-ha new {self.stack}"
-            )
+            founder.run("python -m venv --without-pip ~/tool && ~/tool/bin/python -m pip install kube-ha")
+            founder.run(f"~/tool/bin/kube-ha new {self.stack}")
             founder.push()
 
     def resources(self):
