@@ -72,6 +72,6 @@ def test_a_command_for_roots_local_stack_asks_for_sudo(stack, refused, monkeypat
     monkeypatch.setattr(os, "geteuid", lambda: USER[0])
     monkeypatch.setattr(sys, "argv", ["kube-ha", "down", stack])
     monkeypatch.setattr(sys, "excepthook", sys.excepthook)
-    monkeypatch.setattr(down, "down", lambda _: 0)
+    monkeypatch.setattr(down, "down", lambda _, **__: 0)
     assert program.main() == (2 if refused else 0)
     assert ("run this command with sudo" in capsys.readouterr().err) == refused
