@@ -8,6 +8,7 @@ import pytest
 from tests.emulation.providers.gcp.package import KINDS
 from tests.integration.gcp import test_published as gcp
 from tests.support.aws.published.recorded_resources import record_resources
+from tests.support.official.facts import BETA
 from tests.support.official.provider import INSTALLER, OfficialProvider
 from tests.support.program.stacks import settings_of
 
@@ -17,8 +18,6 @@ pytestmark = [
 
 PRODUCTION = ("prod-aws", "prod-eks")
 """The long test group `clouds` covers all other stacks and their variants."""
-BETA = "gcp:projects/serviceIdentity:ServiceIdentity"
-"""Resource type that exists only in Google's beta provider."""
 
 
 def test_aws_provider_accepts_every_resource_and_refuses_invalid_inputs(tmp_path: Path) -> None:

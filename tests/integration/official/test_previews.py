@@ -56,8 +56,8 @@ def test_mock_preview_has_the_unknowns_and_defaults_of_the_official_plan(package
     found = set()
     for label, change in plan(official, resources).items():
         token, inputs = resources[label]
-        mocked = values.planned(inputs, schemas[token])
+        mocked = values.planned_creation(inputs, schemas[token])
         members = terraform_members(official.types[type_of(token, official.types)])
         planned = change["after"], change["after_unknown"]
         found.update(differences(token, mocked, schemas[token], members, planned))
-    assert sorted(found) == [], "run python -m tests.support.official.facts"
+    assert not found, "\n".join([*sorted(found), "run python -m tests.support.official.facts"])

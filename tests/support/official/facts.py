@@ -111,7 +111,8 @@ def unset_facts(key, schema, kind, unset):
     if key in MERGED or any(unknown is True for _, unknown in unset) or (not unset and schema.get("computed")):
         return {"computed": True}
     values = {json.dumps(value): value for value, _ in unset if value is not None and (kind != "object" or value)}
-    if len(values) > 1:
+    # A default that depends on other inputs, such as a load balancer's type, counts as unknown.
+    if len(values) > 1 or (any(values.values()) and any(value is None for value, _ in unset)):
         return {"computed": True}
     if not values:
         return {}

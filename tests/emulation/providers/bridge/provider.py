@@ -55,7 +55,7 @@ class Bridge(Plugin):
         inputs = values.without_defaults(to_dict(request.properties), schema)
         response = self.mock.Create(replaced(request, properties=inputs), context)
         state = {**self.configured(schema), **to_dict(response.properties)}
-        state = values.planned(state, schema) if request.preview else values.stored(state, schema)
+        state = values.planned_creation(state, schema) if request.preview else values.stored(state, schema)
         return replaced(response, properties=values.with_secrets(state, schema))
 
     def Update(self, request: Any, context: grpc.ServicerContext) -> Any:

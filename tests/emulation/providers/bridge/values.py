@@ -64,6 +64,12 @@ def planned(values: Properties, schema: Schema) -> dict[str, Any]:
     return state
 
 
+def planned_creation(inputs: Properties, schema: Schema) -> dict[str, Any]:
+    """Return the planned state of a new resource. An empty list leaves a computed property to the cloud."""
+    unset = {name for name, spec in schema.items() if spec.computed and inputs.get(name) == []}
+    return planned({name: value for name, value in inputs.items() if name not in unset}, schema)
+
+
 def stored(values: Properties, schema: Schema, *, refreshed: bool = False) -> dict[str, Any]:
     """Return the state of an existing resource, which has no unknowns.
 
