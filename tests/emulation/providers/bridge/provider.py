@@ -19,7 +19,8 @@ class Bridge(Plugin):
     def __init__(self, package: str, mock: Plugin, name_properties: Mapping[str, str | None] | None = None) -> None:
         """Wrap `mock`. `name_properties` maps each type token to the input for which the provider generates a name."""
         super().__init__(mock.version)
-        self.schemas, self.mock, self.name_properties = facts.load(package), mock, name_properties or {}
+        self.mock: Any = mock  # The generated gRPC types also allow asynchronous methods.
+        self.schemas, self.name_properties = facts.load(package), name_properties or {}
 
     def Configure(self, request: Any, context: grpc.ServicerContext) -> Any:
         super().Configure(request, context)
