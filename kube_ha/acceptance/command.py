@@ -29,7 +29,7 @@ HOURS_PER_MONTH: Final = 730
 HOURS: Final = 3
 """Duration for which the cost is stated."""
 INTERRUPTED: Final = "the test was interrupted"
-STOP_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+STOP_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM)
 
 
 def checks_for(stack: str, settings: Settings) -> type[ClusterChecks]:
@@ -192,7 +192,7 @@ def record_failure(report: Report) -> Iterator[None]:
 
 @contextmanager
 def interruptible() -> Iterator[None]:
-    """Treat every request to stop like Ctrl-C, so that a cancelled pipeline also deletes the stack."""
+    """Treat SIGTERM like Ctrl-C, so that a cancelled pipeline also deletes the stack."""
     previous = {number: signal.signal(number, signal.default_int_handler) for number in STOP_SIGNALS}
     try:
         yield

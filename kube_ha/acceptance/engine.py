@@ -49,12 +49,16 @@ class RecordingEngine(Engine):
         self._deployment = None
         options = ["--stack", self.stack, "--non-interactive", "--suppress-progress", "--suppress-outputs"]
         started = time.monotonic()
-        with tempfile.NamedTemporaryFile("r") as events, tempfile.TemporaryFile("w+", errors="replace") as output:
+        with (
+            self._command_environment() as env,
+            tempfile.NamedTemporaryFile("r") as events,
+            tempfile.TemporaryFile("w+", errors="replace") as output,
+        ):
             options += ["--event-log", events.name, *(["--yes"] if command != "preview" else [])]
             with subprocess.Popen(
                 [self.pulumi, command, *options, *arguments],
                 cwd=self.repository,
-                env={**self.env, **VARIABLES},
+                env={**env, **VARIABLES},
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=subprocess.STDOUT,
