@@ -40,6 +40,13 @@ from tests.emulation.runs.self_managed_aws import SelfManagedAws
 STEADY_SECONDS: Final = 15.0
 """Time to wait after a network restart before checking the members. The agent checks every few seconds."""
 
+# A container has no udev, and Debian 13's netplan fails if it cannot make udev reload its rules.
+NETPLAN_APPLY: Final = """\
+mkdir -p /run/no-udev
+ln -sf /usr/bin/true /run/no-udev/udevadm
+PATH="/run/no-udev:$PATH" netplan apply
+"""
+
 SYSTEM_TOOLS: Final = ("dnsmasq", "haproxy", "iproute2", "mmdebstrap", "nftables", "systemd-nspawn", "util-linux")
 """System tools that the emulated region needs, by their names in the table of tool versions."""
 
@@ -220,7 +227,7 @@ class BootedChecks(SelfManagedAwsChecks):
             # In a container the agent makes /sys writable, and networkd would then wait for udev forever.
             machine.run("mount", "-o", "remount,bind,ro", "/sys")
             machine.run("systemctl", "restart", "systemd-networkd")
-            machine.run("netplan", "apply")
+            machine.run("sh", "-ec", NETPLAN_APPLY)
         time.sleep(STEADY_SECONDS)
         self.cluster.wait_until_settled("the cluster is healthy after `netplan apply`")
         if replaced := [str(machine) for machine in machines if machine.instance.id not in self.region.machines]:
