@@ -50,7 +50,7 @@ def describe_disks(google: Google, stack: str) -> Iterator[str]:
 
     GKE does not always delete these disks with the cluster.
     """
-    for place, disk in disks(google, stack):
+    for place, disk in labeled_disks(google, stack):
         location_flag = place.replace("zones/", "--zone=").replace("regions/", "--region=")
         name = disk["name"]
         yield (
@@ -59,15 +59,15 @@ def describe_disks(google: Google, stack: str) -> Iterator[str]:
         )
 
 
-def disks(google: Google, stack: str) -> list[tuple[str, dict[str, Any]]]:
+def labeled_disks(google: Google, stack: str) -> list[tuple[str, dict[str, Any]]]:
     return list(google.list_aggregated("disks", filter=f'labels.{CLUSTER_LABEL} = "{stack}"'))
 
 
 def delete_disks(google: Google, stack: str) -> None:
     try:
-        for place, disk in disks(google, stack):
+        for place, disk in labeled_disks(google, stack):
             google.request("compute", f"{google.project_path}/{place}/disks/{disk['name']}", "DELETE")
-        wait_until_empty(lambda: disks(google, stack), DELETE_SECONDS, POLL_SECONDS)
+        wait_until_empty(lambda: labeled_disks(google, stack), DELETE_SECONDS, POLL_SECONDS)
     except ApiError as error:
         if not error.is_api_disabled:
             raise RefusedError(f"Google Cloud: {error}") from None
