@@ -67,6 +67,9 @@ def run(
             {key if ":" in key else f"{project}:{key}": config_text(value) for key, value in values.items()}
         )
         pulumi.runtime.test(main)()  # type: ignore[no-untyped-call]
+    except BaseException:
+        ignore_copies_of_error(loop)
+        raise
     finally:
         pulumi.runtime.set_all_config({})
         set_root_resource(None)  # type: ignore[arg-type]
@@ -78,6 +81,14 @@ def run(
         asyncio.set_event_loop(None)
         gc.enable()  # A stack file's program turns the collector off.
     return Result(mocks.resources, outputs)
+
+
+def ignore_copies_of_error(loop: asyncio.AbstractEventLoop) -> None:
+    """Keep a failed program's other futures from logging the same error when they are garbage collected.
+
+    That would happen during a later test. Before Python 3.11.8 it can also break `ast.parse` (CPython issue 106905).
+    """
+    loop.set_exception_handler(lambda *_: None)
 
 
 def run_stack(stack: str, folder: str | Path = ".", *, mocks: Mocks | None = None) -> Result:

@@ -15,6 +15,7 @@ from pulumi.runtime.mocks import MockMonitor, MockResourceArgs, Mocks, set_mocks
 from pulumi.runtime.proto import resource_pb2, source_pb2
 from pulumi.runtime.rpc import _special_secret_sig, _special_sig_key
 
+from kube_ha.testing.running import ignore_copies_of_error
 from tests.support.agent.cas import ca_secret, public_key
 
 KNOWN_ONLY_AFTER_CREATION = {
@@ -141,6 +142,9 @@ def build(
 
         with without_unused_sdk_work():
             pulumi.runtime.test(program)()
+    except BaseException:
+        ignore_copies_of_error(loop)
+        raise
     finally:
         loop.close()
     # The root stack resource is registered only if the loop runs long enough, so leave it out.
