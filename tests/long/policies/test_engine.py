@@ -4,6 +4,7 @@ import shutil
 
 import pytest
 
+from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.policy.catalogue import RULES
 from kube_ha.policy.declared import DEFAULT_SCENARIO
 from kube_ha.policy.rule import Level
@@ -21,8 +22,9 @@ pytestmark = [
 @pytest.mark.parametrize("broken", {broken.rule: broken for broken in TABLE}.values(), ids=str)
 def test_broken_program_violates_exactly_its_own_rule(engine: Engine, broken: Broken) -> None:
     result = engine.preview(broken.program)
-    # A rule that is mandatory only for `critical` is advisory for a program that declares no scenario.
-    if RULES[broken.rule].levels[DEFAULT_SCENARIO] is Level.ADVISORY:
+    # A rule that is mandatory only for `critical` is advisory for a program that declares another scenario or none.
+    is_critical = any(resource.properties.get("scenario") == "critical" for resource in broken.program.values())
+    if RULES[broken.rule].levels[Scenario.CRITICAL if is_critical else DEFAULT_SCENARIO] is Level.ADVISORY:
         assert (result.rules(), result.status) == (set(), 0), result.output
         assert f"{broken.rule}: " in result.output
     else:
