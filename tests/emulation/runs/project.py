@@ -73,7 +73,11 @@ class Project:
 
 def cloud_stack_names() -> list[str]:
     files = (REPOSITORY / "stacks").glob("Pulumi.*.yaml")
-    return sorted(path.name.split(".")[1] for path in files if read_stack_config(path).get("kube-ha:cloud") != "local")
+    return sorted(
+        path.name.split(".")[1]
+        for path in files
+        if read_stack_config(path).get("kube-ha:cloud") not in ("local", "hosts")
+    )
 
 
 def read_stack_config(file: Path) -> dict[str, Any]:
