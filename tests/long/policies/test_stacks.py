@@ -10,7 +10,7 @@ from tests.emulation.runs.project import Project, cloud_stack_names
 from tests.support.emulation.previewing import preview
 from tests.support.machines.clone import StackDeclaration
 from tests.support.machines.stack import Stack
-from tests.support.program.stacks import NAMES
+from tests.support.program.stacks import NAMES, settings_of
 
 
 @pytest.mark.parametrize("stack", cloud_stack_names())
@@ -27,7 +27,7 @@ def test_a_cloud_stack_passes_on_mock_providers(stack, tmp_path):
     assert any(step["urn"].endswith(f":ControlPlane::{stack}") for step in json.loads(result.stdout)["steps"])
 
 
-@pytest.mark.parametrize("stack", sorted(set(NAMES) - set(cloud_stack_names())))
+@pytest.mark.parametrize("stack", [name for name in NAMES if settings_of(name).cloud == "local"])
 def test_a_local_stack_passes(stack, clone):
     output = Stack(StackDeclaration(stack, scenario="", cidr=""), clone).make("preview").output
     assert "Policy Packs run:" in output
