@@ -8,7 +8,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-HOURS: Final = 730
+from kube_ha.control_plane.bill import HOURS_PER_MONTH
+
+HOURS: Final = HOURS_PER_MONTH
 """Hours per month, as AWS counts them."""
 
 AS_OF: Final = "October 2026"

@@ -7,7 +7,9 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-HOURS: Final = 730
+from kube_ha.control_plane.bill import HOURS_PER_MONTH
+
+HOURS: Final = HOURS_PER_MONTH
 """Hours per month, as Azure counts them."""
 
 AS_OF: Final = "June 2026"

@@ -1,6 +1,5 @@
 """`kube-ha acceptance-test`: states the cost, runs the test, always deletes the stack, and writes the report."""
 
-import json
 import signal
 import time
 import traceback
@@ -22,10 +21,11 @@ from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.registry import Cloud, Management
+from kube_ha.control_plane.bill import HOURS_PER_MONTH
+from kube_ha.settings.config_text import config_text
 from kube_ha.settings.stack import NAMESPACE, Settings, load
 from kube_ha.toolchain.progress import print_error, print_info, step
 
-HOURS_PER_MONTH: Final = 730
 HOURS: Final = 3
 """Duration for which the cost is stated."""
 INTERRUPTED: Final = "the test was interrupted"
@@ -142,9 +142,7 @@ def state_cost(source: Engine, name: str) -> Settings:
 
 
 def to_settings(values: Mapping[str, Any]) -> Settings:
-    return load(
-        {f"{NAMESPACE}:{key}": value if isinstance(value, str) else json.dumps(value) for key, value in values.items()}
-    )
+    return load({f"{NAMESPACE}:{key}": config_text(value) for key, value in values.items()})
 
 
 def collect(steps: Iterable[Step], report: Report) -> None:

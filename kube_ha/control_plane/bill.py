@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Final, Self
 
 USAGE: Final = "traffic, logs, metrics and snapshots"
+HOURS_PER_MONTH: Final = 730
 
 
 @dataclass(frozen=True)
