@@ -5,7 +5,7 @@ import signal
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Final
 
@@ -37,9 +37,18 @@ class RecordingEngine(Engine):
 
     def configure(self, changes: Mapping[str, Any]) -> None:
         """Replace top-level settings, and keep the other keys of the stack file."""
+        values = {f"{NAMESPACE}:{name}": value for name, value in changes.items()}
+        config = state_secrets.read(self.file)["config"]
+        self.write_config(values, secret={key for key in values if configuration.has_secret(config.get(key))})
+
+    def write_config(self, values: Mapping[str, Any], *, secret: Collection[str]) -> None:
+        """Set keys of the stack's configuration. The values of the keys in `secret` reach the file only encrypted."""
         content = state_secrets.read(self.file)
-        content["config"] |= {f"{NAMESPACE}:{name}": value for name, value in changes.items()}
-        self.file.write_text(yaml.safe_dump(content))
+        plain = {key: value for key, value in values.items() if key not in secret}
+        self.file.write_text(yaml.safe_dump({**content, "config": {**content.get("config", {}), **plain}}))
+        for key in secret:
+            text = configuration.encode_value(self, key, values[key])
+            self.read("config", "set", "--secret", key, "--stack", self.stack, typed=text)
 
     def operate(self, command: str, *arguments: str) -> Outcome:
         """Run `pulumi preview`, `up`, `refresh` or `destroy`.

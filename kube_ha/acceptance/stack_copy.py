@@ -88,18 +88,14 @@ def copy_config(source: Engine, engine: RecordingEngine, config: Mapping[str, An
     """Write the copy's configuration. A value that contains a secret is encrypted again for the new stack."""
     original = {key if ":" in key else f"{NAMESPACE}:{key}": value for key, value in config.items()}
     copied, _ = copy_settings(configuration.read_namespace(source, NAMESPACE))
-    values = {key: value for key, value in original.items() if not key.startswith(f"{NAMESPACE}:")}
+    secret = {key for key, value in original.items() if configuration.has_secret(value)}
+    values = {
+        key: configuration.encode_value(source, key, value) if key in secret else value
+        for key, value in original.items()
+        if not key.startswith(f"{NAMESPACE}:")
+    }
     values |= {f"{NAMESPACE}:{name}": value for name, value in copied.items()}
-    secret = {key for key in values if has_secret(original.get(key))}
-    plain = {key: value for key, value in values.items() if key not in secret}
-    engine.file.write_text(yaml.safe_dump({**state_secrets.read(engine.file), "config": plain}))
-    for key in secret:
-        text = configuration.encode_value(source, key, values[key])
-        engine.read("config", "set", "--secret", key, "--stack", engine.stack, typed=text)
-
-
-def has_secret(value: Any) -> bool:
-    return '"secure":' in json.dumps(value)
+    engine.write_config(values, secret=secret & values.keys())
 
 
 def source_of(name: str, repository: Path) -> str | None:

@@ -38,8 +38,14 @@ def encode_value(engine: Engine, key: str, value: Any) -> str:
     """
     if isinstance(value, str):
         return value
-    encoded = json.dumps(value, ensure_ascii=False)
-    return engine.read("config", "get", key, "--stack", engine.stack).strip() if '"secure":' in encoded else encoded
+    if has_secret(value):
+        return engine.read("config", "get", key, "--stack", engine.stack).strip()
+    return json.dumps(value, ensure_ascii=False)
+
+
+def has_secret(value: Any) -> bool:
+    """Return whether a value of a stack file is encrypted, or has an encrypted part."""
+    return '"secure":' in json.dumps(value)
 
 
 def load_settings(engine: Engine) -> Settings:

@@ -52,6 +52,9 @@ def test_a_secret_setting_is_encrypted_again_for_the_copy(opened):
         assert "hidden" not in engine.file.read_text()
         assert engine.settings.tags == {"team": "hidden-team"}
         assert engine.read("config", "get", "aws:token", "--stack", NAME).strip() == "hidden-token"
+        engine.configure({"tags": {**engine.settings.tags, "stage": "test"}})
+        assert "hidden" not in engine.file.read_text()
+        assert engine.settings.tags == {"team": "hidden-team", "stage": "test"}
     finally:
         stack_copy.remove(engine)
         source.file.write_text(before)
