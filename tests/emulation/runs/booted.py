@@ -32,7 +32,7 @@ from tests.emulation.runs import coverage, drilled, self_managed_aws
 from tests.emulation.runs.engine import Engine
 from tests.emulation.runs.lifecycle import EmulatedLifecycle
 from tests.emulation.runs.project import Project
-from tests.emulation.runs.region import downloads, progress, sandbox, worker
+from tests.emulation.runs.region import downloads, progress, sandbox, weights, worker
 from tests.emulation.runs.region.loop import Region
 from tests.emulation.runs.region.machine import Machine
 from tests.emulation.runs.self_managed_aws import SelfManagedAws
@@ -95,6 +95,7 @@ def open_region(project: Project, scene: SelfManagedAws) -> Iterator[tuple[Engin
     try:
         sandbox.set_nameserver(region.resolver)
         progress.print_changes(region)
+        weights.favour_serving_machines(region)
         with (
             patch.dict(os.environ, engine.env, clear=True),
             patch("kube_ha.toolchain.environment.state", lambda *_: project.folder),
