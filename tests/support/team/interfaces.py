@@ -40,6 +40,8 @@ class Pulumi(KubeHa):
     def set_up(self, computer):
         super().set_up(computer)
         computer.install("pulumi", binary("pulumi"))
+        # Pulumi takes the home directory from /etc/passwd, so all computers would share the real user's plugins.
+        computer.environment["PULUMI_HOME"] = str(computer.home / ".pulumi")
         computer.environment["PULUMI_OPTION_SKIP_PLUGIN_PRE_INSTALL"] = "true"
 
     def create(self, runner):
