@@ -1,4 +1,4 @@
-"""With the real Pulumi engine, every policy rule rejects its broken program."""
+"""Every policy rule rejects its broken program in the real Pulumi engine."""
 
 import shutil
 
