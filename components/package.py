@@ -2,13 +2,16 @@
 package.
 """
 
+import json
 from collections.abc import Sequence
 from enum import StrEnum
 from functools import cache
 from typing import Any, Final, Literal, Required, get_args, get_origin, is_typeddict
 
 import pulumi
+from pulumi.provider.experimental.component import ComponentProvider
 
+from kube_ha import __version__
 from kube_ha.components import arguments
 from kube_ha.components.aws import EksControlPlane, SelfManagedControlPlane
 from kube_ha.components.azure import AksControlPlane
@@ -33,6 +36,16 @@ ENUM_NAMES: Final = {
     ("MaintenanceSettings", "days"): "day",
 }
 """Names of the enum types that cannot have their argument's name. A name must be unique in the package."""
+
+
+def provider() -> ComponentProvider:
+    """Return the provider that serves the components and their schema."""
+    result = ComponentProvider(components(), "kube-ha", version=__version__)
+    schema = json.loads(str(result.schema))
+    # Pulumi's Go generator declares a plain list of objects as `[]NameArgs`, but defines `NameArgs` only on request.
+    schema["language"]["go"]["generateExtraInputTypes"] = True
+    result.schema = json.dumps(schema)
+    return result
 
 
 def components() -> list[type[pulumi.ComponentResource]]:

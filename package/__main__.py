@@ -9,11 +9,10 @@ PATH, or list the clone's `kube_ha/hosts/provider` under `plugins.providers` in 
 import sys
 from pathlib import Path
 
-from pulumi.provider.experimental import component_provider_host
+from pulumi.provider import main
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from kube_ha import __version__
-from kube_ha.components.package import components
+from kube_ha.components.package import provider
 
-component_provider_host(name="kube-ha", components=components(), version=__version__)
+main(provider(), sys.argv[1:])

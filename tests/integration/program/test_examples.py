@@ -40,9 +40,8 @@ cluster.bucket_name
 
 def test_package_schema_has_every_component_with_types():
     program = """
-from pulumi.provider.experimental.component import ComponentProvider
-from kube_ha.components.package import components
-print(ComponentProvider(components(), "kube-ha").schema)
+from kube_ha.components.package import provider
+print(provider().schema)
 """
     schema = json.loads(
         subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, check=True).stdout
