@@ -6,6 +6,7 @@ from functools import partial
 import pytest
 
 from kube_ha.acceptance.lifecycle import UNCHECKED
+from kube_ha.toolchain import cache
 from tests.emulation.providers.aws.connection import ENDPOINT_VARIABLE, Aws
 from tests.support.program.examples import UserProgram
 
@@ -16,7 +17,8 @@ def create(program, package):
     program.pulumi("refresh", "--yes", "--skip-preview", "--expect-no-changes")
     outputs.append(program.pulumi("preview", "--expect-no-changes", *program.policies))
     assert not any(UNCHECKED in output for output in outputs)
-    # Use an empty cache, like a second workstation.
+    # A second workstation has its cache at another path. An empty cache needs downloads: see the long group `team`.
+    (program.top / "cache").symlink_to(cache.root().parent)
     assert program.preview(env={"XDG_CACHE_HOME": str(program.top / "cache")}) == []
     return [resource for resource in program.resources() if resource["type"].startswith(f"{package}:")]
 
