@@ -1,6 +1,7 @@
 """The lifecycle of the Python examples, from the first preview to destroy, with plain `pulumi` commands."""
 
 import json
+import re
 from functools import partial
 
 import pytest
@@ -14,6 +15,12 @@ from tests.support.program.examples import UserProgram
 def create(program, package):
     """Create the stack, check that a refresh and a preview show no changes, and return the cloud resources."""
     outputs = [program.pulumi("preview", *program.policies), program.up(*program.policies)]
+    if package == "azure-native":
+        # Azure lists a pool that was added as its own resource in the cluster too. The first refresh records that.
+        refreshed = program.pulumi("refresh", "--yes", "--skip-preview")
+        assert re.findall(r":(\w+) \S+ updated .*\[diff: (.*)\]", refreshed) == [
+            ("ManagedCluster", "~agentPoolProfiles")
+        ]
     program.pulumi("refresh", "--yes", "--skip-preview", "--expect-no-changes")
     outputs.append(program.pulumi("preview", "--expect-no-changes", *program.policies))
     assert not any(UNCHECKED in output for output in outputs)
