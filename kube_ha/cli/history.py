@@ -68,6 +68,8 @@ class History:
 def find_deletion(changes: Iterable[Change], namespace: str, kind_and_name: str) -> Change | None:
     """Find the most recent deletion of a Kubernetes object or namespace. Return its first etcd change, or None.
 
+    For an encrypted object, the result is the removal of its key, even if a finalizer had delayed that.
+
     Args:
         changes: Recorded etcd changes, newest first.
         namespace: The object's namespace, or the deleted namespace.
@@ -82,6 +84,20 @@ def find_deletion(changes: Iterable[Change], namespace: str, kind_and_name: str)
         elif first_change is not None:
             return first_change
     return first_change
+
+
+def recent_changes(changes: Iterable[Change], namespace: str, kind_and_name: str) -> list[Change]:
+    """Return one object's changes, newest first, back to the last change before its most recent deletion."""
+    recent: list[Change] = []
+    is_deletion_seen = False
+    for change in changes:
+        if matches_object(parse_key(change.key), namespace, kind_and_name):
+            recent.append(change)
+            if change.deleted or is_terminating(change.value):
+                is_deletion_seen = True
+            elif is_deletion_seen:
+                break
+    return recent
 
 
 def matches_object(object_name: Name | None, namespace: str, kind_and_name: str) -> bool:

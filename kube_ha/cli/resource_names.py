@@ -11,6 +11,7 @@ from kube_ha.cli.etcd_file import DatabaseError, newest_first
 from kube_ha.cli.history import History
 from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.node.etcd.snapshots import SnapshotKeys
+from kube_ha.node.kubernetes.objects import is_named
 from kube_ha.node.kubernetes.stored import SHORT_NAMES, is_kind
 
 DEFINITIONS: Final = b"/registry/apiextensions.k8s.io/customresourcedefinitions/"
@@ -40,13 +41,9 @@ def resolve(storage: ClusterStorage, history: History, kind: str) -> str:
 
 def find(kind: str, definitions: Iterable[bytes]) -> str:
     """Return the name of the first stored CustomResourceDefinition that has the name `kind`, or ""."""
-    word, _, group = kind.lower().partition(".")
     for value in definitions:
         # A deletion has no value.
         with suppress(ValueError, KeyError):
-            spec = json.loads(value)["spec"]
-            names = spec["names"]
-            known = (names["plural"], names["kind"].lower(), names.get("singular"), *names.get("shortNames", ()))
-            if word in known and spec["group"].startswith(group):
-                return f"{names['plural']}.{spec['group']}"
+            if is_named(crd := json.loads(value), kind):
+                return f"{crd['spec']['names']['plural']}.{crd['spec']['group']}"
     return ""

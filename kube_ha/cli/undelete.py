@@ -7,16 +7,16 @@ from kube_ha.cli import resource_names, restore_plan
 from kube_ha.cli.changes import format_time
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine
-from kube_ha.cli.history import History, find_deletion
+from kube_ha.cli.history import History, find_deletion, recent_changes
 from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.snapshots import format_duration, request_and_wait
-from kube_ha.node.agent.backup.recreation import FAILED
+from kube_ha.node.agent.backup.outcome import FAILURES
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
 from kube_ha.node.etcd.changes import LAG_SECONDS
 from kube_ha.node.etcd.snapshots import RequestKind, Response, Snapshot
 from kube_ha.node.kubernetes import object_recovery
-from kube_ha.node.kubernetes.stored import is_kind
+from kube_ha.node.kubernetes.stored import ENCRYPTED, is_kind
 from kube_ha.toolchain.progress import console, print_info, step
 
 
@@ -47,7 +47,7 @@ class UndeleteOptions:
 def undelete(engine: Engine, options: UndeleteOptions) -> int:
     """Run `kube-ha undelete`: list the deleted objects, ask for confirmation, and recreate them.
 
-    Return the exit status, which is 1 if an object could not be created.
+    Return the exit status, which is 1 if nothing was recovered, or if an object or a workload's pod is still missing.
 
     Raises:
         RefusedError: No object was selected, no snapshot contains it, or the user did not confirm.
@@ -58,8 +58,7 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
     storage = open_storage(engine)
     with step("waiting for the latest changes to be recorded"):
         time.sleep(max(0, started + LAG_SECONDS - time.monotonic()))
-    state = select_state(storage, options)
-    preview = request_undelete(storage, options, state, "loading the earlier state into a temporary API server")
+    state, preview = preview_recovery(storage, options)
     age = format_duration(time.time() - taken.time) if (taken := Snapshot.parse(str(preview.snapshot))) else "?"
     # Older agents can only use a snapshot, and return no revision.
     description = state.description if preview.revision else f"snapshot {preview.snapshot}, {age} old,"
@@ -68,17 +67,25 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
         print_info(f"  {line}")
     if preview.report[0].endswith("nothing"):
         console.print(
-            "To recover objects from another point in time, add --at TIME. `kube-ha changes` shows when"
+            "Nothing was recovered. To use another point in time, add --at TIME. `kube-ha changes` shows when"
             " objects were deleted. To also revert changed objects, add --overwrite"
         )
-        return 0
+        return 1
     if not options.yes:
         confirm(engine.cluster, "restore these objects")
     state = State(preview.snapshot, preview.revision)
-    result = request_undelete(storage, options, state, "restoring the objects", carry_out=True)
+    result = request_undelete(
+        storage, options, state, "restoring the objects and waiting for their pods", carry_out=True
+    )
     for line in result.report:
         print_info(line)
-    return int(any(line.startswith(FAILED) for line in result.report))
+    if result.report[0].endswith("nothing"):
+        console.print("Nothing was recovered, because the cluster changed after the preview. Run this command again")
+        return 1
+    if result.earlier_revision or any(line.startswith(FAILURES) for line in result.report):
+        console.print("The recovery is incomplete. The report above names each cause and the next step")
+        return 1
+    return 0
 
 
 @dataclass(frozen=True)
@@ -94,6 +101,27 @@ class State:
     The revision is reached by replaying recorded etcd changes onto the snapshot.
     """
     description: str = ""
+    fallback: "State | None" = None
+    """State to use instead, unless the object is terminating in this state."""
+
+
+def preview_recovery(storage: ClusterStorage, options: UndeleteOptions) -> tuple[State, Response]:
+    """Return the state to recover from, and the agents' dry run for that state.
+
+    The workstation cannot read encrypted objects. If the agents find that the object was already terminating, the
+    search continues at the revision that they return.
+    """
+    state = select_state(storage, options)
+    while True:
+        preview = request_undelete(storage, options, state, "loading the earlier state into a temporary API server")
+        revision = 0 if options.at or options.snapshot or not state.revision else preview.earlier_revision
+        if 0 < revision < state.revision:
+            snapshot = History(storage).base_snapshot(revision)
+            state = State(snapshot.name, revision, "the state just before the deletion began") if snapshot else State()
+        elif state.fallback:
+            state = state.fallback
+        else:
+            return state, preview
 
 
 def select_state(storage: ClusterStorage, options: UndeleteOptions) -> State:
@@ -111,18 +139,22 @@ def select_state(storage: ClusterStorage, options: UndeleteOptions) -> State:
         revision = history.revision_at(base, restore_plan.parse_timestamp(options.at))
         return State(base.name, revision, f"the state at {options.at}")
     with step("looking for the deletion"):
-        first_change = find_deletion(history.backwards(), options.namespace, options.object)
-        kind, _, name = options.object.partition("/")
+        selected = options.object
+        changes = recent_changes(history.backwards(), options.namespace, selected)
+        kind, _, name = selected.partition("/")
+        first_change = find_deletion(changes, options.namespace, selected)
         if first_change is None and (resource := resource_names.resolve(storage, history, kind)):
-            first_change = find_deletion(history.backwards(), options.namespace, f"{resource}/{name}")
-    snapshot = history.base_snapshot(first_change.revision - 1) if first_change else None
-    if first_change is None or snapshot is None:
-        return State()
-    return State(
-        snapshot.name,
-        first_change.revision - 1,
-        f"the state just before the deletion at {format_time(first_change.time)}",
-    )
+            selected = f"{resource}/{name}"
+            changes = recent_changes(history.backwards(), options.namespace, selected)
+            first_change = find_deletion(changes, options.namespace, selected)
+    state = State()
+    if first_change and (snapshot := history.base_snapshot(first_change.revision - 1)):
+        description = f"the state just before the deletion at {format_time(first_change.time)}"
+        state = State(snapshot.name, first_change.revision - 1, description)
+    # An encrypted write may have started a deletion that still waits for a finalizer.
+    if changes and changes[0].value.startswith(ENCRYPTED) and (snapshot := history.base_snapshot(changes[0].revision)):
+        return State(snapshot.name, changes[0].revision, fallback=state)
+    return state
 
 
 def request_undelete(

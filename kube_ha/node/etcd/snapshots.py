@@ -133,6 +133,11 @@ class Response(Stored):
     The agent reaches this revision by replaying logged etcd writes on top of the snapshot. Older agents cannot replay
     writes, and return 0.
     """
+    earlier_revision: int = 0
+    """Revision to try next, if the requested object was already terminating in the state that was read. Otherwise 0.
+
+    Only the agents can decrypt a Secret to see when its deletion began.
+    """
 
 
 @dataclass(frozen=True, order=True)

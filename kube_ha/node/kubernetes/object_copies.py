@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from kube_ha.node.kubernetes.objects import CLAIM, VOLUME, Object, is_history, kind, volume_of, without
+from kube_ha.node.kubernetes.objects import CLAIM, VOLUME, Object, kind, volume_of, without
 
 SERVER_SET_METADATA: Final = (
     "uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds",
@@ -36,7 +36,8 @@ def empty_token(secret: Object) -> Object:
 def prepare_for_creation(obj: Object, volumes: Mapping[str, Object]) -> Object:
     metadata = without(obj["metadata"], *SERVER_SET_METADATA)
     if "annotations" in metadata:
-        metadata["annotations"] = without(metadata["annotations"], *BOUND, *(() if is_history(obj) else (REVISION,)))
+        revision = () if kind(obj) == "ReplicaSet" else (REVISION,)
+        metadata["annotations"] = without(metadata["annotations"], *BOUND, *revision)
     # A custom resource without a status subresource keeps data in `status`. Otherwise the API server drops the field.
     prepared = {**(obj if "." in kind(obj) else without(obj, "status")), "metadata": metadata}
     change = CHANGES.get(kind(obj))

@@ -5,6 +5,7 @@ controller only if it is known to hold no data, such as a Deployment's pods.
 """
 
 import re
+from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import filterfalse
@@ -29,6 +30,7 @@ from kube_ha.node.kubernetes.object_copies import (
 from kube_ha.node.kubernetes.objects import (
     CLAIM,
     DEFINITION,
+    QUOTA,
     TOKEN,
     VOLUME,
     Identity,
@@ -63,12 +65,13 @@ CUSTOM: Final = "custom resources"
 ORDER: Final = (
     DEFINITION, "Namespace", "PriorityClass", "StorageClass", "ServiceAccount", "Secret", "ConfigMap",
     "ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding", "NetworkPolicy", VOLUME, CLAIM, "LimitRange",
-    "Service", "PodDisruptionBudget", "ReplicaSet", "ControllerRevision", "*", CUSTOM, "ResourceQuota",
+    "Service", "PodDisruptionBudget", QUOTA, "Pod", "ReplicaSet", "ControllerRevision", "*", CUSTOM,
 )  # fmt: skip
 """Order in which the kinds of recovered objects are created. `*` stands for all other kinds.
 
 Dependencies come first. Custom resources come after the Secrets and claims that their operators would otherwise
-generate anew. ResourceQuotas come last, because a new quota rejects new objects until its usage is computed.
+generate anew. ResourceQuotas come after these data objects, so that a lowered quota cannot reject them, and before all
+objects that start pods. A Pod without a controller gets its share of the quota first, because nothing retries it.
 """
 IMMUTABLE: Final = frozenset({"Pod", "Job", CLAIM, VOLUME})
 """Kinds whose existing objects are never overwritten with the version from a snapshot."""
@@ -87,6 +90,8 @@ PER_POD: Final = frozenset({CLAIM, "ResourceClaim", "CiliumEndpoint.cilium.io"})
 NAME: Final = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
 OBJECT: Final = re.compile(r"[A-Za-z0-9][-A-Za-z0-9.]*/[^/\0]+")
 ACCOUNT_NAME: Final = "kubernetes.io/service-account.name"
+NOT_READ: Final = "not read"
+"""Start of the report line for a type whose selected objects could not be read, and are therefore not recovered."""
 
 
 @dataclass(frozen=True)
@@ -112,6 +117,10 @@ class Revival:
     """Existing objects that lack a reference to their recovered owner, for example after an interrupted recovery."""
     originals: Sequence[Object] = ()
     """All selected objects as the snapshot has them, with their owner references."""
+    stuck_namespace: str = ""
+    """Name of a terminating Namespace whose deletion must be finished first."""
+    earlier_revision: int = 0
+    """etcd revision before the deletion began, if the snapshot's version of the requested object is terminating."""
 
     @property
     def counts(self) -> str:
@@ -148,7 +157,7 @@ def plan(old: Sequence[Object], live: Iterable[Object], volumes: Sequence[Object
     available = available_volumes(old, volumes)
     returning = {identity(obj) for obj in old} - current.keys()
     after_recovery = returning | current.keys()
-    own = {identity(obj) for obj in user_objects(old, available)}
+    own = {identity(obj) for obj in user_objects(old, available)} | irreplaceable_replica_sets(old, current)
     objects, left, remade, existing = [], [], [], []
     for obj in old:
         if (present := current.get(identity(obj))) is not None:
@@ -169,6 +178,26 @@ def plan(old: Sequence[Object], live: Iterable[Object], volumes: Sequence[Object
         if reason:
             left.append(f"{full_title(obj)}: {reason}")
     return Revival(in_creation_order(objects, old), left, released(objects, volumes), remade=remade, existing=existing)
+
+
+def irreplaceable_replica_sets(old: Sequence[Object], live: Mapping[Identity, Object]) -> set[Identity]:
+    """Return the missing ReplicaSets that had pods, and that their owner would not create again.
+
+    A paused Deployment creates no ReplicaSet. During a rollout, a Deployment creates only the new ReplicaSet, whose
+    pods may never become ready.
+    """
+
+    def active(objects: Iterable[Object]) -> list[Object]:
+        return [obj for obj in objects if kind(obj) == "ReplicaSet" and not is_history(obj)]
+
+    before = Counter(owner for obj in active(old) for owner in owners(obj))
+    supplied = {owner for obj in active(live.values()) for owner in owners(obj)}
+    unable = {
+        name
+        for name, obj in {**{identity(obj): obj for obj in old}, **live}.items()
+        if name in before and (obj.get("spec", {}).get("paused") or (before[name] > 1 and name not in live))
+    } - supplied
+    return {identity(obj) for obj in active(old) if identity(obj) not in live and unable & owners(obj)}
 
 
 def is_deletion_unfinished(old: Sequence[Object], live: Mapping[Identity, Object]) -> bool:

@@ -9,6 +9,7 @@ Identity = tuple[str, str, str]
 DEFINITION: Final = "CustomResourceDefinition"
 VOLUME: Final = "PersistentVolume"
 CLAIM: Final = "PersistentVolumeClaim"
+QUOTA: Final = "ResourceQuota"
 TOKEN: Final = "kubernetes.io/service-account-token"  # noqa: S105 - a Secret type
 
 
@@ -41,6 +42,18 @@ def owners(obj: Object) -> set[Identity]:
     return {name for reference in obj["metadata"].get("ownerReferences", ()) for name in owner_names(obj, reference)}
 
 
+def controller_of(obj: Object) -> Object | None:
+    """Return the owner reference of the object's controller."""
+    return next((owner for owner in obj["metadata"].get("ownerReferences", ()) if owner.get("controller")), None)
+
+
+def conditions(obj: Object, status: str) -> dict[str, Object]:
+    """Return a built-in object's conditions that have this status, by type."""
+    return {
+        entry["type"]: entry for entry in obj.get("status", {}).get("conditions") or () if entry["status"] == status
+    }
+
+
 def owner_names(obj: Object, reference: Object) -> tuple[Identity, Identity]:
     """Return both identities that an owner reference can mean: in the object's namespace, and cluster-scoped."""
     name = reference.get("name", "")
@@ -57,6 +70,14 @@ def is_history(obj: Object) -> bool:
         kind(obj) == "ReplicaSet" and obj.get("spec", {}).get("replicas") == 0
     )
     return is_revision and bool(obj["metadata"].get("ownerReferences"))
+
+
+def is_named(definition: Object, typed: str) -> bool:
+    """Return whether a type as the user typed it, such as `cert` or `certificate.cert-manager.io`, names this CRD."""
+    word, _, typed_group = typed.lower().partition(".")
+    names = definition["spec"]["names"]
+    known = (names["plural"], names["kind"].lower(), names.get("singular"), *names.get("shortNames", ()))
+    return word in known and definition["spec"]["group"].startswith(typed_group)
 
 
 def volume_of(obj: Object) -> str:
@@ -80,10 +101,7 @@ def is_terminating(obj: Object) -> bool:
 def is_finished(obj: Object) -> bool:
     """Return whether the object is a finished Job or Pod."""
     if kind(obj) == "Job":
-        conditions = obj.get("status", {}).get("conditions", ())
-        return any(
-            condition["type"] in ("Complete", "Failed") and condition["status"] == "True" for condition in conditions
-        )
+        return bool(conditions(obj, "True").keys() & {"Complete", "Failed"})
     return kind(obj) == "Pod" and obj.get("status", {}).get("phase") in ("Succeeded", "Failed")
 
 

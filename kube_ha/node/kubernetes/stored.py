@@ -13,6 +13,9 @@ PREFIX: Final = "/registry/"
 PROTOBUF: Final = b"k8s\0"
 """First bytes of a Kubernetes object that etcd stores as protobuf. Custom resources are stored as JSON instead."""
 
+ENCRYPTED: Final = b"k8s:enc:"
+"""First bytes of a value that is encrypted at rest. Only an API server can read it."""
+
 LEGACY_NAMES: Final = {"minions": "nodes", "ingress": "ingresses", "controllers": "replicationcontrollers"}
 """Maps each legacy resource name that etcd keys still use to the current name."""
 

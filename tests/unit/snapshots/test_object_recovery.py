@@ -49,7 +49,16 @@ def test_objects_created_by_controllers_are_skipped(one: dict[str, Any]) -> None
 
 
 def test_dependencies_are_recreated_first() -> None:
-    kinds = ("ResourceQuota", "Deployment", "Service", "PersistentVolumeClaim", "Secret", "ServiceAccount", "Namespace")
+    kinds = (
+        "Deployment",
+        "Pod",
+        "ResourceQuota",
+        "Service",
+        "PersistentVolumeClaim",
+        "Secret",
+        "ServiceAccount",
+        "Namespace",
+    )
     old = [make_object(kind, "a", spec={}) for kind in kinds]
     assert [item["kind"] for item in plan(old, [], []).objects] == list(reversed(kinds))
 

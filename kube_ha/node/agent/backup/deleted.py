@@ -2,23 +2,42 @@
 
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
 from dataclasses import replace
 from typing import Final
 
-from kube_ha.node.agent.backup import recreation
-from kube_ha.node.agent.backup.discovery import definitions, resources, storage_resource_name
-from kube_ha.node.agent.backup.recreation import OBJECTS_PER_COMMAND, resource
+from kube_ha.node.agent.backup import recreation, stuck_namespace
+from kube_ha.node.agent.backup.discovery import definitions, resources
+from kube_ha.node.agent.backup.listing import (
+    KINDS_PER_COMMAND,
+    NEVER_READ,
+    WITH_MANAGERS,
+    Unreadable,
+    get_custom,
+    ignore_unknown_kind,
+    list_all,
+    list_types_of,
+)
+from kube_ha.node.agent.backup.recreation import FAILED, OBJECTS_PER_COMMAND, resource
 from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, as_json_list
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.snapshots import Request
 from kube_ha.node.kubernetes import object_recovery, owner_references
-from kube_ha.node.kubernetes.object_recovery import Revival
-from kube_ha.node.kubernetes.objects import DEFINITION, VOLUME, Object, full_title, identity, is_token, kind
+from kube_ha.node.kubernetes.object_recovery import NOT_READ, Revival
+from kube_ha.node.kubernetes.objects import (
+    DEFINITION,
+    VOLUME,
+    Object,
+    conditions,
+    full_title,
+    identity,
+    is_named,
+    is_token,
+    kind,
+)
 
-KINDS_PER_COMMAND: Final = 20
-WITH_MANAGERS: Final = "--show-managed-fields"
-NEVER_READ: Final = ("events", "events.events.k8s.io", "nodes", "customresourcedefinitions.apiextensions.k8s.io")
+__all__ = ["KINDS_PER_COMMAND", "NEVER_READ", "WITH_MANAGERS", "resource"]
+"""Names that this module defined in earlier releases."""
+
 NUMEROUS: Final = ("pods", "endpoints", "endpointslices.discovery.k8s.io", "leases.coordination.k8s.io")
 """Resource types that a search of all namespaces skips. They hold no data, and a large cluster has too many."""
 DELETION_TIMEOUT_SECONDS: Final = 60.0
@@ -29,26 +48,39 @@ The value is twice a pod's default grace period.
 IGNORED_ERRORS: Final = ("(AlreadyExists)", "Warning: ")
 
 
-def read(kubectl: Kubectl, request: Request) -> tuple[list[Object], list[Object]]:
+def read(kubectl: Kubectl, request: Request, report: list[str] | None = None) -> tuple[list[Object], list[Object]]:
     """Read the Kubernetes objects that the user wants to recover, and return two lists.
 
     The first list has the requested object. It also has the objects that are deleted with it: the contents of a
     Namespace or a CRD, and everything that they own. The second list has their dependencies: CRDs and retained
     PersistentVolumes.
+
+    A line is appended to `report` for each type that cannot be read, such as a CRD whose conversion webhook is down.
     """
     crds = definitions(kubectl)
     scope = [f"--namespace={request.namespace}"] if request.namespace else []
-    target = None
-    with ignore_unknown_kind():
-        target = kubectl.get(request.object or f"namespace/{request.namespace}", *scope, WITH_MANAGERS)
+    target = read_target(kubectl, request.object or f"namespace/{request.namespace}", scope, crds)
     if target is None:
         return [], []
-    objects: list[Object] = [target]
+    objects, lost, unsearched = [target], Unreadable(), Unreadable()
     if kind(target) == DEFINITION:
-        objects += kubectl.items(storage_resource_name(target), *(scope or ["--all-namespaces"]), WITH_MANAGERS)
+        objects += (get_custom(kubectl, target, *(scope or ["--all-namespaces"])) or {}).get("items") or ()
     elif kind(target) == "Namespace":
-        objects += namespace_objects(kubectl, target["metadata"]["name"], crds)
-    objects += owner_references.dependents(objects, possible_dependents(kubectl, target, crds))
+        objects += namespace_objects(kubectl, target["metadata"]["name"], crds, lost)
+    # Without its Secrets or claims, a recovered application would start with new passwords and empty volumes.
+    if built_in := sorted(lost.keys() - {crd["metadata"]["name"] for crd in crds}):
+        raise NotYetError(
+            f"cannot read the {built_in[0]} of {full_title(target)} from the earlier state: {lost[built_in[0]]}. Try"
+            " again, or recover single objects with --object"
+        )
+    objects += owner_references.dependents(objects, possible_dependents(kubectl, target, crds, unsearched))
+    if report is not None:
+        report += describe_unreadable(lost, "the earlier state")
+        report += [
+            f"{name}: not searched for objects that {full_title(target)} owned, because this type cannot be read:"
+            f" {reason}"
+            for name, reason in unsearched.items()
+        ]
     kinds, volumes = (
         {(object_recovery.group(obj), obj["kind"]) for obj in objects},
         set(map(object_recovery.volume_of, objects)),
@@ -63,39 +95,45 @@ def read(kubectl: Kubectl, request: Request) -> tuple[list[Object], list[Object]
     return objects, [obj for obj in needed if identity(obj) not in selected]
 
 
-def possible_dependents(kubectl: Kubectl, target: Object, crds: Sequence[Object]) -> Iterator[Object]:
+def read_target(kubectl: Kubectl, selected: str, scope: Sequence[str], crds: Sequence[Object]) -> Object | None:
+    typed, _, name = selected.partition("/")
+    try:
+        with ignore_unknown_kind():
+            return kubectl.get(selected, *scope, WITH_MANAGERS)
+    except KubectlError:
+        # kubectl asks for the preferred version, which may need a conversion webhook.
+        matching = [crd for crd in crds if is_named(crd, typed)]
+        if len(matching) != 1 or name.startswith("-"):
+            raise
+        return get_custom(kubectl, matching[0], name, *scope)
+    return None
+
+
+def describe_unreadable(unreadable: Unreadable, source: str) -> list[str]:
+    return [
+        f"{NOT_READ}: {name} in {source}, so these objects are not recovered: {reason}. Repair the webhook or API of"
+        " this type, then run this command again"
+        for name, reason in unreadable.items()
+    ]
+
+
+def possible_dependents(
+    kubectl: Kubectl, target: Object, crds: Sequence[Object], unreadable: Unreadable | None = None
+) -> Iterator[Object]:
     """Yield the objects that `target` can own. A namespaced object can own only objects in its namespace."""
     if namespace := identity(target)[1]:
-        yield from namespace_objects(kubectl, namespace, crds)
+        yield from namespace_objects(kubectl, namespace, crds, unreadable)
         return
-    yield from list_all(kubectl, crds, namespaced=False)
+    yield from list_all(kubectl, crds, namespaced=False, unreadable=unreadable)
     if kind(target) != "Namespace":
-        yield from list_all(kubectl, crds, "--all-namespaces", skipped=NUMEROUS)
+        yield from list_all(kubectl, crds, "--all-namespaces", skipped=NUMEROUS, unreadable=unreadable)
 
 
-def namespace_objects(kubectl: Kubectl, namespace: str, crds: Sequence[Object]) -> Iterator[Object]:
-    """Yield the Kubernetes objects in a namespace, except Events and resource types that clients cannot create."""
-    return list_all(kubectl, crds, f"--namespace={namespace}")
-
-
-def list_all(
-    kubectl: Kubectl, crds: Sequence[Object], *scope: str, namespaced: bool = True, skipped: Sequence[str] = ()
+def namespace_objects(
+    kubectl: Kubectl, namespace: str, crds: Sequence[Object], unreadable: Unreadable | None = None
 ) -> Iterator[Object]:
-    stored = {obj["metadata"]["name"]: storage_resource_name(obj) for obj in crds}
-    names = resources(kubectl, f"--namespaced={str(namespaced).lower()}", "--verbs=list,create", "--output=name")
-    kinds = [stored.get(name, name) for name in names if name not in (*NEVER_READ, *skipped)]
-    for begin in range(0, len(kinds), KINDS_PER_COMMAND):
-        yield from kubectl.items(",".join(kinds[begin : begin + KINDS_PER_COMMAND]), *scope, WITH_MANAGERS)
-
-
-@contextmanager
-def ignore_unknown_kind() -> Iterator[None]:
-    """Ignore kubectl's error for an unknown resource type. A type whose CRD was deleted has no objects."""
-    try:
-        yield
-    except KubectlError as error:
-        if "doesn't have a resource type" not in str(error):
-            raise
+    """Yield the Kubernetes objects in a namespace, except Events and resource types that clients cannot create."""
+    return list_all(kubectl, crds, f"--namespace={namespace}", unreadable=unreadable)
 
 
 def live_object(kubectl: Kubectl, obj: Object) -> Object | None:
@@ -104,23 +142,21 @@ def live_object(kubectl: Kubectl, obj: Object) -> Object | None:
     return None
 
 
-def live_objects(kubectl: Kubectl, old: Sequence[Object]) -> Iterator[Object]:
+def live_objects(kubectl: Kubectl, old: Sequence[Object], unreadable: Unreadable | None = None) -> Iterator[Object]:
     """Yield the live Kubernetes objects to compare with `old`, the objects from a snapshot.
 
     Objects are selected by kind and namespace, and CRDs by name. Their owners, the ServiceAccounts of their tokens
     and all PersistentVolumes are included.
     """
-    namespaces_by_type: dict[str, set[str]] = {resource({"apiVersion": "v1", "kind": VOLUME}): {""}}
+    examples: list[Object] = [{"apiVersion": "v1", "kind": VOLUME, "metadata": {}}]
     for obj in {identity(obj): obj for obj in (*related_objects(old), *old)}.values():
         if kind(obj) != DEFINITION:
-            namespaces_by_type.setdefault(resource(obj), set()).add(obj["metadata"].get("namespace", ""))
+            examples.append(obj)
         elif live := live_object(kubectl, obj):
             yield live
     # Refresh kubectl's discovery cache, which may still list deleted CRDs.
     resources(kubectl)
-    for name, (namespace, *more) in namespaces_by_type.items():
-        with ignore_unknown_kind():
-            yield from kubectl.items(name, "--all-namespaces" if more else f"--namespace={namespace}")
+    yield from list_types_of(kubectl, examples, unreadable)
 
 
 def related_objects(old: Sequence[Object]) -> Iterator[Object]:
@@ -139,13 +175,29 @@ def plan(kubectl: Kubectl, old: Sequence[Object], needed: Sequence[Object], *, o
     Raises:
         NotYetError: The requested object is still being deleted.
     """
-    wait_for_deletion(kubectl, old[0])
-    deadline, everything = time.monotonic() + DELETION_TIMEOUT_SECONDS, [*old, *needed]
+    target = old[0]
+    stuck = wait_for_deletion(kubectl, target)
+    deadline = time.monotonic() + DELETION_TIMEOUT_SECONDS
     while True:
-        live = {identity(obj): obj for obj in live_objects(kubectl, everything)}
-        if time.monotonic() > deadline or not object_recovery.is_deletion_unfinished(old, live):
+        unreadable = Unreadable()
+        live = {identity(obj): obj for obj in live_objects(kubectl, [*old, *needed], unreadable)}
+        if stuck:
+            live.pop(identity(target), None)
+        has_content = stuck and any(identity(obj)[1] and identity(obj) in live for obj in old)
+        if time.monotonic() > deadline or not (has_content or object_recovery.is_deletion_unfinished(old, live)):
             break
         time.sleep(1)
+    # An object that cannot be listed may still exist, and must not be overwritten.
+    notes = describe_unreadable(
+        {name: unreadable[name] for name in map(kind, old) if name in unreadable}, "the cluster"
+    )
+    old = [obj for obj in old if kind(obj) not in unreadable]
+    everything = [*old, *needed]
+    if stuck:
+        notes.append(
+            f"{full_title(target)}: was emptied, but an unavailable API blocks the end of its deletion. The recovery"
+            f" removes its finalizer first. The cause is: {stuck}"
+        )
     volumes = [obj for obj in live.values() if kind(obj) == VOLUME]
     result = object_recovery.plan(everything, live.values(), volumes)
     changed = object_recovery.changed(old, live.values()) if overwrite else []
@@ -154,36 +206,39 @@ def plan(kubectl: Kubectl, old: Sequence[Object], needed: Sequence[Object], *, o
     return replace(
         result,
         changed=changed,
-        left=[line for line in result.left if not line.startswith(overwritten)],
+        left=[*(line for line in result.left if not line.startswith(overwritten)), *notes],
         existing=[obj for obj in result.existing if identity(obj) not in settled],
         unlinked=[obj for obj in result.existing if owner_references.relinked(obj, live) is not None],
         originals=everything,
+        stuck_namespace=target["metadata"]["name"] if stuck else "",
     )
 
 
-def wait_for_deletion(kubectl: Kubectl, obj: Object) -> None:
+def wait_for_deletion(kubectl: Kubectl, obj: Object) -> str:
     """If `obj` is terminating in the live cluster, wait until it is gone.
 
     Call this before recovering objects from a snapshot. A terminating Namespace, for example, would delete them again.
+
+    Returns:
+        The cause, if `obj` is a Namespace that only an unavailable API keeps from disappearing. Otherwise "".
 
     Raises:
         NotYetError: The deletion did not finish in time.
     """
     deadline = time.monotonic() + DELETION_TIMEOUT_SECONDS
     while (live := live_object(kubectl, obj)) and object_recovery.is_terminating(live):
+        if cause := stuck_namespace.cause(kubectl, live):
+            return cause
         if time.monotonic() > deadline:
-            conditions = live.get("status", {}).get("conditions") or ()
-            messages = [
-                condition["message"]
-                for condition in conditions
-                if condition["status"] == "True" and "Remaining" in condition["type"]
-            ]
+            active = conditions(live, "True") if kind(live) == "Namespace" else {}
+            messages = [condition["message"] for condition in active.values()]
             blockers = "; ".join(messages or live["metadata"].get("finalizers", ())) or "its grace period"
             raise NotYetError(
                 f"{object_recovery.title(obj)} is still being deleted ({blockers}). Try again when the deletion"
                 " has finished"
             )
         time.sleep(1)
+    return ""
 
 
 def write(kubectl: Kubectl, plan: Revival) -> Iterator[str]:
@@ -192,13 +247,22 @@ def write(kubectl: Kubectl, plan: Revival) -> Iterator[str]:
     Yield a report line for each object that does not come back unchanged, and continue with the other objects.
     """
     for name in plan.released:
-        kubectl("patch", "persistentvolume", name, "--type=merge", '--patch={"spec":{"claimRef":{"uid":null}}}')
+        try:
+            kubectl("patch", "persistentvolume", name, "--type=merge", '--patch={"spec":{"claimRef":{"uid":null}}}')
+        except KubectlError as error:
+            yield (
+                f"{FAILED}: the binding of {VOLUME} {name}: {recreation.reason_of(error)}. Remove the cause, then"
+                " delete the field spec.claimRef.uid of this volume"
+            )
     yield from recreation.create_all(kubectl, plan.objects)
     if any(run_in_batches(kubectl, "replace", plan.changed)):
         yield from recreation.overwrite(kubectl, plan.changed)
     if not plan.originals:
         return
-    live = {identity(obj): obj for obj in live_objects(kubectl, plan.originals)}
+    unreadable = Unreadable()
+    live = {identity(obj): obj for obj in live_objects(kubectl, plan.originals, unreadable)}
+    for name in sorted(unreadable.keys() & set(map(kind, plan.objects))):
+        yield f"{FAILED}: the owner references of kind {name}: {unreadable[name]}. Run this command again"
     created, remade = set(map(identity, plan.objects)), set(map(identity, plan.remade))
     for obj in plan.originals:
         if identity(obj) in live and identity(obj) not in remade:

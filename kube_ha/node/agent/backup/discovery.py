@@ -25,6 +25,12 @@ def resources(kubectl: Kubectl, *options: str) -> list[str]:
         return error.output.splitlines()
 
 
+def aggregated_versions(kubectl: Kubectl) -> set[tuple[str, str]]:
+    """Return the group and version of each API that another server implements."""
+    specs = (service["spec"] for service in kubectl.paged("/apis/apiregistration.k8s.io/v1/apiservices", 500))
+    return {(spec["group"], spec["version"]) for spec in specs if spec.get("service")}
+
+
 def all_definitions(kubectl: Kubectl) -> Iterator[Object]:
     """Yield all CRDs, page by page, because a cluster may have thousands."""
     return kubectl.paged("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", CRDS_PER_PAGE)
@@ -40,11 +46,15 @@ def is_served(definition: Object) -> bool:
 
 
 def definitions(kubectl: Kubectl) -> list[Object]:
-    """Wait until the API server serves all established CRDs, and return them without schemas."""
+    """Wait until the API server serves all established CRDs, and return them without schemas.
+
+    A CRD is left out if an aggregated API has taken over all its versions.
+    """
+    aggregated = aggregated_versions(kubectl)
     established = [
         without_schemas(crd)
         for crd in all_definitions(kubectl)
-        if is_served(crd)
+        if any(v["served"] and (crd["spec"]["group"], v["name"]) not in aggregated for v in crd["spec"]["versions"])
         and any(
             (condition["type"], condition["status"]) == ("Established", "True")
             for condition in crd["status"]["conditions"] or ()

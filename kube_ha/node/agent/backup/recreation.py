@@ -4,25 +4,40 @@ import json
 import re
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from itertools import groupby
 from typing import Any, Final
 
 from kube_ha.node.agent.backup.discovery import is_served, wait_until_served
 from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, KubectlTimeoutError, as_json_list
+from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.kubernetes import owner_references
 from kube_ha.node.kubernetes.object_recovery import IMMUTABLE, describe_conflict
-from kube_ha.node.kubernetes.objects import DEFINITION, Identity, Object, full_title, group, identity, kind, without
+from kube_ha.node.kubernetes.objects import (
+    DEFINITION,
+    QUOTA,
+    Identity,
+    Object,
+    full_title,
+    group,
+    identity,
+    kind,
+    without,
+)
+from kube_ha.waiting import wait_until, wait_until_empty
 
 OBJECTS_PER_COMMAND: Final = 100
 RETRY_SECONDS: Final = 180.0
 """Time for which refused objects are tried again. A webhook that was recovered with them needs time to start."""
+QUOTA_SECONDS: Final = 60.0
+"""Time for which workloads wait until a ResourceQuota is created, and again until its usage is computed."""
 PAUSE_SECONDS: Final = 2.0
 TEMPORARY: Final = re.compile(
     r"failed calling webhook|conversion webhook|status unknown for quota|serviceaccount \S+ not found"
     r"|no matches for kind|\((ServiceUnavailable|TooManyRequests|Timeout|Conflict)\)|connect|etcdserver:"
 )
 FAILED: Final = "not created"
-"""Start of each report line that makes `kube-ha undelete` fail."""
+"""Start of the report line for an object that did not come back."""
 
 
 def resource(obj: Object) -> str:
@@ -41,13 +56,42 @@ def create_all(kubectl: Kubectl, objects: Sequence[Object]) -> Iterator[str]:
     pending: list[Object] = []
     for name, same_kind in groupby(objects, key=kind):
         batch = list(same_kind)
+        if name == QUOTA:
+            pending += create_quotas(kubectl, batch)
+            continue
         for begin in range(0, len(batch), OBJECTS_PER_COMMAND):
             refused = create_batch(kubectl, batch[begin : begin + OBJECTS_PER_COMMAND])
             # Kubernetes creates the default ServiceAccount itself. Pods must not start before it has its pull secrets.
             pending += [obj for obj in refused if name != "ServiceAccount" or attempt(kubectl, obj)[1]]
         if name == DEFINITION:
-            wait_until_served(kubectl, [obj for obj in batch if obj not in pending and is_served(obj)])
+            # The objects of a CRD that is still not served are retried, and then reported.
+            with suppress(NotYetError):
+                wait_until_served(kubectl, [obj for obj in batch if obj not in pending and is_served(obj)])
     yield from retry(kubectl, pending)
+
+
+def create_quotas(kubectl: Kubectl, quotas: Sequence[Object]) -> list[Object]:
+    """Create ResourceQuotas and return those that were refused. Retry at once, because no pod should start earlier."""
+    refused = list(quotas)
+
+    def is_worth_retrying() -> bool:
+        errors = [(obj, error) for obj in refused if (error := attempt(kubectl, obj)[1])]
+        refused[:] = [obj for obj, _ in errors]
+        return any(is_temporary(error) for _, error in errors)
+
+    wait_until_empty(is_worth_retrying, QUOTA_SECONDS, PAUSE_SECONDS)
+    return refused
+
+
+def enforce_quota(kubectl: Kubectl, quota: Object) -> None:
+    """Return when a new ResourceQuota limits pods. The API server ignores a quota until its status has the limits."""
+    hard = quota.get("spec", {}).get("hard")
+    if hard and not wait_until(
+        lambda: (kubectl.get(*address(quota)) or {}).get("status", {}).get("hard"), QUOTA_SECONDS, 0.5
+    ):
+        # With limits but no usage, the API server rejects pods until the quota controller has caught up.
+        patch = json.dumps({"status": {"hard": hard}})
+        kubectl("patch", *address(quota), "--subresource=status", "--type=merge", f"--patch={patch}")
 
 
 def create_batch(kubectl: Kubectl, objects: Sequence[Object]) -> list[Object]:
@@ -117,6 +161,8 @@ def create(kubectl: Kubectl, obj: Object) -> str:
             return conflict and f"{FAILED}: {full_title(obj)}: {conflict}"
         kept = {name: live["metadata"].get(name) for name in ("ownerReferences", "resourceVersion")}
         send(kubectl, "replace", [{**obj, "metadata": {**obj["metadata"], **kept}}])
+    if kind(obj) == QUOTA:
+        enforce_quota(kubectl, obj)
     return ""
 
 
@@ -169,10 +215,16 @@ def is_temporary(error: KubectlError) -> bool:
     return isinstance(error, KubectlTimeoutError) or bool(TEMPORARY.search(str(error)))
 
 
+def reason_of(error: KubectlError) -> str:
+    """Return the API server's reason for an error on one line, without kubectl's warnings and log lines."""
+    text = re.sub(r"^kubectl [^:]*: ", "", str(error))
+    text = " ".join(line for line in text.splitlines() if not re.match(r"Warning: |[IWE]\d{4} ", line))
+    return re.sub(r'^(Error from server[^:]*: )?(error when \w+ "STDIN": )?', "", text).rstrip(". ")
+
+
 def explain(error: KubectlError) -> str:
     """Return the API server's reason for a refusal on one line, with the next step."""
-    text = " ".join(line for line in str(error).splitlines() if not line.startswith("Warning: "))
-    reason = re.sub(r'^kubectl [^:]*: (Error from server[^:]*: )?(error when \w+ "STDIN": )?', "", text).rstrip(". ")
+    reason = reason_of(error)
     if "calling webhook" in reason:
         return f"{reason}. Start the webhook or delete its configuration, then run this command again"
     return f"{reason}. Remove the cause, then run this command again"

@@ -5,16 +5,17 @@ handles user requests to show how an object changed over time.
 """
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
-from kube_ha.node.agent.backup import deleted
+from kube_ha.node.agent.backup import deleted, outcome, stuck_namespace
 from kube_ha.node.agent.backup.recreation import FAILED
 from kube_ha.node.agent.backup.restore_drill import LOCK_SECONDS, ROUND_SECONDS, control_plane_inputs
 from kube_ha.node.agent.backup.snapshot_file import DamagedError
 from kube_ha.node.agent.backup.state import snapshot_at_revision
 from kube_ha.node.agent.backup.take_snapshot import store
 from kube_ha.node.agent.backup.throwaway import open_snapshot
-from kube_ha.node.agent.backup.versions import versions
+from kube_ha.node.agent.backup.versions import revision_before_deletion, versions
 from kube_ha.node.agent.base import requests
 from kube_ha.node.agent.base.background import PeriodicStep
 from kube_ha.node.agent.base.kubectl import local_kubectl
@@ -23,7 +24,7 @@ from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.etcd.snapshots import Request, RequestKind, Response
 from kube_ha.node.kubernetes import object_recovery
 from kube_ha.node.kubernetes.object_recovery import Revival
-from kube_ha.node.kubernetes.objects import full_title
+from kube_ha.node.kubernetes.objects import full_title, is_terminating
 
 MAX_SNAPSHOTS_SEARCHED: Final = 4
 """Maximum number of snapshots, starting with the newest, in which to search for a deleted object."""
@@ -80,36 +81,67 @@ def undelete(context: Context, request: Request) -> Response:
     snapshot_store = store(context)
     names = [item.name for item in snapshot_store.catalogue().snapshots]
     tried = [request.snapshot] if request.snapshot else names[: -MAX_SNAPSHOTS_SEARCHED - 1 : -1]
+    found = None
     for name in tried:
-        plan = plan_recovery(context, name, request)
-        if plan is None:
-            continue
-        if request.carry_out:
-            notes = list(deleted.write(local_kubectl(context), plan))
-            exception = ", except for the objects listed below" * any(line.startswith(FAILED) for line in notes)
-            report = [f"recovered {plan.counts}{exception}", *notes, *plan.remarks]
-            context.log(Undelete.name, "; ".join(truncate_lines(report)))
-        else:
-            overwritten = [f"{full_title(item)}: will be overwritten" for item in plan.changed]
-            report = [f"would recover {plan.counts}", *overwritten, *plan.remarks]
-        return Response(id=request.id, snapshot=name, report=tuple(report), revision=request.revision)
+        if (plan := plan_recovery(context, name, request)) is not None:
+            found = name, plan
+            if not plan.earlier_revision:
+                break
+    if found:
+        name, plan = found
+        report = carry_out(context, plan) if request.carry_out else preview(context, plan)
+        return Response(
+            id=request.id,
+            snapshot=name,
+            report=tuple(report),
+            revision=request.revision,
+            earlier_revision=plan.earlier_revision,
+        )
     target = " ".join(filter(None, (request.object, f"namespace {request.namespace}" if request.namespace else "")))
     raise NotYetError(
         f"{target} was not found in {', '.join(tried) or 'any snapshot'}. Use --at with a time before the deletion"
     )
 
 
+def preview(context: Context, plan: Revival) -> list[str]:
+    overwritten = [f"{full_title(item)}: will be overwritten" for item in plan.changed]
+    # A repeated command has nothing left to create, and shows whether the pods have come back since.
+    checked = [] if plan.objects or plan.changed else outcome.check(local_kubectl(context), plan, wait=False)
+    return [f"would recover {plan.counts}", *overwritten, *plan.remarks, *checked]
+
+
+def carry_out(context: Context, plan: Revival) -> list[str]:
+    kubectl = local_kubectl(context)
+    notes = list(deleted.write(kubectl, plan))
+    checked = outcome.check(kubectl, plan, notes)
+    exception = ", except for the objects listed below" * any(line.startswith(FAILED) for line in (*notes, *checked))
+    report = [f"recovered {plan.counts}{exception}", *notes, *plan.remarks, *checked]
+    context.log(Undelete.name, "; ".join(truncate_lines(report)))
+    return report
+
+
 def plan_recovery(context: Context, name: str, request: Request) -> Revival | None:
     """Return the plan to recover the requested objects from snapshot `name`, or None if it does not contain them."""
+    notes: list[str] = []
     try:
         with (
             snapshot_at_revision(context, name, request.revision) as path,
             open_snapshot(control_plane_inputs(context), path, path.parent) as restored,
         ):
-            old, needed = deleted.read(restored, request)
+            old, needed = deleted.read(restored, request, notes)
+            earlier = revision_before_deletion(restored, old[0]) if old and is_terminating(old[0]) else 0
     except DamagedError:
         raise NotYetError(f"snapshot {name} is damaged. Choose another snapshot with --snapshot") from None
-    return deleted.plan(local_kubectl(context), old, needed, overwrite=request.overwrite) if old else None
+    if not old:
+        return None
+    kubectl = local_kubectl(context)
+    plan = deleted.plan(kubectl, old, needed, overwrite=request.overwrite)
+    if plan.stuck_namespace and request.carry_out:
+        stuck_namespace.finish_deletion(kubectl, plan.stuck_namespace)
+        notes.append(f"Namespace {plan.stuck_namespace}: removed its finalizer, which waited for an unavailable API")
+        # The namespace controller may have deleted more objects since the first plan.
+        plan = deleted.plan(kubectl, old, needed, overwrite=request.overwrite)
+    return replace(plan, left=[*plan.left, *notes], earlier_revision=earlier)
 
 
 def truncate_lines(lines: Sequence[str]) -> list[str]:

@@ -1,16 +1,19 @@
 """Shows how an object changed between revisions. A temporary API server decodes the stored protobuf."""
 
 import json
+from contextlib import suppress
 from itertools import pairwise
 from typing import Any
+from urllib.parse import quote
 
 from kube_ha.node.agent.backup import discovery
 from kube_ha.node.agent.backup.state import snapshot_at_revision
 from kube_ha.node.agent.backup.throwaway import ControlPlaneInputs, open_snapshot
-from kube_ha.node.agent.base.kubectl import Kubectl
+from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError
 from kube_ha.node.agent.step import Context, NotYetError
 from kube_ha.node.etcd.snapshots import Request, Response
 from kube_ha.node.kubernetes.differences import differences
+from kube_ha.node.kubernetes.objects import Object, group, identity, is_terminating
 
 
 def versions(context: Context, request: Request, kit: ControlPlaneInputs) -> Response:
@@ -49,8 +52,25 @@ def list_path(kubectl: Kubectl, kind: str, namespace: str) -> str:
     )
 
 
+def revision_before_deletion(kubectl: Kubectl, obj: Object) -> int:
+    """Return the last revision before a terminating object got its deletion timestamp.
+
+    If etcd has compacted that part of its history, return a revision before the oldest version that it still has.
+    """
+    _, namespace, name = identity(obj)
+    root = f"/{'apis' if group(obj) else 'api'}/{obj['apiVersion']}"
+    types = json.loads(kubectl("get", f"--raw={root}"))["resources"]
+    plural = next(entry["name"] for entry in types if entry["kind"] == obj["kind"] and "/" not in entry["name"])
+    api_path = "/".join((root, *(("namespaces", namespace) if namespace else ()), plural))
+    revision = int(obj["metadata"]["resourceVersion"]) - 1
+    with suppress(KubectlError):
+        while (earlier := object_at_revision(kubectl, api_path, name, revision)) and is_terminating(earlier):
+            revision = int(earlier["metadata"]["resourceVersion"]) - 1
+    return revision
+
+
 def object_at_revision(kubectl: Kubectl, api_path: str, name: str, revision: int) -> dict[str, Any] | None:
-    query = f"fieldSelector=metadata.name%3D{name}&resourceVersion={revision}&resourceVersionMatch=Exact"
+    query = f"fieldSelector=metadata.name%3D{quote(name)}&resourceVersion={revision}&resourceVersionMatch=Exact"
     response = json.loads(kubectl("get", f"--raw={api_path}?{query}"))
     items = response.get("items") or ()
     return {**items[0], "kind": response["kind"].removesuffix("List")} if items else None
