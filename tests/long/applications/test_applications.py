@@ -80,6 +80,7 @@ def test_undelete_restores_a_namespace_with_its_service_address_and_data(stack: 
     stack.kubectl("patch", "serviceaccount", "default", '--patch={"imagePullSecrets": [{"name": "registry"}]}', scope)
     volume = stack.kubectl("get", "pvc", f"data-{STATEFUL_POD}", "--output=jsonpath={.spec.volumeName}", scope)
     stack.kubectl("patch", "pv", volume, '--patch={"spec": {"persistentVolumeReclaimPolicy": "Retain"}}')
+    stack.kubectl("rollout", "pause", "deployment/web", scope)
     wait_for_metrics(stack)
 
     def content() -> str:
@@ -92,6 +93,7 @@ def test_undelete_restores_a_namespace_with_its_service_address_and_data(stack: 
         before = content()
         stack.kubectl("delete", "namespace", "shop", "--wait=false")
         result = stack.make("undelete", "NAMESPACE=shop", "YES=1")
+        assert "all pods are ready: 1 Deployment, 1 StatefulSet" in result.output
         print(f"{result.output}responds {result.seconds + wait_for_response(stack, scope):.0f} s after `undelete`")
         wait_for_starts(stack, run + 2, scope)
         assert content() == before

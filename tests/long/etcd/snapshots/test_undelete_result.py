@@ -49,8 +49,7 @@ def failures(report):
     return [line for line in report if line.startswith(outcome.FAILURES)]
 
 
-def test_paused_deployment_gets_its_pods_within_the_quota_and_a_missing_operator_is_reported(live, monkeypatch):
-    monkeypatch.setattr(outcome, "STALLED_SECONDS", 15)
+def test_paused_deployment_gets_its_pods_within_the_quota_and_a_missing_operator_is_reported(live):
     scope = "--namespace=work"
     create_namespace(live, "work")
     apply(live, "work", deployment("paused", 2), manifest(f"{GROUP}/v1", "Database", "orders"))
