@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from kube_ha.components.platform_spec import UNKNOWN
 from kube_ha.control_plane import machine_document
-from kube_ha.control_plane.configuration import hosts, static_pods, user_files
+from kube_ha.control_plane.configuration import cluster_rules, hosts, static_pods, user_files
 from kube_ha.control_plane.configuration.problems import Problems
 from kube_ha.control_plane.scenarios import SHAPES
 from kube_ha.node.configuration import Configuration, Part
@@ -58,6 +58,9 @@ def build(settings: Settings, workers_version: str = "") -> UserConfiguration:
         for index, group in enumerate(settings.workers)
         if group.kubelet
     }
+    cluster_rules.check_elections(settings, components, problems)
+    kubelets = {f"workers[{index}].kubelet": groups.get(group.name, {}) for index, group in enumerate(settings.workers)}
+    cluster_rules.check_pod_range(settings, components, {"kubelet": kubelet, **kubelets}, problems)
     if not problems.lines:
         check_kubelet_values(settings, kubelet, groups, problems)
     if workers_version not in ("", version) and not problems.lines:

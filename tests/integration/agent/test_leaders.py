@@ -1,5 +1,6 @@
 """The agent detects controllers that a webhook blocks from renewing their leases, and names the webhook."""
 
+import json
 import socket
 from base64 import b64encode
 from pathlib import Path
@@ -20,6 +21,7 @@ from kube_ha.node.agent.kubernetes.leaders import (
 )
 from kube_ha.node.agent.loop import TICK_SECONDS
 from kube_ha.node.agent.step import Context, StepError
+from kube_ha.node.configuration import Component, Configuration, document_name
 from kube_ha.toolchain import cache
 from tests.support.agent.processes import eventually
 from tests.support.agent.recorded import only_master
@@ -187,3 +189,52 @@ def test_blocking_webhook_is_named_with_a_real_api_server(
         eventually(lambda: try_lease_write(kubectl, MANAGER) is None, "writes are taken again")
         step.look(context)
         assert context.write_rejection is None
+
+
+def scheduler_with(**fields: str) -> Component:
+    return Component(files={document_name("config"): json.dumps({"leaderElection": fields})})
+
+
+SLOW = Component(flags={"leader-elect-retry-period": ("1m30s",)})
+
+
+@pytest.mark.parametrize(
+    ("scheduler", "renewed", "every", "stale"),
+    [
+        (Component(flags={"leader-elect": ("false",)}), "unrelated", 1, None),
+        (scheduler_with(resourceName="mine"), "kube-system/mine", 1, None),
+        (scheduler_with(resourceName="mine"), f"kube-system/{SCHEDULER}", 1, "mine"),  # RBAC forbids the new Lease
+        (scheduler_with(resourceNamespace="mine"), f"mine/{SCHEDULER}", 1, None),
+        (scheduler_with(resourceNamespace="mine"), f"kube-system/{SCHEDULER}", 1, f"mine/{SCHEDULER}"),
+        (SLOW, f"kube-system/{SCHEDULER}", 23, None),
+        (SLOW, "unrelated", 1, SCHEDULER),
+    ],
+)
+def test_the_users_settings_decide_which_lease_must_be_renewed(
+    context: Context,
+    monkeypatch: pytest.MonkeyPatch,
+    *,
+    scheduler: Component,
+    renewed: str,
+    every: int,
+    stale: str | None,
+) -> None:
+    api, step = FakeApi(), Leaders()
+    versions = {f"kube-system/{MANAGER}": 0, f"kube-system/{SCHEDULER}": 0, renewed: 0}
+
+    def read_items(path: str) -> list[dict[str, Any]]:
+        prefix = f"{path.split('/')[-2]}/"
+        leases = {key.removeprefix(prefix): at for key, at in versions.items() if key.startswith(prefix)}
+        return [{"metadata": {"name": name, "resourceVersion": str(at)}} for name, at in leases.items()]
+
+    monkeypatch.setattr(api, "read_items", read_items)
+    monkeypatch.setattr(leaders, "local_kubectl", lambda *_: api)
+    context.configuration = Configuration(components={SCHEDULER: scheduler})
+    work, warnings = Background(context, step.name, lambda: step.look(context), LOOK_SECONDS), set()
+    for look in range(60):
+        versions[f"kube-system/{MANAGER}"] += 1
+        versions[renewed] += look % every == 0
+        work.once()
+        warnings |= {text.partition(", although")[0] for text in context.warnings.values()}
+    assert warnings == ({f"leaders: the leader election Lease of {stale} is not being renewed"} if stale else set())
+    assert stale or api.writes == 0

@@ -31,7 +31,7 @@ def test_the_first_update_applies_the_settings_to_every_node(stack):
     ("settings", "error"),
     [
         # A standby controller manager accepts this value. Only the leader fails.
-        ({"controllerManager": {"extraArgs": {"node-cidr-mask-size": 8}}}, "mask size of cluster CIDR"),
+        ({"controllerManager": {"extraArgs": {"node-cidr-mask-size-ipv6": 64}}}, "single-stack IPv4 cluster"),
         # This API server is ready, but no node could use it.
         ({"apiServer": {"extraArgs": {**WORKING, "authorization-mode": "RBAC"}}}, "would lose its access"),
     ],

@@ -313,3 +313,12 @@ def test_an_ascii_terminal_gets_escapes(tmp_path, monkeypatch):
     monkeypatch.setattr(sys, "stdout", io.TextIOWrapper(printed, encoding="ascii", write_through=True))
     assert running.run(["import", str(tmp_path / "kubeadm.yaml")], prepare=False) == 0
     assert rb"r\xe9seau" in printed.getvalue()
+
+
+def test_more_pods_than_a_nodes_range_holds_are_not_carried_over(imported):
+    settings, named = imported(
+        f"{CLUSTER}controllerManager: {{extraArgs: {{node-cidr-mask-size: '26'}}}}\n---\n{KUBELET}maxPods: 400\n"
+    )
+    assert settings == {}
+    assert "Use at most 253" in named["maxPods"]
+    assert "only a /24 for each node" in named["controllerManager.extraArgs.node-cidr-mask-size"]

@@ -34,7 +34,6 @@ def messages(name: str, settings: dict[str, Any], scenario: str = "production", 
 
 
 UNAVAILABLE = [
-    (flags(MANAGER, "leader-elect=False"), "controllerManager.extraArgs.leader-elect is false"),
     (flags("scheduler", "leader-elect-lease-duration=10s"), "exits at startup"),
     (flags("scheduler", "leader-elect-renew-deadline=15s"), "exits at startup"),
     (flags(MANAGER, "leader-elect-retry-period=9s"), "exits at startup"),

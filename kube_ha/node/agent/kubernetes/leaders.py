@@ -18,17 +18,19 @@ from kube_ha.node.agent.base.kubectl import (
     local_kubectl,
 )
 from kube_ha.node.agent.step import Context, StepError
-from kube_ha.node.kubernetes import cloud_controller
+from kube_ha.node.kubernetes import cloud_controller, elections
 from kube_ha.node.remedies import Part
 
 ELECTED_COMPONENTS: Final = (Part.CONTROLLER_MANAGER, Part.SCHEDULER, cloud_controller.NAME)
-"""Components that use leader election. Each component's Lease has the same name as the component.
+"""Components that use leader election. By default, each component's Lease has the component's name.
 
 Some platforms have no cloud controller manager.
 """
 
 GROUP: Final = "coordination.k8s.io"
-NAMESPACE: Final = "kube-system"
+NAMESPACE: Final = elections.NAMESPACE
+MISSING: Final = ""
+"""Resource version that stands for a Lease that should exist, but does not."""
 
 LOOK_SECONDS: Final = 4.0
 
@@ -66,21 +68,36 @@ class Leaders(PeriodicStep):
         kubectl, versions = read_leases(context)
         context.write_rejection = None
         self._unchanged = count_unchanged(self._unchanged, versions)
-        late = [name for name, (_, checks) in self._unchanged.items() if checks >= TRY_AFTER]
+        late = {lease: checks for lease, checks in self._missed_checks(context).items() if checks >= TRY_AFTER}
         if kubectl is None or not late:
             return
-        names = ", ".join(late)
-        context.write_rejection = try_lease_write(kubectl, late[0])
+        if existing := [lease for lease in (*late, *versions) if versions[lease] != MISSING]:
+            context.write_rejection = try_lease_write(kubectl, existing[0])
         if context.write_rejection is not None:
             raise StepError(
-                f"the leader election Lease of {names} is not being renewed because writes to the Kubernetes API"
-                f" fail: {context.write_rejection}"
+                f"the leader election Lease of {', '.join(late)} is not being renewed because writes to the Kubernetes"
+                f" API fail: {context.write_rejection}"
             )
-        if idle := [name for name in late if self._unchanged[name][1] >= IDLE_AFTER]:
+        if idle := [lease for lease, checks in late.items() if checks >= IDLE_AFTER]:
             raise StepError(
                 f"the leader election Lease of {', '.join(idle)} is not being renewed, although the Kubernetes"
                 " API accepts writes. Check the component's pods in namespace kube-system"
             )
+
+    def _missed_checks(self, context: Context) -> dict[str, int]:
+        """Return the number of checks for which each Lease's renewal is overdue. Unused Leases are left out."""
+        periods = {lease_key(entry): entry.renewal_seconds for entry in elections.of_cluster(context.configuration)}
+        periods.setdefault(cloud_controller.NAME, 0)
+        return {
+            lease: checks - int(periods[lease] // LOOK_SECONDS)
+            for lease, (_, checks) in self._unchanged.items()
+            if lease in periods
+        }
+
+
+def lease_key(election: elections.Election) -> str:
+    """Return a Lease's name, or NAMESPACE/NAME if the Lease is outside kube-system."""
+    return f"{election.namespace}/{election.lease}".removeprefix(f"{NAMESPACE}/")
 
 
 def count_unchanged(
@@ -100,32 +117,41 @@ def count_unchanged(
 def read_leases(context: Context) -> tuple[Kubectl | None, Mapping[str, str]]:
     """Read the leader election Leases of the controller managers and the scheduler.
 
-    Return the kubectl client that reached an API server, and a map from each Lease's name to its resource version.
-    Return `(None, {})` if no API server is reachable.
+    Return the kubectl client that reached an API server, and a map from each Lease's key (see `lease_key`) to its
+    resource version. Return `(None, {})` if no API server is reachable.
     """
     if (context.paths.root / KUBECONFIG).is_file():
+        in_use = list(elections.of_cluster(context.configuration))
         for connect in (local_kubectl, endpoint_kubectl):
             kubectl = connect(context, REQUEST_TIMEOUT_SECONDS)
             with suppress(ReadError):
-                leases = kubectl.read_items(f"/apis/{GROUP}/v1/namespaces/{NAMESPACE}/leases")
-                versions = {lease["metadata"]["name"]: lease["metadata"]["resourceVersion"] for lease in leases}
-                return kubectl, {name: versions[name] for name in ELECTED_COMPONENTS if name in versions}
+                found = {
+                    lease_key(elections.Election(namespace, metadata["name"])): metadata["resourceVersion"]
+                    for namespace in {NAMESPACE, *(election.namespace for election in in_use)}
+                    for lease in kubectl.read_items(f"/apis/{GROUP}/v1/namespaces/{namespace}/leases")
+                    if (metadata := lease["metadata"])
+                }
+                defaults = {name: found[name] for name in ELECTED_COMPONENTS if name in found}
+                return kubectl, defaults | {key: found.get(key, MISSING) for key in map(lease_key, in_use)}
     return None, {}
 
 
 def lease_write_error(context: Context) -> str | None:
     """Return the reason why a reachable API server cannot write leases, or None."""
     kubectl, versions = read_leases(context)
-    return try_lease_write(kubectl, next(iter(versions))) if kubectl is not None and versions else None
+    existing = [lease for lease, version in versions.items() if version != MISSING]
+    return try_lease_write(kubectl, existing[0]) if kubectl is not None and existing else None
 
 
 def try_lease_write(kubectl: Kubectl, lease: str) -> str | None:
-    """Test a write to the Lease. Return the reason if it fails or times out, or None.
+    """Test a write to the Lease with the key `lease`. Return the reason if it fails or times out, or None.
 
     The write is a server-side dry run, which calls webhooks but does not change etcd.
     """
+    namespace, _, name = lease.rpartition("/")
+    scope = f"--namespace={namespace or NAMESPACE}"
     try:
-        kubectl("patch", "lease", lease, f"--namespace={NAMESPACE}", "--dry-run=server", "--type=merge", "--patch={}")
+        kubectl("patch", "lease", name, scope, "--dry-run=server", "--type=merge", "--patch={}")
     except KubectlError as error:
         reason = str(error)
     else:
