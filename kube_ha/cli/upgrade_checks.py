@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from kube_ha.cli import restore, restore_plan
+from kube_ha.cli import evictions, restore, restore_plan
 from kube_ha.cli.finding import Finding, note, problem
 from kube_ha.cli.key_generations import CERTIFICATE_AUTHORITIES, SERVICE_KEYS, describe_generations
 from kube_ha.cli.kubectl import Kubectl
@@ -24,6 +24,8 @@ REQUESTS_PER_SERVER: Final = 4
 
 The load balancer chooses the server for each request. Several requests are therefore needed to reach every server.
 """
+
+MAX_GAPS: Final = 3
 
 START_TIME: Final = re.compile(r"^process_start_time_seconds (\S+)$", re.MULTILINE)
 REQUESTED: Final = re.compile(r"^apiserver_requested_deprecated_apis\{(.+)\} 1$", re.MULTILINE)
@@ -101,7 +103,7 @@ def check_cluster(kubectl: Kubectl, target: str, servers: int, *, drains: bool) 
     webhooks = kubectl.get("validatingwebhookconfigurations,mutatingwebhookconfigurations")["items"]
     yield from check_webhooks(webhooks, kubectl.get("endpointslices", "--all-namespaces")["items"] if webhooks else [])
     if drains:
-        yield from check_disruption_budgets(kubectl.get("poddisruptionbudgets", "--all-namespaces")["items"])
+        yield from check_disruption_budgets(kubectl.get("poddisruptionbudgets", "--all-namespaces")["items"], kubectl)
 
 
 def check_nodes(cluster_nodes: Iterable[nodes.Node], target: str) -> Iterator[Finding]:
@@ -178,15 +180,12 @@ def check_webhooks(configurations: Iterable[Object], slices: Iterable[Object]) -
                 )
 
 
-def check_disruption_budgets(budgets: Iterable[Object]) -> Iterator[Finding]:
-    for budget in budgets:
-        status = budget.get("status", {})
-        if status.get("disruptionsAllowed", 0) > 0 or not status.get("expectedPods"):
-            continue
-        healthy, desired, expected = (status[key] for key in ("currentHealthy", "desiredHealthy", "expectedPods"))
-        always_blocks = desired >= expected
-        remedy = "Set maxUnavailable: 1, or add a replica" if always_blocks else "Wait until the other pods are healthy"
-        yield problem(
-            f"PodDisruptionBudget {budget['metadata']['namespace']}/{budget['metadata']['name']} allows no"
-            f" evictions: {healthy} of {expected} pods are healthy and {desired} are required. {remedy}"
-        )
+def check_disruption_budgets(budgets: Iterable[Object], kubectl: Kubectl) -> Iterator[Finding]:
+    result = evictions.check(kubectl, budgets)
+    for blocked in result.blocked:
+        reason, fix = evictions.explain(blocked)
+        names = blocked.budget_names
+        subject = f"s {names} allow" if len(blocked.budgets) > 1 else f" {names} allows"
+        yield problem(f"PodDisruptionBudget{subject} no evictions: {reason}. {fix}")
+    for gap in result.gaps[:MAX_GAPS]:
+        yield note(f"the check of PodDisruptionBudgets is incomplete: {gap}")

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from kube_ha import label_selectors
 from kube_ha.policy.properties import Properties
 from kube_ha.policy.resources import Resource, Stack
 from kube_ha.policy.rule import Config, Severity, resource_rule, stack_rule
@@ -43,8 +44,16 @@ def same_namespace(first: Resource, second: Resource) -> bool:
 
 
 def selects(budget: Properties, labels: Mapping[str, Any]) -> bool:
-    match_labels = budget.group("spec.selector.matchLabels").values
-    return bool(match_labels) and all(labels.get(name) == value for name, value in match_labels.items())
+    selector = budget.group("spec.selector")
+    if budget.any("spec.selector") is None:
+        return False
+    terms = [
+        {"key": term.text("key"), "operator": term.text("operator"), "values": term.items("values")}
+        for term in selector.groups("matchExpressions")
+    ]
+    return label_selectors.matches(
+        {"matchLabels": selector.group("matchLabels").values, "matchExpressions": terms}, labels
+    )
 
 
 @resource_rule(
