@@ -8,6 +8,7 @@ from itertools import cycle, islice
 from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider.faults import Faults
 from kube_ha.local.provider.view import MachineView
+from kube_ha.node.messages import describe_phase
 
 POLL_SECONDS = 0.1
 TIMEOUT_SECONDS = 300.0
@@ -47,7 +48,7 @@ def wait_for_machines(
     while not condition(views := list_machines()):
         if time.monotonic() > deadline:
             details = "; ".join(
-                f"{view.machine}: {view.phase} {view.message}".strip() for view in views if not view.ready
+                f"{view.machine}: {describe_phase(view.phase, view.message)}" for view in views if not view.ready
             )
             raise RefusedError(
                 f"machines are not ready after {TIMEOUT_SECONDS:.0f} s:"

@@ -17,6 +17,7 @@ from kube_ha.node.agent.cloud import NotFoundError
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.etcd.record import Keys, Lock
 from kube_ha.node.health import AGENT_PORT
+from kube_ha.node.messages import describe_phase
 from kube_ha.settings.kubernetes_version import SKEW, minor
 
 REQUESTS_PER_SERVER: Final = 4
@@ -74,8 +75,8 @@ def check_agents(kubectl: Kubectl, control_plane: Collection[str], expected_coun
             continue
         if not status["ready"]:
             yield problem(
-                f"{name} is not ready ({status['phase']}: {status['message']}). Check `kube-ha logs {name}` and"
-                " docs/on-call.md"
+                f"{name} is not ready ({describe_phase(status['phase'], status['message'])}). Check"
+                f" `kube-ha logs {name}` and docs/on-call.md"
             )
 
 

@@ -15,6 +15,7 @@ from kube_ha.hosts.ssh import HostError, Ssh, Target, UnreachableError
 from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, ConflictError, NotFoundError, StoredObject
 from kube_ha.node.hosts import layout
 from kube_ha.node.hosts.control import CHUNK_BYTES, GREETING
+from kube_ha.node.messages import describe_phase
 
 ERRORS: Final = {kind.__name__: kind for kind in (CloudError, AccessDeniedError, ConflictError, NotFoundError)}
 START_SECONDS: Final = 120
@@ -24,7 +25,7 @@ def agent_problem(agent: Mapping[str, Any] | None) -> str:
     """Return why an agent is not ready, or an empty string. `agent` is that field of a host's status."""
     if agent is None:
         return "the agent is not running"
-    return "" if agent["ready"] else f"{agent['phase']}: {agent['message']}"
+    return "" if agent["ready"] else describe_phase(agent["phase"], agent["message"])
 
 
 class Session:

@@ -12,6 +12,7 @@ from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.configuration import RECONFIGURING
 from kube_ha.node.heartbeat import STALE_SECONDS, Heartbeat
+from kube_ha.node.messages import describe_phase
 
 WORKER: Final = "worker"
 MAX_NAMES: Final = 5
@@ -154,7 +155,7 @@ def machine_problem(
     if instance and (instance.problem or instance.ready):
         return instance.problem
     if beat and not beat.ready:
-        return f"{beat.phase}: {beat.message}"
+        return describe_phase(beat.phase, beat.message)
     if node and not nodes.ready(node) and not nodes.lacks_network(node):
         return f"Node is not Ready: {nodes.why_not_ready(node)}"
     # Agents of releases before 0.3.0 write no heartbeat.

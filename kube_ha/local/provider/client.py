@@ -16,6 +16,7 @@ from urllib.parse import quote, urlencode
 
 from kube_ha.local.provider.processes import process
 from kube_ha.local.provider.view import MachineView
+from kube_ha.node.messages import describe_error
 from kube_ha.places import PACKAGE
 
 SOURCE: Final = PACKAGE.resolve().parent
@@ -232,8 +233,8 @@ class Client:
             yield response
         except (OSError, http.client.HTTPException) as error:
             raise UnreachableError(
-                f"cannot reach the local cloud's supervisor process at {self.socket}: {error}. See its log,"
-                f" {self.root / 'supervisor.log'}"
+                f"cannot reach the local cloud's supervisor process at {self.socket}: {describe_error(error)}."
+                f" See its log, {self.root / 'supervisor.log'}"
             ) from error
         finally:
             connection.close()

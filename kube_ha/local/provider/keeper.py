@@ -19,6 +19,7 @@ from kube_ha.local.provider.commands import CommandError
 from kube_ha.local.provider.machines import BootError, Incarnation, MachineLocation
 from kube_ha.local.provider.processes import POWER_OFF_SIGNAL
 from kube_ha.local.provider.specs import MachineGroup
+from kube_ha.node.messages import describe_error
 
 POWER_OFF_TIMEOUT = 120.0
 """Seconds allowed for a graceful shutdown. A control plane node may need about 70 seconds to drain."""
@@ -187,8 +188,8 @@ class Keeper(threading.Thread):
                 self._record_exit(incarnation)
             except (BootError, CommandError, volumes.VolumeBusyError, OSError) as error:
                 self.quick_deaths += 1
-                self.message = str(error)
-                self._log(f"boot failed: {error}")
+                self.message = describe_error(error)
+                self._log(f"boot failed: {describe_error(error)}")
             self._back_off()
         with contextlib.suppress(CommandError, volumes.VolumeBusyError):
             self._clean_up(self.incarnation)

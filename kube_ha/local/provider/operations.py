@@ -18,6 +18,7 @@ from kube_ha.local.provider.purge import purge as purge_stack
 from kube_ha.local.provider.purge import wait_for_supervisor_exit
 from kube_ha.local.provider.specs import WORKER
 from kube_ha.local.provider.view import MachineView
+from kube_ha.node.messages import display_name
 from kube_ha.toolchain.progress import print_json, print_table
 
 MACHINE_PATH: Final = "/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -43,7 +44,7 @@ def table_row(view: MachineView) -> tuple[str, ...]:
     since = time.strftime("%H:%M:%S", time.localtime(view.up_since)) if view.up_since else "-"
     cuts = f"cut ({', '.join(view.cuts)}) " if view.cuts else ""
     identity = (view.machine, view.role, view.zone, view.address, str(view.incarnation))
-    return (*identity, since, format_readiness(view), view.phase, cuts + view.message)
+    return (*identity, since, format_readiness(view), display_name(view.phase), cuts + view.message)
 
 
 def format_readiness(view: MachineView) -> str:

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 
 from kube_ha.local.provider.view import MachineView
+from kube_ha.node.messages import describe_phase
 
 CONSOLE_LINES = 20
 """Number of console log lines that a timeout error shows for each machine that is not ready."""
@@ -26,7 +27,7 @@ def not_ready_reason(view: MachineView, templates: Mapping[str, str]) -> str | N
 
 
 def describe_status(view: MachineView) -> str:
-    return f"{view.phase}: {view.message}" if view.message else view.phase
+    return describe_phase(view.phase, view.message)
 
 
 def summary(verb: str, total: int, missing: Mapping[str, str]) -> str:

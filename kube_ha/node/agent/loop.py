@@ -9,6 +9,7 @@ from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.health.rolling import Rolling
 from kube_ha.node.agent.machine.status import Reporter
 from kube_ha.node.agent.step import Context, NotYetError, Step
+from kube_ha.node.messages import describe_error, display_name
 
 TICK_SECONDS: Final = 2.0
 
@@ -72,7 +73,7 @@ class Loop:
             try:
                 step.leave(self._context)
             except Exception as error:
-                self._context.log(step.name, f"shutdown failed: {_error_message(error)}")
+                self._context.log(step.name, f"shutdown failed: {describe_error(error)}")
 
     def _tick_completed_steps(self) -> Step | None:
         unhealthy_step = None
@@ -111,10 +112,8 @@ class Loop:
     def _record_failure(self, step: Step, error: Exception) -> str:
         if not isinstance(error, NotYetError | CloudError):
             self._context.metrics.count("step_failures_total", {"step": step.name})
-            self._context.log.changed(f"{step.name} traceback", " | ".join(traceback.format_exception(error)[-4:]))
-        self._context.log.changed(step.name, _error_message(error))
-        return _error_message(error)
-
-
-def _error_message(error: Exception) -> str:
-    return str(error) or type(error).__name__
+            self._context.log.changed(
+                f"{display_name(step.name)} traceback", " | ".join(traceback.format_exception(error)[-4:])
+            )
+        self._context.log.changed(step.name, describe_error(error))
+        return describe_error(error)

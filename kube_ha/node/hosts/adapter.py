@@ -11,6 +11,7 @@ from kube_ha.node.hosts.commands import interface_with, run
 from kube_ha.node.hosts.release import JOIN_TOKEN_KEY, WRAPPING_KEY, Release, Roster
 from kube_ha.node.hosts.store import objects
 from kube_ha.node.kubernetes import bootstrap_token
+from kube_ha.node.messages import describe_error
 
 
 class Hosts:
@@ -31,7 +32,7 @@ class Hosts:
         try:
             shutil.copyfile(layout.FILES / uploaded.sha256, path)
         except OSError as error:
-            raise CloudError(f"{error}. To upload the file again, run `pulumi up`") from None
+            raise CloudError(f"{describe_error(error)}. To upload the file again, run `pulumi up`") from None
 
     def secret(self, name: str) -> bytes:
         if name == bootstrap_token.SECRET:
@@ -72,7 +73,7 @@ class Hosts:
         try:
             switch.request(wanted, reboot=wanted == self._release_id)
         except (OSError, StepError) as error:
-            raise CloudError(f"cannot switch to release {wanted}: {error}") from None
+            raise CloudError(f"cannot switch to release {wanted}: {describe_error(error)}") from None
 
     def attach_volume(self) -> str:
         """Return the device with this cluster's label, or else `etcdDevice`. Device names can change at a reboot."""

@@ -181,8 +181,7 @@ def test_failed_download_causes_only_a_one_line_warning(master: Context) -> None
     unreachable = "http://127.0.0.1:1/{package}.deb"
     assert not Background(master, SessionManager.name, lambda: ensure_running(master, unreachable), 1).once()
     assert master.warnings == {
-        "session-manager": "session-manager: http://127.0.0.1:1/amazon-ssm-agent.deb:"
-        " <urlopen error [Errno 111] Connection refused>"
+        "session-manager": "session-manager: http://127.0.0.1:1/amazon-ssm-agent.deb: Connection refused"
     }
 
 

@@ -1,11 +1,14 @@
 """Tests of the agent's main loop and its status reports."""
 
 import json
+import re
 from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
 
+from kube_ha.node.agent.base.background import Background
+from kube_ha.node.agent.base.log import Log
 from kube_ha.node.agent.loop import Loop
 from kube_ha.node.agent.machine import status as status_module
 from kube_ha.node.agent.machine.status import Reporter
@@ -88,3 +91,22 @@ def test_metrics_keep_their_digits_and_escape_their_labels(context: Context) -> 
         "# TYPE kube_ha_renewal_timestamp_seconds gauge",
         'kube_ha_renewal_timestamp_seconds{leaf="a\\"b"} 1816400001',
     ]
+
+
+def test_users_see_plain_names_and_errors_while_labels_keep_their_names(
+    context: Context, capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
+    (console := tmp_path / "console").touch()
+    context.log = Log(console)
+    timeout = TimeoutError("_ssl.c:975: The handshake operation timed out")
+    Background(context, "keepsakes", Mock(side_effect=timeout), 1).once()
+    assert context.warnings == {"keepsakes": "recovery-keys: the request timed out"}
+    assert re.fullmatch(r"\d{4}-\S+Z kube-ha recovery-keys: the request timed out\n", console.read_text())
+    step = RecordingStep("passthrough", [])
+    step.error = ConnectionRefusedError(111, "Connection refused")
+    Loop(context, (step,), Reporter(context)).once()
+    output = capsys.readouterr().out
+    assert "kube-ha status: not ready, etcd-proxy: Connection refused" in output
+    assert not re.search("passthrough|keepsakes", output)
+    assert cloud_of(context).reports[-1][1] == "passthrough"
+    assert 'kube_ha_step_failures_total{step="passthrough"} 1' in context.metrics.render()

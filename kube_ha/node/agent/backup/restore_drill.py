@@ -30,6 +30,7 @@ from kube_ha.node.etcd.downgrade import minor
 from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.etcd.snapshots import Catalogue, Metadata, Proof, RequestKind, drill_due
 from kube_ha.node.kubernetes.certificates import parse_ca
+from kube_ha.node.messages import describe_error
 
 ROUND_SECONDS: Final = 10.0
 SCHEDULE_CHECK_SECONDS: Final = 600.0
@@ -121,7 +122,7 @@ def drill(context: Context, name: str | None) -> str:
         proven, message = comparison.passed, comparison.message
     except (TookTooLongError, KubectlTimeoutError) as error:
         raise NotYetError(
-            f"the restore test is inconclusive, because reading snapshot {name} timed out: {error}"
+            f"the restore test is inconclusive, because reading snapshot {name} timed out: {describe_error(error)}"
         ) from None
     except BAD_SNAPSHOT_ERRORS as error:
         proven, message = False, " ".join(str(error).split()) or type(error).__name__

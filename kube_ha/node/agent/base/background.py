@@ -8,6 +8,7 @@ from typing import ClassVar, Final
 
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Role
+from kube_ha.node.messages import describe_error, display_name
 
 RETRY_SECONDS: Final = 60.0
 """Maximum delay before a background task runs again after it has failed."""
@@ -36,8 +37,8 @@ class Background:
             self._work()
         except Exception as error:
             self._context.metrics.count("background_failures_total", {"subject": self._subject})
-            message = str(error) or type(error).__name__
-            self._context.warnings[self._subject] = f"{self._subject}: {message}"
+            message = describe_error(error)
+            self._context.warnings[self._subject] = f"{display_name(self._subject)}: {message}"
             self._context.log.changed(self._subject, message)
             return False
         self._context.warnings.pop(self._subject, None)

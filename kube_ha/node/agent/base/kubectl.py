@@ -17,6 +17,7 @@ from urllib.parse import quote, urlencode
 from kube_ha.node.agent.kubernetes.master_keys import PKI
 from kube_ha.node.agent.step import Context
 from kube_ha.node.health import API_PORT
+from kube_ha.node.messages import describe_error
 
 KUBECONFIG: Final = "etc/kubernetes/super-admin.conf"
 TIMEOUT_SECONDS: Final = 30
@@ -155,7 +156,7 @@ class Kubectl:
                     raise ReadError(f"the API server returned HTTP {response.status} for a watch of {path}")
                 yield from map(json.loads, response)
         except (OSError, ValueError, http.client.HTTPException) as error:
-            raise ReadError(f"watch of {path}: {type(error).__name__}: {error}") from None
+            raise ReadError(f"watch of {path}: {describe_error(error)}") from None
 
     def _request(
         self, method: str, path: str, parameters: Mapping[str, str], headers: dict[str, str], content: str | None = None
@@ -166,7 +167,7 @@ class Kubectl:
             body = response.read()
         except (OSError, http.client.HTTPException) as error:
             self._connection.close()
-            raise ReadError(f"{path}: {type(error).__name__}: {error}") from None
+            raise ReadError(f"{path}: {describe_error(error)}") from None
         if response.status == http.client.NOT_FOUND:
             return None
         if response.status != http.client.OK:
@@ -194,7 +195,7 @@ class Kubectl:
         try:
             tls = self._tls()
         except (OSError, KeyError, ValueError) as error:
-            raise ReadError(f"cannot load the credentials for the API server: {error}") from None
+            raise ReadError(f"cannot load the credentials for the API server: {describe_error(error)}") from None
         address = self._server.removeprefix("https://")
         return http.client.HTTPSConnection(address, timeout=timeout, context=tls)
 

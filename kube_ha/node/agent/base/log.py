@@ -3,7 +3,10 @@
 import contextlib
 import os
 import sys
+from datetime import UTC, datetime
 from pathlib import Path
+
+from kube_ha.node.messages import display_name
 
 
 class Log:
@@ -14,11 +17,13 @@ class Log:
         self._last: dict[str, str] = {}
 
     def __call__(self, subject: str, event: str) -> None:
-        line = f"kube-ha {subject}: {' '.join(event.split())}\n"
+        line = f"kube-ha {display_name(subject)}: {' '.join(event.split())}\n"
         sys.stdout.write(line)
         sys.stdout.flush()
         if self._console is not None:
-            self._write_console(self._console, line)
+            # Unlike the journal, the console records no time.
+            now = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+            self._write_console(self._console, f"{now} {line}")
 
     def changed(self, subject: str, event: str) -> None:
         """Write the event unless it repeats the last event for `subject`. Use this in periodic checks."""

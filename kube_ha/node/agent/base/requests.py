@@ -5,6 +5,7 @@ from collections.abc import Callable
 from kube_ha.node.agent.cloud import NotFoundError
 from kube_ha.node.agent.step import Context
 from kube_ha.node.etcd.snapshots import Request, RequestKind, Response, SnapshotKeys
+from kube_ha.node.messages import describe_error
 
 
 def pending(context: Context, kind: RequestKind) -> Request | None:
@@ -24,7 +25,7 @@ def serve(context: Context, kind: RequestKind, request: Request, work: Callable[
     try:
         response = Response(id=request.id, snapshot=work())
     except Exception as error:
-        response = Response(id=request.id, snapshot=request.snapshot, error=str(error) or type(error).__name__)
+        response = Response(id=request.id, snapshot=request.snapshot, error=describe_error(error))
         raise
     finally:
         respond(context, kind, response)

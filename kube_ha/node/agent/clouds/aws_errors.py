@@ -8,6 +8,7 @@ from boto3.exceptions import Boto3Error
 from botocore.exceptions import BotoCoreError, ClientError
 
 from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, ConflictError, NotFoundError, ThrottledError
+from kube_ha.node.messages import describe_error
 
 NOT_FOUND_CODES: Final = frozenset({"404", "NoSuchKey", "NoSuchVersion", "NotFound", "ResourceNotFoundException"})
 ACCESS_DENIED_CODES: Final = frozenset({"403", "AccessDenied", "AccessDeniedException", "UnauthorizedOperation"})
@@ -32,4 +33,4 @@ def translate_errors(subject: str) -> Iterator[None]:
         kind = next((kind for codes, kind in ERROR_TYPES.items() if code in codes), CloudError)
         raise kind(f"{subject}: {error}") from None
     except (BotoCoreError, Boto3Error) as error:
-        raise CloudError(f"{subject}: {error}") from None
+        raise CloudError(f"{subject}: {describe_error(error)}") from None

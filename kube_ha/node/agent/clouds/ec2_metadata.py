@@ -6,6 +6,7 @@ import urllib.request
 from typing import Final
 
 from kube_ha.node.agent.cloud import CloudError, NotFoundError
+from kube_ha.node.messages import describe_error
 
 SERVICE: Final = "http://169.254.169.254"
 SERVICE_VARIABLE: Final = "AWS_EC2_METADATA_SERVICE_ENDPOINT"
@@ -57,4 +58,6 @@ class Metadata:
                 f"the EC2 instance metadata service returned HTTP {error.code} {error.reason} for {path}"
             ) from None
         except OSError as error:
-            raise CloudError(f"cannot read {path} from the EC2 instance metadata service: {error}") from None
+            raise CloudError(
+                f"cannot read {path} from the EC2 instance metadata service: {describe_error(error)}"
+            ) from None

@@ -23,6 +23,7 @@ from kube_ha.node.agent.cloud import (
     NotFoundError,
     StoredObject,
 )
+from kube_ha.node.messages import describe_error
 
 HOST: Final = "169.254.169.254"
 
@@ -185,7 +186,7 @@ class Local:
                 )
             yield response
         except (OSError, http.client.HTTPException) as error:
-            raise CloudError(f"{method} {path}: {type(error).__name__}: {error}") from None
+            raise CloudError(f"{method} {path}: {describe_error(error)}") from None
         finally:
             connection.close()
 

@@ -26,6 +26,7 @@ from kube_ha.node.boot import machine
 from kube_ha.node.etcd.etcd import UNIT, Files, Start, client_url, configuration, metrics_url, unit
 from kube_ha.node.etcd.membership import Data, Quorum, Voter
 from kube_ha.node.etcd.record import RestoreOrder, Static
+from kube_ha.node.messages import describe_error
 
 WAL_TIMEOUT_SECONDS: Final = 30.0
 """Time to wait for a new etcd member to create its write-ahead log. It includes time to fetch the member list first."""
@@ -224,7 +225,7 @@ class EtcdCluster:
                 " another snapshot",
             ) from None
         except OSError as error:
-            raise SnapshotError(order, f"cannot download {order.snapshot}: {error}") from None
+            raise SnapshotError(order, f"cannot download {order.snapshot}: {describe_error(error)}") from None
         finally:
             for candidate in candidates:
                 candidate.unlink(missing_ok=True)

@@ -17,6 +17,8 @@ from h2.errors import ErrorCodes
 from h2.exceptions import H2Error
 from h2.settings import SettingCodes
 
+from kube_ha.node.messages import describe_error
+
 WINDOW: Final = 1024 * 1024
 """Size in bytes of the HTTP/2 flow control window and of the largest frame.
 
@@ -149,7 +151,7 @@ class Connection:
             for event in self._http.receive_data(frame):
                 self._handle(event)
         except H2Error as error:
-            raise GrpcError(f"etcd sent an invalid HTTP/2 frame: {error}") from None
+            raise GrpcError(f"etcd sent an invalid HTTP/2 frame: {describe_error(error)}") from None
 
     def _handle(self, event: events.Event) -> None:
         # h2 drops the frames of cancelled calls, so these events belong to the current call.

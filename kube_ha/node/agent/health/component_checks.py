@@ -13,6 +13,7 @@ from kube_ha.node.agent.kubernetes.static_pods import MANIFESTS
 from kube_ha.node.agent.step import Context
 from kube_ha.node.health import API_PORT
 from kube_ha.node.kubernetes import containerd, kubelet
+from kube_ha.node.messages import describe_error
 from kube_ha.node.remedies import Part
 
 KUBELET_PORT: Final = 10248
@@ -83,7 +84,7 @@ def _check_http(connection: http.client.HTTPConnection, path: str = "/healthz") 
         response = connection.getresponse()
         body = response.read().decode(errors="replace")
     except (OSError, http.client.HTTPException) as error:
-        return f"the component is not responding: {error or type(error).__name__}"
+        return f"the component is not responding: {describe_error(error)}"
     finally:
         connection.close()
     return None if response.status == http.client.OK else describe_failed_checks(response.status, body)

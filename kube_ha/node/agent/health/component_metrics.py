@@ -8,6 +8,7 @@ import http.client
 from kube_ha.node.agent.base.kubectl import ReadError, load_admin_certificate
 from kube_ha.node.agent.health.component_checks import PORTS, loopback_connection, unverified_tls_context
 from kube_ha.node.agent.step import Context
+from kube_ha.node.messages import describe_error
 from kube_ha.node.remedies import Part
 
 
@@ -28,7 +29,7 @@ def read(context: Context, component: str) -> str:
         finally:
             connection.close()
     except (OSError, KeyError, ValueError, http.client.HTTPException) as error:
-        raise ReadError(f"could not read the metrics of {component}: {type(error).__name__}") from None
+        raise ReadError(f"could not read the metrics of {component}: {describe_error(error)}") from None
     if response.status != http.client.OK:
         raise ReadError(f"could not read the metrics of {component}: HTTP {response.status}")
     return text

@@ -5,6 +5,7 @@ import ssl
 from pathlib import Path
 
 from kube_ha.node.health import API_PORT
+from kube_ha.node.messages import describe_error
 
 
 def not_ready(address: str, authority: Path) -> str | None:
@@ -19,7 +20,7 @@ def not_ready(address: str, authority: Path) -> str | None:
         response = connection.getresponse()
         body = response.read().decode(errors="replace")
     except (OSError, http.client.HTTPException) as error:
-        return f"{type(error).__name__}: {error}"
+        return describe_error(error)
     finally:
         connection.close()
     if response.status == http.client.OK:

@@ -11,6 +11,8 @@ import subprocess
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.messages import describe_error
+
 CONTROLLER_MANAGER: Final = "kube-controller-manager"
 UNRELEASED_LEASES: Final = {
     CONTROLLER_MANAGER: CONTROLLER_MANAGER,
@@ -41,7 +43,8 @@ def release_lease(lease: str, kubectl: Path = KUBECTL, kubeconfig: Path = KUBECO
         # The update includes the resourceVersion, so it fails if another process has acquired the lease meanwhile.
         _run(*command, "replace", path, "--filename=-", stdin=json.dumps(lease_object))
     except (OSError, subprocess.SubprocessError, ValueError, KeyError) as error:
-        return f"Lease {lease} could not be released, so another node can take over only after it expires: {error}"
+        reason = describe_error(error)
+        return f"Lease {lease} could not be released, so another node can take over only after it expires: {reason}"
     return f"Lease {lease} was released"
 
 

@@ -11,6 +11,7 @@ from kube_ha.node.agent.machine.proxy import install, query_haproxy, start
 from kube_ha.node.agent.step import Context, NotYetError, Step
 from kube_ha.node.balancers import dead_sessions, haproxy, keepalived
 from kube_ha.node.boot.machine import Machine, Proxy, Role
+from kube_ha.node.messages import describe_error
 
 LISTENING_SECONDS: Final = 2.0
 """Maximum time that the agent waits for a newly started Keepalived to be able to take over the virtual IP. After this
@@ -90,7 +91,7 @@ class Balancer(Step):
         try:
             up = self._get_proxy(context).up()
         except OSError as error:
-            return f"the proxy on this load balancer machine does not respond: {error}"
+            return f"the proxy on this load balancer machine does not respond: {describe_error(error)}"
         context.metrics.set("balancer_masters_up", len(up))
         write(context.paths.root / keepalived.NO_BACKEND_FILE.lstrip("/"), b"0\n" if up else b"1\n", mode=0o644)
         if not up:

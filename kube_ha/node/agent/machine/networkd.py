@@ -11,6 +11,7 @@ from typing import Final
 
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.base.log import Log
+from kube_ha.node.messages import describe_error
 
 DROP_INS: Final = "etc/systemd/network"
 KEEP: Final = "[Network]\nKeepConfiguration=static\n"
@@ -29,7 +30,7 @@ def keep_static_addresses(root: Path, log: Log) -> None:
             Path(link["NetworkFile"]).name for link in json.loads(result.stdout)["Interfaces"] if "NetworkFile" in link
         }
     except (OSError, subprocess.SubprocessError, ValueError, KeyError) as error:
-        log("identity", f"could not configure systemd-networkd to keep this machine's address: {error}")
+        log("identity", f"could not configure systemd-networkd to keep this machine's address: {describe_error(error)}")
         return
     for name in files:
         write(root / DROP_INS / f"{name}.d/kube-ha.conf", KEEP.encode(), mode=0o644)

@@ -17,6 +17,7 @@ from kube_ha.node.agent.machine.session_manager_key import KEY
 from kube_ha.node.agent.step import Context, Step, StepError
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes.kubelet import region
+from kube_ha.node.messages import describe_error
 
 VERSION: Final = "3.3.5390.0"
 PACKAGE: Final = "amazon-ssm-agent"
@@ -79,7 +80,7 @@ def fetch(url: str, path: Path) -> None:
         with urllib.request.urlopen(url, timeout=REQUEST_TIMEOUT_SECONDS) as response, path.open("wb") as file:  # noqa: S310
             shutil.copyfileobj(response, file)
     except OSError as error:
-        raise StepError(f"{url}: {error}") from None
+        raise StepError(f"{url}: {describe_error(error)}") from None
 
 
 def verify(package: Path, signature: Path, key: str) -> None:

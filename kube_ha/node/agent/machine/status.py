@@ -17,6 +17,7 @@ from kube_ha.node.agent.kubernetes.api_server import not_ready
 from kube_ha.node.agent.machine.expiry import days_left
 from kube_ha.node.agent.step import Context
 from kube_ha.node.health import AGENT_PORT, READINESS_PATH
+from kube_ha.node.messages import describe_error, describe_phase
 
 METRICS: Final = "text/plain; version=0.0.4"
 
@@ -66,9 +67,9 @@ class Reporter:
             try:
                 write(context.paths.run / "status.json", json.dumps(asdict(status)).encode(), mode=0o644)
             except OSError as error:
-                context.log.changed("status file", str(error))
+                context.log.changed("status file", describe_error(error))
             context.metrics.set("ready", ready)
-            context.log.changed("status", f"{'ready' if ready else 'not ready'}, {phase}: {message}")
+            context.log.changed("status", f"{'ready' if ready else 'not ready'}, {describe_phase(phase, message)}")
         if changed or now - self._reported > REPORT_SECONDS:
             try:
                 days = days_left(context.paths.root, context.metrics)

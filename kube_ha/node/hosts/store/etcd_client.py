@@ -10,6 +10,7 @@ from typing import Any, Final
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.hosts.layout import STORE_CLIENT_PORT
 from kube_ha.node.hosts.store.tls import Credentials
+from kube_ha.node.messages import describe_error
 
 TIMEOUT_SECONDS: Final = 3.0
 RETRY_SECONDS: Final = 2.5
@@ -71,7 +72,7 @@ class EtcdClient:
             body: dict[str, Any] = json.loads(response.read())
         except (OSError, ValueError, http.client.HTTPException) as error:
             self.close()
-            raise CloudError(f"{address}: {str(error) or type(error).__name__}") from None
+            raise CloudError(f"{address}: {describe_error(error)}") from None
         if response.status != http.client.OK:
             raise CloudError(f"{address}: {body.get('message', response.status)}")
         return body

@@ -15,6 +15,7 @@ from kube_ha.node.agent.cloud import CloudError, NotFoundError
 from kube_ha.node.hosts.layout import STORE_FILES_PORT
 from kube_ha.node.hosts.store.file_server import IDLE_SECONDS, chunks
 from kube_ha.node.hosts.store.tls import CONNECT_SECONDS, Credentials
+from kube_ha.node.messages import describe_error
 
 CLOCK_SECONDS: Final = 30.0
 """Time after which the hosts' clocks are read again."""
@@ -103,4 +104,4 @@ class FileClient:
                         raise kind(f"{address}: {response.read().decode(errors='replace')}")
                     yield response
         except (OSError, http.client.HTTPException) as error:
-            raise CloudError(f"{address}: {str(error) or type(error).__name__}") from None
+            raise CloudError(f"{address}: {describe_error(error)}") from None

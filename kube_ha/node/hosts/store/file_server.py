@@ -24,6 +24,7 @@ from typing import IO, Any, Final
 from kube_ha.node.agent.base.files import sync_folder
 from kube_ha.node.hosts.layout import STORE_FILES_PORT
 from kube_ha.node.hosts.store.tls import Credentials
+from kube_ha.node.messages import describe_error
 
 NAME: Final = re.compile(r"[0-9a-f]{64}-[0-9a-f]{8}")
 """Pattern of a file name: the SHA-256 of the content, and a random suffix so that a name is never used twice."""
@@ -97,7 +98,7 @@ class Handler(BaseHTTPRequestHandler):
         try:
             save(self.server.folder, name, self.rfile, int(self.headers["Content-Length"]))
         except OSError as error:
-            self._respond(HTTPStatus.INSUFFICIENT_STORAGE, str(error))
+            self._respond(HTTPStatus.INSUFFICIENT_STORAGE, describe_error(error))
         else:
             self._respond(HTTPStatus.OK, "")
 

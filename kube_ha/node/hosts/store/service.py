@@ -19,6 +19,7 @@ from kube_ha.node.hosts.store.keeper import Keeper
 from kube_ha.node.hosts.store.member import MemberFolder, MemberProcess
 from kube_ha.node.hosts.store.tls import Credentials
 from kube_ha.node.kubernetes.certificates import parse_ca
+from kube_ha.node.messages import describe_error
 
 ROUND_SECONDS: Final = 2.0
 SYNCHRONIZE_SECONDS: Final = 300.0
@@ -51,7 +52,7 @@ class Service:
                 with suppress(NotFoundError):
                     write(layout.ROSTER, self._store.get(ROSTER_KEY)[0], mode=0o644)
             except (CloudError, LockedError, LockLostError, OSError) as error:
-                problem = str(error)
+                problem = describe_error(error)
             if previous and not problem:
                 # The host may have missed files while it was cut off.
                 self._synchronize_now.set()
@@ -87,8 +88,10 @@ class Service:
                 copies.synchronize()
                 self._copy_problem = None
             except (CloudError, OSError) as error:
-                self._log.changed("store files", str(error))
-                self._copy_problem = self._copy_problem and f"cannot copy the backups from the other hosts: {error}"
+                self._log.changed("store files", describe_error(error))
+                self._copy_problem = (
+                    self._copy_problem and f"cannot copy the backups from the other hosts: {describe_error(error)}"
+                )
                 self._synchronize_now.wait(ROUND_SECONDS)
             else:
                 self._synchronize_now.wait(SYNCHRONIZE_SECONDS)
