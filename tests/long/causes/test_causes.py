@@ -9,6 +9,7 @@ from unittest.mock import patch
 import pytest
 
 from kube_ha.node.agent.etcd.member import RECONSIDER_SECONDS
+from kube_ha.node.agent.kubernetes import leaders
 from kube_ha.node.boot.cloud_init import AGENT, AGENT_UNIT
 from tests.support.machines import clone, configuring, pods
 from tests.support.machines.stack import Stack, eventually
@@ -231,3 +232,17 @@ def test_bucket_is_enough_when_the_state_and_the_machines_are_lost(stack, tmp_pa
         successor.down()
         shutil.rmtree(state, ignore_errors=True)
         shutil.move(tmp_path / "lost", state)
+
+
+def test_one_node_without_leader_election_is_healthy(stack):
+    off = {"extraArgs": {"leader-elect": False}}
+    configuring.update(stack, scheduler=off, controllerManager=off)
+    try:
+        # The agent reports an idle Lease after this many checks, and its heartbeat follows.
+        deadline = time.monotonic() + 2 * leaders.IDLE_AFTER * leaders.LOOK_SECONDS
+        while time.monotonic() < deadline:
+            assert "leader election Lease" not in status(stack)
+            time.sleep(leaders.LOOK_SECONDS)
+        assert f"stack {stack.name}: healthy" in status(stack)
+    finally:
+        configuring.update(stack, scheduler=None, controllerManager=None)
