@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from kube_ha.cli.finding import Finding
     from kube_ha.cli.kubectl import Kubectl
     from kube_ha.cli.machine_images import Image
+    from kube_ha.cli.machine_logs import Shell
     from kube_ha.cli.object_store import Store
     from kube_ha.cli.stack_state import Resource
     from kube_ha.cli.status.model import Instance, ManagedPart
@@ -95,6 +96,10 @@ class CloudCommands:
     def console(self, engine: Engine, instance: Instance) -> str:
         """Return the end of a machine's console output."""
         raise RefusedError("kube-ha does not support reading a machine's console in this cloud")
+
+    def shell(self, engine: Engine, instance: Instance) -> AbstractContextManager[Shell]:
+        """Return a context manager that yields a way to run scripts on a machine. It must not need the API server."""
+        raise RefusedError("kube-ha can read only a machine's console in this cloud. Omit --component and --follow")
 
     def managed_parts(self, engine: Engine) -> list[ManagedPart]:
         """Return the state of a managed control plane and of its node pools."""

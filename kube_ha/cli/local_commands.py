@@ -1,12 +1,15 @@
 """CLI behavior that is specific to the local cloud, which runs a cluster's machines on this host."""
 
+import subprocess
 from collections.abc import Mapping
+from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 
 from kube_ha.cli.bare_bucket import cluster_ids
 from kube_ha.cli.cloud_commands import CloudCommands
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.local_machines import GROUP
+from kube_ha.cli.machine_logs import Shell
 from kube_ha.cli.object_store import LocalStore, Store
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.stack_state import outputs_of
@@ -15,6 +18,8 @@ from kube_ha.components.local.self_managed import addresses
 from kube_ha.local.provider import ownership, state
 from kube_ha.local.provider.bucket_client import BucketClient
 from kube_ha.local.provider.client import Client, CloudRefusalError, UnreachableError
+from kube_ha.local.provider.faults import enter
+from kube_ha.local.provider.operations import MACHINE_PATH
 from kube_ha.local.provider.progress import describe_status
 from kube_ha.local.provider.rolling import is_outdated
 from kube_ha.local.provider.specs import WORKER, Bucket
@@ -52,6 +57,23 @@ class LocalCommands(CloudCommands):
         network = next(view.network for view in machine_views(engine) if view.machine == instance.machine)
         file = Path(Client().console(network, instance.machine, 0)["file"])
         return file.read_text(errors="replace") if file.exists() else ""
+
+    def shell(self, engine: Engine, instance: Instance) -> AbstractContextManager[Shell]:
+        init_pid = next(view.init_pid for view in machine_views(engine) if view.machine == instance.machine)
+        if init_pid is None:
+            raise RefusedError(f"{instance.machine} is not running. To see its console, omit --component and --follow")
+
+        def run(script: str) -> str:
+            command = enter(init_pid, "env", f"PATH={MACHINE_PATH}", "sh", "-c", script)
+            result = subprocess.run(command, capture_output=True, text=True, errors="replace", check=False)
+            if result.returncode != 0:
+                raise RefusedError(
+                    f"cannot run a command on {instance.machine} ({result.stderr.strip()}). Run kube-ha as root, and"
+                    " check that the machine is running"
+                )
+            return result.stdout
+
+        return nullcontext(run)
 
     def reserved_addresses(self, engine: Engine, settings: Settings) -> Mapping[str, str]:
         return addresses.plan(settings.network.cidr, settings.topology).machines

@@ -116,21 +116,34 @@ def status(
 
 
 @command(CLUSTERS)
-def logs(machine: str, *, stack: Stack = DEFAULT_STACK, lines: Count = 200, cluster: Cluster = "") -> int:
-    """Print the log of the kube-ha agent on a machine.
+def logs(
+    machine: str,
+    *,
+    stack: Stack = DEFAULT_STACK,
+    component: Text = "",
+    follow: Annotated[bool, Parameter(name=("--follow", "-f"), show_default=False)] = False,
+    lines: Count = 200,
+    cluster: Cluster = "",
+) -> int:
+    """Print the log of the kube-ha agent or of another component on a machine.
 
-    The log is read from the machine's console, so this works while the API is down. AWS keeps the last 64 KB.
+    Works while the API is down. Times are in UTC. Without --component and --follow, the agent's log is read from the
+    machine's console, of which AWS keeps the last 64 KB.
 
     Parameters
     ----------
     machine
         Machine name as in `kube-ha status`, such as master-1, or an instance ID.
+    component
+        Name of a systemd service or of a container in kube-system, such as agent, etcd, kube-apiserver or kubelet.
+    follow
+        Keep printing new lines until you interrupt the command.
     lines
         Number of lines to print.
     """
     from kube_ha.cli.logs import print_log
 
-    return print_log(open_cluster(stack, cluster), machine, lines)
+    return print_log(open_cluster(stack, cluster), machine, lines, component=component, follow=follow)
 
 
 @command(CLUSTERS, tools=True)

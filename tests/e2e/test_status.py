@@ -1,6 +1,7 @@
 """`kube-ha status`, `kube-ha logs` and the JSON listings on a running cluster, also while its API is down."""
 
 import json
+import re
 
 import pytest
 
@@ -57,6 +58,9 @@ def test_status_and_logs_work_while_the_api_is_down(stack):
         assert "etcd has no quorum" in result.output
         assert "master-2: the machine is cut off from the network" in result.output
         assert "kube-ha status: ready" in kube_ha(stack, "logs", "master-1", "--lines", "5000").output
+        for component in ("", "agent", "etcd", "kube-apiserver", "scheduler", "kubelet"):
+            output = kube_ha(stack, "logs", "master-1", *(["--component", component] if component else [])).output
+            assert re.search(r"^\d{4}-\S+Z \S", output, re.MULTILINE), component
     finally:
         stack.injector.heal()
     assert f"stack {stack.name}: healthy" in kube_ha(stack, "status", "--wait").output

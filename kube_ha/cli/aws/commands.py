@@ -2,6 +2,8 @@
 
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from functools import partial
 
 from kube_ha.cli import configuration
 from kube_ha.cli.api_access import Forwarding
@@ -16,6 +18,7 @@ from kube_ha.cli.aws import (
     plugin,
     protections,
     restored_volumes,
+    run_command,
     session,
     status,
     store,
@@ -25,6 +28,7 @@ from kube_ha.cli.cloud_commands import CloudCommands, require_program
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
 from kube_ha.cli.machine_images import Image
+from kube_ha.cli.machine_logs import Shell
 from kube_ha.cli.object_store import Store
 from kube_ha.cli.stack_state import Resource, outputs_of
 from kube_ha.cli.status.model import Instance, ManagedPart
@@ -70,6 +74,9 @@ class AwsCommands(CloudCommands):
 
     def console(self, engine: Engine, instance: Instance) -> str:
         return status.console(session.for_stack(engine), instance.id)
+
+    def shell(self, engine: Engine, instance: Instance) -> AbstractContextManager[Shell]:
+        return nullcontext(partial(run_command.run, session.for_stack(engine), instance.id))
 
     def managed_parts(self, engine: Engine) -> list[ManagedPart]:
         return list(status.managed_parts(session.for_stack(engine), engine.resources()))

@@ -1,8 +1,10 @@
 """CLI behavior that is specific to the user's own servers."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from typing import Final
 
+from kube_ha.cli import machine_logs
 from kube_ha.cli.api_access import Forwarding
 from kube_ha.cli.cloud_commands import CloudCommands
 from kube_ha.cli.confirmation import confirm
@@ -85,15 +87,21 @@ class HostsCommands(CloudCommands):
         return list(fleet.each(fleet.hosts, lambda host: describe(fleet, host)).values())
 
     def console(self, engine: Engine, instance: Instance) -> str:
+        is_worker = instance.role == HostRole.WORKER
+        with self.shell(engine, instance) as shell:
+            output = shell(machine_logs.journal_script(["kube-ha-*", *["kubelet"] * is_worker], LOG_LINES))
+        log = "\n".join(map(str, machine_logs.parse(output)))
+        # A worker has no agent, and the lines of its switch would hide the kubelet's.
+        return log.replace("kube-ha switch: ", "switch: ") if is_worker else log
+
+    @contextmanager
+    def shell(self, engine: Engine, instance: Instance) -> Iterator[machine_logs.Shell]:
         host = next(host for host in open_fleet(engine).hosts if host.name == instance.machine)
-        units = ["--unit=kube-ha-*", *["--unit=kubelet"] * (host.role is HostRole.WORKER)]
         try:
             with Ssh(host.target) as ssh:
-                log = ssh.run("journalctl", *units, f"--lines={LOG_LINES}", "--output=cat", "--no-pager")
+                yield ssh.script
         except HostError as error:
             raise RefusedError(str(error)) from None
-        # A worker has no agent, and the lines of its switch would hide the kubelet's.
-        return log.replace("kube-ha switch: ", "switch: ") if host.role is HostRole.WORKER else log
 
     def reserved_addresses(self, engine: Engine, settings: Settings) -> Mapping[str, str]:
         return {host.name: host.address for host in settings.hosts}

@@ -42,8 +42,7 @@ class Faults:
         """Return a host command that runs `argv` inside a machine. The command works even if the machine has no
         network.
         """
-        init = self._init_pid(machine)
-        return ["nsenter", f"--target={init}", "--mount", "--uts", "--ipc", "--net", "--pid", "--", *argv]
+        return enter(self._init_pid(machine), *argv)
 
     def _init_pid(self, machine: str) -> int:
         views = self.machines()
@@ -52,3 +51,8 @@ class Faults:
                 return view.init_pid
         running = ", ".join(view.machine for view in views if view.init_pid is not None)
         raise NotRunningError(f"machine {machine!r} is not running. Running machines: {running or 'none'}")
+
+
+def enter(init_pid: int, *argv: str) -> list[str]:
+    """Return a host command that runs `argv` in the namespaces of a machine's init process."""
+    return ["nsenter", f"--target={init_pid}", "--mount", "--uts", "--ipc", "--net", "--pid", "--", *argv]

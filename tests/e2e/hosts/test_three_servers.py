@@ -1,5 +1,7 @@
 """The tutorial's path on plain Debian servers behind a bastion. The tests run in order, on one cluster."""
 
+import re
+
 import pytest
 
 from tests.support.hosts import application, clients
@@ -34,6 +36,9 @@ def test_up_gives_a_cluster_that_runs_applications(cluster):
     application.deploy(cluster)
     application.assert_connected(cluster)
     assert "stack site: healthy" in cluster.cli("status").output
+    assert "Z kube-ha status: ready" in cluster.cli("logs", "a").output
+    for component in ("etcd", "kube-apiserver", "kubelet"):
+        assert re.search(r"^\d{4}-\S+Z \S", cluster.cli("logs", "a", "--component", component).output, re.MULTILINE)
 
 
 def test_the_first_host_dies_and_is_reinstalled(cluster):

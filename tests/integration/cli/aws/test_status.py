@@ -22,7 +22,7 @@ CONSOLE = (
     "kube-ha kernel: done in 0.1 s\r\n"
     "[   12.345678] env[37]: kube-ha kernel: done in 0.1 s\r\n"
     "ip-10-0-0-1 login: kube-ha etcd: waiting for a quorum\r\n"
-    "kube-ha status: not ready, etcd: waiting\r\n"
+    "login: 2026-12-30T02:00:00.123Z kube-ha status: not ready, etcd: waiting\r\n"
 )
 
 
@@ -100,10 +100,10 @@ def test_logs_prints_only_the_agents_lines(aws, cluster, capsys):
     assert capsys.readouterr().out.splitlines() == [
         "kube-ha kernel: done in 0.1 s",
         "kube-ha etcd: waiting for a quorum",
-        "kube-ha status: not ready, etcd: waiting",
+        "2026-12-30T02:00:00.123Z kube-ha status: not ready, etcd: waiting",
     ]
     logs.print_log(cluster.engine, cluster.instance, 1)
-    assert capsys.readouterr().out == "kube-ha status: not ready, etcd: waiting\n"
+    assert capsys.readouterr().out == "2026-12-30T02:00:00.123Z kube-ha status: not ready, etcd: waiting\n"
     with pytest.raises(RefusedError, match=f"no instance for master-9. Its instances are: {cluster.instance}"):
         logs.print_log(cluster.engine, "master-9", 1)
 
