@@ -24,6 +24,7 @@ from kube_ha.node.agent.kubernetes.audit_log import AuditLog
 from kube_ha.node.agent.kubernetes.departed import Departed
 from kube_ha.node.agent.kubernetes.ended_workers import EndedWorkers
 from kube_ha.node.agent.kubernetes.failover import Failover
+from kube_ha.node.agent.kubernetes.installed_objects import InstalledObjects
 from kube_ha.node.agent.kubernetes.kubelet_certificates import KubeletCertificates
 from kube_ha.node.agent.kubernetes.leaders import Leaders
 from kube_ha.node.agent.kubernetes.master import Kubernetes
@@ -36,6 +37,7 @@ from kube_ha.node.agent.machine.artifacts import Artifacts
 from kube_ha.node.agent.machine.balancer import Balancer
 from kube_ha.node.agent.machine.host import Kernel
 from kube_ha.node.agent.machine.identity import Identity
+from kube_ha.node.agent.machine.network_repair import NetworkRepair
 from kube_ha.node.agent.machine.packages import Packages
 from kube_ha.node.agent.machine.session_manager import SessionManager
 from kube_ha.node.agent.machine.volume import Volume
@@ -47,6 +49,7 @@ def all_steps() -> tuple[Step, ...]:
     return (
         SessionManager(),  # Give operators shell access, even if a later step is stuck.
         Kernel(),  # Apply the kernel settings that pods and etcd need.
+        NetworkRepair(),  # Restore kernel settings, nftables rules and the pod bridge if they are removed.
         Healing(),  # Monitor later steps: restart components, set Node conditions, replace the machine.
         Diagnosis(),  # Name the cause of a failure: a full disk, a component that exits, a wrong clock.
         Volume(),  # Attach, check and mount the volume. This proves that the previous instance is off.
@@ -73,6 +76,7 @@ def all_steps() -> tuple[Step, ...]:
         NodeWatch(),  # Keep a copy of all Nodes for the steps below.
         KubeletCertificates(),  # Approve the kubelets' serving certificates.
         ClusterHealth(),  # Report broken or deleted add-ons, and recreate them if possible.
+        InstalledObjects(),  # Restore the add-ons, roles, bindings and ConfigMaps of kube-ha and kubeadm.
         Routes(),  # Create pod routes for workers, which run no agent.
         Departed(),  # Delete the Nodes of deleted workers if there is no cloud controller manager.
         ServiceAddresses(),  # Assign IPs to LoadBalancer Services if there is no cloud controller manager.

@@ -12,6 +12,7 @@ from kube_ha.node.health import VRRP_ADVERTISEMENT_SECONDS
 UNIT: Final = "kube-ha-address.service"
 CONFIGURATION: Final = "/etc/kube-ha/address.conf"
 INTERFACE: Final = Balancing.model_fields["interface"].default
+SYSCTLS: Final = {"net.ipv4.conf.all.arp_ignore": "1", "net.ipv4.conf.all.arp_announce": "2"}
 RUNTIME_FOLDER: Final = "kube-ha-balancer"
 STATE: Final = f"/run/{RUNTIME_FOLDER}/haproxy-is-down"
 """Path of the file that Keepalived watches for the proxy's state. It holds 0 while the proxy runs, and 1 otherwise.
@@ -214,7 +215,7 @@ StartLimitIntervalSec=0
 Type=simple
 # Gone with the process: a number left behind that another process has by now would keep Keepalived from starting.
 RuntimeDirectory=kube-ha-address
-ExecStartPre=/sbin/sysctl -q -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2
+ExecStartPre=/sbin/sysctl -q -w {" ".join(f"{name}={value}" for name, value in SYSCTLS.items())}
 ExecStartPre=/sbin/ip address flush dev lo to {address}
 ExecStart=/usr/bin/env keepalived --dont-fork --vrrp --use-file={CONFIGURATION} --log-console --no-syslog \\
   --pid=/run/kube-ha-address/keepalived.pid --vrrp_pid=/run/kube-ha-address/vrrp.pid

@@ -23,7 +23,7 @@ _PROJECT = _PACKAGE.parents[1]
 EXCLUDED: Final = (
     *("boot/bare_source.py", "boot/bundle.py"),
     *("boot/worker.py", "boot/worker_files.py", "kubernetes/draining.py", "kubernetes/worker_drain.py"),
-    *("boot/worker_session_manager.py", "kubernetes/configuring.py"),
+    *("boot/worker_session_manager.py", "kubernetes/configuring.py", "kubernetes/repairing.py"),
     *("hosts", "platforms/hosts.py"),
 )
 """Files and folders that are left out of the agent's archive: build tools, and code that only workers or existing hosts

@@ -19,7 +19,16 @@ from kube_ha.node.boot import worker_files, worker_session_manager
 from kube_ha.node.boot.bare_source import bare
 from kube_ha.node.boot.machine import Artifact
 from kube_ha.node.boot.worker_files import OBTAIN
-from kube_ha.node.kubernetes import cni, configuring, containerd, draining, failover, host_configuration, kubelet
+from kube_ha.node.kubernetes import (
+    cni,
+    configuring,
+    containerd,
+    draining,
+    failover,
+    host_configuration,
+    kubelet,
+    repairing,
+)
 from kube_ha.node.kubernetes.kernel import MODULES, SYSCTLS
 from kube_ha.node.kubernetes.kubeadm import API_VERSION
 from kube_ha.node.kubernetes.kubelet import Host
@@ -118,6 +127,7 @@ def cloud_config(worker: Worker) -> dict[str, list[Any]]:
         _unit(PREPARE_UNIT): prepare_service(worker),
         _unit(JOIN_UNIT): join_service(worker),
         _unit(failover.UNIT): failover.service(worker.service_cidr),
+        **({_unit(repairing.UNIT): repairing.service()} if repairs(worker) else {}),
         **{_unit(name): text for name, text in group_units(worker).items()},
         **({host_configuration.WORKER_FILE: configuration_source(worker)} if worker.group else {}),
         **({_unit(draining.UNIT): draining.service(worker.endpoint, worker.lifecycle_hook)} if drains(worker) else {}),
@@ -130,7 +140,7 @@ def cloud_config(worker: Worker) -> dict[str, list[Any]]:
         own_plugin = worker.pod_cidr is None
         programs[OBTAIN] = worker_files.script(worker.cloud, worker.bucket, worker.files, own_plugin=own_plugin)
     services = [JOIN_UNIT, failover.UNIT, *([draining.UNIT] if drains(worker) else [])]
-    services += group_units(worker)
+    services += [*group_units(worker), *([repairing.UNIT] if repairs(worker) else [])]
     config: dict[str, list[Any]] = {
         "write_files": [
             *(file_entry(path, text) for path, text in files.items()),
@@ -176,6 +186,8 @@ def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
         yield packed(draining.PROGRAM, worker.drain_program)
     if worker.group and not fetches(worker, configuring.PROGRAM):
         yield packed(configuring.PROGRAM, configuring.program())
+    if repairs(worker) and not fetches(worker, repairing.PROGRAM):
+        yield packed(repairing.PROGRAM, repairing.program())
 
 
 def configuration_source(worker: Worker) -> str:
@@ -192,6 +204,14 @@ def drains(worker: Worker) -> bool:
     program.
     """
     return bool(worker.drain_program) or fetches(worker, draining.PROGRAM)
+
+
+def repairs(worker: Worker) -> bool:
+    """Return whether the worker runs `node_repair.py`.
+
+    Only a single EC2 worker of an older stack does not: the bucket lacks the program, and the user data has no room.
+    """
+    return bool(worker.group) or not worker.files or fetches(worker, repairing.PROGRAM)
 
 
 def fetches(worker: Worker, path: str) -> bool:

@@ -34,6 +34,7 @@ With the default, peer connections stay in TCP back-off after a network partitio
 test used a 28 s partition and a second partition 5 s later. Writes resumed after 21 s with the default, and after 0.7 s
 (at most 0.85 s) with this value.
 """
+SYSCTLS: Final = {"net.ipv4.tcp_retries2": str(TCP_RETRIES), "net.ipv4.tcp_rto_max_ms": "1000"}
 
 
 @dataclass(frozen=True)
@@ -155,7 +156,7 @@ ExecStartPre=+/bin/sh -c 'mkdir -p -m 700 {data} && chown -R {USER}:{USER} {data
 ExecStartPre=+/bin/chmod 2750 {files.folder}
 ExecStartPre=+/sbin/sysctl -q -w net.ipv4.tcp_retries2={TCP_RETRIES}
 # Linux 6.15 and later; -e skips it elsewhere.
-ExecStartPre=-+/sbin/sysctl -q -e -w net.ipv4.tcp_rto_max_ms=1000
+ExecStartPre=-+/sbin/sysctl -q -e -w net.ipv4.tcp_rto_max_ms={SYSCTLS["net.ipv4.tcp_rto_max_ms"]}
 ExecStart={etcd} --config-file={files.configuration}
 ExecStop=-+{hand_over}
 TimeoutStartSec=infinity

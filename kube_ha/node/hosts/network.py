@@ -11,13 +11,15 @@ import time
 from collections.abc import Collection
 from ipaddress import IPv4Network
 from pathlib import Path
-from typing import Final, NoReturn
+from typing import Any, Final, NoReturn
 
 from kube_ha.node.hosts.commands import interface_with, run
 from kube_ha.node.hosts.release import HostRole, Overlay, Release, Roster
 from kube_ha.node.kubernetes import cni
 from kube_ha.node.kubernetes.cni import OVERLAY
+from kube_ha.node.kubernetes.node_repair import Table
 
+TABLE: Final = "ip kube-ha-hosts"
 VNI: Final = 6443
 HEADER_BYTES: Final = 50
 """Size of the outer IP, UDP, VXLAN and Ethernet headers."""
@@ -61,9 +63,9 @@ def rules(overlay: Overlay, interface: str, hosts: Collection[str]) -> str:
     """
     strangers = f"ip saddr != {{ {', '.join(sorted(hosts))} }} " if hosts else ""
     return f"""\
-table ip kube-ha-hosts
-delete table ip kube-ha-hosts
-table ip kube-ha-hosts {{
+table {TABLE}
+delete table {TABLE}
+table {TABLE} {{
   chain input {{
     type filter hook input priority filter; policy accept;
     udp dport {overlay.port} {strangers}drop
@@ -76,46 +78,72 @@ table ip kube-ha-hosts {{
 """
 
 
-def configure(release: Release) -> None:
-    """Create or correct the interface, its peers and its route."""
+def log(message: str) -> None:
+    print(message, flush=True)
+
+
+def change(*command: object, check: bool = True) -> None:
+    run(*command, check=check)
+    log(f"updated the pod network: {' '.join(map(str, command))}")
+
+
+def show(*command: object) -> list[dict[str, Any]]:
+    """Return the result of `ip` or `bridge` with `-json`. The list is empty if the interface does not exist."""
+    return list(json.loads(run(command[0], "-json", *command[1:], check=False) or "[]"))
+
+
+def configure(release: Release, table: Table | None = None) -> None:
+    """Create or correct the rules, the interface, its peers and its route. Log each change."""
     if (overlay := release.overlay) is None:
         return
-    hosts = peers(release)
-    run("nft", "--file", "-", stdin=rules(overlay, interface_with(release.address)["ifname"], hosts))
-    if cni.overlay_mtu() is None:
-        vxlan = ("type", "vxlan", "id", VNI, "local", release.address, "dstport", overlay.port)
-        run("ip", "link", "add", OVERLAY, "address", mac_address(release), "mtu", mtu(release.address), *vxlan)
-    for name, value in SYSCTLS.items():
-        Path("/proc/sys", name).write_text(str(value))
-    for name, value in NEIGHBOURS.items():
-        # A container has no such files.
-        if (file := Path("/proc/sys", name)).exists() and int(file.read_text()) < value:
-            file.write_text(str(value))
-    run("ip", "link", "set", OVERLAY, "up")
-    entries = {
-        (entry["mac"], entry.get("dst")) for entry in json.loads(run("bridge", "-j", "fdb", "show", "dev", OVERLAY))
-    }
+    hosts, underlay = peers(release), interface_with(release.address)
+    (table or Table(TABLE, log)).keep(rules(overlay, underlay["ifname"], hosts))
+    interface = configure_interface(release, overlay, int(underlay["mtu"]) - HEADER_BYTES)
+    configure_kernel()
+    entries = {(entry["mac"], entry.get("dst")) for entry in show("bridge", "fdb", "show", "dev", OVERLAY)}
     for mac, address in entries:
         if address and address not in hosts:
-            run("bridge", "fdb", "del", mac, "dev", OVERLAY, "dst", address, check=False)
+            change("bridge", "fdb", "del", mac, "dev", OVERLAY, "dst", address, check=False)
     for address in hosts:
         if (FLOOD, address) not in entries:
-            run("bridge", "fdb", "append", FLOOD, "dev", OVERLAY, "dst", address)
-    source: tuple[object, ...] = ()
-    if own_range := node_range():
-        # The host's own packets to pods need a source in the pod range, so that the replies return through VXLAN.
-        source = ("src", own_range[0])
-        if f" {own_range[0]}/32 " not in run("ip", "-4", "address", "show", "dev", OVERLAY):
-            run("ip", "-4", "address", "flush", "dev", OVERLAY)
-            run("ip", "address", "add", f"{own_range[0]}/32", "dev", OVERLAY)
-    run("ip", "route", "replace", overlay.pod_cidr, "dev", OVERLAY, *source)
+            change("bridge", "fdb", "append", FLOOD, "dev", OVERLAY, "dst", address)
+    # The host's own packets to pods need a source in the pod range, so that the replies return through VXLAN.
+    source = str(own_range[0]) if (own_range := node_range()) else None
+    if source and source not in {entry["local"] for entry in interface.get("addr_info", ())}:
+        run("ip", "-4", "address", "flush", "dev", OVERLAY)
+        change("ip", "address", "add", f"{source}/32", "dev", OVERLAY)
+    routes = [(route.get("dev"), route.get("prefsrc")) for route in show("ip", "route", "show", overlay.pod_cidr)]
+    if routes[:1] != [(OVERLAY, source)]:
+        change("ip", "route", "replace", overlay.pod_cidr, "dev", OVERLAY, *(("src", source) if source else ()))
+
+
+def configure_interface(release: Release, overlay: Overlay, size: int) -> dict[str, Any]:
+    """Create or correct the VXLAN interface, with the MTU `size`. Return its earlier state, as `ip` describes it."""
+    interface = next(iter(show("ip", "address", "show", "dev", OVERLAY)), {})
+    mac = mac_address(release)
+    if not interface:
+        vxlan = ("type", "vxlan", "id", VNI, "local", release.address, "dstport", overlay.port)
+        change("ip", "link", "add", OVERLAY, *vxlan)
+    if "UP" not in interface.get("flags", ()) or (interface["address"], interface["mtu"]) != (mac, size):
+        change("ip", "link", "set", OVERLAY, "address", mac, "mtu", size, "up")
+    return interface
+
+
+def configure_kernel() -> None:
+    for name, value in {**SYSCTLS, **NEIGHBOURS}.items():
+        # A container has no limits for the ARP table.
+        if (file := Path("/proc/sys", name)).exists():
+            found = int(file.read_text())
+            if found < value if name in NEIGHBOURS else found != value:
+                file.write_text(str(value))
+                log(f"updated the pod network: sysctl {name}={value}")
 
 
 def watch(release: Release) -> NoReturn:
     """Follow changes of the roster and of the node's pod range, and undo changes by other programs."""
-    applied, due = None, 0.0
+    applied, due, table = None, 0.0, Table(TABLE, log)
     while True:
         if (inputs := (peers(release), node_range())) != applied or time.monotonic() > due:
-            configure(release)
+            configure(release, table)
             applied, due = inputs, time.monotonic() + REVIEW_SECONDS
         time.sleep(1)

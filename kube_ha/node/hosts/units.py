@@ -9,13 +9,13 @@ from kube_ha.node.boot.cloud_init import AGENT_UNIT
 from kube_ha.node.etcd import etcd, local_proxy
 from kube_ha.node.hosts import layout
 from kube_ha.node.hosts.commands import run
-from kube_ha.node.kubernetes import configuring, containerd, failover, kubelet
+from kube_ha.node.kubernetes import configuring, containerd, failover, kubelet, repairing
 
 MANAGERS: Final = (AGENT_UNIT, worker.JOIN_UNIT, worker.REGISTER_UNIT, configuring.UNIT)
 """Units that start other units, and must therefore stop first."""
 SERVICES: Final = (
     *(keepalived.UNIT, haproxy.UNIT, kubelet.UNIT, failover.UNIT, containerd.UNIT, worker.PREPARE_UNIT),
-    *(local_proxy.UNIT, etcd.UNIT, layout.NETWORK_UNIT, layout.STORE_UNIT),
+    *(local_proxy.UNIT, etcd.UNIT, repairing.UNIT, layout.NETWORK_UNIT, layout.STORE_UNIT),
 )
 
 SEARCH_PATH: Final = {

@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from kube_ha.node import platforms
+from kube_ha.node.kubernetes.objects import without
 
 NAMESPACE: Final = "kube-system"
 LIFETIME: Final = timedelta(days=1)
@@ -58,6 +59,11 @@ def is_fresh(token: str, secret: Mapping[str, Any] | None, now: datetime) -> boo
     """
     if secret is None:
         return False
-    content = {key: base64.b64decode(value).decode() for key, value in secret["data"].items()}
-    matches = f"{content['token-id']}.{content['token-secret']}" == token
-    return matches and datetime.fromisoformat(content["expiration"].replace("Z", "+00:00")) - now > RENEW_BEFORE
+    content = {key: base64.b64decode(value).decode() for key, value in secret.get("data", {}).items()}
+    required = without(manifest(token, now)["stringData"], "description", "expiration")
+    try:
+        return (
+            required.items() <= content.items() and datetime.fromisoformat(content["expiration"]) - now > RENEW_BEFORE
+        )
+    except (KeyError, ValueError):
+        return False

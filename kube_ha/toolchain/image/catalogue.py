@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Final
 
-from kube_ha.node.kubernetes import configuring, draining, failover
+from kube_ha.node.kubernetes import configuring, draining, failover, repairing
 from kube_ha.toolchain import cache, versions
 from kube_ha.toolchain.artifacts import AGENT_LIBRARIES, Artifact
 from kube_ha.toolchain.image.container_images import Component
@@ -32,7 +32,12 @@ ROLES: Final = {
 }
 """Maps each tool's name to the machine roles that need the tool."""
 
-PROGRAMS: Final = {"api-failover": failover, "worker-drain": draining, "worker-configure": configuring}
+PROGRAMS: Final = {
+    "api-failover": failover,
+    "worker-drain": draining,
+    "worker-configure": configuring,
+    "repair": repairing,
+}
 """Maps the name of each helper program that kube-ha runs on workers to the Python module that provides the program.
 
 The module defines the program's source code and its path on a worker. Workers download these programs, because the

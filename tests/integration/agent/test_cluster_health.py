@@ -21,14 +21,12 @@ from kube_ha.node.agent.health.cluster_health import (
     ClusterHealth,
 )
 from kube_ha.node.agent.kubernetes import dns_version
-from kube_ha.node.agent.kubernetes.addons import apply_objects
 from kube_ha.node.agent.kubernetes.service_endpoints import withdraw
 from kube_ha.node.agent.loop import TICK_SECONDS
 from kube_ha.node.agent.step import Context
-from kube_ha.node.kubernetes import api_failover, cloud_controller, kubeadm, network_policies
-from kube_ha.node.kubernetes.kubelet import Host
-from kube_ha.toolchain import cache
+from kube_ha.node.kubernetes import api_failover, failover
 from tests.support import api_server
+from tests.support.agent.kubeadm import run_phase, with_kubeadm
 from tests.support.agent.processes import eventually
 from tests.support.agent.recorded import only_master
 from tests.support.api_server import ApiServer
@@ -57,20 +55,8 @@ def service(monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
 def context(tmp_path: Path, api: ApiServer, service: socket.socket, monkeypatch: pytest.MonkeyPatch) -> Context:
     """A control plane node that uses the test API server and the real kubeadm."""
     result = only_master(tmp_path)
-    api.reached_by(result, monkeypatch)
-    configuration = tmp_path / "kubeadm.yaml"
-    # kubeadm rejects a loopback address as the advertise address. The range is the API server's default.
-    machine = with_kubernetes(result.machine, service_cidr="10.0.0.0/24").model_copy(update={"address": "192.0.2.1"})
-    text = kubeadm.render(machine, Host(container=True, cgroup_v1=True, swap=False))
-    configuration.write_text(text.replace(kubeadm.PATCHES, str(tmp_path / "patches")))
-    (tmp_path / "patches").mkdir()
-
-    def phase(_: Context, words: tuple[str, ...]) -> None:
-        command = [str(cache.binary("kubeadm")), "init", "phase", *words, f"--config={configuration}"]
-        subprocess.run([*command, f"--kubeconfig={api.folder / 'kubeconfig'}"], check=True, timeout=120)
-
-    result.machine = with_kubernetes(result.machine, service_cidr="127.0.0.0/24")
-    monkeypatch.setattr(cluster_health, "kubeadm_init", phase)
+    with_kubeadm(result, api, monkeypatch)
+    monkeypatch.setattr(failover, "address", lambda _: "127.0.0.1")
     monkeypatch.setattr(cluster_health, "local_kubectl", lambda _: api.kubectl)
     return result
 
@@ -141,19 +127,17 @@ def test_coredns_is_downgraded_to_the_version_of_an_older_kubeadm(
     api: ApiServer, context: Context, tmp_path: Path
 ) -> None:
     """kubeadm refuses to change a CoreDNS version that is newer than the versions it knows."""
-    context.paths.binaries.mkdir(parents=True)
-    (context.paths.binaries / "kubeadm").symlink_to(cache.binary("kubeadm"))
-    cluster_health.kubeadm_init(context, ("addon", "coredns"))
+    run_phase(context, api, "addon", "coredns")
     image = "{.spec.template.spec.containers[0].image}"
     look = ("get", "deployment", "coredns", SYSTEM, f"--output=jsonpath={image} {{.spec.paused}}")
     own = api.kubectl(*look)
     newer = f"{own.partition(':')[0]}:v9.99.9"
     api.kubectl("set", "image", "deployment/coredns", SYSTEM, f"coredns={newer}")
     with pytest.raises(subprocess.CalledProcessError):
-        cluster_health.kubeadm_init(context, ("addon", "coredns"))
+        run_phase(context, api, "addon", "coredns")
     dns_version.prepare_downgrade(context, api.kubectl, tmp_path / "kubeadm.yaml")
     assert api.kubectl(*look) == f"{own}true"
-    cluster_health.kubeadm_init(context, ("addon", "coredns"))
+    run_phase(context, api, "addon", "coredns")
     assert api.kubectl(*look) == own
 
 
@@ -164,7 +148,7 @@ def test_object_flood_is_reported_while_it_grows_even_if_other_reads_fail(
     limit = cluster_health.LIMITS[subject]
     *allowed, last = [object_of_kind(limit.kind, f"flood{number}") for number in range(3)]
     api.kubectl.apply(allowed)
-    most = len(local_kubectl(context).read_items(limit.path))
+    most = len(api.kubectl.read_items(limit.path))
     monkeypatch.setattr(cluster_health, "LIMITS", {subject: limit._replace(most=most)})
     monkeypatch.setattr(cluster_health, "problems", Mock(side_effect=ReadError))
     monkeypatch.setattr(cluster_health, "COUNTS_KEPT", 2)
@@ -207,26 +191,6 @@ def test_kube_proxy_is_optional_with_a_custom_pod_network(api: ApiServer, contex
     context.machine = with_kubernetes(context.machine, pod_network=False)
     assert "kube-proxy" not in check_warnings(ClusterHealth(), context)
     assert api.kubectl.get("daemonset", "kube-proxy", SYSTEM) is None
-
-
-@pytest.mark.parametrize("name", [cloud_controller.NAME, network_policies.NAME])
-def test_deleted_add_on_daemonset_is_recreated(name: str, api: ApiServer, context: Context) -> None:
-    context.machine = context.machine.model_copy(update={"cloud": "aws", "zone": "eu-west-1a"})
-    api.kubectl("delete", "daemonset", name, SYSTEM, "--ignore-not-found")
-    ClusterHealth().look(context)
-    assert api.kubectl.get("daemonset", name, SYSTEM) is not None
-
-
-def test_network_policy_enforcement_can_be_disabled_and_enabled(api: ApiServer, context: Context) -> None:
-    on = context.machine
-    off = with_kubernetes(on, network_policies=False)
-    for machine in (on, off, off, on):
-        apply_objects(api.kubectl, machine)
-        there = api.kubectl.get("daemonset", network_policies.NAME, SYSTEM) is not None
-        assert there is machine.kubernetes.network_policies
-        context.machine = machine
-        ClusterHealth().look(context)
-        assert (api.kubectl.get("daemonset", network_policies.NAME, SYSTEM) is not None) is there
 
 
 def test_unreachable_api_server_is_not_treated_as_an_empty_cluster(

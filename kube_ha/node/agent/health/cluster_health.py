@@ -1,7 +1,7 @@
 """The `cluster-health` step: detect problems that users can cause while every machine is healthy.
 
 The step checks DNS, Services, aggregated APIs and object counts. Each problem becomes a warning that names the cause,
-because a restart or a replacement would not help. Deleted add-ons and the admin role binding are recreated.
+because a restart or a replacement would not help. An add-on that is down because it was deleted is recreated.
 """
 
 from collections import Counter, deque
@@ -11,10 +11,11 @@ from typing import Any, Final, NamedTuple
 
 from kube_ha.node.agent.base.background import PeriodicStep
 from kube_ha.node.agent.base.kubectl import TABLE, Kubectl, ReadError, local_kubectl
-from kube_ha.node.agent.kubernetes import metrics
-from kube_ha.node.agent.kubernetes.phases import kubeadm_init
+from kube_ha.node.agent.kubernetes import installed_objects, kubeadm_objects, metrics
+from kube_ha.node.agent.kubernetes.installed_objects import admin_role_binding
 from kube_ha.node.agent.step import Context
-from kube_ha.node.kubernetes import api_failover, cloud_controller, failover, network_policies
+from kube_ha.node.kubernetes import api_failover, failover
+from kube_ha.node.kubernetes.objects import Object
 
 CHECK_SECONDS: Final = 4.0
 FAILURE_THRESHOLD: Final = 2
@@ -30,35 +31,9 @@ enough, because the Service may have routed that attempt to a failed API server.
 SYSTEM: Final = "namespaces/kube-system"
 DNS, PROXY, APIS = SUBJECTS = ("dns", "kube-proxy", "aggregated-apis")
 
-ADMINISTRATORS: Final = "kubeadm:cluster-admins"
-"""Name of the admin group and of its ClusterRoleBinding. The user in the output of `kube-ha kubeconfig` belongs to this
-group.
-"""
-
-ADD_ONS: Final[Mapping[str, tuple[str, tuple[str, ...]]]] = {
-    DNS: (
-        "coredns",
-        (
-            f"/apis/apps/v1/{SYSTEM}/deployments/coredns",
-            f"/api/v1/{SYSTEM}/services/kube-dns",
-            f"/api/v1/{SYSTEM}/configmaps/coredns",
-            f"/api/v1/{SYSTEM}/serviceaccounts/coredns",
-        ),
-    ),
-    PROXY: (
-        PROXY,
-        (
-            f"/apis/apps/v1/{SYSTEM}/daemonsets/{PROXY}",
-            f"/api/v1/{SYSTEM}/configmaps/{PROXY}",
-            f"/api/v1/{SYSTEM}/serviceaccounts/{PROXY}",
-        ),
-    ),
-}
-"""The kubeadm add-ons (CoreDNS and kube-proxy) that the agent recreates if they are deleted.
-
-Each key identifies the add-on's warning. Each value holds the add-on's kubeadm phase and the API paths of its
-Kubernetes objects.
-"""
+ADMINISTRATORS: Final = installed_objects.ADMINISTRATORS
+ADD_ONS: Final = {DNS: kubeadm_objects.DNS, PROXY: kubeadm_objects.PROXY}
+"""Maps the key of a warning to the kubeadm phase that installs the add-on."""
 
 MAX_CAUSE_LENGTH: Final = 200
 """Maximum number of characters that a warning quotes from a pod status or an Event."""
@@ -236,37 +211,12 @@ def pod_problems(pod: Mapping[str, Any]) -> Iterator[str]:
 
 
 def recreate_deleted(context: Context, kubectl: Kubectl, current_problems: Mapping[str, str]) -> None:
-    """Recreate the admin ClusterRoleBinding and the add-ons if they were deleted. Leave modified add-ons unchanged."""
-    binding = kubectl.read(f"/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/{ADMINISTRATORS}") or {}
-    if ADMINISTRATORS not in {subject["name"] for subject in binding.get("subjects") or ()}:
-        kubectl.apply([admin_role_binding()])
-        context.log(ClusterHealth.name, f"recreated ClusterRoleBinding {ADMINISTRATORS}, which was deleted or emptied")
+    """Restore the administrators' access and the add-ons that are down, sooner than `installed-objects` would."""
+    wanted: list[Object] = [admin_role_binding()]
+    if phases := [phase for subject, phase in ADD_ONS.items() if subject in current_problems]:
+        wanted += installed_objects.of_kubeadm(context, kubectl, phases)
+    installed_objects.restore(context, kubectl, installed_objects.find_damaged(kubectl, wanted), wanted)
     # A machine with an outdated template must not recreate an add-on that the new template removes.
     up_to_date = context.instance.template == context.instance.desired_template
-    for add_on in (cloud_controller, network_policies):
-        manifests = up_to_date and add_on.manifests(context.machine)
-        if manifests and kubectl.read(f"/apis/apps/v1/{SYSTEM}/daemonsets/{add_on.NAME}") is None:
-            kubectl.apply(manifests)
-            context.log(ClusterHealth.name, f"recreated {add_on.NAME}, which was deleted")
     if up_to_date and (message := metrics.reconcile(context.machine, kubectl)):
         context.log(ClusterHealth.name, message)
-    for subject, (phase, objects) in ADD_ONS.items():
-        if subject in current_problems and (
-            deleted := [path.partition(SYSTEM)[2] for path in objects if kubectl.read(path) is None]
-        ):
-            kubeadm_init(context, ("addon", phase))
-            context.log(
-                ClusterHealth.name, f"recreated these deleted objects in namespace kube-system: {', '.join(deleted)}"
-            )
-
-
-def admin_role_binding() -> dict[str, Any]:
-    """Return the admin ClusterRoleBinding that kubeadm creates during `init`."""
-    group = "rbac.authorization.k8s.io"
-    return {
-        "apiVersion": f"{group}/v1",
-        "kind": "ClusterRoleBinding",
-        "metadata": {"name": ADMINISTRATORS},
-        "roleRef": {"apiGroup": group, "kind": "ClusterRole", "name": "cluster-admin"},
-        "subjects": [{"apiGroup": group, "kind": "Group", "name": ADMINISTRATORS}],
-    }

@@ -168,9 +168,13 @@ def run_kubeadm(context: Context, *arguments: str) -> str:
 
 
 def _run(context: Context, name: str, *arguments: str) -> str:
-    command = [str(context.paths.binaries / name), *arguments]
+    return run_program(context.paths.binaries / name, *arguments)
+
+
+def run_program(program: Path, *arguments: str, env: Mapping[str, str] | None = None) -> str:
+    name, command = program.name, [str(program), *arguments]
     try:
-        result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS)
+        result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS, env=env)
     except subprocess.TimeoutExpired:
         raise KubeadmError(f"`{name} {' '.join(arguments)}` timed out after {TIMEOUT_SECONDS} s") from None
     if result.returncode != 0:

@@ -2,24 +2,35 @@
 
 import json
 import subprocess
+from typing import Final
 
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.base.kubectl import KubectlError, endpoint_kubectl
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.step import Context
-from kube_ha.node.kubernetes import cni
+from kube_ha.node.kubernetes import cni, node_repair
+
+SUBJECT: Final = "pod-network"
 
 
 def configure(context: Context, node_cidr: str) -> None:
     pod_cidr = context.machine.kubernetes.pod_cidr
     conflist = context.paths.root / cni.CONFIGURATION.lstrip("/")
-    existed = conflist.is_file()
-    content = cni.render(node_cidr, pod_cidr, cni.overlay_mtu(context.paths.root))
-    changed = write(conflist, json.dumps(content, indent=2).encode())
-    if changed and existed:
+    before = conflist.read_text(errors="replace") if conflist.is_file() else ""
+    old_range, mtu = node_repair.pod_range(before), cni.overlay_mtu(context.paths.root)
+    if old_range and mtu is None:
+        # The overlay interface may have been deleted. It returns with the same MTU.
+        mtu = json.loads(before)["plugins"][0].get("mtu")
+    if write(conflist, json.dumps(cni.render(node_cidr, pod_cidr, mtu), indent=2).encode()):
+        context.log(SUBJECT, f"wrote {cni.CONFIGURATION} for the pod range {node_cidr}")
+    if old_range and str(old_range) != node_cidr:
         # The bridge would keep its old address next to the new one, and pods could get either as their gateway.
         subprocess.run(["ip", "link", "delete", cni.BRIDGE], check=False, capture_output=True)
+    # An overlay needs no routes in the cloud.
+    is_lost = context.booted and mtu is None and not context.cloud.routes().get(node_cidr)
     context.cloud.route(node_cidr)
+    if is_lost:
+        context.log(SUBJECT, f"restored the route to this node's pods in {node_cidr}")
 
 
 def resume(context: Context) -> None:

@@ -100,6 +100,7 @@ class Routes(PeriodicStep):
                 reconcile(
                     context, lambda: nodes_of(context), watched.values() if watched else None, local_kubectl(context)
                 )
+                context.cloud.blackhole(context.machine.kubernetes.pod_cidr)
             except (CloudError, ReadError, StepError) as error:
                 self._error = str(error)
             self._due = time.monotonic() + (REVIEW_SECONDS if self._error is None else ROUND_SECONDS)

@@ -4,11 +4,13 @@ Every control plane node runs this step without leader election. A concurrent re
 for a day.
 """
 
+import time
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Final
 
 from kube_ha.node.agent.base.background import Background
-from kube_ha.node.agent.base.kubectl import Kubectl, local_kubectl
+from kube_ha.node.agent.base.kubectl import Kubectl, ReadError, local_kubectl
 from kube_ha.node.agent.cloud import NotFoundError, SecretWriter
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Role
@@ -16,6 +18,9 @@ from kube_ha.node.kubernetes import bootstrap_token
 from kube_ha.node.kubernetes.bootstrap_token import SECRET
 
 ROUND_SECONDS: Final = 300.0
+"""Interval between reads of the cloud's secret store, which may charge for each request."""
+CHECK_SECONDS: Final = 30.0
+"""Interval between checks that the cluster still has the token."""
 
 
 class WorkerToken(Step):
@@ -27,6 +32,8 @@ class WorkerToken(Step):
 
     def __init__(self) -> None:
         self._background: Background | None = None
+        self._token: str | None = None
+        self._due = 0.0
 
     def applies(self, machine: Machine) -> bool:
         return machine.role is Role.MASTER and bool(machine.platform.worker_boot)
@@ -35,16 +42,28 @@ class WorkerToken(Step):
         assert isinstance(context.cloud, SecretWriter), context.machine.cloud  # noqa: S101 - by `applies`
         secret_store = context.cloud
         self._background = self._background or Background(
-            context, self.name, lambda: self._round(context, secret_store), ROUND_SECONDS
+            context, self.name, lambda: self._round(context, secret_store), CHECK_SECONDS
         )
         self._background.start()
 
     def _round(self, context: Context, secret_store: SecretWriter) -> None:
-        if renew(secret_store, local_kubectl(context), datetime.now(UTC)):
+        kubectl, now = local_kubectl(context), datetime.now(UTC)
+        if self._token is not None and time.monotonic() < self._due and not is_lost(kubectl, self._token, now):
+            return
+        if renew(secret_store, kubectl, now):
             context.log(
                 self.name,
                 f"renewed the bootstrap token for workers. The new token expires in {bootstrap_token.LIFETIME}",
             )
+        self._token, self._due = stored_token(secret_store), time.monotonic() + ROUND_SECONDS
+
+
+def is_lost(kubectl: Kubectl, token: str, now: datetime) -> bool:
+    """Return whether the API server confirms that the token needs renewal. This starts no process."""
+    with suppress(ReadError):
+        path = f"/api/v1/namespaces/{bootstrap_token.NAMESPACE}/secrets/{bootstrap_token.name(token)}"
+        return not bootstrap_token.is_fresh(token, kubectl.read(path), now)
+    return False
 
 
 def renew(secret_store: SecretWriter, kubectl: Kubectl, now: datetime) -> bool:

@@ -1,0 +1,301 @@
+"""Restore a node's kernel settings, nftables rules and pod bridge after another program has removed or altered them.
+
+A check starts no process, and reads only /proc, /sys, two files and netlink. Workers run this file as a program, so it
+uses only the standard library. Agents import it.
+
+    kube-ha-repair SYSCTL=VALUE ...
+"""
+
+import errno
+import json
+import os
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from ipaddress import IPv4Network
+from pathlib import Path
+from typing import Final
+
+Log = Callable[[str], None]
+Attributes = Mapping[int, bytes]
+
+CHECK_SECONDS: Final = 5.0
+RULES: Final = "/etc/kube-ha/pods.nft"
+BRIDGE: Final = "cni0"
+CNI_FILES: Final = ("/etc/cni/net.d/10-kube-ha.conflist", "/etc/cni/net.d/10-containerd-net.conflist")
+"""The CNI configuration, which the agent writes on a control plane node and containerd writes on a worker."""
+MODULES: Final = {"net.bridge": "br_netfilter", "net.netfilter": "nf_conntrack"}
+"""Maps a group of sysctls to the kernel module that provides the group."""
+
+FAMILIES: Final = {"inet": 1, "ip": 2}
+NETLINK_NETFILTER: Final = 12
+GET_TABLE, GET_CHAIN, GET_RULE = 0xA01, 0xA04, 0xA07
+REQUEST, ACK, DUMP = 0x1, 0x4, 0x300
+ERROR, DONE = 2, 3
+TABLE_NAME, TABLE_FLAGS = 1, 2
+CHAIN_NAME, CHAIN_HOOK, CHAIN_POLICY = 3, 4, 5
+RULE_CHAIN, RULE_EXPRESSIONS = 2, 4
+
+
+class RepairError(Exception):
+    """A command that repairs the node failed."""
+
+
+def run(*command: str, stdin: str = "") -> None:
+    try:
+        subprocess.run(command, input=stdin, capture_output=True, text=True, check=True, timeout=30)
+    except (OSError, subprocess.SubprocessError) as error:
+        raise RepairError(f"`{' '.join(command)}` failed: {getattr(error, 'stderr', None) or error}".strip()) from None
+
+
+def query(kind: int, table: str, names: Mapping[int, str]) -> Iterator[Attributes]:
+    """Yield the attributes of the nftables objects that match `names`, in a table such as `ip kube-ha`.
+
+    Unlike `nft list`, this costs the same with any number of Services, and cannot fail on sets from a newer nft. The
+    constants are from linux/netfilter/nf_tables.h.
+    """
+    family, name = table.split()
+    body = struct.pack("=BBH", FAMILIES[family], 0, 0)
+    for number, text in {TABLE_NAME: name, **names}.items():
+        body += struct.pack("=HH", 5 + len(text), number) + text.encode() + bytes(4 - len(text) % 4)
+    flags = REQUEST | (DUMP if kind == GET_RULE else ACK)
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, NETLINK_NETFILTER) as kernel:
+        kernel.settimeout(10)
+        kernel.send(struct.pack("=IHHII", 16 + len(body), kind, flags, 0, 0) + body)
+        data = b""
+        while data := data or kernel.recv(1 << 16):
+            length, message_type = struct.unpack_from("=IH", data)
+            if message_type in (ERROR, DONE):
+                if (code := -struct.unpack_from("=i", data, 16)[0]) not in (0, errno.ENOENT):
+                    raise OSError(code, f"cannot read the nftables table {table}: {os.strerror(code)}")
+                return
+            attributes, rest, data = {}, data[20:length], data[length + 3 & ~3 :]
+            while rest:
+                size, number = struct.unpack_from("=HH", rest)
+                attributes[number & 0x3FFF], rest = rest[4:size], rest[size + 3 & ~3 :]
+            yield attributes
+
+
+def is_active(table: str) -> bool:
+    """Return whether a table exists and is not dormant."""
+    return any(not found[TABLE_FLAGS][-1] & 1 for found in query(GET_TABLE, table, {}))
+
+
+def contents(table: str) -> list[object]:
+    """Return a table's rules and chains without their handles, which change whenever the table is loaded."""
+    if not is_active(table):
+        return []
+    rules = [(rule[RULE_CHAIN], rule.get(RULE_EXPRESSIONS)) for rule in query(GET_RULE, table, {})]
+    names = sorted({name[:-1].decode(errors="replace") for name, _ in rules})
+    chains = (chain for name in names for chain in query(GET_CHAIN, table, {CHAIN_NAME: name}))
+    return [*rules, *((chain.get(CHAIN_HOOK), chain.get(CHAIN_POLICY)) for chain in chains)]
+
+
+class Table:
+    """An nftables table that kube-ha loads from a script."""
+
+    def __init__(self, name: str, log: Log) -> None:
+        self._name, self._log = name, log
+        self._script = ""
+        self._loaded: list[object] = []
+
+    def keep(self, script: str) -> bool:
+        """Load the script unless the kernel has its rules. Return whether another program had changed the table."""
+        found, is_known = contents(self._name), script == self._script
+        if is_known and found and found == self._loaded:
+            return False
+        run("nft", "--file", "-", stdin=script)
+        self._script, self._loaded = script, contents(self._name)
+        if is_known:
+            self._log(f"restored the nftables table {self._name}, which was {'altered' if found else 'removed'}")
+        elif found != self._loaded:
+            self._log(f"loaded the nftables table {self._name}")
+        return is_known
+
+
+class AddOnTable:
+    """An nftables table that an add-on's pod writes. The pod's program is restarted if the table loses its rules.
+
+    Neither add-on watches its table. kube-proxy rewrites the table only after a Service changes, or after an hour.
+    kube-network-policies allows all traffic until a pod or a policy changes.
+    """
+
+    def __init__(self, name: str, program: str, chains: tuple[str, ...], log: Log) -> None:
+        """`chains` names the chains that have rules even if the cluster has no Service and no NetworkPolicy."""
+        self._name, self._program, self._chains, self._log = name, program, chains, log
+        self._seen: set[str] = set()
+        self._seen_at = 0.0
+
+    def keep(self, *, is_flushed: bool) -> None:
+        """Restart the program if the table has lost rules. `is_flushed` means that another table has just lost rules.
+
+        A program that started after the table was last seen is left alone, because it may be waiting for the API.
+        """
+        now, found = time.clock_gettime(time.CLOCK_BOOTTIME), self._chains_with_rules()
+        if self._seen - found:
+            # A read can miss rules while the add-on replaces them.
+            found |= self._chains_with_rules()
+        if self._seen - found or (is_flushed and not found):
+            for process in processes(self._program, started_before=now if is_flushed else self._seen_at):
+                with suppress(ProcessLookupError):
+                    # kube-proxy ignores SIGTERM. The kubelet starts the container again.
+                    os.kill(process, signal.SIGKILL)
+                    self._log(f"restarted {self._program}, because the nftables table {self._name} had lost its rules")
+        self._seen, self._seen_at = found, now
+
+    def _chains_with_rules(self) -> set[str]:
+        chains = self._chains if is_active(self._name) else ()
+        return {chain for chain in chains if any(query(GET_RULE, self._name, {RULE_CHAIN: chain}))}
+
+
+def processes(name: str, started_before: float) -> list[int]:
+    """Return the IDs of a program's processes in the node's network namespace. The time is in seconds since boot."""
+    found = []
+    for folder in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            head, _, fields = (folder / "stat").read_text(errors="replace").rpartition(") ")
+            if (
+                head.partition(" (")[2] == name
+                and int(fields.split()[19]) / os.sysconf("SC_CLK_TCK") < started_before
+                and (folder / "ns/net").samefile("/proc/self/ns/net")
+            ):
+                found.append(int(folder.name))
+    return found
+
+
+def pod_range(text: str) -> IPv4Network | None:
+    """Return the node's pod range from a CNI configuration of kube-ha, or None if the text is no such configuration."""
+    try:
+        configuration = json.loads(text)
+        subnet = configuration["plugins"][0]["ipam"]["ranges"][0][0]["subnet"]
+        return IPv4Network(subnet) if configuration["name"] == "kube-ha" else None
+    except (ValueError, LookupError, TypeError):
+        return None
+
+
+def has_route(network: IPv4Network, device: str) -> bool:
+    destination, mask = (f"{struct.unpack('=I', part.packed)[0]:08X}" for part in (network[0], network.netmask))
+    routes = map(str.split, Path("/proc/net/route").read_text().splitlines())
+    return any((route[0], route[1], route[7]) == (device, destination, mask) for route in routes)
+
+
+class Bridge:
+    """The bridge of the node's pods. The CNI plugin corrects it only for a new pod, and never reconnects a pod."""
+
+    def __init__(self, log: Log) -> None:
+        self._log = log
+        self._range: IPv4Network | None = None
+        self._mac = ""
+        self._ports: set[str] = set()
+
+    def keep(self, own_range: IPv4Network) -> None:
+        folder = Path("/sys/class/net", BRIDGE)
+        ports, is_routed = {port.name for port in folder.glob("brif/*")}, has_route(own_range, BRIDGE)
+        if own_range != self._range:
+            # No pod has started in this range yet.
+            if not is_routed:
+                return
+            self._range, self._ports = own_range, set()
+        detached = self._ports - ports
+        # The port of a deleted pod no longer exists.
+        detached &= {name for _, name in socket.if_nameindex()} if detached else set()
+        if is_routed and not detached:
+            self._mac, self._ports = (folder / "address").read_text().strip(), ports
+            return
+        commands = [
+            *([] if folder.exists() else [f"link add {BRIDGE} type bridge"]),
+            # The pods have cached the MAC address of their gateway.
+            f"link set {BRIDGE} address {self._mac} up",
+            f"address replace {own_range[1]}/{own_range.prefixlen} brd + dev {BRIDGE}",
+            f"route replace {own_range} dev {BRIDGE} proto kernel src {own_range[1]}",
+        ]
+        for port in detached:
+            commands += [f"link set {port} master {BRIDGE}", f"link set {port} type bridge_slave hairpin on"]
+        run("ip", "-batch", "-", stdin="\n".join(commands) + "\n")
+        self._log(f"restored the bridge {BRIDGE} with its route to {own_range}, and reconnected {len(detached)} pods")
+
+
+class Node:
+    """The checks of one machine. A machine without pods has only kernel settings."""
+
+    def __init__(self, log: Log, root: Path = Path("/")) -> None:
+        self._log, self._root = log, root
+        self._sysctls: set[str] = set()
+        self._files: dict[str, str] = {}
+        self._table, self._bridge = Table("ip kube-ha", log), Bridge(log)
+        proxy_chains = ("nat-prerouting", "nat-output", "nat-postrouting", "services", "masquerading")
+        self._add_ons = (
+            AddOnTable("ip kube-proxy", "kube-proxy", proxy_chains, log),
+            AddOnTable("inet kube-network-policies", "netpol", ("prerouting", "postrouting"), log),
+        )
+
+    def repair(self, sysctls: Mapping[str, str]) -> str:
+        """Run every check, even if another check fails. Return the error messages, or "" if there are none."""
+        errors = []
+        for check in (self._keep_rules, self._keep_pod_network, lambda: self._keep_sysctls(sysctls)):
+            try:
+                check()
+            except (OSError, RepairError) as error:
+                errors.append(f"cannot restore this machine's network settings: {error}")
+        return "; ".join(errors)
+
+    def _keep_rules(self) -> None:
+        if script := self._keep_file(RULES, str.strip):
+            is_flushed = self._table.keep(script)
+            for add_on in self._add_ons:
+                add_on.keep(is_flushed=is_flushed)
+
+    def _keep_pod_network(self) -> None:
+        for path in CNI_FILES:
+            if own_range := pod_range(self._keep_file(path, pod_range)):
+                self._bridge.keep(own_range)
+                return
+
+    def _keep_file(self, path: str, is_valid: Callable[[str], object]) -> str:
+        """Return a file's last valid content, and restore that content if the file is missing or invalid.
+
+        A valid change stays. For example, a service mesh adds its plugin to the CNI configuration.
+        """
+        file = self._root / path.lstrip("/")
+        if file.exists() and is_valid(text := file.read_text(errors="replace")):
+            self._files[path] = text
+        elif path in self._files:
+            file.parent.mkdir(parents=True, exist_ok=True)
+            temporary = file.with_suffix(".restored")
+            temporary.touch(0o600)
+            temporary.write_text(self._files[path])
+            temporary.replace(file)
+            self._log(f"restored the file {path}, which was removed or damaged")
+        return self._files.get(path, "")
+
+    def _keep_sysctls(self, sysctls: Mapping[str, str]) -> None:
+        """Set the sysctls that this kernel has, and load a module again if its sysctls have disappeared."""
+        files = {name: self._root / "proc/sys" / name.replace(".", "/") for name in sysctls}
+        for name, file in files.items():
+            if file.exists():
+                self._sysctls.add(name)
+                if (found := file.read_text().strip()) != sysctls[name]:
+                    file.write_text(sysctls[name])
+                    self._log(f"restored the kernel setting {name}={sysctls[name]}, which was changed to {found}")
+        for name in self._sysctls & files.keys():
+            if not files[name].exists() and (module := MODULES.get(name.rpartition(".")[0])):
+                run("modprobe", module)
+                self._log(f"restored the kernel module {module}, which was unloaded")
+
+
+def main(sysctls: Mapping[str, str]) -> None:
+    node, logged = Node(print), ""
+    while True:
+        if (errors := node.repair(sysctls)) and errors != logged:
+            print(errors)
+        logged = errors
+        time.sleep(CHECK_SECONDS)
+
+
+if __name__ == "__main__":
+    main(dict(argument.split("=") for argument in sys.argv[1:]))
