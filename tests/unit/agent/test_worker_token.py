@@ -3,15 +3,19 @@
 from base64 import b64encode
 from collections.abc import Callable, Iterable
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from kube_ha.node.agent.base.kubectl import Kubectl
 from kube_ha.node.agent.cloud import NotFoundError
+from kube_ha.node.agent.kubernetes import worker_token
 from kube_ha.node.agent.kubernetes.worker_token import renew
 from kube_ha.node.kubernetes import bootstrap_token
 from kube_ha.node.kubernetes.bootstrap_token import SECRET
+from tests.support.agent.recorded import only_master
 
 NOW = datetime(2026, 11, 23, tzinfo=UTC)
 HOUR = timedelta(hours=1)
@@ -42,6 +46,9 @@ class ApiServer(Kubectl):
     def get(self, *arguments: str) -> dict[str, Any] | None:
         return self.secrets.get(arguments[1])
 
+    def read(self, path: str, *, accept: str = "", **parameters: str) -> dict[str, Any] | None:
+        return self.secrets.get(path.rpartition("/")[2])
+
     def apply(self, objects: Iterable[dict[str, Any]]) -> None:
         for manifest in objects:
             content = {key: b64encode(value.encode()).decode() for key, value in manifest["stringData"].items()}
@@ -68,7 +75,28 @@ def replace_with_same_id(api: ApiServer, token: str) -> None:
     api.apply([bootstrap_token.manifest(f"{public}.ffffffffffffffff", NOW + bootstrap_token.LIFETIME)])
 
 
-@pytest.mark.parametrize("happened", [forget, expire, replace_with_same_id])
+def empty(api: ApiServer, token: str) -> None:
+    del api.secrets[bootstrap_token.name(token)]["data"]
+
+
+def disable(api: ApiServer, token: str) -> None:
+    del api.secrets[bootstrap_token.name(token)]["data"]["usage-bootstrap-authentication"]
+
+
+def test_lost_token_is_replaced_at_the_next_check_and_other_checks_spare_the_store(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    store, api, step, context = Store(), ApiServer(), worker_token.WorkerToken(), only_master(tmp_path)
+    monkeypatch.setattr(worker_token, "local_kubectl", lambda _: api)
+    step._round(context, store)
+    first = store.token
+    step._round(context, Mock(spec=[]))
+    forget(api, first)
+    step._round(context, store)
+    assert api.joins(store.token, datetime.now(UTC))
+
+
+@pytest.mark.parametrize("happened", [forget, expire, replace_with_same_id, empty, disable])
 def test_invalid_token_is_replaced_in_the_store(
     happened: Callable[[ApiServer, str], None],
 ) -> None:

@@ -10,7 +10,8 @@ import pytest
 
 from kube_ha.node.boot import worker, worker_files
 from kube_ha.node.boot.bare_source import bare
-from kube_ha.node.kubernetes import bootstrap_token, cni, containerd, failover, kubelet
+from kube_ha.node.boot.machine import Artifact
+from kube_ha.node.kubernetes import bootstrap_token, cni, containerd, failover, kubelet, repairing
 from kube_ha.node.kubernetes.kubelet import Host
 from tests.support.rendering.fixtures import CLOUD, LOCAL
 from tests.support.rendering.worker import TOKEN, config, files, make_worker
@@ -61,6 +62,23 @@ def test_agents_store_a_token_on_every_cloud_where_workers_read_one() -> None:
 def test_failover_program_is_plain_text_so_zlib_versions_do_not_matter() -> None:
     packed = next(file for file in config()["write_files"] if file["path"] == failover.PROGRAM)
     assert packed == {"path": failover.PROGRAM, "permissions": "0755", "content": bare(failover.program())}
+
+
+@pytest.mark.parametrize(
+    ("downloads", "group", "is_inline", "runs"),
+    [(None, "", True, True), (repairing.PROGRAM, "", False, True), ("/runc", "a", True, True), ("/runc", "", False, False)],
+    ids=["local", "aws", "hosts", "older aws stack"],
+)
+def test_worker_starts_the_repair_service_if_it_has_the_program(
+    downloads: str | None, group: str, is_inline: bool, runs: bool
+) -> None:
+    paths = [downloads] if downloads else []
+    artifacts = tuple(Artifact(name="n", key="k", sha256="0" * 64, path=path) for path in paths)
+    rendered = worker.cloud_config(make_worker(files=artifacts, group=group))
+    written = {file["path"] for file in rendered["write_files"]}
+    assert (repairing.PROGRAM in written) is is_inline
+    assert (f"/etc/systemd/system/{repairing.UNIT}" in written) is runs
+    assert [repairing.UNIT in command for command in rendered["runcmd"][1:]] == [runs, runs]
 
 
 def test_compressed_file_uses_the_cloud_init_encoding() -> None:

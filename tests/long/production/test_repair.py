@@ -1,0 +1,61 @@
+"""Pods regain their network after a firewall reload, on a worker and on a control plane node."""
+
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import pytest
+
+from kube_ha.node.kubernetes import repairing
+from tests.long.production.test_worker import CLIENT_SCRIPT, READY_SECONDS, is_ready
+from tests.support.machines import pods, worker
+from tests.support.machines.stack import Stack, eventually
+
+pytestmark = pytest.mark.timeout(900)
+
+TABLES = ("table ip kube-ha", "table ip kube-proxy", "table inet kube-network-policies")
+RENEWAL = "clusterrolebinding/kubeadm:node-autoapprove-certificate-rotation"
+
+
+@contextmanager
+def damaged(stack: Stack, name: str) -> Iterator[None]:
+    """Damage a node, and check that a new pod on it uses DNS and Services afterwards."""
+
+    def tables() -> set[str]:
+        return set(stack.injector.run(name, "nft", "list", "tables").splitlines())
+
+    def output() -> str:
+        return stack.kubectl("logs", "repaired", "--ignore-errors")
+
+    eventually(lambda: tables() >= set(TABLES), tables, READY_SECONDS)
+    stack.injector.run(name, "sh", "-ec", "nft flush ruleset; sysctl -q net.ipv4.ip_forward=0")
+    eventually(lambda: tables() >= set(TABLES), tables, READY_SECONDS)
+    assert stack.injector.run(name, "sysctl", "-n", "net.ipv4.ip_forward").strip() == "1"
+    stack.kubectl("run", "repaired", "--image=none", "--overrides", json.dumps(pods.python(name, CLIENT_SCRIPT)))
+    try:
+        eventually(lambda: "ok" in output(), output, READY_SECONDS)
+        yield
+    finally:
+        stack.kubectl("delete", "pod", "repaired", "--grace-period=0", "--force")
+
+
+def test_worker_restores_its_network(stack: Stack) -> None:
+    with worker.joined(stack, worker.printed_user_data(stack)) as name:
+        eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
+        with damaged(stack, name):
+            log = stack.injector.run(name, "journalctl", f"--unit={repairing.UNIT}", "--no-pager")
+            assert "restarted kube-proxy" in log
+        stack.kubectl("delete", "node", name)
+
+
+def test_control_plane_node_restores_its_network(stack: Stack) -> None:
+    with damaged(stack, "master-1"):
+        assert "restored the nftables table ip kube-ha" in stack.console("master-1")
+
+
+def test_binding_for_certificate_renewals_comes_back(stack: Stack) -> None:
+    def binding() -> str:
+        return stack.kubectl("get", RENEWAL, "--ignore-not-found", "--output=jsonpath={.subjects}")
+
+    stack.kubectl("delete", RENEWAL)
+    eventually(lambda: "system:nodes" in binding(), binding, READY_SECONDS)
