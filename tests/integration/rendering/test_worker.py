@@ -12,7 +12,7 @@ import pytest
 
 from kube_ha.node.boot import worker, worker_files
 from kube_ha.node.boot.machine import Artifact
-from kube_ha.node.kubernetes import repairing, cni, containerd, failover, kubelet
+from kube_ha.node.kubernetes import cni, containerd, failover, kubelet, repairing
 from kube_ha.node.kubernetes.kubelet import Host
 from tests.support.agent.processes import needs_root
 from tests.support.rendering.fixtures import CLOUD, LOCAL, Tool, Validator, program
@@ -29,7 +29,9 @@ def test_prepare_script_is_valid_shell(host: Host, accepted: Validator) -> None:
     accepted(files(host)[worker.PREPARE], "sh", "-n", "{}")
 
 
-@pytest.mark.parametrize("unit", [containerd.UNIT, kubelet.UNIT, worker.PREPARE_UNIT, worker.JOIN_UNIT, failover.UNIT, repairing.UNIT])
+@pytest.mark.parametrize(
+    "unit", [containerd.UNIT, kubelet.UNIT, worker.PREPARE_UNIT, worker.JOIN_UNIT, failover.UNIT, repairing.UNIT]
+)
 def test_systemd_accepts_the_units(unit: str, accepted: Validator, tool: Tool) -> None:
     # The unit's executables exist only on workers.
     text = re.sub(r"(?m)^(ExecStart=)\S+", r"\1/bin/true", files()[f"/etc/systemd/system/{unit}"])

@@ -66,7 +66,12 @@ def test_failover_program_is_plain_text_so_zlib_versions_do_not_matter() -> None
 
 @pytest.mark.parametrize(
     ("downloads", "group", "is_inline", "runs"),
-    [(None, "", True, True), (repairing.PROGRAM, "", False, True), ("/runc", "a", True, True), ("/runc", "", False, False)],
+    [
+        (None, "", True, True),
+        (repairing.PROGRAM, "", False, True),
+        ("/runc", "a", True, True),
+        ("/runc", "", False, False),
+    ],
     ids=["local", "aws", "hosts", "older aws stack"],
 )
 def test_worker_starts_the_repair_service_if_it_has_the_program(
