@@ -14,6 +14,6 @@ def matches(selector: Mapping[str, Any] | None, labels: Mapping[str, Any]) -> bo
 
 
 def _holds(term: Mapping[str, Any], labels: Mapping[str, Any]) -> bool:
-    key, operator = term.get("key"), term.get("operator")
+    key, operator = term.get("key", ""), term.get("operator")
     found = key in labels and (operator in ("Exists", "DoesNotExist") or labels[key] in (term.get("values") or ()))
     return found == (operator in ("In", "Exists"))
