@@ -169,6 +169,9 @@ class AddOnSettings(TypedDict, total=False):
     true."""
     storage: bool
     """Install a default StorageClass and its provisioner, unless the cluster already has one. Default: true."""
+    network_probe: bool
+    """Run a small pod on every node, so that `kube-ha status` notices when pods lose the network, Services or DNS.
+    Default: true."""
     pod_identity: bool
     """On AWS: enable IAM roles for service accounts. The OIDC discovery documents need a publicly readable bucket.
     Default: false."""
@@ -481,6 +484,8 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     """HTTP proxy for image pulls and for the API server's outbound requests."""
     trusted_certificates: Sequence[pulumi.Input[str]]
     """Paths or contents of CA certificates that containerd and the API server trust, besides the system's."""
+    skip_checks: Sequence[str]
+    """Checks of `kube-ha verify` that do not apply to this cluster, and must not stop a change."""
     backups: BackupSettings
     """Schedule, retention and second copy of the etcd snapshots."""
     schedule_on_control_plane: bool
@@ -732,6 +737,8 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     """HTTP proxy for image pulls and for the API server's outbound requests."""
     trusted_certificates: Sequence[pulumi.Input[str]]
     """Paths or contents of CA certificates that containerd and the API server trust, besides the system's."""
+    skip_checks: Sequence[str]
+    """Checks of `kube-ha verify` that do not apply to this cluster, and must not stop a change."""
     backups: BackupSettings
     """Schedule, retention and second copy of the etcd snapshots."""
     schedule_on_control_plane: bool
@@ -807,6 +814,8 @@ class HostsControlPlaneArgs(TypedDict, total=False):
     """HTTP proxy for image pulls and for the API server's outbound requests."""
     trusted_certificates: Sequence[pulumi.Input[str]]
     """Paths or contents of CA certificates that containerd and the API server trust, besides the system's."""
+    skip_checks: Sequence[str]
+    """Checks of `kube-ha verify` that do not apply to this cluster, and must not stop a change."""
     backups: BackupSettings
     """Schedule, retention and second copy of the etcd snapshots."""
     schedule_on_control_plane: bool

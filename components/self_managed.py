@@ -1,5 +1,6 @@
 """Code that all self-managed control planes share."""
 
+import asyncio
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -8,8 +9,9 @@ import pulumi
 from kube_ha.components.base import ControlPlane, report_settings_errors
 from kube_ha.components.configuration import APPLIED, Configuration, ConfigurationArgs
 from kube_ha.components.pki import Pki, PkiArgs
-from kube_ha.control_plane import machine_document, probe
+from kube_ha.control_plane import downloads, machine_document, probe, verification
 from kube_ha.control_plane.configuration.build import SUMMARY, UserConfiguration, saved_summary
+from kube_ha.places import adapt_commands
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.artifacts import Artifact
 
@@ -104,3 +106,22 @@ class SelfManaged(ControlPlane):
             # Unlike a nested `apply`, `all` keeps the dependencies and the secrecy of a value that is still unknown.
             self.endpoint = pulumi.Output.all(self.endpoint, applied).apply(lambda values: str(values[0]))
             self.kubeconfig = pulumi.Output.all(self.kubeconfig, applied).apply(lambda values: str(values[0]))
+        if verification.CHECKED in self.args.saved:
+            self.to_save[verification.CHECKED] = self.args.saved[verification.CHECKED]
+        elif not self.args.saved and downloads.is_real_update() and verification.is_wanted():
+            self.to_save[verification.CHECKED] = pulumi.Output.unsecret(self.kubeconfig.apply(self._test_applications))
+
+    async def _test_applications(self, kubeconfig: str) -> str:
+        """Run the checks of `kube-ha verify`, and return their outcome. Raise RunError if one fails."""
+        from kube_ha.cli import first_update  # noqa: PLC0415 - slow to import, and only the first update needs it
+
+        pulumi.log.info("testing whether applications work", self, ephemeral=True)
+        try:
+            lines = await asyncio.to_thread(first_update.failures, kubeconfig, verification.target_for(self.settings))
+        except first_update.NotTestedError as error:
+            pulumi.info(adapt_commands(f"applications were not tested, because {error}. Run `kube-ha verify`"), self)
+            return "not run"
+        if lines:
+            heading = f"stack {self.name}:\nthe cluster runs, but applications do not work."
+            raise pulumi.RunError(adapt_commands("\n".join([heading, *lines, "Then run `pulumi up` again."])))
+        return "passed"

@@ -9,7 +9,8 @@ from kube_ha.acceptance.cluster import WAIT_SECONDS, Cluster
 from kube_ha.acceptance.engine import RecordingEngine
 from kube_ha.acceptance.lifecycle import Checks
 from kube_ha.acceptance.steps import CheckError, Step, check_step
-from kube_ha.cli import add_ons
+from kube_ha.cli import add_ons, verify
+from kube_ha.control_plane.verification import target_for
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.settings.stack import Settings
 
@@ -41,6 +42,14 @@ class ClusterChecks(Checks):
         if add_ons.create_default_storage_class(self.engine, self.cluster.kubectl):
             raise CheckError("the default StorageClass could not be created")
         yield check_step("nodes", started, f"the cluster is healthy, and all {len(observed.nodes)} Nodes are Ready")
+        yield self.verify()
+
+    def verify(self) -> Step:
+        started = time.monotonic()
+        report = verify.run_checks(self.cluster.kubectl, target_for(self.settings), lambda _: None)
+        if problems := [*verify.failure_lines(report.results), *report.left_behind]:
+            raise CheckError("\n".join(["`kube-ha verify` failed, or left objects behind:", *problems]))
+        return check_step("verify", started, verify.conclusion(report), "kube-ha verify")
 
     def around_change(self, change: Callable[[], Step]) -> Iterator[Step]:
         yield change()

@@ -11,6 +11,7 @@ from kube_ha.local.provider.client import Client, root
 from kube_ha.local.provider.processors import scale_timeout
 from kube_ha.local.provider.specs import Kind, Readiness, parse
 from kube_ha.node.etcd.membership import NO_QUORUM
+from kube_ha.node.verify import roll_state
 from kube_ha.toolchain.progress import step, update_progress
 
 GROUP: Final = "local:index:MachineGroup"
@@ -62,6 +63,8 @@ def await_ready(engine: Engine, client: Client | None = None) -> None:
     with step("waiting for the machines to become ready"):
         while missing := unready_machines(client, readiness):
             summary = progress.summary("ready", len(readiness.machines), missing)
+            if any(map(roll_state.has_failed, missing.values())):
+                raise EngineError(f"stack {engine.stack}: {summary}\n{roll_state.ADVICE}")
             if time.monotonic() > started + scale_timeout(readiness.timeout_seconds):
                 raise EngineError(
                     f"timed out waiting for stack {engine.stack}: {summary}. For details, run `kube-ha status"

@@ -71,7 +71,7 @@ def recover(engine: Engine, options: RecoverOptions) -> int:
         if not is_resumed:
             deployment.require_private_passphrase(engine)
             recovery_keys.store_in_stack(engine, keys[1])
-        if status := deployment.up(engine):
+        if status := deployment.up(engine, tests_applications=False):
             return status
         await_first_boot(engine)
         # Only a resumed recovery asks, because the cluster may have been used in the meantime.

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.cli import cloud_commands, external_resources
+from kube_ha.cli import cloud_commands, external_resources, verify
 from kube_ha.cli import restore_plan as plan
 from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.confirmation import confirm
@@ -230,6 +230,11 @@ def print_event(started: float, line: str) -> float:
 
 
 def await_ready(engine: Engine, started: float) -> int:
+    """Wait for the API, then test whether applications work. Return the exit status."""
+    return await_api(engine, started) or verify.conclude(engine, after_restore=True)
+
+
+def await_api(engine: Engine, started: float) -> int:
     deadline = time.monotonic() + READY_SECONDS
     while time.monotonic() < deadline:
         # Opening API access also fails while no API server is running, so retry that too.

@@ -18,6 +18,7 @@ from kube_ha.cli import (
     plan,
     removed_resources,
     stack_state,
+    verify,
 )
 from kube_ha.cli.api_access import describe_nodes, explain_remote_kubectl, open_kubeconfig
 from kube_ha.cli.azure import node_identities
@@ -27,6 +28,7 @@ from kube_ha.cli.kubeconfig import endpoint, kubeconfig_path, write_private
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.upgrade_state import require_first_step_done
+from kube_ha.control_plane import verification
 from kube_ha.settings import state_secrets
 from kube_ha.settings.stack import SettingsError
 from kube_ha.toolchain import environment, workstation
@@ -53,7 +55,11 @@ DNS_ENDPOINT = ".gke.goog"
 CONNECT = "  kube-ha connect{stack}     run this in another terminal to open a tunnel to the private API\n"
 
 
-def up(engine: Engine, *, yes: bool = False) -> int:
+def up(engine: Engine, *, yes: bool = False, tests_applications: bool = True) -> int:
+    """Deploy the stack. The first deployment ends with the application checks, unless the caller runs them later."""
+    # Unlike the program, this command can open a tunnel for the checks.
+    engine.env[verification.VARIABLE] = "no"
+    tests_applications = tests_applications and verification.is_wanted()
     require_private_passphrase(engine)
     check.require_usable_account(engine)
     interrupted.release_lock(engine)
@@ -79,14 +85,27 @@ def up(engine: Engine, *, yes: bool = False) -> int:
     write_private(path, str(outputs["kubeconfig"]))
     print_info(f"\nendpoint    {outputs['endpoint']}\nkubeconfig  {path}\n")
     node_identities.block_metadata_access(engine, previous_resources)
-    if uses_remote_kubectl(engine, path):
-        return 0
-    direct, status = show_nodes(engine, path)
+    is_remote = uses_remote_kubectl(engine, path)
+    direct, status = (False, 0) if is_remote else show_nodes(engine, path)
+    if tests_applications and status == 0 and not stack_state.saved_settings(previous_resources):
+        status = test_applications(engine)
+    if is_remote:
+        return status
     resources = engine.resources()
     own_plugin = (stack_state.control_plane_inputs(resources) or {}).get("networkPlugin") == "none"
     steps = next_steps(engine.stack, path, local=stack_state.is_local(resources), direct=direct, own_plugin=own_plugin)
     print_info("\n" + steps)
     return status
+
+
+def test_applications(engine: Engine) -> int:
+    try:
+        return verify.conclude(engine)
+    except verify.UnreachableError:
+        print_info(
+            f"applications were not tested. Once the API is reachable, run `kube-ha verify --stack {engine.stack}`"
+        )
+        return 0
 
 
 def warn_about_unshared_state(engine: Engine) -> None:

@@ -181,7 +181,13 @@ def check_webhooks(configurations: Iterable[Object], slices: Iterable[Object]) -
                 )
 
 
-def check_disruption_budgets(budgets: Iterable[Object], kubectl: Kubectl) -> Iterator[Finding]:
+def check_disruption_budgets(budgets: Iterable[Object], kubectl: Kubectl | None = None) -> Iterator[Finding]:
+    """Yield the budgets that block a drain. Without `kubectl`, only a budget's status can be judged."""
+    if kubectl is None:
+        for metadata, status in ((budget["metadata"], budget.get("status", {})) for budget in budgets):
+            if status.get("expectedPods") and not status.get("disruptionsAllowed"):
+                yield problem(f"PodDisruptionBudget {metadata['namespace']}/{metadata['name']} allows no evictions")
+        return
     result = evictions.check(kubectl, budgets)
     for blocked in result.blocked:
         reason, fix = evictions.explain(blocked)

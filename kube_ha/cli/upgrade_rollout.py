@@ -2,15 +2,18 @@
 
 import math
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
-from typing import Final
+from typing import Any, Final
 
+from kube_ha.cli import verify
 from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.up import up
 from kube_ha.cli.upgrade_state import DesiredVersions, NodeVersions, fetch_node_versions
+from kube_ha.node.verify import roll_state
+from kube_ha.node.verify.results import Result, regressions
 from kube_ha.settings.kubernetes_version import CHECKS, VERSION
 from kube_ha.settings.stack import NAMESPACE
 from kube_ha.toolchain.progress import print_info
@@ -45,6 +48,10 @@ def roll_out(engine: Engine, target: str, previous: str) -> int:
         EngineError: An update failed or a machine did not become ready. The message explains how to resume or roll
             back.
     """
+    before: Sequence[Result] = ()
+    # If the API is down, this update may be the repair.
+    with suppress(RefusedError):
+        before = application_results(engine)
     set_version(engine, target)
     try:
         await_first_step(engine, DesiredVersions.from_state(engine), target)
@@ -52,6 +59,7 @@ def roll_out(engine: Engine, target: str, previous: str) -> int:
             up(engine)
             desired = DesiredVersions.from_state(engine)
             actual = await_machines(engine, desired, lambda actual, desired: not actual.remaining(desired))
+            require_no_regression(engine, before)
             if desired.control_plane == desired.workers == target:
                 break
     except (EngineError, RefusedError) as error:
@@ -72,6 +80,28 @@ def roll_out(engine: Engine, target: str, previous: str) -> int:
             " Replace them yourself with `kube-ha worker`"
         )
     return 0
+
+
+def application_results(engine: Engine) -> Sequence[Result]:
+    with verify.open_kubectl(engine) as kubectl:
+        return verify.test(kubectl, verify.stack_target(engine), waits=False).results
+
+
+def require_no_regression(engine: Engine, before: Sequence[Result]) -> None:
+    """Raise `EngineError` if an application check passed before the upgrade, and fails now.
+
+    The agents test only the first control plane node. The add-ons and the workers change later.
+    """
+    if before and (failures := regressions(before, application_results(engine))):
+        raise EngineError("\n".join(["the upgrade has broken applications:", *verify.failure_lines(failures)]))
+
+
+def require_not_stopped(nodes: Iterable[Mapping[str, Any]]) -> None:
+    """Raise `EngineError` if an agent reports in its Node's conditions that its checks have stopped the update."""
+    for node in nodes:
+        for condition in node.get("status", {}).get("conditions", ()):
+            if roll_state.has_failed(message := condition.get("message", "")):
+                raise EngineError(f"{node['metadata']['name']}: {roll_state.find(message)}")
 
 
 def await_first_step(engine: Engine, desired: DesiredVersions, target: str) -> None:
@@ -121,12 +151,16 @@ def await_machines(
             actual = None
             try:
                 kubectl = kubectl or exit_stack.enter_context(admin_kubectl(engine))
-                actual = NodeVersions.from_nodes(kubectl.get("nodes")["items"])
+                listed = kubectl.get("nodes")["items"]
+                actual = NodeVersions.from_nodes(listed)
             except RefusedError as error:
                 # The tunnel may run through the machine that is being replaced.
                 status = str(error)
             else:
                 status = describe_progress(desired, actual)
+                # A node of the other version is about to be replaced by a rollback.
+                upgraded = {name for name, version in actual.control_plane.items() if version == desired.control_plane}
+                require_not_stopped(node for node in listed if node["metadata"]["name"] in upgraded)
                 # Machines that are replaced again and again without becoming ready do not count as progress.
                 ready, behind = (
                     actual.stack_owned.keys() - actual.remaining(desired).keys(),

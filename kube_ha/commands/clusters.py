@@ -116,6 +116,43 @@ def status(
 
 
 @command(CLUSTERS)
+def verify(
+    *,
+    stack: Stack = DEFAULT_STACK,
+    node: Annotated[tuple[str, ...], Parameter(show_default=False)] = (),
+    skip: Annotated[tuple[str, ...], Parameter(show_default=False)] = (),
+    sample: Count = 10,
+    image: Text = "",
+    as_json: Json = False,
+    cluster: Cluster = "",
+) -> int:
+    """Test the cluster as an application uses it: pods, network, Services, DNS, API, logs, exec, volumes and policies.
+
+    Runs small pods in a namespace of their own, and deletes them. The exit code is 1 if a check fails.
+
+    Parameters
+    ----------
+    node
+        Test this Node, even if it is tainted or cordoned. You can repeat the option.
+    skip
+        Name of a check to leave out, such as volume. You can repeat the option.
+    sample
+        Largest number of Nodes to test. The sample covers as many worker groups and zones as it can.
+    image
+        Container image with `python3` for the test pods. A self-managed cluster needs none.
+    """
+    from kube_ha.cli.verify import verify
+    from kube_ha.node.verify.results import Check
+
+    if unknown := [name for name in skip if name not in list(Check)]:
+        raise UsageError(f"--skip {unknown[0]}: there is no such check. Choose from {', '.join(Check)}")
+    engine = open_cluster(stack, cluster, kubectl=True)
+    return verify(
+        engine, node_names=node, skipped=[Check(name) for name in skip], sample=sample, image=image, as_json=as_json
+    )
+
+
+@command(CLUSTERS)
 def logs(
     machine: str,
     *,

@@ -91,6 +91,7 @@ def document(
             network_policies=settings.network_policies,
             metrics_server=settings.add_ons.metrics_server,
             storage=settings.add_ons.storage,
+            network_probe=settings.add_ons.network_probe,
             pod_identity=settings.add_ons.pod_identity,
             load_balancers=settings.add_ons.load_balancers,
             autoscaler=settings.add_ons.autoscaler,

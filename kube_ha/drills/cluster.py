@@ -18,9 +18,12 @@ from kube_ha.drills.server_latency import Counts, parse_counts
 from kube_ha.node.balancers.keepalived import STANDS_BY
 from kube_ha.node.health import AGENT_PORT
 from kube_ha.node.kubernetes import ebs, local_storage, metrics_server
+from kube_ha.node.verify import watch
 
 API_PORT: Final = 6443
-IGNORED_ADD_ONS: Final = frozenset({metrics_server.NAME, local_storage.NAME, ebs.CONTROLLER, ebs.NODE})
+IGNORED_ADD_ONS: Final = frozenset(
+    {metrics_server.NAME, local_storage.NAME, ebs.CONTROLLER, ebs.NODE, *watch.DAEMON_SETS.values()}
+)
 """Names of the add-ons that a drill's health check ignores. The control plane works without their pods."""
 SYSTEM_PODS: Final = "/api/v1/namespaces/kube-system/pods"
 TIER: Final = "control-plane"

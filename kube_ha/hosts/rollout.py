@@ -20,6 +20,7 @@ from kube_ha.node.agent.cloud import CloudError, NotFoundError
 from kube_ha.node.boot import size
 from kube_ha.node.hosts import sealing
 from kube_ha.node.hosts.release import BUCKET_KEY, ROSTER_KEY, Roster
+from kube_ha.node.verify import roll_state
 
 SILENT_AGENT_SECONDS: Final = 60.0
 """Time after which an outdated host without a running agent is switched from the workstation."""
@@ -49,6 +50,8 @@ class Rollout:
     def __init__(self, fleet: Fleet, goal: Goal, reporter: Reporter) -> None:
         self._fleet, self._goal, self._reporter = fleet, goal, reporter
         self._silent_since: dict[str, float] = {}
+        self._stopped = ""
+        """The report of the host at which the application checks stopped the update."""
 
     def run(self, *, is_first: bool, previous: Sequence[Host] = ()) -> None:
         """Raise `HostError` or `CloudError` on failure.
@@ -73,6 +76,8 @@ class Rollout:
         roster = self._publish()
         fleet.each((host for host in new if host not in fleet.workers), lambda host: fleet[host].call("switch"))
         self._reporter.wait(self._pending_agents, READ_LOG)
+        if self._stopped:
+            raise HostError(f"{self._stopped}\n{roll_state.ADVICE}")
         self._reporter.wait(self._address_conflict, ALLOW_VRRP, VRRP_SECONDS)
         WorkerRollout(fleet, self._reporter, pod_network=self._goal.pod_network).run()
         if roster.leaving:
@@ -132,7 +137,7 @@ class Rollout:
 
     def _pending_agents(self) -> Mapping[str, str]:
         reasons = self._fleet.each(self._fleet.with_agent, self._pending_reason)
-        return {name: reason for name, reason in reasons.items() if reason}
+        return {} if self._stopped else {name: reason for name, reason in reasons.items() if reason}
 
     def _pending_reason(self, host: Host) -> str:
         try:
@@ -145,6 +150,9 @@ class Rollout:
             # The host is stuck in a bad release, and only its agent would otherwise start the switch.
             self._silent_since.clear()
             self._fleet[host].call("switch")
+        agent = status["agent"]
+        if agent and agent["template"] == host.release and roll_state.has_failed(agent["message"]):
+            self._stopped = f"{host.name}: {roll_state.find(agent['message'])}"
         return describe(host, status)
 
 
@@ -153,4 +161,6 @@ def describe(host: Host, status: Mapping[str, Any]) -> str:
     agent = status["agent"]
     if status["switching"]:
         return "switching to the new release"
-    return agent_problem(agent) or ("" if agent["template"] == host.release else "waiting for its turn")
+    return agent_problem(agent) or (
+        roll_state.find(agent["message"]) if agent["template"] == host.release else "waiting for its turn"
+    )

@@ -69,6 +69,8 @@ class Configuration(Stored):
     snapshots: Snapshots | None = None
     workers: str = host_configuration.DEFAULT
     """Digest of the workers' configuration, which is a separate object because workers may not read this one."""
+    skipped_checks: tuple[str, ...] = ()
+    """Names of the application checks that must not stop a change."""
 
     def component(self, part: str) -> Component:
         return self.components.get(part, Component())
@@ -111,7 +113,9 @@ class Progress(Stored):
     unfinished: int = 0
     """Number of attempts that have started since a machine last finished one."""
     lease_request: str = ""
-    """Name of the node whose new controller manager must become the leader for a test, or an empty string."""
+    """Name of the node that requests the controller manager's Lease. Only agents of release 0.3.0 use it."""
+    is_checked: bool = False
+    """Whether a control plane node has run the application checks before and after the change."""
     workers_done: bool = False
     failure: Failure | None = None
 

@@ -136,6 +136,8 @@ class AddOnSettings(Group):
     """Install metrics-server, for `kubectl top` and pod autoscaling, unless the cluster already has one."""
     storage: bool = True
     """Install a default StorageClass and its provisioner, unless the cluster already has one."""
+    network_probe: bool = True
+    """Run a small pod on every node, so that `kube-ha status` notices when pods lose the network, Services or DNS."""
     pod_identity: bool = False
     """On AWS: enable IAM roles for service accounts. The OIDC discovery documents need a publicly readable bucket."""
     load_balancers: bool = False

@@ -27,6 +27,7 @@ from kube_ha.control_plane.managed import (
 from kube_ha.control_plane.scenarios import SHAPES, Scenario
 from kube_ha.control_plane.sizing import MAX_NODES
 from kube_ha.control_plane.topology import Topology, managed, plan
+from kube_ha.node.verify.results import Check
 from kube_ha.releases import RELEASES
 from kube_ha.settings import errors as setting_errors
 from kube_ha.settings import existing_network, host_rules, load_balancer, managed_checks, node_pools
@@ -76,7 +77,7 @@ SELF_MANAGED_ONLY: Final = (
     "masters", "etcd", "authentication", "authorities", "keys", "network_plugin", "network_policies",
     "add_ons", "allow_end_of_life", "api_server", "controller_manager", "scheduler", "feature_gates", "files",
     "kubelet", "registries", "proxy", "trusted_certificates", "backups", "schedule_on_control_plane",
-    "expected_nodes",
+    "expected_nodes", "skip_checks",
 )  # fmt: skip
 VERBATIM: Final = ("files", "registries", "backups")
 """Settings that hold passwords or file contents, whose characters must not change."""
@@ -168,6 +169,8 @@ class Settings(Group):
     """HTTP proxy for image pulls and for the API server's outbound requests."""
     trusted_certificates: tuple[File, ...] = ()
     """Paths or contents of CA certificates that containerd and the API server trust, besides the system's."""
+    skip_checks: tuple[str, ...] = ()
+    """Checks of `kube-ha verify` that do not apply to this cluster, and must not stop a change."""
     backups: BackupSettings = BackupSettings()
     """Schedule, retention and second copy of the etcd snapshots."""
     schedule_on_control_plane: bool | None = None
@@ -223,6 +226,13 @@ class Settings(Group):
     """Recipients of alarms."""
     tags: Mapping[str, str] = Field(default_factory=dict)
     """Up to 40 tags for every resource that supports tags. On Google Cloud they are labels."""
+
+    @field_validator("skip_checks")
+    @classmethod
+    def validate_skip_checks(cls, names: tuple[str, ...]) -> tuple[str, ...]:
+        if unknown := [name for name in names if name not in list(Check)]:
+            raise ValueError(f"there is no check {unknown[0]!r}. Choose from {', '.join(Check)}")
+        return names
 
     @field_validator("control_plane")
     @classmethod

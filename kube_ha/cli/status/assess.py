@@ -13,6 +13,7 @@ from kube_ha.node.boot.machine import Role
 from kube_ha.node.configuration import RECONFIGURING
 from kube_ha.node.heartbeat import STALE_SECONDS, Heartbeat
 from kube_ha.node.messages import describe_phase
+from kube_ha.node.verify import roll_state
 
 WORKER: Final = "worker"
 MAX_NAMES: Final = 5
@@ -26,6 +27,8 @@ NEXT_STEPS: Final = {
     "backup-space": "Enlarge the disk of {machine}, or shorten kube-ha:backups.retention",
     "bucket-copy": "Check that {machine} reaches the bucket, and the settings in kube-ha:backups.bucket",
     "changes-proof": "Run `kube-ha snapshot --stack {stack}`, so that point-in-time restores have a new snapshot",
+    "checks-failed": "Revert or correct the change, then run `kube-ha up --stack {stack}`",
+    "checks-pending": "Wait a minute. The update continues when the checks have passed",
     "clock": "Repair time synchronization on {machine}",
     "disk": "Free disk space on {machine}, or give it a larger disk",
     "disk-speed": "Check what else writes to the disk of {machine}, and the disk's IOPS limit",
@@ -39,6 +42,7 @@ NEXT_STEPS: Final = {
     "many-events": "Stop the client that creates the Events. To find the client, run `kubectl get --raw"
     " '/api/v1/events?limit=100'`",
     "many-namespaces": "Stop the client that creates the Namespaces. Find the client in the audit log",
+    "pods-cut-off": "Find the cause with `kube-ha verify --stack {stack} --node NAME`",
     "proof": RETEST,
 }
 """Maps the subject of a node agent's warning to the advice that `kube-ha status` prints with the warning.
@@ -75,13 +79,17 @@ def assess(observed: Observations) -> Report:
         certificate_expiry=min(filter(None, (beat.certificate_expiry for beat in heartbeats.values())), default=None),
         updating=[
             *(machine.name for machine in machines if machine.outdated),
-            *(name for name, beat in heartbeats.items() if beat.message.startswith(RECONFIGURING)),
+            *(name for name, beat in heartbeats.items() if is_changing(beat)),
             *outdated_workers,
             *(part.name for part in observed.parts if part.updating),
         ],
         problems=problems,
         warnings=[*agent_issues(observed.stack, heartbeats, outages=False), *other_warnings(observed, heartbeats)],
     )
+
+
+def is_changing(beat: Heartbeat) -> bool:
+    return beat.message.startswith(RECONFIGURING) or roll_state.PENDING in beat.warnings
 
 
 def declared_machines(declaration: Mapping[str, Any]) -> dict[str, tuple[str, str]]:

@@ -85,6 +85,7 @@ def build(settings: Settings, workers_version: str = "") -> UserConfiguration:
             certificate_names=settings.api_server.cert_sans,
             etcd_options=etcd_options(settings.etcd, etcd_flags),
             host_files=host_files,
+            skipped_checks=settings.skip_checks,
             snapshots=None if is_default_plan else machine_document.snapshots(plan, changes=True),
         ),
         worker_files=host_files,

@@ -36,13 +36,15 @@ def revision(configuration: UserConfiguration, secret: str, *, attempted: str, a
     workers = {"files": configuration.worker_files, "groups": configuration.group_files}
     workers_digest = digest(json.dumps(workers, sort_keys=True)) if any(workers.values()) else DEFAULT
     control_plane = configuration.control_plane.model_copy(update={"workers": workers_digest})
-    content = digest(json.dumps(control_plane.model_dump(mode="json"), sort_keys=True))
+    # Without an empty list of checks, the revisions of release 0.3.0 keep their names.
+    fields = control_plane.model_dump(mode="json", exclude=None if control_plane.skipped_checks else {"skipped_checks"})
+    content = digest(json.dumps(fields, sort_keys=True))
     number, _, attempted_content = (attempted or applied or "0").partition("-")
     is_applied = attempted_content == content and attempted in ("", applied)
     name = f"{int(number) + (not is_applied)}-{content}"
     return Revision(
         name=name,
-        control_plane=json.dumps({**control_plane.model_dump(mode="json"), "revision": name}, sort_keys=True),
+        control_plane=json.dumps({**fields, "revision": name}, sort_keys=True),
         workers=json.dumps({**workers, "digest": workers_digest}, sort_keys=True),
     )
 

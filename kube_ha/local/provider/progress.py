@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 
 from kube_ha.local.provider.view import MachineView
 from kube_ha.node.messages import describe_phase
+from kube_ha.node.verify import roll_state
 
 CONSOLE_LINES = 20
 """Number of console log lines that a timeout error shows for each machine that is not ready."""
@@ -23,7 +24,12 @@ def not_ready_reason(view: MachineView, templates: Mapping[str, str]) -> str | N
     desired_template = templates.get(view.group)
     if desired_template and view.template != desired_template:
         return f"the machine has not booted with its new configuration yet ({describe_status(view)})"
-    return None if view.ready else describe_status(view)
+    return (roll_state.find(view.message) or None) if view.ready else describe_status(view)
+
+
+def has_stopped_update(view: MachineView, templates: Mapping[str, str]) -> bool:
+    """Return whether applications stopped working on a machine with the desired boot configuration."""
+    return roll_state.has_failed(view.message) and templates.get(view.group) == view.template
 
 
 def describe_status(view: MachineView) -> str:

@@ -13,6 +13,7 @@ from kube_ha.local.provider.client import Client
 from kube_ha.local.provider.processors import Ticks, scale_timeout
 from kube_ha.local.provider.specs import MachineGroup, Readiness
 from kube_ha.local.provider.view import MachineView
+from kube_ha.node.verify import roll_state
 
 BOOT_TIMEOUT = 120.0
 """Seconds to wait for cloud-init to start on a group's machines. This takes 2 s on an idle host."""
@@ -83,7 +84,7 @@ class MachineWaiter:
                 seconds=scale_timeout(spec.timeout_seconds),
                 pending_reason=lambda view: progress.not_ready_reason(view, spec.templates),
                 # A failing machine may still recover when the other machines become ready.
-                has_failed=lambda view: False,
+                has_failed=lambda view: progress.has_stopped_update(view, spec.templates),
             ),
         )
 
@@ -98,6 +99,9 @@ class MachineWaiter:
                 last_line = line
                 self._log_status(urn, line)
             seconds = time.monotonic() - start_time
+            stopped = [name for name, reason in missing.items() if roll_state.has_failed(reason)]
+            if stopped and goal.has_failed(views[stopped[0]]):
+                raise WaitError(f"{stopped[0]}: {missing[stopped[0]]}\n{roll_state.ADVICE}")
             if seconds > goal.seconds or any(goal.has_failed(views[name]) for name in missing if name in views):
                 consoles = {name: self._console(goal.network, name) for name in missing if name in views}
                 cpu_usage = Ticks.now().usage_since(ticks)

@@ -4,11 +4,11 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Final, Protocol, runtime_checkable
 
-OUTAGES: Final = frozenset({"leaders", "dns", "kube-proxy"})
+OUTAGES: Final = frozenset({"leaders", "dns", "kube-proxy", "pods-cut-off", "checks-failed"})
 """Names of the agent warnings that indicate an outage inside the cluster.
 
-They cover failures of the leader-elected controllers, cluster DNS and kube-proxy. These can fail even while every
-machine is ready.
+They cover failures of the leader-elected controllers, cluster DNS, kube-proxy and the pods' network. These can fail
+even while every machine is ready.
 """
 
 BROKEN_ROUTE: Final = ""

@@ -6,6 +6,7 @@ from kube_ha.node.agent.backup.restore import Restore
 from kube_ha.node.agent.backup.restore_drill import RestoreDrill
 from kube_ha.node.agent.backup.snapshots import Snapshots
 from kube_ha.node.agent.backup.undelete import Undelete
+from kube_ha.node.agent.configuration.leadership import LeaseRequests
 from kube_ha.node.agent.configuration.rollout import Configure
 from kube_ha.node.agent.etcd.leader_check import LeaderCheck
 from kube_ha.node.agent.etcd.local_proxy import LocalEtcdProxy
@@ -42,6 +43,8 @@ from kube_ha.node.agent.machine.packages import Packages
 from kube_ha.node.agent.machine.session_manager import SessionManager
 from kube_ha.node.agent.machine.volume import Volume
 from kube_ha.node.agent.step import Step
+from kube_ha.node.agent.verify.pod_traffic import PodTraffic
+from kube_ha.node.agent.verify.roll import RollChecks
 from kube_ha.node.boot.machine import Machine
 
 
@@ -77,6 +80,9 @@ def all_steps() -> tuple[Step, ...]:
         KubeletCertificates(),  # Approve the kubelets' serving certificates.
         ClusterHealth(),  # Report broken or deleted add-ons, and recreate them if possible.
         InstalledObjects(),  # Restore the add-ons, roles, bindings and ConfigMaps of kube-ha and kubeadm.
+        PodTraffic(),  # Name the nodes whose pods have lost the network, Services or DNS.
+        LeaseRequests(),  # Leave the controllers' Leases to a node that is being tested.
+        RollChecks(),  # Test that applications work on the first new node of a rolling update.
         Routes(),  # Create pod routes for workers, which run no agent.
         Departed(),  # Delete the Nodes of deleted workers if there is no cloud controller manager.
         ServiceAddresses(),  # Assign IPs to LoadBalancer Services if there is no cloud controller manager.

@@ -85,6 +85,7 @@ class Kubernetes(Document):
     """Whether NetworkPolicies are enforced on the built-in pod network."""
     metrics_server: bool = True
     storage: bool = True
+    network_probe: bool = True
     pod_identity: bool = False
     """Whether pods can assume the AWS IAM role of their service account."""
     load_balancers: bool = False

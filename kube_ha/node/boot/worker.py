@@ -150,8 +150,8 @@ def cloud_config(worker: Worker) -> dict[str, list[Any]]:
         **({"packages": list(worker_files.PACKAGES)} if worker.files else {}),
         "runcmd": [
             ["systemctl", "daemon-reload"],
-            ["systemctl", "enable", PREPARE_UNIT, containerd.UNIT, kubelet.UNIT, *services],
-            ["systemctl", "start", "--no-block", *services],
+            ["systemctl", "enable", PREPARE_UNIT, containerd.UNIT, kubelet.UNIT],
+            ["systemctl", "enable", "--now", "--no-block", *services],
         ],
     }
     if fetches(worker, worker_session_manager.PROGRAM):
@@ -161,7 +161,7 @@ def cloud_config(worker: Worker) -> dict[str, list[Any]]:
 
 def file_entry(path: str, text: str) -> dict[str, str]:
     # Any user can read a unit through systemd. Security audits still require a private file for the kubelet's.
-    is_public = path.startswith(_unit("")) and path != _unit(kubelet.UNIT)
+    is_public = path.startswith("/etc/systemd/") and path != _unit(kubelet.UNIT)
     return {"path": path, **({} if is_public else {"permissions": "0600"}), "content": condensed(text)}
 
 
@@ -321,7 +321,7 @@ set -eu
 umask 077
 SECRET={worker.secret}
 {SECRET_STORES[worker.cloud]}\
-mkdir --parents "$(dirname {JOIN})"
+mkdir -p {JOIN.rpartition("/")[0]}
 cat > {JOIN} <<END
 {compact_json(join(worker))}
 END

@@ -12,6 +12,7 @@ from kube_ha.node.boot.machine import Artifact
 from kube_ha.node.kubernetes import cni
 
 OBTAIN: Final = "/usr/local/sbin/kube-ha-obtain"
+PREFIX: Final = "artifacts/"
 PACKAGES: Final = ("nftables",)
 IMAGES: Final = "/opt/kube-ha/images"
 IMPORT: Final = "ctr --namespace=k8s.io images import --local --label=io.cri-containerd.pinned=pinned"
@@ -27,7 +28,7 @@ def call(file: Artifact, *, own_plugin: bool) -> str:
     binary, because the user's plugin may have installed its own version.
     """
     path = shlex.quote(file.path)
-    obtain = f"obtain {shlex.quote(file.key)} {path}"
+    obtain = f"obtain {shlex.quote(file.key.removeprefix(PREFIX))} {path}"
     return f"{{ [ -e {path} ] || {obtain}; }}" if own_plugin and cni.replaceable(file.path) else obtain
 
 
@@ -51,7 +52,7 @@ def script(cloud: str, bucket: str, files: Sequence[Artifact], *, own_plugin: bo
 set -u
 BUCKET={shlex.quote(bucket)}
 obtain() {{
-  KEY=$1 SHA256=$(echo "$1" | cut -d/ -f2) TARGET=$2 FILE=$2.part
+  KEY={PREFIX}$1 SHA256=${{1%%/*}} TARGET=$2 FILE=$2.part
   ! echo "$SHA256  $TARGET" | sha256sum --check --status 2>/dev/null || return 0
   mkdir -p "${{TARGET%/*}}"
   {FETCH[cloud]} || return 1

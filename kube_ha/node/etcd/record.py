@@ -176,6 +176,7 @@ class Keys:
         self.restore: Final = f"{self._prefix}/restore.json"
         self.lock: Final = f"{self._prefix}/lock.json"
         self.encrypted: Final = f"{self._prefix}/encrypted.json"
+        self.checks: Final = f"{self._prefix}/checks.json"
         self.audit: Final = f"{self._prefix}/audit/"
         self.all_settings: Final = f"{self._prefix}/settings/"
 

@@ -180,7 +180,8 @@ def configure_worker(release: Release, settings: WorkerSettings) -> list[str]:
     for name, text in drop_ins.items():
         write(PATHS.units / f"{name}.d/hosts.conf", f"[Service]\n{text}".encode(), mode=0o644)
     Path(cni.CONFIGURATION).parent.mkdir(parents=True, exist_ok=True)
-    return next(list(command[2:]) for command in config["runcmd"] if command[1] == "enable")
+    enabled = (word for command in config["runcmd"] if command[1] == "enable" for word in command[2:])
+    return [word for word in enabled if not word.startswith("--")]
 
 
 def delete_old_releases(kept: set[Path]) -> None:

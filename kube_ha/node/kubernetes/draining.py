@@ -25,8 +25,7 @@ Wants=network-online.target
 StartLimitIntervalSec=0
 
 [Service]
-Environment=PYTHONUNBUFFERED=1
-ExecStart=/usr/bin/env python3 {PROGRAM} {endpoint} {lifecycle_hook}
+ExecStart=/usr/bin/env python3 -u {PROGRAM} {endpoint} {lifecycle_hook}
 Restart=on-failure
 RestartSec=5
 TimeoutStopSec={worker_drain.SHUTDOWN_SECONDS + 10:.0f}

@@ -32,8 +32,7 @@ After=network.target {containerd.UNIT}
 StartLimitIntervalSec=0
 
 [Service]
-Environment=PYTHONUNBUFFERED=1
-ExecStart=/usr/bin/env python3 {PROGRAM} {address(service_cidr)}
+ExecStart=/usr/bin/env python3 -u {PROGRAM} {address(service_cidr)}
 Restart=always
 RestartSec=1
 

@@ -11,6 +11,9 @@ SECTIONS: Final = {
     Part.SCHEDULER: "scheduler",
 }
 ISSUER: Final = "service-account-issuer"
+AUDIENCES: Final = "api-audiences"
+
+Flags = dict[str, tuple[str, ...]]
 
 
 def add(cluster: dict[str, Any], configuration: Configuration) -> dict[str, Any]:
@@ -20,11 +23,8 @@ def add(cluster: dict[str, Any], configuration: Configuration) -> dict[str, Any]
     for part, key in SECTIONS.items():
         section, component = cluster[key], configuration.component(part)
         flags = dict(component.flags)
-        if ISSUER in flags:
-            # The first issuer is used for new tokens. The tokens of running pods must stay valid.
-            own = [flag["value"] for flag in section["extraArgs"] if flag["name"] == ISSUER]
-            default = f"https://kubernetes.default.svc.{cluster['networking']['dnsDomain']}"
-            flags[ISSUER] = tuple(dict.fromkeys((*flags[ISSUER], *(own or [default]))))
+        if ISSUER in flags or AUDIENCES in flags:
+            flags |= _keep_tokens_valid(flags, cluster)
         section["extraArgs"] = [
             *(flag for flag in section["extraArgs"] if flag["name"] not in flags),
             *({"name": name, "value": value} for name, values in flags.items() for value in values),
@@ -35,6 +35,19 @@ def add(cluster: dict[str, Any], configuration: Configuration) -> dict[str, Any]
         if component.environment:
             section["extraEnvs"] = [{"name": name, "value": value} for name, value in component.environment.items()]
     return cluster
+
+
+def _keep_tokens_valid(flags: Flags, cluster: dict[str, Any]) -> Flags:
+    """Return the user's token flags with kube-ha's values added, so that the tokens of running pods stay valid.
+
+    The first issuer is used for new tokens. Without the flag for audiences, the issuers are the audiences.
+    """
+    own = [flag["value"] for flag in cluster["apiServer"]["extraArgs"] if flag["name"] == ISSUER]
+    default = f"https://kubernetes.default.svc.{cluster['networking']['dnsDomain']}"
+    issuers = tuple(dict.fromkeys((*flags.get(ISSUER, ()), *(own or [default]))))
+    audiences = (*(name for value in flags.get(AUDIENCES, ()) for name in value.split(",") if name), *issuers)
+    complete = {ISSUER: issuers, AUDIENCES: (",".join(dict.fromkeys(audiences)),)}
+    return {name: values for name, values in complete.items() if name in flags}
 
 
 def files(configuration: Configuration) -> dict[str, str]:

@@ -55,6 +55,7 @@ def running(folder: Path, workers: int) -> Iterator["Cluster"]:
         boto3.setup_default_session(aws_access_key_id="role", aws_secret_access_key="role", aws_session_token="role")  # noqa: S106
         patch.setattr(os, "fsync", lambda descriptor: None)
         patch.setattr(heartbeat, "read_member", lambda address: None)
+        patch.setattr(other_machines, "_status", lambda address: {})
         patch.setattr(other_machines, "_ready", lambda entry: True)
         patch.setattr(other_machines, "is_healthy_voter", lambda address: True)
         cluster = Cluster(folder, list(documents.values()), Bucket(lifecycle.inputs["rules"]), patch)

@@ -92,6 +92,7 @@ def no_machines(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: None)
     monkeypatch.setattr(upgrade, "take_verified_snapshot", lambda engine: engine.seen.clear())
     monkeypatch.setattr(upgrade_rollout, "up", lambda engine: engine.up())
+    monkeypatch.setattr(upgrade_rollout, "application_results", lambda _: ())
     monkeypatch.setattr(configuration, "read_namespace", lambda engine, _: engine.config)
     clock = SimpleNamespace(now=0.0)
 

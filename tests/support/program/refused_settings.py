@@ -193,8 +193,8 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"addOns": {"metrics": True}},
-        "kube-ha:addOns.metrics: no such setting. Use one of: autoscaler, loadBalancers, metricsServer, podIdentity,"
-        " storage",
+        "kube-ha:addOns.metrics: no such setting. Use one of: autoscaler, loadBalancers, metricsServer, networkProbe,"
+        " podIdentity, storage",
     ),
     (
         {"addOns": {"podIdentity": True}},

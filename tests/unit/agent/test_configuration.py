@@ -14,11 +14,13 @@ from kube_ha.node.agent.configuration.shared import read_progress
 from kube_ha.node.agent.configuration.workers import Plan, plan
 from kube_ha.node.agent.health import other_machines
 from kube_ha.node.agent.kubernetes import phases
+from kube_ha.node.agent.verify import guard
 from kube_ha.node.boot.machine import Role, Snapshots
 from kube_ha.node.configuration import DESIRED, WORKING, Component, Configuration, Part
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes.host_configuration import ERROR, KUBELET_SETTINGS, LABEL, REGISTRIES, REQUEST
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
+from kube_ha.node.verify.results import Check, failed
 from tests.support.agent.fixtures import context_of, document
 from tests.support.agent.memory_cloud import MemoryCloud
 from tests.support.agent.recorded import MEMBERS, first_master
@@ -76,7 +78,7 @@ class Node:
 @pytest.fixture
 def nodes(tmp_path, monkeypatch):
     monkeypatch.setattr(rollout, "reason_to_wait", lambda *_: "")
-    monkeypatch.setattr(rollout.workers, "advance", lambda _: Plan())
+    monkeypatch.setattr(rollout.workers, "read_plan", lambda _: Plan())
     objects = {WORKING: (OLD.encode(), "0")}
     return [Node(member.name, tmp_path, objects) for member in MEMBERS]
 
@@ -237,3 +239,48 @@ def test_workers_follow_in_growing_batches(workers, ask):
 def test_a_workers_error_stops_the_others():
     workers = [worker("a1", request="new/2", error="new/2 kubelet: bad"), worker("a2")]
     assert plan(workers, "new", "new/2") == Plan(failure=("a1", "kubelet: bad"))
+
+
+def guard_with(monkeypatch, is_broken, has_pods=lambda node: True):
+    """Replace the application checks. Return the list of the nodes on which they ran after a change."""
+    tested = []
+
+    def run_checks(context, node, skipped, patience):
+        tested.append(node)
+        return [failed(Check.DNS, node, "no answer")] if is_broken(node) else []
+
+    passed = frozenset({Check.PODS, Check.DNS})
+    monkeypatch.setattr(guard, "before", lambda _, node: guard.Guard(node, passed if has_pods(node) else frozenset()))
+    monkeypatch.setattr(guard, "run_checks", run_checks)
+    monkeypatch.setattr(rollout.leadership, "take", lambda _, components: tested.extend(components))
+    return tested
+
+
+def test_a_value_that_breaks_applications_is_rolled_back_at_the_first_node(nodes, monkeypatch):
+    tested = guard_with(monkeypatch, lambda _: nodes[0].values == {"2"})
+    failure = deploy(nodes, NEW).failure
+    assert "check `dns` failed on master-1: no answer" in failure.message
+    assert tested == [Part.SCHEDULER, "master-1"]
+    assert [(node.values, len(node.restarts)) for node in nodes] == [({"1"}, 6), ({"1"}, 0), ({"1"}, 0)]
+
+
+def test_the_checks_run_once_at_the_first_node_that_can_run_pods(nodes, monkeypatch):
+    tested = guard_with(monkeypatch, lambda node: node == "master-1", lambda node: node != "master-1")
+    assert deploy(nodes, NEW).count(Role.MASTER) == 3
+    assert tested == [Part.SCHEDULER, "master-2"]
+
+
+@pytest.mark.parametrize(("broken", "changed"), [("", ["a1", "a2", "b1"]), ("a1", ["a1"]), ("b1", ["a1", "a2", "b1"])])
+def test_the_first_worker_of_each_group_is_tested_before_the_next_worker_changes(nodes, monkeypatch, broken, changed):
+    tested, asked = guard_with(monkeypatch, lambda node: node == broken), []
+
+    def read_plan(context):
+        pending = [name for name in ("a1", "a2", "b1") if name not in asked and context.configuration == NEW]
+        return Plan(ask=pending[:1], pending=pending, group=pending[0][0]) if pending else Plan()
+
+    monkeypatch.setattr(rollout.workers, "read_plan", read_plan)
+    monkeypatch.setattr(rollout.workers, "ask", lambda _, names: asked.extend(names))
+    deploy(nodes, NEW)
+    progress = deploy(nodes, NEW)
+    assert (asked, tested[2:]) == (changed, [name for name in changed if name != "a2"])
+    assert (progress.failure.machine if progress.failure else "", progress.workers_done) == (broken, not broken)

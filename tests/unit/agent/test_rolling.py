@@ -17,6 +17,7 @@ from kube_ha.node.agent.step import Context
 from kube_ha.node.boot import size
 from kube_ha.node.etcd.lock import ClusterLock
 from kube_ha.node.etcd.record import Keys, Record, State
+from kube_ha.node.verify import roll_state
 from tests.support.agent.recorded import MEMBERS, RecordingStep, cloud_of, first_master
 from tests.support.rendering.fixtures import with_kubernetes
 
@@ -24,6 +25,20 @@ from tests.support.rendering.fixtures import with_kubernetes
 @pytest.fixture
 def context(tmp_path: Path) -> Context:
     return first_master(tmp_path)
+
+
+@pytest.fixture(autouse=True)
+def messages(monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
+    """A map to which a test adds the status messages of other agents, by name."""
+    by_name: dict[str, str] = {}
+    names = {member.address: member.name for member in MEMBERS}
+
+    def status(address: str) -> dict[str, str]:
+        name = names.get(address, "")
+        return {"machine": name, "template": "old", "message": by_name.get(name, "healthy")}
+
+    monkeypatch.setattr(other_machines, "_status", status)
+    return by_name
 
 
 @pytest.fixture
@@ -56,6 +71,14 @@ def replaced(context: Context, *, whole: bool = True) -> list[str]:
         ended = True
     assert ended is bool(cloud_of(context).replacements)
     return cloud_of(context).replacements
+
+
+def test_failed_checks_on_a_new_node_hold_up_the_update_but_not_a_repair(context, others, messages):
+    messages["master-2"] = roll_state.failure_text("DNS is down")
+    change_template(context)
+    assert replaced(context) == []
+    context.replacement_reason = "the kubelet hangs"
+    assert replaced(context)
 
 
 def test_changed_template_replaces_the_machine_after_its_steps_shut_down(context: Context, others: set[str]) -> None:

@@ -78,7 +78,7 @@ def clock(monkeypatch):
         if fake.events:
             fake.events.pop(0)()
 
-    monkeypatch.setattr("kube_ha.waiting.time", SimpleNamespace(monotonic=lambda: fake.now, sleep=sleep))
+    monkeypatch.setattr("kube_ha.node.waiting.time", SimpleNamespace(monotonic=lambda: fake.now, sleep=sleep))
     return fake
 
 

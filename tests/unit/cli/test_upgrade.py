@@ -11,6 +11,7 @@ from kube_ha.cli import upgrade, upgrade_rollout, upgrade_state
 from kube_ha.cli.engine import EngineError
 from kube_ha.cli.finding import problem
 from kube_ha.cli.refused import RefusedError
+from kube_ha.node.verify.results import Check, Outcome, Result, failed
 from kube_ha.settings import kubernetes_version as versions
 from tests.support.cli.upgrade_stacks import NEWEST, OLDER, WORKER, FakeManagedStack, FakeStack, no_machines, node
 
@@ -30,6 +31,15 @@ def test_upgrade_and_rollback_keep_kubelets_no_newer_than_api_servers(cloud: str
         assert stack.seen[-1] == ({f"v{target}"}, {f"v{target}"})
         if cloud == "aws" or target == OLDER:
             assert all(max(kubelet) <= min(servers) for servers, kubelet in stack.seen)
+
+
+def test_the_workers_keep_their_version_if_the_new_control_plane_breaks_applications(monkeypatch) -> None:
+    runs = iter([[Result(Check.DNS, "master-1", Outcome.PASSED)], [failed(Check.DNS, "master-1", "no answer")]])
+    monkeypatch.setattr(upgrade_rollout, "application_results", lambda _: next(runs))
+    stack = FakeStack(OLDER, cloud="aws")
+    with pytest.raises(EngineError, match=r"(?s)check `dns` failed on master-1.*To roll back"):
+        run(stack, NEWEST)
+    assert stack.seen[-1] == ({f"v{NEWEST}"}, {f"v{OLDER}"})
 
 
 def test_without_a_target_current_and_available_versions_are_printed(capsys: pytest.CaptureFixture[str]) -> None:

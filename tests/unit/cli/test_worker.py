@@ -104,8 +104,8 @@ def test_worker_downloads_only_the_binaries_that_it_needs() -> None:
     assert "BUCKET=prod-aws-5e6f\n" in script
     wanted = re.findall(r"^obtain (.*?)(?: &&)?$", script, re.MULTILINE)
     assert wanted == [
-        "artifacts/0b/cni-bridge /opt/cni/bin/bridge",
-        "artifacts/0a/kubelet /opt/kube-ha/bin/kubelet",
+        "0b/cni-bridge /opt/cni/bin/bridge",
+        "0a/kubelet /opt/kube-ha/bin/kubelet",
     ]
 
 

@@ -13,8 +13,9 @@ from kube_ha.node.agent.cloud import CloudError, NotFoundError
 from kube_ha.node.hosts import sealing
 from kube_ha.node.hosts.release import Entry, HostRole, Roster
 from kube_ha.node.hosts.store.copies import snapshots_to_delete
+from kube_ha.node.verify import roll_state
 
-READY = {"ready": True, "template": "new"}
+READY = {"ready": True, "template": "new", "message": "healthy"}
 BLANK = {"release": "", "switching": False, "agent": None, "has_etcd_data": False}
 RUNNING = {**BLANK, "release": "new", "agent": READY, "has_etcd_data": True}
 
@@ -83,6 +84,14 @@ def test_a_host_whose_agent_cannot_start_is_switched_from_the_workstation(hosts)
     hosts.has_store = True
     hosts.run(is_first=False, a=RUNNING, b={**RUNNING, "release": "bad", "agent": None}, c=RUNNING)
     assert hosts.asked_to("switch") == ["b"]
+
+
+def test_a_host_whose_application_checks_fail_ends_the_rollout_with_the_cause(hosts):
+    hosts.has_store = True
+    stopped = {**RUNNING, "agent": {**READY, "message": roll_state.failure_text("DNS is down")}}
+    waiting_host = {**RUNNING, "release": "old", "agent": {**READY, "template": "old"}}
+    with pytest.raises(HostError, match="a: the update stopped at this machine, because DNS is down"):
+        hosts.run(is_first=False, a=stopped, b=waiting_host, c=waiting_host)
 
 
 def test_a_blocked_port_stops_the_rollout_before_any_host_starts(hosts):

@@ -5,6 +5,7 @@ import pytest
 from kube_ha.node.agent.kubernetes.addons import manifests
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import network_policies
+from kube_ha.node.verify import watch
 from kube_ha.toolchain import cloud_images
 from kube_ha.toolchain.image import container_images
 from tests.support.rendering.fixtures import STACKS
@@ -13,7 +14,8 @@ MASTER = STACKS["production"]
 
 
 def names(machine: Machine) -> set[str]:
-    return {manifest["metadata"]["name"] for manifest in manifests(machine) if manifest["kind"] == "DaemonSet"}
+    daemon_sets = {manifest["metadata"]["name"] for manifest in manifests(machine) if manifest["kind"] == "DaemonSet"}
+    return daemon_sets - set(watch.DAEMON_SETS.values())
 
 
 @pytest.mark.parametrize("machine", STACKS.values(), ids=STACKS)

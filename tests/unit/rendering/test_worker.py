@@ -83,7 +83,7 @@ def test_worker_starts_the_repair_service_if_it_has_the_program(
     written = {file["path"] for file in rendered["write_files"]}
     assert (repairing.PROGRAM in written) is is_inline
     assert (f"/etc/systemd/system/{repairing.UNIT}" in written) is runs
-    assert [repairing.UNIT in command for command in rendered["runcmd"][1:]] == [runs, runs]
+    assert any({"enable", "--now", repairing.UNIT} <= set(command) for command in rendered["runcmd"]) is runs
 
 
 def test_compressed_file_uses_the_cloud_init_encoding() -> None:

@@ -24,7 +24,7 @@ from kube_ha.node.kubernetes.objects import (
     kind,
     without,
 )
-from kube_ha.waiting import wait_until, wait_until_empty
+from kube_ha.node.waiting import wait_until, wait_until_empty
 
 OBJECTS_PER_COMMAND: Final = 100
 RETRY_SECONDS: Final = 180.0

@@ -213,6 +213,11 @@ def endpoint_kubectl(context: Context, timeout_seconds: int = 1) -> Kubectl:
     return _admin_kubectl(context, context.machine.kubernetes.endpoint, timeout_seconds)
 
 
+def admin_kubectl(context: Context, address: str, timeout_seconds: int) -> Kubectl:
+    """Return a client for the API server of the control plane node at `address`."""
+    return _admin_kubectl(context, f"{address}:{API_PORT}", timeout_seconds)
+
+
 def _admin_kubectl(context: Context, address: str, timeout_seconds: int) -> Kubectl:
     binary, kubeconfig = context.paths.binaries / "kubectl", context.paths.root / KUBECONFIG
     return Kubectl(binary, kubeconfig, f"https://{address}", timeout_seconds, tls=partial(_admin_tls, context))

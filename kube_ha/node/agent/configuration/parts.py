@@ -21,7 +21,7 @@ from kube_ha.node.agent.step import Context
 from kube_ha.node.configuration import Part
 from kube_ha.node.etcd.etcd import UNIT, metrics_url
 from kube_ha.node.health import LOAD_BALANCER, grace_period_seconds
-from kube_ha.node.kubernetes import host_configuration
+from kube_ha.node.kubernetes import elections, host_configuration
 from kube_ha.node.kubernetes.host_configuration import START_SECONDS, error_line
 
 POLL_SECONDS: Final = 0.25
@@ -93,8 +93,11 @@ def _replace_static_pod(context: Context, part: Part, *, testing: bool) -> str |
         # The load balancer must use this node again before the next node stops.
         return pod.stay(LOAD_BALANCER[context.machine.cloud].detection_seconds)
     if testing and part is Part.CONTROLLER_MANAGER and leadership.is_first_node(context):
-        with leadership.requested(context):
-            pod.wait(lambda: None if leadership.is_leader(context) else "not the leader", leadership.REQUEST_SECONDS)
+        if elections.of_component(part, context.configuration.component(part)) is not None:
+            with leadership.requested(context):
+                pod.wait(
+                    lambda: None if leadership.is_leader(context) else "not the leader", leadership.REQUEST_SECONDS
+                )
         return pod.stay(LEADING_SECONDS)
     return pod.stay(0 if is_api_server else STANDBY_SECONDS)
 

@@ -15,10 +15,13 @@ from kube_ha.node.agent.configuration import leadership, parts, state, trial, wo
 from kube_ha.node.agent.configuration.readiness import reason_to_wait
 from kube_ha.node.agent.configuration.shared import note, read_configuration, read_progress, update_progress
 from kube_ha.node.agent.configuration.state import State
+from kube_ha.node.agent.configuration.worker_guard import WorkerGuard
 from kube_ha.node.agent.etcd.member import cluster
 from kube_ha.node.agent.health.rolling import PURPOSE as REPLACEMENT
 from kube_ha.node.agent.kubernetes import phases
+from kube_ha.node.agent.kubernetes.static_pods import ELECTED
 from kube_ha.node.agent.step import Context, Step
+from kube_ha.node.agent.verify import guard
 from kube_ha.node.boot import size
 from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.configuration import DESIRED, RECONFIGURING, WORKING, Configuration, Failure, Part, Progress
@@ -51,7 +54,7 @@ class Configure(Step):
         self._pending = False
         self._finished: tuple[str, float] = ("", 0.0)
         """The last revision whose rollout has ended, and when that was checked."""
-        self._stepped_aside: tuple[str, str] = ("", "")
+        self._worker_guard = WorkerGuard("")
 
     def applies(self, machine: Machine) -> bool:
         return machine.role is not Role.BALANCER
@@ -94,8 +97,9 @@ class Configure(Step):
                 return False
             progress = report(context, revision)
             self._pending = target(context, desired, progress) is not None
-            self._step_aside(context, revision, progress)
-            if self._pending or not advance_workers(context, revision, progress):
+            if self._worker_guard.revision != revision:
+                self._worker_guard = WorkerGuard(revision)
+            if self._pending or not advance_workers(context, revision, progress, self._worker_guard):
                 return True
             self._finished = (revision, time.monotonic())
         return False
@@ -106,17 +110,6 @@ class Configure(Step):
             with suppress(CloudError, LockedError):
                 self._change(context)
         return None
-
-    def _step_aside(self, context: Context, revision: str, progress: Progress) -> None:
-        request = (revision, progress.lease_request)
-        is_foreign = progress.lease_request not in ("", context.machine.name) and request != self._stepped_aside
-        if not is_foreign or context.machine.role is not Role.MASTER:
-            return
-        self._stepped_aside = request
-        # A node that died during its test has left its request behind, but no longer holds the lock.
-        lock, _ = context.lock.read()
-        if lock is not None and lock.holder == progress.lease_request:
-            leadership.step_aside(context, revision)
 
     def _change(self, context: Context) -> None:
         if (desired := read_configuration(context, DESIRED)) is None:
@@ -132,26 +125,49 @@ class Configure(Step):
             note(context, revision, f"waiting, because {reason}")
             return
         with context.lock.hold_while_alive(PURPOSE, LOCK_SECONDS):
+            check = self._check_before(context, revision) if new is desired else None
             # The previous holder may have rejected the revision, or left a machine unhealthy.
             if target(context, desired, read_progress(context, revision)) != new or reason_to_wait(context, changed):
                 return
             if new is not desired or begin_attempt(context, revision):
-                self._attempt(context, revision, new, changed)
+                self._attempt(context, revision, new, changed, check)
 
-    def _attempt(self, context: Context, revision: str, new: Configuration, changed: list[Part]) -> None:
+    @staticmethod
+    def _check_before(context: Context, revision: str) -> guard.Guard | None:
+        """Run the application checks, if this is the first control plane node that tries the revision."""
+        progress = read_progress(context, revision)
+        if context.machine.role is not Role.MASTER or progress.is_checked or progress.failure is not None:
+            return None
+        note(context, revision, "testing which application checks pass before the change")
+        return guard.before(context, context.machine.name)
+
+    def _attempt(
+        self, context: Context, revision: str, new: Configuration, changed: list[Part], check: guard.Guard | None
+    ) -> None:
+        def run_checks() -> str | None:
+            if check is None:
+                return None
+            with suppress(CloudError):
+                note(context, revision, f"{message}: testing whether applications still work")
+            if check.has_pods:
+                leadership.take(context, [part for part in changed if part in ELECTED])
+            return check.failure(context)
+
         message = f"{RECONFIGURING} {', '.join(changed)}"
         note(context, revision, message)
         context.announce(self.name, message)
         context.reconfiguring = True
         try:
-            failure = trial.attempt(context, new, self._apply)
+            failure = trial.attempt(context, new, self._apply, run_checks)
         finally:
             context.reconfiguring = False
         phases.mark_current(context)
         outcome = f"rejected it and rolled back. {failure.message}" if failure else "applied it"
         context.log(self.name, f"tried revision {new.revision or 'default'}, {outcome}")
         report(context, revision)
-        update_progress(context, revision, lambda _: {"unfinished": 0})
+        # If this node could run no pod, the next node runs the checks.
+        is_checked = check is not None and check.has_pods
+        update_progress(context, revision, lambda old: {"unfinished": 0, "is_checked": old.is_checked or is_checked})
 
 
 def begin_attempt(context: Context, revision: str) -> bool:
@@ -204,7 +220,9 @@ def report(context: Context, revision: str) -> Progress:
     return progress
 
 
-def advance_workers(context: Context, revision: str, progress: Progress) -> bool:
+def advance_workers(
+    context: Context, revision: str, progress: Progress, worker_guard: WorkerGuard | None = None
+) -> bool:
     """Bring the workers to this node's configuration once the control plane is done. Return whether all is done."""
     machine = context.machine
     if machine.role is not Role.MASTER:
@@ -215,7 +233,12 @@ def advance_workers(context: Context, revision: str, progress: Progress) -> bool
         is_done = progress.control_plane_done(masters, 0 if machine.carries_member else members)
         if not is_done or machine.name not in progress.applied:
             return False
-    plan = workers.advance(context)
+    if progress.failure is not None or progress.workers_done or worker_guard is None:
+        plan = workers.advance(context)
+    elif machine.name == min(name for name, role in progress.applied.items() if role is Role.MASTER):
+        plan = worker_guard.advance(context)
+    else:
+        return False
     if progress.failure is not None:
         return not plan.pending
     if plan.failure is not None:

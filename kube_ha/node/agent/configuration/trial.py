@@ -1,6 +1,6 @@
 """Try a new configuration on this machine, and return to the working configuration if a part fails."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from kube_ha.node.agent.configuration import state
@@ -9,6 +9,7 @@ from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.configuration import Configuration, Failure, Part
 from kube_ha.node.kubernetes import host_configuration
+from kube_ha.node.messages import describe_error
 
 
 class Apply(Protocol):
@@ -25,8 +26,10 @@ def switch(context: Context, configuration: Configuration) -> None:
         host_configuration.sync(context.paths.root, configuration.host_files)
 
 
-def attempt(context: Context, new: Configuration, apply: Apply) -> Failure | None:
-    """Apply `new` one part at a time. If a part fails, undo all changes and return the failure."""
+def attempt(
+    context: Context, new: Configuration, apply: Apply, check: Callable[[], str | None] = lambda: None
+) -> Failure | None:
+    """Apply `new` one part at a time, then call `check`. If either fails, undo all changes and return the failure."""
     working = context.configuration
     parts = working.changed_parts(new, context.machine)
     state.save(context, State(working=working, touched=tuple(parts)))
@@ -36,16 +39,17 @@ def attempt(context: Context, new: Configuration, apply: Apply) -> Failure | Non
         for part in parts:
             done.append(part)
             if (error := apply(context, part, testing=True)) is not None:
+                error = f"{part}: {error}"
                 break
         else:
-            state.save(context, State(working=new))
-            state.delete_unused_files(context)
-            return None
+            if (error := check()) is None:
+                state.save(context, State(working=new))
+                state.delete_unused_files(context)
+                return None
     except Exception as exception:
         # Whatever went wrong, such as a full disk, the machine must not stay on a half-applied configuration.
-        error = str(exception) or type(exception).__name__
-    message = f"{done[-1]}: {error}" if done else error
-    failure = Failure(revision=new.revision, machine=context.machine.name, message=message)
+        error = ": ".join([*done[-1:], describe_error(exception)])
+    failure = Failure(revision=new.revision, machine=context.machine.name, message=error)
     try:
         state.save(context, State(working=working, touched=tuple(parts), failure=failure))
     finally:

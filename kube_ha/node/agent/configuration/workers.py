@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 from kube_ha.node.agent.base.kubectl import METADATA, local_kubectl
@@ -23,6 +23,8 @@ class Plan:
     """Names of the workers that have not applied the configuration yet."""
     failure: tuple[str, str] | None = None
     """Name and error message of a worker that rejected the configuration."""
+    group: str = field(default="", compare=False)
+    """Name of the group of the workers in `ask`."""
 
 
 def plan(workers: Sequence[nodes.Node], digest: str, request: str) -> Plan:
@@ -47,22 +49,33 @@ def plan(workers: Sequence[nodes.Node], digest: str, request: str) -> Plan:
     size = sum(_group(node) == group for node in workers)
     done = size - sum(_group(node) == group for node in outdated)
     room = max(1, min(done, int(BATCH_SHARE * size))) - len(asked)
-    ask = [nodes.name(node) for node in waiting if _group(node) == group][: max(room, 0)]
-    return Plan(ask=ask, pending=[nodes.name(node) for node in pending])
+    next_names = [nodes.name(node) for node in waiting if _group(node) == group][: max(room, 0)]
+    return Plan(ask=next_names, pending=[nodes.name(node) for node in pending], group=group)
 
 
 def advance(context: Context) -> Plan:
     """Ask the next workers to apply the same revision as this node. Raises `ReadError` and `KubectlError`."""
+    result = read_plan(context)
+    ask(context, result.ask)
+    return result
+
+
+def read_plan(context: Context) -> Plan:
     kubectl, digest = local_kubectl(context, 5), context.configuration.workers
     first = kubectl.read("/api/v1/nodes", accept=METADATA, labelSelector=f"{LABEL},{LABEL}!={digest}")
     if not (first or {}).get("items"):
         return Plan()
-    request = f"{digest}/{context.configuration.revision}"
-    result = plan(kubectl.read_items("/api/v1/nodes", labelSelector=LABEL), digest, request)
-    if result.ask:
-        patch = json.dumps({"metadata": {"annotations": {REQUEST: request}}})
-        kubectl("patch", "nodes", *result.ask, "--type=merge", f"--patch={patch}")
-    return result
+    return plan(kubectl.read_items("/api/v1/nodes", labelSelector=LABEL), digest, _request(context))
+
+
+def ask(context: Context, names: Sequence[str]) -> None:
+    if names:
+        patch = json.dumps({"metadata": {"annotations": {REQUEST: _request(context)}}})
+        local_kubectl(context, 5)("patch", "nodes", *names, "--type=merge", f"--patch={patch}")
+
+
+def _request(context: Context) -> str:
+    return f"{context.configuration.workers}/{context.configuration.revision}"
 
 
 def _group(node: nodes.Node) -> str:

@@ -55,6 +55,11 @@ def control_plane_addresses(context: Context) -> list[str]:
     return [entry["address"] for entry in entries if entry["role"] == Role.MASTER]
 
 
+def control_plane_statuses(context: Context) -> list[dict[str, Any]]:
+    """Return the status of each other control plane node whose agent responds."""
+    return [status for status in map(_status, control_plane_addresses(context)) if status]
+
+
 def _registrations(context: Context, stack: size.Size | None) -> list[dict[str, Any]]:
     """Return each machine's registration (name, role and address), which its agent wrote to the bucket.
 
@@ -98,9 +103,14 @@ def is_healthy_voter(address: str) -> bool:
 
 
 def _ready(entry: dict[str, str]) -> bool:
+    status = _status(entry["address"])
+    return bool(status.get("ready") and status.get("fit", True))
+
+
+def _status(address: str) -> dict[str, Any]:
+    """Return the status of the agent at `address`, or an empty mapping if it does not respond."""
     try:
-        with urllib.request.urlopen(f"http://{entry['address']}:{AGENT_PORT}/status", timeout=2) as response:
-            status = json.loads(response.read())
-            return bool(status["ready"] and status.get("fit", True))
-    except (OSError, ValueError, KeyError):
-        return False
+        with urllib.request.urlopen(f"http://{address}:{AGENT_PORT}/status", timeout=2) as response:
+            return dict(json.loads(response.read()))
+    except (OSError, ValueError):
+        return {}

@@ -18,6 +18,7 @@ from kube_ha.node.agent.health.other_machines import describe_unhealthy, is_heal
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.kubernetes.api_server import not_ready
 from kube_ha.node.agent.step import Context, NotYetError
+from kube_ha.node.agent.verify import roll
 from kube_ha.node.boot import size
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.etcd.etcd import metrics_url
@@ -162,6 +163,8 @@ class Rolling:
         if self._is_removed() or self._must_wait_for_others():
             return
         with lock.hold(PURPOSE, LOCK_SECONDS):
+            if reason == TEMPLATE_CHANGED:
+                roll.before_leaving(context)
             # Check again with the lock held, because the previous holder may have left a machine unhealthy.
             if self._must_wait_for_others():
                 return
@@ -245,13 +248,17 @@ class Rolling:
     def _must_wait_for_others(self) -> bool:
         if self._never_served():
             return False
-        if others := describe_unhealthy(self._context) or self._without_network():
+        if others := describe_unhealthy(self._context) or self._without_network() or self._unverified():
             self._context.log.changed(
                 "rolling",
                 f"this machine must be replaced because {self._reason()}. It is waiting until all other"
                 f" machines are healthy: {others}",
             )
         return bool(others)
+
+    def _unverified(self) -> str:
+        """Return why the application checks of a new node hold up this machine. They never hold up a repair."""
+        return "" if self._context.replacement_reason else roll.reason_to_wait(self._context)
 
     def _without_network(self) -> str:
         """Return a message that names the other control plane nodes without the user's CNI plugin.

@@ -31,6 +31,7 @@ from kube_ha.node.kubernetes import (
     monitoring,
     network_policies,
 )
+from kube_ha.node.verify import watch
 
 CHECK_SECONDS: Final = 60.0
 UNHEALTHY_CHECK_SECONDS: Final = 5.0
@@ -205,6 +206,7 @@ def manifests(machine: Machine) -> list[dict[str, Any]]:
         *cloud_controller.manifests(machine),
         *network_policies.manifests(machine),
         *monitoring.manifests(machine),
+        *watch.manifests(machine),
     ]
 
 
@@ -263,6 +265,7 @@ def apply_objects(kubectl: Kubectl, machine: Machine) -> None:
     storage.replace_foreign_class(kubectl, machine)
     optional = [add_on.changes(kubectl, machine) for add_on in (metrics, storage, aws_addons)]
     unwanted = [] if network_policies.enforced(machine) else network_policies.objects()
+    unwanted += [] if machine.kubernetes.network_probe else watch.objects(machine.kubernetes.dns_domain)
     kubectl.apply([*manifests(machine), *chain.from_iterable(to_apply for to_apply, _ in optional)])
     if to_delete := [*unwanted, *chain.from_iterable(to_delete for _, to_delete in optional)]:
         kubectl.delete(to_delete)

@@ -86,8 +86,8 @@ def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> Threa
     """Start the status server in a background thread.
 
     It serves `/status` as JSON and `/metrics` for Prometheus. It also serves `/readyz`, which a cloud load balancer
-    uses if the user has a health check script. It uses plain HTTP on all addresses, because no response contains a
-    secret.
+    uses if the user has a health check script, and `/source`, which shows a test pod whether it is masqueraded. It uses
+    plain HTTP on all addresses, because no response contains a secret.
     """
 
     class Handler(BaseHTTPRequestHandler):
@@ -106,6 +106,8 @@ def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> Threa
                 self.send_error(503) if reason else self._answer("text/plain", "ok")
             elif self.path == "/status" and reporter.last_status is not None:
                 self._answer("application/json", json.dumps(asdict(reporter.last_status)))
+            elif self.path == "/source":
+                self._answer("text/plain", self.client_address[0])
             else:
                 self.send_error(404)
 

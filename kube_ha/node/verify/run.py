@@ -1,0 +1,325 @@
+"""Test a cluster as an application uses it. The workstation and the agents both run this code."""
+
+import json
+import secrets
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any, Final, Protocol
+
+from kube_ha.node.agent.kubernetes import nodes
+from kube_ha.node.kubernetes.containerd import SANDBOX_IMAGE
+from kube_ha.node.verify import objects, probe, probe_pod, results, starting, tasks
+from kube_ha.node.verify.results import Check, Outcome, Result
+from kube_ha.node.verify.starting import Obstacle, Snapshot
+from kube_ha.node.verify.target import Target, choose, exclusion
+from kube_ha.node.verify.tasks import Site, Task
+
+POLL_SECONDS: Final = 0.5
+MAX_EXTENSIONS: Final = 4
+"""Longest wait for one stage, as a multiple of the patience."""
+KINDS: Final = "deployments,pods,services,networkpolicies,persistentvolumeclaims"
+DEFAULT_CLASS: Final = "storageclass.kubernetes.io/is-default-class"
+ON_NODE: Final = (Check.LOGS, Check.EXEC, *tasks.CHECKS)
+"""The checks that need the test pods of a Node."""
+
+
+class ApiError(Exception):
+    """A kubectl command failed."""
+
+
+class Kubectl(Protocol):
+    def __call__(self, *arguments: str, stdin: str | None = None) -> str:
+        """Run kubectl as an administrator, and return its output. Raises `ApiError`."""
+
+
+class Patience:
+    """A deadline that starts again whenever the observed state changes, so that a slow cluster is not a broken one."""
+
+    def __init__(self, seconds: float) -> None:
+        self._seconds, self._started = seconds, time.monotonic()
+        self._changed = self._started
+        self._seen: list[object] = []
+
+    def wait(self, state: object = None) -> bool:
+        """Pause before the next attempt. Return False if the time is up."""
+        now = time.monotonic()
+        if state not in self._seen:
+            self._seen.append(state)
+            self._changed = now
+        if now > min(self._changed + self._seconds, self._started + MAX_EXTENSIONS * self._seconds):
+            return False
+        time.sleep(POLL_SECONDS if now - self._changed < 10 else 4 * POLL_SECONDS)
+        return True
+
+
+class Verification:
+    """One run of the checks."""
+
+    def __init__(self, kubectl: Kubectl, target: Target, progress: Callable[[str], None] = lambda _: None) -> None:
+        self._kubectl, self._target, self._progress = kubectl, target, progress
+        self.namespace = f"kube-ha-verify-{secrets.token_hex(4)}"
+        self.node_count = 0
+        self.is_deleted = True
+        """Whether the namespace does not exist, or its deletion has been requested."""
+        self._scope = f"--namespace={self.namespace}"
+        self._pending: list[Mapping[str, Any]] = []
+        self._create_error = ""
+        self._keeps_volumes = False
+
+    def run(self) -> list[Result]:
+        """Run the checks, and request the deletion of their objects. Raises `ApiError` if the API does not answer."""
+        try:
+            found = list(self._checks())
+        finally:
+            self._delete()
+        skipped = self._target.skipped
+        return [
+            *(result for result in found if result.check not in skipped),
+            *(Result(check, "", Outcome.NOT_APPLICABLE, "it is skipped") for check in sorted(skipped)),
+        ]
+
+    def _checks(self) -> Iterator[Result]:
+        target = self._target
+        self._sweep()
+        all_nodes = self._read("nodes")
+        chosen, self.node_count = choose(all_nodes, target), len(all_nodes)
+        for node in all_nodes:
+            if (reason := exclusion(node, target)) and (not target.nodes or nodes.name(node) in target.nodes):
+                yield from self._without_pods(Result(Check.PODS, nodes.name(node), Outcome.NOT_APPLICABLE, reason))
+        if not chosen:
+            yield Result(Check.VOLUME, "", Outcome.NOT_APPLICABLE, "no node may run a test pod")
+            return
+        no_volume = self._why_no_volume()
+        # Applications use their volumes on workers.
+        volume_node = chosen[0] if target.nodes else min(chosen, key=nodes.has_agent)
+        self._pending = [
+            *objects.for_nodes(chosen, target),
+            *(() if no_volume else objects.for_volume(volume_node, target)),
+        ]
+        self._progress(f"starting test pods on {len(chosen)} nodes")
+        apps = {app: nodes.name(node) for index, node in enumerate(chosen) for app in _apps(index)}
+        snapshot, obstacles = self._await_pods(list(apps), target.patience_seconds)
+        sites = []
+        for index, name in enumerate(map(nodes.name, chosen)):
+            if obstacle := next((obstacles[app] for app in _apps(index) if app in obstacles), None):
+                yield from self._without_pods(obstacle.result(Check.PODS, name))
+            else:
+                yield Result(Check.PODS, name, Outcome.PASSED)
+                sites.append(_site(snapshot, index, name))
+        if sites:
+            self._progress("testing the network, Services, DNS and the API")
+            yield from self._from_pods(sites, all_nodes, snapshot)
+        if no_volume:
+            yield Result(Check.VOLUME, "", Outcome.NOT_APPLICABLE, no_volume)
+        elif sites:
+            yield self._volume()
+        else:
+            is_deliberate = all(obstacle.is_deliberate for obstacle in obstacles.values())
+            yield Result(Check.VOLUME, "", Outcome.NOT_APPLICABLE if is_deliberate else Outcome.NOT_RUN, "no pod runs")
+
+    @staticmethod
+    def _without_pods(pods: Result) -> Iterator[Result]:
+        yield pods
+        outcome = Outcome.NOT_RUN if pods.outcome is Outcome.FAILED else pods.outcome
+        yield from (Result(check, pods.node, outcome, "no test pod runs") for check in ON_NODE)
+
+    def _read(self, *arguments: str) -> list[dict[str, Any]]:
+        patience = Patience(self._target.patience_seconds / 3)
+        while True:
+            try:
+                return list(_parse(self._kubectl("get", *arguments, "--output=json"))["items"])
+            except ApiError:
+                if not patience.wait():
+                    raise
+
+    def _sweep(self) -> None:
+        if names := objects.left_behind(self._read("namespaces", f"--selector={objects.LABEL}")):
+            with suppress(ApiError):
+                self._kubectl("delete", "namespaces", *names, "--wait=false")
+
+    def _why_no_volume(self) -> str:
+        if Check.VOLUME in self._target.skipped:
+            return "skipped"
+        classes = self._read("storageclasses")
+        defaults = [item for item in classes if item["metadata"].get("annotations", {}).get(DEFAULT_CLASS) == "true"]
+        if not defaults:
+            return "there is no default StorageClass"
+        # Kubernetes uses the newest default.
+        default = max(defaults, key=lambda item: item["metadata"]["creationTimestamp"])
+        self._keeps_volumes = default.get("reclaimPolicy") == "Retain"
+        is_manual = default["provisioner"] == "kubernetes.io/no-provisioner"
+        return "the default StorageClass does not create volumes" if is_manual else ""
+
+    def _create(self) -> None:
+        """Create the objects. After an error that is not a policy's decision, the next call tries again."""
+        if not self._pending:
+            return
+        items = [objects.namespace(self.namespace, self._target), *self._pending]
+        options = ("--server-side", "--validate=false", "--filename=-", self._scope)
+        self.is_deleted = False
+        try:
+            self._kubectl("apply", *options, stdin=json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+        except ApiError as error:
+            self._create_error = str(error)
+            if not starting.DENIED.search(self._create_error):
+                return
+        self._pending = []
+
+    def _await_pods(self, apps: Sequence[str], seconds: float) -> tuple[Snapshot, dict[str, Obstacle]]:
+        """Wait for the pods of these Deployments. Return the last state, and the obstacle of each missing pod."""
+        patience, image = Patience(seconds), self._target.image or SANDBOX_IMAGE
+        while True:
+            self._create()
+            snapshot = Snapshot(self._read(KINDS, self._scope), self._create_error)
+            obstacles = {app: obstacle for app in apps if (obstacle := snapshot.obstacle(app, image))}
+            if all(obstacle.is_deliberate for obstacle in obstacles.values()):
+                return snapshot, obstacles
+            # The rest of a text can have the names of new pods.
+            if not patience.wait({app: obstacle.text.partition(":")[0] for app, obstacle in obstacles.items()}):
+                break
+        events = Snapshot(self._read("events", self._scope))
+        for app, obstacle in obstacles.items():
+            if warning := events.last_warning(app):
+                obstacles[app] = replace(obstacle, text=f"{obstacle.text}. Last event: {warning}")
+        return snapshot, obstacles
+
+    def _from_pods(self, sites: list[Site], all_nodes: Sequence[nodes.Node], snapshot: Snapshot) -> Iterator[Result]:
+        target = self._target
+        refused = {
+            Check.POLICY: snapshot.missing("NetworkPolicy", objects.POLICY),
+            Check.SERVICES: snapshot.missing("Service", sites[0].server_name),
+        }
+        omitted = {*target.skipped, *(check for check, obstacle in refused.items() if obstacle)}
+
+        def test(site: Site) -> dict[Task, str] | Obstacle:
+            planned = [task for task in tasks.plan(site, sites, all_nodes, target) if task.check not in omitted]
+            return self._run_tasks(site, planned)
+
+        pool = ThreadPoolExecutor(2 * len(sites))
+        try:
+            logs, tests = pool.map(self._logs, sites), pool.map(test, sites)
+            outcomes = {site.node: outcome for site, outcome in zip(sites, tests, strict=True)}
+            yield from logs
+        finally:
+            # After an interrupt, the threads end when they see that the namespace is deleted.
+            pool.shutdown(wait=False)
+        errors = {node: outcome for node, outcome in outcomes.items() if isinstance(outcome, dict)}
+        for node, outcome in outcomes.items():
+            if isinstance(outcome, Obstacle):
+                yield outcome.result(Check.EXEC, node)
+                is_deliberate = outcome.is_deliberate or Check.EXEC in target.skipped
+                kind = Outcome.NOT_APPLICABLE if is_deliberate else Outcome.NOT_RUN
+                yield from (Result(check, node, kind, "it needs `kubectl exec`") for check in tasks.CHECKS)
+            else:
+                yield Result(Check.EXEC, node, Outcome.PASSED)
+        for result in tasks.judge(errors, outcomes.keys() - errors.keys(), target):
+            obstacle = refused.get(result.check)
+            yield obstacle.result(result.check, result.node) if obstacle else result
+
+    def _logs(self, site: Site) -> Result:
+        patience = Patience(self._target.patience_seconds)
+        while True:
+            try:
+                if probe.STARTED in self._kubectl(
+                    "logs", site.client, f"--container={probe_pod.CONTAINER}", self._scope
+                ):
+                    return Result(Check.LOGS, site.node, Outcome.PASSED)
+                error = "a line that the pod has written is missing"
+            except ApiError as exception:
+                error = starting.quote(str(exception))
+            if Check.LOGS in self._target.skipped or self.is_deleted or not patience.wait():
+                return results.failed(Check.LOGS, site.node, f"a pod's log cannot be read: {error}")
+
+    def _run_tasks(self, site: Site, planned: Sequence[Task]) -> dict[Task, str] | Obstacle:
+        """Return each task's error, or why no command runs in the pod. Rules and names take a moment to appear."""
+        patience = Patience(self._target.patience_seconds / 2)
+        errors: dict[Task, str] = {}
+        pending = list(planned)
+        while True:
+            try:
+                errors |= self._exec(site, pending)
+            except ApiError as error:
+                if starting.DENIED.search(str(error)):
+                    return starting.refusal(str(error))
+                if Check.EXEC in self._target.skipped or self.is_deleted or not patience.wait():
+                    return Obstacle(f"`kubectl exec` fails: {starting.quote(str(error))}")
+                continue
+            pending = [task for task in pending if not tasks.is_settled(task, errors[task], self._target)]
+            if not pending or self.is_deleted or not patience.wait(len(pending)):
+                return errors
+
+    def _exec(self, site: Site, planned: Sequence[Task]) -> dict[Task, str]:
+        command = probe_pod.command("test", json.dumps({index: task.call for index, task in enumerate(planned)}))
+        output = self._kubectl("exec", site.client, f"--container={probe_pod.CONTAINER}", self._scope, "--", *command)
+        errors = _parse(output)
+        return {task: errors[str(index)] for index, task in enumerate(planned)}
+
+    def _volume(self) -> Result:
+        self._progress("waiting for a volume")
+        # A cloud creates and attaches a disk without any change to the pod.
+        snapshot, obstacles = self._await_pods([objects.VOLUME], 2 * self._target.patience_seconds)
+        claim = snapshot.find("PersistentVolumeClaim", objects.VOLUME)
+        if claim is None and (refusal := snapshot.missing("PersistentVolumeClaim", objects.VOLUME)):
+            return refusal.result(Check.VOLUME, "")
+        if (obstacle := obstacles.get(objects.VOLUME)) is None:
+            return Result(Check.VOLUME, "", Outcome.PASSED)
+        if claim and claim["status"].get("phase") != "Bound":
+            event = "".join(obstacle.text.partition(". Last event")[1:])
+            obstacle = replace(obstacle, text=f"a claim got no volume{event}")
+        node = (snapshot.pod(objects.VOLUME) or {"spec": {}})["spec"].get("nodeName")
+        text = f"{obstacle.text} (on {node})" if node else obstacle.text
+        return replace(obstacle, text=text, advice=None).result(Check.VOLUME, "")
+
+    def _delete(self) -> None:
+        if self.is_deleted:
+            return
+        self._progress("deleting the test pods")
+        if self._keeps_volumes:
+            with suppress(ApiError):
+                for name in self._volume_names():
+                    self._kubectl("patch", name, '--patch={"spec":{"persistentVolumeReclaimPolicy":"Delete"}}')
+        with suppress(ApiError):
+            self._kubectl("delete", "namespace", self.namespace, "--wait=false", "--ignore-not-found")
+            self.is_deleted = True
+            # The namespace controller would start only after 5 s.
+            self._kubectl("delete", "deployments,persistentvolumeclaims", "--all", "--wait=false", self._scope)
+
+    def _volume_names(self) -> list[str]:
+        query = f'{{.items[?(@.spec.claimRef.namespace=="{self.namespace}")].metadata.name}}'
+        names = self._kubectl("get", "persistentvolumes", f"--output=jsonpath={query}").split()
+        return [f"persistentvolume/{name}" for name in names]
+
+    def await_deletion(self) -> list[str]:
+        """Wait until the namespace and its volume are gone. Return the objects that still exist."""
+        patience, lookup = Patience(self._target.patience_seconds), ("--ignore-not-found", "--output=name")
+        remaining = [f"namespace/{self.namespace}"]
+        while self.is_deleted:
+            with suppress(ApiError):
+                remaining = self._kubectl("get", "namespace", self.namespace, *lookup).split() or self._volume_names()
+            if not remaining or not patience.wait(remaining):
+                break
+        return remaining
+
+
+def _apps(index: int) -> tuple[str, str]:
+    return objects.client(index), objects.server(index)
+
+
+def _site(snapshot: Snapshot, index: int, node: str) -> Site:
+    client, server = (snapshot.pod(app) or {} for app in _apps(index))
+    client_service, server_service = (
+        (snapshot.find("Service", app) or {}).get("spec", {}).get("clusterIP", "") for app in _apps(index)
+    )
+    address = server["status"]["podIP"]
+    return Site(node, client["metadata"]["name"], client_service, address, server_service, objects.server(index))
+
+
+def _parse(output: str) -> dict[str, Any]:
+    """Parse the JSON object in kubectl's output. Azure's `command invoke` puts warnings before it."""
+    try:
+        return dict(json.JSONDecoder().raw_decode(output, output.index("{"))[0])
+    except ValueError:
+        raise ApiError(f"kubectl's output is not complete JSON: {starting.quote(output)}") from None
