@@ -83,7 +83,7 @@ def test_all_ready_is_false_without_machines_or_with_an_unready_machine() -> Non
 
 def test_timeout_error_names_the_unready_machine_and_its_status(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(replacement, "TIMEOUT_SECONDS", 0.0)
-    with pytest.raises(RefusedError, match="master-1: phase waits for etcd"):
+    with pytest.raises(RefusedError, match="master-1: phase: waits for etcd"):
         replacement.wait_for_machines(lambda: [view("master-1", 1, ready=False)], replacement.all_ready)
 
 
