@@ -1,6 +1,6 @@
 """Restore a node's kernel settings, nftables rules and pod bridge after another program has removed or altered them.
 
-A check starts no process, and reads only /proc, /sys, two files and netlink. Workers run this file as a program, so it
+A check starts no process, and reads only /proc, two files and netlink. Workers run this file as a program, so it
 uses only the standard library. Agents import it.
 
     kube-ha-repair SYSCTL=VALUE ...
@@ -40,6 +40,8 @@ ERROR, DONE = 2, 3
 TABLE_NAME, TABLE_FLAGS = 1, 2
 CHAIN_NAME, CHAIN_HOOK, CHAIN_POLICY = 3, 4, 5
 RULE_CHAIN, RULE_EXPRESSIONS = 2, 4
+NETLINK_ROUTE, GET_LINK = 0, 18
+LINK_ADDRESS, LINK_NAME, LINK_MASTER = 1, 3, 10
 
 
 class RepairError(Exception):
@@ -63,18 +65,28 @@ def query(kind: int, table: str, names: Mapping[int, str]) -> Iterator[Attribute
     body = struct.pack("=BBH", FAMILIES[family], 0, 0)
     for number, text in {TABLE_NAME: name, **names}.items():
         body += struct.pack("=HH", 5 + len(text), number) + text.encode() + bytes(4 - len(text) % 4)
-    flags = REQUEST | (DUMP if kind == GET_RULE else ACK)
-    with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, NETLINK_NETFILTER) as kernel:
+    return netlink(NETLINK_NETFILTER, kind, DUMP if kind == GET_RULE else ACK, body, header_size=4)
+
+
+def links() -> dict[str, Attributes]:
+    """Return the network devices by name. In a container, /sys can show those of another network namespace."""
+    found = netlink(NETLINK_ROUTE, GET_LINK, DUMP, bytes(16), header_size=16)
+    return {link[LINK_NAME][:-1].decode(errors="replace"): link for link in found}
+
+
+def netlink(protocol: int, kind: int, flags: int, body: bytes, header_size: int) -> Iterator[Attributes]:
+    """Send a request to the kernel, and yield the attributes that follow the protocol's header in each answer."""
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, protocol) as kernel:
         kernel.settimeout(10)
-        kernel.send(struct.pack("=IHHII", 16 + len(body), kind, flags, 0, 0) + body)
+        kernel.send(struct.pack("=IHHII", 16 + len(body), kind, REQUEST | flags, 0, 0) + body)
         data = b""
         while data := data or kernel.recv(1 << 16):
             length, message_type = struct.unpack_from("=IH", data)
             if message_type in (ERROR, DONE):
                 if (code := -struct.unpack_from("=i", data, 16)[0]) not in (0, errno.ENOENT):
-                    raise OSError(code, f"cannot read the nftables table {table}: {os.strerror(code)}")
+                    raise OSError(code, f"the kernel did not list its rules or devices: {os.strerror(code)}")
                 return
-            attributes, rest, data = {}, data[20:length], data[length + 3 & ~3 :]
+            attributes, rest, data = {}, data[16 + header_size : length], data[length + 3 & ~3 :]
             while rest:
                 size, number = struct.unpack_from("=HH", rest)
                 attributes[number & 0x3FFF], rest = rest[4:size], rest[size + 3 & ~3 :]
@@ -194,21 +206,22 @@ class Bridge:
         self._ports: set[str] = set()
 
     def keep(self, own_range: IPv4Network) -> None:
-        folder = Path("/sys/class/net", BRIDGE)
-        ports, is_routed = {port.name for port in folder.glob("brif/*")}, has_route(own_range, BRIDGE)
+        devices = links()
+        is_routed = BRIDGE in devices and has_route(own_range, BRIDGE)
+        index = struct.pack("=I", socket.if_nametoindex(BRIDGE) if BRIDGE in devices else 0)
+        ports = {name for name, link in devices.items() if link.get(LINK_MASTER) == index}
         if own_range != self._range:
             # No pod has started in this range yet.
             if not is_routed:
                 return
             self._range, self._ports = own_range, set()
-        detached = self._ports - ports
         # The port of a deleted pod no longer exists.
-        detached &= {name for _, name in socket.if_nameindex()} if detached else set()
+        detached = (self._ports - ports) & devices.keys()
         if is_routed and not detached:
-            self._mac, self._ports = (folder / "address").read_text().strip(), ports
+            self._mac, self._ports = devices[BRIDGE][LINK_ADDRESS].hex(":"), ports
             return
         commands = [
-            *([] if folder.exists() else [f"link add {BRIDGE} type bridge"]),
+            *([] if BRIDGE in devices else [f"link add {BRIDGE} type bridge"]),
             # The pods have cached the MAC address of their gateway.
             f"link set {BRIDGE} address {self._mac} up",
             f"address replace {own_range[1]}/{own_range.prefixlen} brd + dev {BRIDGE}",

@@ -12,14 +12,12 @@ from typing import Any, Final, Protocol
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.kubernetes.containerd import SANDBOX_IMAGE
 from kube_ha.node.verify import objects, probe, probe_pod, results, starting, tasks
+from kube_ha.node.verify.patience import Patience, reconnection_deadline
 from kube_ha.node.verify.results import Check, Outcome, Result
 from kube_ha.node.verify.starting import Obstacle, Snapshot
 from kube_ha.node.verify.target import Target, choose, exclusion
 from kube_ha.node.verify.tasks import Site, Task
 
-POLL_SECONDS: Final = 0.5
-MAX_EXTENSIONS: Final = 4
-"""Longest wait for one stage, as a multiple of the patience."""
 KINDS: Final = "deployments,pods,services,networkpolicies,persistentvolumeclaims"
 DEFAULT_CLASS: Final = "storageclass.kubernetes.io/is-default-class"
 ON_NODE: Final = (Check.LOGS, Check.EXEC, *tasks.CHECKS)
@@ -35,26 +33,6 @@ class Kubectl(Protocol):
         """Run kubectl as an administrator, and return its output. Raises `ApiError`."""
 
 
-class Patience:
-    """A deadline that starts again whenever the observed state changes, so that a slow cluster is not a broken one."""
-
-    def __init__(self, seconds: float) -> None:
-        self._seconds, self._started = seconds, time.monotonic()
-        self._changed = self._started
-        self._seen: list[object] = []
-
-    def wait(self, state: object = None) -> bool:
-        """Pause before the next attempt. Return False if the time is up."""
-        now = time.monotonic()
-        if state not in self._seen:
-            self._seen.append(state)
-            self._changed = now
-        if now > min(self._changed + self._seconds, self._started + MAX_EXTENSIONS * self._seconds):
-            return False
-        time.sleep(POLL_SECONDS if now - self._changed < 10 else 4 * POLL_SECONDS)
-        return True
-
-
 class Verification:
     """One run of the checks."""
 
@@ -68,6 +46,7 @@ class Verification:
         self._pending: list[Mapping[str, Any]] = []
         self._create_error = ""
         self._keeps_volumes = False
+        self._reconnected_at = 0.0
 
     def run(self) -> list[Result]:
         """Run the checks, and request the deletion of their objects. Raises `ApiError` if the API does not answer."""
@@ -85,6 +64,9 @@ class Verification:
         target = self._target
         self._sweep()
         all_nodes = self._read("nodes")
+        # A managed cluster may hide its metrics.
+        with suppress(ApiError):
+            self._reconnected_at = reconnection_deadline(self._kubectl("get", "--raw=/metrics/slis"))
         chosen, self.node_count = choose(all_nodes, target), len(all_nodes)
         for node in all_nodes:
             if (reason := exclusion(node, target)) and (not target.nodes or nodes.name(node) in target.nodes):
@@ -178,7 +160,8 @@ class Verification:
             if all(obstacle.is_deliberate for obstacle in obstacles.values()):
                 return snapshot, obstacles
             # The rest of a text can have the names of new pods.
-            if not patience.wait({app: obstacle.text.partition(":")[0] for app, obstacle in obstacles.items()}):
+            state = {app: obstacle.text.partition(":")[0] for app, obstacle in obstacles.items()}
+            if not patience.wait(state, at_least_until=self._reconnected_at):
                 break
         events = Snapshot(self._read("events", self._scope))
         for app, obstacle in obstacles.items():
@@ -248,8 +231,11 @@ class Verification:
                     return Obstacle(f"`kubectl exec` fails: {starting.quote(str(error))}")
                 continue
             pending = [task for task in pending if not tasks.is_settled(task, errors[task], self._target)]
-            if not pending or self.is_deleted or not patience.wait(len(pending)):
-                return errors
+            late = [task for task in pending if task.check in tasks.NEED_A_WATCH]
+            # Another kind of failure does not go away, so a rollback must not wait.
+            deadline = self._reconnected_at if late == pending else 0.0
+            if not pending or self.is_deleted or not patience.wait(len(pending), at_least_until=deadline):
+                return errors | dict.fromkeys(late if time.monotonic() < self._reconnected_at else (), tasks.UNDECIDED)
 
     def _exec(self, site: Site, planned: Sequence[Task]) -> dict[Task, str]:
         command = probe_pod.command("test", json.dumps({index: task.call for index, task in enumerate(planned)}))

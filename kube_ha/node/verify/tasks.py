@@ -20,6 +20,10 @@ CHECKS: Final = (
     Check.MASQUERADE,
 )
 """The checks that run inside a pod."""
+NEED_A_WATCH: Final = (Check.SERVICES, Check.DNS, Check.POLICY)
+"""The checks that pass only after a program on the Node has seen the test's new objects."""
+UNDECIDED: Final = "the API server has just started, and its clients may not have reconnected yet"
+"""Error of such a check in a run that another failure has ended early."""
 PEERS: Final = 3
 """Number of other Nodes that each Node's pod contacts."""
 
@@ -132,6 +136,8 @@ def _result(check: Check, node: str, errors: Mapping[Task, str], target: Target)
     if not errors:
         return Result(check, node, Outcome.NOT_APPLICABLE, _why_no_task(check, target))
     for task, error in errors.items():
+        if error == UNDECIDED:
+            return Result(check, node, Outcome.NOT_RUN, error)
         if error.startswith(probe.NOT_APPLICABLE):
             return Result(check, node, Outcome.NOT_APPLICABLE, error.removeprefix(probe.NOT_APPLICABLE))
         if error and check is Check.POLICY and not target.enforces_policies:

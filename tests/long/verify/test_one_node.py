@@ -27,6 +27,7 @@ def stack(clone):
         update(stack)
         assert '"applicationChecks": "passed"' in stack.pulumi("stack", "export").output
         stack.up()
+        assert read_json(stack, "status", "--wait")[0] == 0
         yield stack
     finally:
         stack.down()
@@ -82,7 +83,7 @@ def test_an_interrupted_run_leaves_nothing_behind(stack, number):
     eventually(lambda: "deployment.apps/volume" in everything(stack), lambda: everything(stack), 120)
     os.killpg(process.pid, number)
     output, _ = process.communicate(timeout=300)
-    assert process.returncode == 130, output
+    assert process.returncode == -signal.SIGINT, output
     assert everything(stack) <= before
 
 

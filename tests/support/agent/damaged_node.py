@@ -24,7 +24,7 @@ from kube_ha.node.kubernetes.kernel import SYSCTLS
 PODS, OWN_PODS, SERVICES = "10.244.0.0/16", "10.244.1.0/24", "10.96.0.0/16"
 CONFLIST = node_repair.CNI_FILES[1].lstrip("/")
 NETWORK = """
-mount -t sysfs sysfs /sys
+mkdir devices; mount -t sysfs sysfs devices  # As in a container, /sys shows the devices of the host.
 mount -t tmpfs tmpfs /run
 ip link set lo up
 ip link add cni0 address 02:00:00:00:00:01 up type bridge
@@ -51,12 +51,12 @@ ADD_ONS = {
 STATE = """
 nft list table ip kube-ha
 cat /proc/sys/net/ipv4/ip_forward /proc/sys/net/netfilter/nf_conntrack_tcp_timeout_syn_sent
-cat /sys/class/net/cni0/address /sys/class/net/cni0/brif/veth[23]/hairpin_mode etc/cni/net.d/* etc/kube-ha/*
+cat devices/class/net/cni0/address devices/class/net/cni0/brif/veth[23]/hairpin_mode etc/cni/net.d/* etc/kube-ha/*
 ip -4 -brief address show dev cni0 | grep -o '10.*'
 """
 OVERLAY_STATE = """
 nft list table ip kube-ha-hosts
-cat /sys/class/net/kube-ha0/address /sys/class/net/kube-ha0/mtu /sys/class/net/kube-ha0/flags
+cat devices/class/net/kube-ha0/address devices/class/net/kube-ha0/mtu devices/class/net/kube-ha0/flags
 cat /proc/sys/net/ipv4/conf/kube-ha0/proxy_arp /proc/sys/net/ipv4/neigh/kube-ha0/proxy_delay
 bridge fdb show dev kube-ha0 | sort
 ip route show 10.244.0.0/16

@@ -1,0 +1,52 @@
+"""A check waits for clients that are reconnecting to a new API server, and no longer than necessary."""
+
+import json
+from types import SimpleNamespace
+
+import pytest
+
+from kube_ha.node.verify import patience, run
+from kube_ha.node.verify.results import Check, Outcome
+from kube_ha.node.verify.target import Target
+
+NODE = {"metadata": {"name": "a"}, "spec": {}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}
+START = 1.8e9
+
+
+def running(app):
+    metadata = {"name": app, "labels": {"app": app}, "creationTimestamp": ""}
+    status = {"podIP": "10.244.0.5", "conditions": [{"type": "Ready", "status": "True"}]}
+    return [
+        {"kind": kind, "metadata": metadata, "spec": {"clusterIP": "10.96.0.5"}, "status": status}
+        for kind in ("Deployment", "Pod", "Service")
+    ]
+
+
+@pytest.mark.parametrize(
+    ("uptime", "broken_until", "expected", "seconds"),
+    [
+        (10, {"resolve": 110}, {Check.DNS: Outcome.PASSED}, 110),
+        (10, {"resolve": 999}, {Check.DNS: Outcome.FAILED}, 125),
+        (3600, {"resolve": 110}, {Check.DNS: Outcome.FAILED}, 23),
+        (10, {"resolve": 110, "api": 999}, {Check.DNS: Outcome.NOT_RUN, Check.API: Outcome.FAILED}, 23),
+    ],
+)
+def test_only_a_young_api_server_extends_the_wait(monkeypatch, uptime, broken_until, expected, seconds):
+    now = [0.0]
+    clock = SimpleNamespace(monotonic=lambda: sum(now), time=lambda: START + uptime + sum(now), sleep=now.append)
+    for module in (patience, run):
+        monkeypatch.setattr(module, "time", clock)
+
+    def kubectl(verb, subject, *rest, stdin=None):
+        if verb == "exec":
+            calls = json.loads(rest[-1]).items()
+            return json.dumps({key: "no answer" * (sum(now) < broken_until.get(call[0], 0)) for key, call in calls})
+        items = {"nodes": [NODE], run.KINDS: [*running("client-0"), *running("server-0")]}
+        is_metrics = subject == "--raw=/metrics/slis"
+        return (
+            f"process_start_time_seconds {START:e}\n" if is_metrics else json.dumps({"items": items.get(subject, [])})
+        )
+
+    results = run.Verification(kubectl, Target(skipped=[Check.LOGS, Check.POLICY])).run()
+    assert {result.check: result.outcome for result in results if result.check in expected} == expected
+    assert sum(now) == pytest.approx(seconds, abs=3)
