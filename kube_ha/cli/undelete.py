@@ -47,7 +47,7 @@ class UndeleteOptions:
 def undelete(engine: Engine, options: UndeleteOptions) -> int:
     """Run `kube-ha undelete`: list the deleted objects, ask for confirmation, and recreate them.
 
-    Return the exit status, which is 1 if nothing was recovered, or if an object or a workload's pod is still missing.
+    Return the exit status, which is 1 if an object or a workload's pod is still missing.
 
     Raises:
         RefusedError: No object was selected, no snapshot contains it, or the user did not confirm.
@@ -70,7 +70,8 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
             "Nothing was recovered. To use another point in time, add --at TIME. `kube-ha changes` shows when"
             " objects were deleted. To also revert changed objects, add --overwrite"
         )
-        return 1
+        exists = any(line.startswith(object_recovery.EXISTING) for line in preview.report)
+        return 0 if exists and is_complete(preview) else 1
     if not options.yes:
         confirm(engine.cluster, "restore these objects")
     state = State(preview.snapshot, preview.revision)
@@ -82,10 +83,14 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
     if result.report[0].endswith("nothing"):
         console.print("Nothing was recovered, because the cluster changed after the preview. Run this command again")
         return 1
-    if result.earlier_revision or any(line.startswith(FAILURES) for line in result.report):
+    if not is_complete(result):
         console.print("The recovery is incomplete. The report above names each cause and the next step")
         return 1
     return 0
+
+
+def is_complete(response: Response) -> bool:
+    return not response.earlier_revision and not any(line.startswith(FAILURES) for line in response.report)
 
 
 @dataclass(frozen=True)

@@ -216,8 +216,7 @@ def undelete(
 ) -> int:
     """Recover deleted objects without restoring the rest of the cluster.
 
-    Waits for the pods of the recovered workloads. The exit code is 1 if nothing was recovered, or if an object or a pod
-    is still missing.
+    Waits for the pods of the recovered workloads. The exit code is 1 if an object or a pod is still missing.
 
     Parameters
     ----------

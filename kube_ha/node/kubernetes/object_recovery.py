@@ -90,6 +90,7 @@ PER_POD: Final = frozenset({CLAIM, "ResourceClaim", "CiliumEndpoint.cilium.io"})
 NAME: Final = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
 OBJECT: Final = re.compile(r"[A-Za-z0-9][-A-Za-z0-9.]*/[^/\0]+")
 ACCOUNT_NAME: Final = "kubernetes.io/service-account.name"
+EXISTING: Final = "already in the cluster"
 NOT_READ: Final = "not read"
 """Start of the report line for a type whose selected objects could not be read, and are therefore not recovered."""
 
@@ -132,7 +133,7 @@ class Revival:
     @property
     def remarks(self) -> list[str]:
         """Report lines that account for all objects which are not recovered unchanged."""
-        groups = {"left to their controllers": self.remade, "already in the cluster": self.existing}
+        groups = {"left to their controllers": self.remade, EXISTING: self.existing}
         return [*(f"{label}: {count_kinds(objects)}" for label, objects in groups.items() if objects), *self.left]
 
 

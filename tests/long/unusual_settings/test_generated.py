@@ -72,7 +72,9 @@ def cases(seed, count):
     for group in groups:
         generator.shuffle(group)
     mixed = [case for row in zip(*groups, strict=False) for case in row]
-    return [pytest.param(settings, id=name) for name, settings in mixed[:count]]
+    # Cases of one component follow each other, so that most updates restart only that component.
+    ordered = sorted(mixed[:count], key=lambda case: next(iter(case[1])), reverse=True)
+    return [pytest.param(settings, id=name) for name, settings in ordered]
 
 
 @pytest.fixture(scope="module")

@@ -31,7 +31,7 @@ def run(monkeypatch):
         def respond(storage, kind, *, revision, carry_out, **_):
             hint = (earlier or {}).get(revision, 0)
             carried_out.extend([revision] * carry_out)
-            lines = report if carry_out else ("would recover nothing" if hint else preview,)
+            lines = report if carry_out else tuple(("would recover nothing" if hint else preview).splitlines())
             return Response(id="r", snapshot=SNAPSHOT.name, report=lines, revision=revision, earlier_revision=hint)
 
         history = SimpleNamespace(backwards=lambda: reversed(changes), base_snapshot=lambda _: SNAPSHOT)
@@ -62,6 +62,12 @@ def test_secret_is_recovered_from_before_its_deletion_began(run, changes, earlie
 def test_nothing_to_recover_is_a_failure(run):
     assert run([removal(30)], preview="would recover nothing") == (1, [])
     assert run([removal(30)], report=("recovered nothing",)) == (1, [29])
+
+
+def test_a_repeated_command_succeeds_once_the_pods_run(run):
+    preview = "would recover nothing\nalready in the cluster: 1 Deployment"
+    assert run([removal(30)], preview=preview) == (0, [])
+    assert run([removal(30)], preview=f"{preview}\nnot running: Deployment shop/web: 0 of 2 pods") == (1, [])
 
 
 @pytest.mark.parametrize(

@@ -25,6 +25,7 @@ from kube_ha.node.etcd.snapshots import Request, RequestKind, Response
 from kube_ha.node.kubernetes import object_recovery
 from kube_ha.node.kubernetes.object_recovery import Revival
 from kube_ha.node.kubernetes.objects import full_title, is_terminating
+from kube_ha.node.messages import describe_error
 
 MAX_SNAPSHOTS_SEARCHED: Final = 4
 """Maximum number of snapshots, starting with the newest, in which to search for a deleted object."""
@@ -65,7 +66,7 @@ def handle_request(context: Context, request: Request, kind: RequestKind = Reque
     try:
         return HANDLERS[kind](context, request)
     except Exception as error:
-        return Response(id=request.id, error=" ".join(str(error).split()) or type(error).__name__)
+        return Response(id=request.id, error=" ".join(describe_error(error).split()))
 
 
 def undelete(context: Context, request: Request) -> Response:
