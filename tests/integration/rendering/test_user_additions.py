@@ -43,7 +43,7 @@ def values(pod, flag):
             API_SERVER,
             {"goaway-chance": ["0.002"], "allow-privileged": ["false"]},
         ),
-        (flags(api_audiences=["b", "a"]), API_SERVER, {"api-audiences": ["b", "a"]}),
+        (flags(api_audiences=["b", "a"]), API_SERVER, {"api-audiences": [f"b,a,{ISSUERS[1]}"]}),
         (flags(service_account_issuer=ISSUERS[0]), API_SERVER, {"service-account-issuer": ISSUERS}),
         (
             flags(enable_admission_plugins="AlwaysPullImages"),

@@ -79,7 +79,7 @@ def test_aws_worker_reads_the_join_token_from_secrets_manager(tmp_path: Path, ac
         program(tmp_path / name, answer)
     # A stock image has no Kubernetes directory.
     join = tmp_path / "kubernetes" / "join.json"
-    script = rendered[worker.COMPLETE].replace(worker.JOIN, str(join))
+    script = rendered[worker.COMPLETE].replace(str(Path(worker.JOIN).parent), str(join.parent))
     subprocess.run(["sh", "-c", script], env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, check=True)
     assert join.stat().st_mode & 0o777 == 0o600
     written = join.read_text()
