@@ -6,6 +6,7 @@ from typing import Any, Final
 from kube_ha.components.registry import Cloud, Management
 
 CONTROL_PLANES: Final = {f"kube-ha:{cloud}:ControlPlane" for cloud in Cloud}
+STACK: Final = "pulumi:pulumi:Stack"
 STASH: Final = "pulumi:index:Stash"
 LOCAL_PACKAGES = {"pulumi", "kube-ha", "local", "tls", "random"}
 """Pulumi packages that create nothing in a real cloud. Their resources exist only on this host or in the Pulumi state.
@@ -25,6 +26,11 @@ Resource = dict[str, Any]
 def is_local(resources: Sequence[Resource]) -> bool:
     """Return whether the stack has no resources outside this host."""
     return {resource["type"].split(":")[0] for resource in resources} <= LOCAL_PACKAGES
+
+
+def has_endpoint(resources: Sequence[Resource]) -> bool:
+    """Return whether a completed update has exported the API's endpoint."""
+    return any(resource["type"] == STACK and resource.get("outputs", {}).get("endpoint") for resource in resources)
 
 
 def control_plane_inputs(resources: Sequence[Resource]) -> dict[str, Any] | None:

@@ -87,7 +87,9 @@ def up(engine: Engine, *, yes: bool = False, tests_applications: bool = True) ->
     node_identities.block_metadata_access(engine, previous_resources)
     is_remote = uses_remote_kubectl(engine, path)
     direct, status = (False, 0) if is_remote else show_nodes(engine, path)
-    if tests_applications and status == 0 and not stack_state.saved_settings(previous_resources):
+    # A user's program may export no endpoint, and the first release saved no settings.
+    is_new = not (stack_state.has_endpoint(previous_resources) or stack_state.saved_settings(previous_resources))
+    if tests_applications and status == 0 and is_new:
         status = test_applications(engine)
     if is_remote:
         return status

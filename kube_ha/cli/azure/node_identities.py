@@ -8,6 +8,7 @@ import json
 from collections.abc import Sequence
 from typing import Final
 
+from kube_ha.cli import stack_state
 from kube_ha.cli.azure.command_invoke import admin_kubectl
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
@@ -15,7 +16,7 @@ from kube_ha.cli.stack_state import Resource
 from kube_ha.policy.clusters import AKS
 from kube_ha.toolchain.progress import print_info
 
-STACK: Final = "pulumi:pulumi:Stack"
+STACK: Final = stack_state.STACK
 EXEMPT_NAMESPACES: Final = ("kube-system", "dataprotection-microsoft")
 """Namespaces of the AKS add-ons and the backup agent, which need the metadata service to log in."""
 
@@ -40,7 +41,7 @@ def block_metadata_access(engine: Engine, before: Sequence[Resource]) -> None:
 
     `before` lists the stack's resources before this update. Do nothing if an earlier update has completed.
     """
-    if any(resource["type"] == STACK and resource.get("outputs", {}).get("endpoint") for resource in before):
+    if stack_state.has_endpoint(before):
         return
     if not any(resource["type"] == AKS for resource in engine.resources()):
         return

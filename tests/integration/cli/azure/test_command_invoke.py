@@ -119,10 +119,11 @@ def test_upgrade_checks_run_through_azure(
 def test_new_cluster_blocks_pod_access_to_node_identities(engine: Any, az: Az, tmp_path: Path) -> None:
     """The policy must match the one that docs/managed.md gives for existing clusters."""
     copy_manifest = f"for word; do case $word in /*.json) cp $word {tmp_path}/sent;; esac; done"
-    az_calls = az(f"{copy_manifest}; {invoke_result(0, '')}")
+    az_calls = az(f"{copy_manifest}; {invoke_result(0, json.dumps({'items': []}))}")
     engine.made.clear()
     assert up.up(engine) == 0
     assert "--command kubectl apply --filename=typed.json" in az_calls()[0]
+    assert any("kubectl get namespaces --selector=kube-ha/verify" in call for call in az_calls()), "the checks run"
     sent = json.loads((tmp_path / "sent").read_text())
     assert sent["spec"]["egressDeny"] == [{"toCIDR": ["169.254.169.254/32"]}]
     assert sent["spec"]["enableDefaultDeny"] == {"egress": False, "ingress": False}, (
