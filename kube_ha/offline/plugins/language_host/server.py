@@ -129,7 +129,8 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
 
     def Cancel(self, request: empty_pb2.Empty, context: Context) -> empty_pb2.Empty:
         self.children.terminate_all()
-        threading.Timer(EXIT_DELAY_SECONDS, os._exit, [0]).start()
+        # On a busy machine, the response can take longer than the delay. Count from the end of the call.
+        context.add_callback(threading.Timer(EXIT_DELAY_SECONDS, os._exit, [0]).start)
         return empty_pb2.Empty()
 
 
