@@ -11,6 +11,7 @@ from typing import Any, Final, Protocol
 
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.kubernetes.containerd import SANDBOX_IMAGE
+from kube_ha.node.kubernetes.storage_class import default_class_names
 from kube_ha.node.verify import objects, probe, probe_pod, results, starting, tasks
 from kube_ha.node.verify.patience import Patience, reconnection_deadline
 from kube_ha.node.verify.results import Check, Outcome, Result
@@ -19,7 +20,6 @@ from kube_ha.node.verify.target import Target, choose, exclusion
 from kube_ha.node.verify.tasks import Site, Task
 
 KINDS: Final = "deployments,pods,services,networkpolicies,persistentvolumeclaims"
-DEFAULT_CLASS: Final = "storageclass.kubernetes.io/is-default-class"
 ON_NODE: Final = (Check.LOGS, Check.EXEC, *tasks.CHECKS)
 """The checks that need the test pods of a Node."""
 
@@ -126,7 +126,8 @@ class Verification:
         if Check.VOLUME in self._target.skipped:
             return "skipped"
         classes = self._read("storageclasses")
-        defaults = [item for item in classes if item["metadata"].get("annotations", {}).get(DEFAULT_CLASS) == "true"]
+        names = default_class_names(classes)
+        defaults = [item for item in classes if item["metadata"]["name"] in names]
         if not defaults:
             return "there is no default StorageClass"
         # Kubernetes uses the newest default.

@@ -1,15 +1,14 @@
 """Explain why a test pod is not running. This module does no I/O."""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Final
 
+from kube_ha.node.kubernetes.objects import Object, conditions, is_terminating
 from kube_ha.node.verify import results
 from kube_ha.node.verify.objects import LABEL
 from kube_ha.node.verify.results import Advice, Check, Outcome, Result
-
-Object = Mapping[str, Any]
 
 DENIED: Final = re.compile(
     r"denied (the )?request|violates PodSecurity|(exceeded|failed) quota|image policy webhook backend denied"
@@ -45,10 +44,6 @@ def refusal(message: str) -> Obstacle:
     return Obstacle(f"the API server did not create the test's objects: {quote(message)}", results.NO_POD)
 
 
-def condition(item: Object, kind: str) -> Object:
-    return next((entry for entry in item.get("status", {}).get("conditions", ()) if entry["type"] == kind), {})
-
-
 class Snapshot:
     """The objects in a test namespace at one moment."""
 
@@ -77,12 +72,12 @@ class Snapshot:
         if (deployment := self.find("Deployment", app)) is None:
             return self.missing("Deployment", app)
         if (pod := self.pod(app)) is None:
-            message = condition(deployment, "ReplicaFailure").get("message")
+            message = conditions(deployment, "True").get("ReplicaFailure", {}).get("message")
             return refusal(message) if message else Obstacle("a new Deployment got no pod", results.NO_POD)
         if _is_ready(pod):
             return None
         if not pod["spec"].get("nodeName"):
-            if message := condition(pod, "PodScheduled").get("message"):
+            if message := conditions(pod, "False").get("PodScheduled", {}).get("message"):
                 return Obstacle(f"a pod was not scheduled: {quote(message)}", results.NO_ROOM)
             return Obstacle("no scheduler has looked at a new pod", results.NO_SCHEDULER)
         return _container_obstacle(pod, image)
@@ -102,7 +97,7 @@ class Snapshot:
 
 
 def _is_ready(pod: Object) -> bool:
-    return condition(pod, "Ready").get("status") == "True" and "deletionTimestamp" not in pod["metadata"]
+    return "Ready" in conditions(pod, "True") and not is_terminating(pod)
 
 
 def _container_obstacle(pod: Object, image: str) -> Obstacle:
@@ -121,5 +116,5 @@ def _container_obstacle(pod: Object, image: str) -> Obstacle:
             return Obstacle(f"a container exited: {quote(reason)}")
         if waiting.get("message"):
             return Obstacle(f"a container was not created: {quote(waiting['message'])}")
-    has_sandbox = condition(pod, "PodReadyToStartContainers").get("status") == "True"
+    has_sandbox = "PodReadyToStartContainers" in conditions(pod, "True")
     return Obstacle("a pod did not become ready" if has_sandbox else "a pod was scheduled, but did not start")

@@ -19,6 +19,7 @@ from kube_ha.node.agent.kubernetes import nodes, static_pods
 from kube_ha.node.agent.kubernetes.leases import CONTROLLER_MANAGER, LEASES, release_lease
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Machine, Role
+from kube_ha.node.waiting import wait_until
 
 REQUEST_SECONDS: Final = 30.0
 """Longest time for which the other nodes hold back their components."""
@@ -127,6 +128,4 @@ class LeaseRequests(PeriodicStep):
 
 
 def _wait(is_done: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + REQUEST_SECONDS
-    while not is_done() and time.monotonic() < deadline:
-        time.sleep(POLL_SECONDS)
+    wait_until(is_done, REQUEST_SECONDS, POLL_SECONDS)
