@@ -20,7 +20,7 @@ from kube_ha.places import adapt_commands
 TYPE: Final = "kube-ha:index:Configuration"
 APPLIED: Final = "configurationRevision"
 """Key under which the saved settings hold the name of the last revision that every machine applied."""
-POLL_SECONDS: Final = 2.0
+POLL_SECONDS: Final = 1.0
 STALLED_SECONDS: Final = 1800.0
 """Time without any progress after which the update fails. The same update may first replace all machines."""
 

@@ -51,7 +51,8 @@ class Loop:
                 self._last_healthy_at = started
             tick_fast = not healthy and started - self._last_healthy_at < FAST_TICK_PERIOD_SECONDS
             pause = (FAST_TICK_SECONDS if tick_fast else TICK_SECONDS) - (time.monotonic() - started)
-            time.sleep(max(pause, 0.1))
+            self._context.wake.wait(max(pause, 0.1))
+            self._context.wake.clear()
 
     def once(self) -> bool:
         """Run one iteration and return whether all steps are complete and healthy."""

@@ -1,5 +1,6 @@
 """The base class of the agent's steps, and the context that they receive."""
 
+import threading
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -105,6 +106,8 @@ class Context:
     """Summaries of all Nodes by name, or None while the agent has no watch. See `kubernetes/node_watch.py`."""
     announce: Callable[[str, str], None] = lambda phase, message: None
     """Function that reports this machine as not ready, for a step that is about to block the main loop."""
+    wake: threading.Event = field(default_factory=threading.Event)
+    """Event with which a background task ends the main loop's pause."""
     booted_with: Machine = field(init=False)
     """The machine configuration from the user data."""
     lock: ClusterLock = field(init=False)

@@ -11,6 +11,11 @@ UNIT: Final = "containerd.service"
 CONFIGURATION: Final = "/etc/containerd/config.toml"
 SANDBOX_IMAGE: Final = "registry.k8s.io/pause:3.10.2"
 """Pause image that Kubernetes 1.37 expects (see `kubeadm config images list`)."""
+STATS_SECONDS: Final = 10
+"""Interval at which containerd samples each container's CPU time. It is the interval of the kubelet's own samples.
+
+containerd's default of one second costs more than everything else that it does on an idle node.
+"""
 
 
 def render(host: Host, pod_network: str = "", images: Iterable[str] = ()) -> str:
@@ -39,6 +44,7 @@ version = 3
 
 [plugins."io.containerd.cri.v1.runtime"]
   restrict_oom_score_adj = {restrict}
+  stats_collect_period = "{STATS_SECONDS}s"
 
 [plugins."io.containerd.cri.v1.runtime".cni]
   bin_dirs = ["/opt/cni/bin"]

@@ -50,6 +50,11 @@ With kubeadm's defaults, a restarted component would stay unready for 10 to 20 s
 only after an hour, because each probe would wait 15 s.
 """
 
+READINESS_PROBE: Final = {"periodSeconds": 5}
+"""Readiness probe of the API server and the scheduler. kubeadm's costs a TLS handshake every second, although no load
+balancer uses its result.
+"""
+
 Document = dict[str, Any]
 
 
@@ -196,13 +201,19 @@ def patches(machine: Machine) -> Mapping[str, Document]:
                         # Restarting the API server does not restore etcd's quorum and slows down recovery.
                         "livenessProbe": {"httpGet": {"path": "/livez?exclude=etcd"}},
                         "startupProbe": STARTUP_PROBE,
+                        "readinessProbe": READINESS_PROBE,
                     }
                 ],
             }
         },
         **{
-            f"{name}+strategic.json": {"spec": {"containers": [{"name": name, "startupProbe": STARTUP_PROBE}]}}
-            for name in ("kube-controller-manager", "kube-scheduler")
+            f"{name}+strategic.json": {
+                "spec": {"containers": [{"name": name, "startupProbe": STARTUP_PROBE, **probes}]}
+            }
+            for name, probes in (
+                ("kube-controller-manager", {}),
+                ("kube-scheduler", {"readinessProbe": READINESS_PROBE}),
+            )
         },
         "kubeletconfiguration+strategic.json": kubelet.master_patch(),
         "corednsdeployment+strategic.json": addons.dns_patch(machine.kubernetes),

@@ -20,6 +20,7 @@ from kube_ha.node.verify.target import Target, choose, exclusion
 from kube_ha.node.verify.tasks import Site, Task
 
 KINDS: Final = "deployments,pods,services,networkpolicies,persistentvolumeclaims"
+WATCH: Final = "--timeout=4s"
 ON_NODE: Final = (Check.LOGS, Check.EXEC, *tasks.CHECKS)
 """The checks that need the test pods of a Node."""
 
@@ -34,9 +35,16 @@ class Kubectl(Protocol):
 
 
 class Verification:
-    """One run of the checks."""
+    """One run of the checks. `items` can replace `kubectl get` for lists, and takes the same arguments."""
 
-    def __init__(self, kubectl: Kubectl, target: Target, progress: Callable[[str], None] = lambda _: None) -> None:
+    def __init__(
+        self,
+        kubectl: Kubectl,
+        target: Target,
+        progress: Callable[[str], None] = lambda _: None,
+        items: Callable[..., list[dict[str, Any]]] | None = None,
+    ) -> None:
+        self._items = items or (lambda *words: list(_parse(kubectl("get", *words, "--output=json"))["items"]))
         self._kubectl, self._target, self._progress = kubectl, target, progress
         self.namespace = f"kube-ha-verify-{secrets.token_hex(4)}"
         self.node_count = 0
@@ -112,7 +120,7 @@ class Verification:
         patience = Patience(self._target.patience_seconds / 3)
         while True:
             try:
-                return list(_parse(self._kubectl("get", *arguments, "--output=json"))["items"])
+                return self._items(*arguments)
             except ApiError:
                 if not patience.wait():
                     raise
@@ -164,6 +172,9 @@ class Verification:
             state = {app: obstacle.text.partition(":")[0] for app, obstacle in obstacles.items()}
             if not patience.wait(state, at_least_until=self._reconnected_at):
                 break
+            # One process that watches costs less than many that poll, and the pods need the processors to start.
+            with suppress(ApiError):
+                self._kubectl("wait", "deployments", *obstacles, "--for=condition=Available", WATCH, self._scope)
         events = Snapshot(self._read("events", self._scope))
         for app, obstacle in obstacles.items():
             if warning := events.last_warning(app):

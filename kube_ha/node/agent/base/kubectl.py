@@ -9,13 +9,16 @@ import subprocess
 import tempfile
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import closing
-from functools import cached_property, partial
+from functools import cache, lru_cache, partial
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote, urlencode
 
+from kube_ha.node.agent.base import api_paths
+from kube_ha.node.agent.base.api_cache import ApiCache
+from kube_ha.node.agent.base.connections import Connections, file_version
 from kube_ha.node.agent.kubernetes.master_keys import PKI
-from kube_ha.node.agent.step import Context
+from kube_ha.node.agent.step import Context, Paths
 from kube_ha.node.health import API_PORT
 from kube_ha.node.messages import describe_error
 
@@ -26,7 +29,9 @@ WATCH_SILENCE_SECONDS: Final = 130.0
 """Read timeout of a watch. The API server sends a bookmark about once a minute."""
 TABLE: Final = "application/json;as=Table;v=v1;g=meta.k8s.io"
 """Value of the `Accept` header that asks the API server for a summary table, as kubectl prints, instead of objects."""
-METADATA: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
+METADATA: Final = api_paths.METADATA
+CACHED: Final = {"resourceVersion": "0"}
+"""Parameters of a read that accepts a cached answer. While the objects do not change, such a read sends no request."""
 
 Changes = tuple[list[dict[str, Any]], list[dict[str, Any]]]
 """A pair of lists: the Kubernetes objects to apply, and the objects to delete."""
@@ -52,6 +57,10 @@ class ReadError(Exception):
     """
 
 
+class ReadTimeoutError(ReadError):
+    """The API server did not answer a direct request in time."""
+
+
 TIMEOUT_ERRORS: Final = (
     "Client.Timeout",
     "context deadline exceeded",
@@ -65,6 +74,9 @@ class Kubectl:
 
     Most methods run kubectl, which costs 0.1 s of CPU time per call. For frequent checks, use `read`, `read_items` and
     `count`, which send HTTPS requests directly. The `tls` argument is a function that creates their TLS context.
+
+    Clients with the same `session` share their connections and their cache. They also need no kubectl for `get` and
+    `items` of common kinds.
     """
 
     def __init__(
@@ -75,8 +87,10 @@ class Kubectl:
         timeout_seconds: int = 20,
         *,
         tls: Callable[[], ssl.SSLContext] = ssl.create_default_context,
+        session: tuple[Connections, ApiCache] | None = None,
     ) -> None:
-        self._server, self._tls = server, tls
+        self._connections, self._cache = session or (_connections(server.removeprefix("https://"), tls), None)
+        self._timeout_seconds = timeout_seconds
         timeout = f"--request-timeout={timeout_seconds}s"
         self._command = [str(binary), f"--kubeconfig={kubeconfig}", f"--server={server}", timeout]
 
@@ -97,9 +111,27 @@ class Kubectl:
         return result.stdout
 
     def get(self, *arguments: str) -> dict[str, Any] | None:
-        """Run `kubectl get` and return the parsed object or list, or None if the object does not exist."""
+        """Return the parsed result of `kubectl get`, or None if no object exists."""
+        if self._cache is not None and (reads := api_paths.reads_for(arguments)) is not None:
+            try:
+                return self._get_directly(reads)
+            except ReadTimeoutError as error:
+                raise KubectlTimeoutError(str(error)) from None
+            except ReadError:
+                pass  # kubectl retries when the API server is busy, and explains other errors.
         text = self("get", "--output=json", "--ignore-not-found", *arguments)
         return json.loads(text) if text.strip() else None
+
+    def _get_directly(self, reads: api_paths.Reads) -> dict[str, Any] | None:
+        found = [
+            self._request("GET", path, reads.parameters, {}, timeout=self._timeout_seconds) for path in reads.paths
+        ]
+        objects = [obj for page in found if page for obj in (_typed_items(page) if reads.is_list else [page])]
+        for obj in objects:
+            obj["metadata"].pop("managedFields", None)
+        if not objects:
+            return None
+        return {"apiVersion": "v1", "kind": "List", "items": objects} if reads.is_list else objects[0]
 
     def items(self, *arguments: str) -> list[dict[str, Any]]:
         return list((self.get(*arguments) or {}).get("items") or ())
@@ -111,8 +143,7 @@ class Kubectl:
         token = ""
         while True:
             page = json.loads(self("get", f"--raw={path}?limit={limit}&continue={quote(token)}"))
-            type_fields = {"apiVersion": page["apiVersion"], "kind": page["kind"].removesuffix("List")}
-            yield from ({**type_fields, **item} for item in page["items"] or ())
+            yield from _typed_items(page)
             if not (token := page["metadata"].get("continue")):
                 return
 
@@ -149,7 +180,8 @@ class Kubectl:
         """
         query = {"watch": "1", "allowWatchBookmarks": "true", "resourceVersion": version, "timeoutSeconds": seconds}
         try:
-            with closing(self._connect(WATCH_SILENCE_SECONDS)) as connection:
+            with closing(self._connections.connect()) as connection:
+                connection.timeout = WATCH_SILENCE_SECONDS
                 connection.request("GET", f"{quote(path)}?{urlencode(query)}")
                 response = connection.getresponse()
                 if response.status != http.client.OK:
@@ -159,20 +191,25 @@ class Kubectl:
             raise ReadError(f"watch of {path}: {describe_error(error)}") from None
 
     def _request(
-        self, method: str, path: str, parameters: Mapping[str, str], headers: dict[str, str], content: str | None = None
-    ) -> dict[str, Any] | None:
+        self, method: str, path: str, parameters: Mapping[str, str], headers: dict[str, str],
+        content: str | None = None, *, timeout: float = READ_TIMEOUT_SECONDS,
+    ) -> dict[str, Any] | None:  # fmt: skip
         try:
-            self._connection.request(method, f"{quote(path)}?{urlencode(parameters)}", content, headers)
-            response = self._connection.getresponse()
-            body = response.read()
+            if self._cache is not None and CACHED.items() <= parameters.items():
+                # The cache itself reads with a quorum, so that its answers are not older than its watch.
+                rest = {name: value for name, value in parameters.items() if name not in CACHED}
+                status, body = self._cache.get(path, rest, headers["Accept"], timeout)
+            else:
+                target = f"{quote(path)}?{urlencode(parameters)}"
+                status, body = self._connections.request(method, target, headers, timeout, content)
         except (OSError, http.client.HTTPException) as error:
-            self._connection.close()
-            raise ReadError(f"{path}: {describe_error(error)}") from None
-        if response.status == http.client.NOT_FOUND:
+            error_type = ReadTimeoutError if isinstance(error, TimeoutError) else ReadError
+            raise error_type(f"{path}: {describe_error(error)}") from None
+        if status == http.client.NOT_FOUND:
             return None
-        if response.status != http.client.OK:
+        if status != http.client.OK:
             raise ReadError(
-                f"the API server returned HTTP {response.status} for {path}:"
+                f"the API server returned HTTP {status} for {path}:"
                 f" {' '.join(body[:300].decode(errors='replace').split())}"
             )
         decoded: dict[str, Any] = json.loads(body)
@@ -186,18 +223,22 @@ class Kubectl:
         page = self.read(path, accept=METADATA, limit="1") or {}
         return len(page.get("items") or ()) + int(page.get("metadata", {}).get("remainingItemCount", 0))
 
-    @cached_property
-    def _connection(self) -> http.client.HTTPSConnection:
-        """The HTTPS connection to the API server. It is reused, because a TLS handshake costs more than a request."""
-        return self._connect(READ_TIMEOUT_SECONDS)
 
-    def _connect(self, timeout: float) -> http.client.HTTPSConnection:
+def _typed_items(page: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+    type_fields = {"apiVersion": page["apiVersion"], "kind": page["kind"].removesuffix("List")}
+    return ({**type_fields, **item} for item in page["items"] or ())
+
+
+def _connections(address: str, tls: Callable[[], ssl.SSLContext]) -> Connections:
+    load = cache(tls)
+
+    def connect() -> http.client.HTTPConnection:
         try:
-            tls = self._tls()
+            return http.client.HTTPSConnection(address, context=load())
         except (OSError, KeyError, ValueError) as error:
             raise ReadError(f"cannot load the credentials for the API server: {describe_error(error)}") from None
-        address = self._server.removeprefix("https://")
-        return http.client.HTTPSConnection(address, timeout=timeout, context=tls)
+
+    return Connections(connect)
 
 
 def as_json_list(objects: Iterable[dict[str, Any]]) -> str:
@@ -205,7 +246,19 @@ def as_json_list(objects: Iterable[dict[str, Any]]) -> str:
 
 
 def local_kubectl(context: Context, timeout_seconds: int = 20) -> Kubectl:
-    return _admin_kubectl(context, f"{context.machine.address}:{API_PORT}", timeout_seconds)
+    paths, address = context.paths, f"{context.machine.address}:{API_PORT}"
+    credentials = (file_version(paths.root / KUBECONFIG), file_version(paths.authority))
+    session = _local_session(paths, address, credentials)
+    return Kubectl(
+        paths.binaries / "kubectl", paths.root / KUBECONFIG, f"https://{address}", timeout_seconds, session=session
+    )
+
+
+@lru_cache(maxsize=1)
+def _local_session(paths: Paths, address: str, credentials: object) -> tuple[Connections, ApiCache]:
+    """Return the session that all steps share. It is replaced when the version of the `credentials` changes."""
+    connections = _connections(address, partial(_admin_tls, paths))
+    return connections, ApiCache(connections)
 
 
 def endpoint_kubectl(context: Context, timeout_seconds: int = 1) -> Kubectl:
@@ -220,12 +273,12 @@ def admin_kubectl(context: Context, address: str, timeout_seconds: int) -> Kubec
 
 def _admin_kubectl(context: Context, address: str, timeout_seconds: int) -> Kubectl:
     binary, kubeconfig = context.paths.binaries / "kubectl", context.paths.root / KUBECONFIG
-    return Kubectl(binary, kubeconfig, f"https://{address}", timeout_seconds, tls=partial(_admin_tls, context))
+    return Kubectl(binary, kubeconfig, f"https://{address}", timeout_seconds, tls=partial(_admin_tls, context.paths))
 
 
-def _admin_tls(context: Context) -> ssl.SSLContext:
-    tls = ssl.create_default_context(cafile=str(context.paths.root / PKI / "ca.crt"))
-    load_admin_certificate(context, tls)
+def _admin_tls(paths: Paths) -> ssl.SSLContext:
+    tls = ssl.create_default_context(cafile=str(paths.root / PKI / "ca.crt"))
+    _load_certificate(paths, tls)
     return tls
 
 
@@ -235,9 +288,13 @@ def load_admin_certificate(context: Context, tls: ssl.SSLContext) -> None:
     Raises:
         OSError, KeyError, ValueError: The certificate is missing or invalid.
     """
-    text = (context.paths.root / KUBECONFIG).read_text()
+    _load_certificate(context.paths, tls)
+
+
+def _load_certificate(paths: Paths, tls: ssl.SSLContext) -> None:
+    text = (paths.root / KUBECONFIG).read_text()
     credentials = dict(re.findall(r'(client-(?:certificate|key))-data"?:\s*"?([\w+/=]+)', text))
-    with tempfile.NamedTemporaryFile(dir=context.paths.run) as pair:
+    with tempfile.NamedTemporaryFile(dir=paths.run) as pair:
         pair.write(b"".join(base64.b64decode(credentials[part]) for part in ("client-certificate", "client-key")))
         pair.flush()
         tls.load_cert_chain(pair.name)

@@ -70,13 +70,17 @@ def take(context: Context, components: Iterable[str]) -> None:
             _wait(lambda: all(is_leader(context, component) for component in wanted))
 
 
-def hand_back(context: Context, components: Iterable[str]) -> None:
+def hand_back(context: Context, components: Iterable[str], seconds: float = REQUEST_SECONDS) -> None:
     """Pass the Leases that this node holds to the other nodes."""
     if context.machine.kubernetes.masters > 1 and (held := [c for c in components if is_leader(context, c)]):
-        step_aside(context, held, lambda: all(holder(context, c) not in ("", socket.gethostname()) for c in held))
+        step_aside(
+            context, held, lambda: all(holder(context, c) not in ("", socket.gethostname()) for c in held), seconds
+        )
 
 
-def step_aside(context: Context, components: Iterable[str], until: Callable[[], bool]) -> None:
+def step_aside(
+    context: Context, components: Iterable[str], until: Callable[[], bool], seconds: float = REQUEST_SECONDS
+) -> None:
     """Keep this node's components from leading until a condition holds."""
     # A stopped process cannot act, so its lease can be released. It is killed instead of resumed, because it would
     # still consider itself the leader.
@@ -86,7 +90,7 @@ def step_aside(context: Context, components: Iterable[str], until: Callable[[], 
             static_pods.freeze(component)
             kubeconfig = Path(f"/etc/kubernetes/{component.removeprefix('kube-')}.conf")
             context.log("leadership", release_lease(component, kubeconfig=kubeconfig))
-        _wait(until)
+        _wait(until, seconds)
 
 
 def requests(all_nodes: Iterable[nodes.Node], own_name: str, now: float) -> set[tuple[str, str]]:
@@ -127,5 +131,5 @@ class LeaseRequests(PeriodicStep):
             step_aside(context, sorted({component for component, _ in new}), lambda: not new & current())
 
 
-def _wait(is_done: Callable[[], bool]) -> None:
-    wait_until(is_done, REQUEST_SECONDS, POLL_SECONDS)
+def _wait(is_done: Callable[[], bool], seconds: float = REQUEST_SECONDS) -> None:
+    wait_until(is_done, seconds, POLL_SECONDS)

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.base.kubectl import KubectlError, local_kubectl
 from kube_ha.node.agent.configuration import leadership
 from kube_ha.node.agent.etcd.cluster import responds_ok
@@ -16,16 +17,21 @@ from kube_ha.node.agent.kubernetes import phases
 from kube_ha.node.agent.kubernetes.api_server import not_ready
 from kube_ha.node.agent.kubernetes.leaders import lease_write_error
 from kube_ha.node.agent.kubernetes.leases import UNRELEASED_LEASES, release_lease
-from kube_ha.node.agent.kubernetes.static_pods import processes, without_prefixes
+from kube_ha.node.agent.kubernetes.static_pods import ELECTED, processes, without_prefixes
 from kube_ha.node.agent.step import Context
 from kube_ha.node.configuration import Part
 from kube_ha.node.etcd.etcd import UNIT, metrics_url
 from kube_ha.node.health import LOAD_BALANCER, grace_period_seconds
 from kube_ha.node.kubernetes import elections, host_configuration
 from kube_ha.node.kubernetes.host_configuration import START_SECONDS, error_line
+from kube_ha.node.waiting import wait_until
 
 POLL_SECONDS: Final = 0.25
 STANDBY_SECONDS: Final = 2.0
+HAND_OVER_SECONDS: Final = 5.0
+"""Time for other nodes to take this node's Leases. They try every 4.4 s or sooner. The API server serves for 7 s."""
+CLEANUP_SECONDS: Final = 8.0
+"""Longest wait for the kubelet to delete a stopped pod, which it does every 2 s."""
 LEADING_SECONDS: Final = 15.0
 """Time for which a new controller manager must survive as the leader. It starts its controllers within this time."""
 QUOTA_SHARE: Final = 0.9
@@ -71,14 +77,24 @@ def _replace_static_pod(context: Context, part: Part, *, testing: bool) -> str |
     # A request that fails already, for example because of a webhook, says nothing about the new configuration.
     requests = [check for check in _api_requests(context) if check() is None] if testing and is_api_server else []
     old_processes, pod = set(processes(part)), _Pod(context, part)
-    if not phases.write_manifest(context, part):
+    path, manifest = phases.manifest_path(context, part), phases.render_manifest(context, part)
+    if path.is_file() and path.read_bytes() == manifest:
         return None
-    stopped = pod.wait(
-        lambda: "the old process is still running" if old_processes.intersection(processes(part)) else None,
-        grace_period_seconds(context.machine.cloud) + 30,
-    )
-    if stopped is None and part in UNRELEASED_LEASES:
-        release_lease(UNRELEASED_LEASES[part])
+    # If the kubelet sees the new pod before the old pod is gone, it tries again only every 10 to 15 s.
+    path.unlink(missing_ok=True)
+    try:
+        if is_api_server:
+            # The controllers use only this API server, and would need half a minute to catch up after its restart.
+            leadership.hand_back(context, ELECTED, HAND_OVER_SECONDS)
+        stopped = pod.wait(
+            lambda: "the old process is still running" if old_processes.intersection(processes(part)) else None,
+            grace_period_seconds(context.machine.cloud) + 30,
+        )
+        if stopped is None and part in UNRELEASED_LEASES:
+            release_lease(UNRELEASED_LEASES[part])
+        wait_until(pod.is_old_pod_gone, CLEANUP_SECONDS, POLL_SECONDS)
+    finally:
+        write(path, manifest)
     pod.fails_on_exit = testing
 
     def health() -> str | None:
@@ -130,7 +146,13 @@ class _Pod:
         self._pattern = context.paths.root / "var/log/pods", f"kube-system_{part}-*/{part}/*.log"
         self._old_logs = self._logs()
         self._new_logs: list[Path] = []
+        self._kubelet_folder = context.paths.root / "var/lib/kubelet/pods"
         self.fails_on_exit = False
+
+    def is_old_pod_gone(self) -> bool:
+        # The name of a pod's log directory ends with the pod's UID.
+        uids = {log.parents[1].name.rpartition("_")[2] for log in self._old_logs}
+        return not any((self._kubelet_folder / uid).exists() for uid in uids)
 
     def wait(self, check: Check, seconds: float, *, quote_log: bool = False) -> str | None:
         """Wait until `check` passes. Return an error if the time runs out or the new container exits."""

@@ -33,6 +33,8 @@ PURPOSE: Final = "configuration"
 REJECTED: Final = "configuration-rejected"
 LOCK_SECONDS: Final = 60.0
 BUSY_SECONDS: Final = 1.0
+HAND_OFF_SECONDS: Final = 10.0
+"""Time after another machine's progress during which this machine checks for its turn at once."""
 IDLE_SECONDS: Final = 4.0
 """Interval between checks for a new revision. Each check is a billed request."""
 REVIEW_SECONDS: Final = 60.0
@@ -54,6 +56,8 @@ class Configure(Step):
         self._pending = False
         self._finished: tuple[str, float] = ("", 0.0)
         """The last revision whose rollout has ended, and when that was checked."""
+        self._progress: tuple[Progress | None, float] = (None, 0.0)
+        """The last progress that was read, and when it changed."""
         self._worker_guard = WorkerGuard("")
 
     def applies(self, machine: Machine) -> bool:
@@ -97,6 +101,10 @@ class Configure(Step):
                 return False
             progress = report(context, revision)
             self._pending = target(context, desired, progress) is not None
+            if progress != self._progress[0]:
+                self._progress = (progress, time.monotonic())
+            if self._pending and time.monotonic() - self._progress[1] < HAND_OFF_SECONDS:
+                context.wake.set()
             if self._worker_guard.revision != revision:
                 self._worker_guard = WorkerGuard(revision)
             if self._pending or not advance_workers(context, revision, progress, self._worker_guard):

@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from kube_ha.node.agent.base.background import PeriodicStep
-from kube_ha.node.agent.base.kubectl import TABLE, Kubectl, ReadError, local_kubectl
+from kube_ha.node.agent.base.kubectl import CACHED, TABLE, Kubectl, ReadError, local_kubectl
 from kube_ha.node.agent.kubernetes import installed_objects, kubeadm_objects, metrics
 from kube_ha.node.agent.kubernetes.installed_objects import admin_role_binding
 from kube_ha.node.agent.step import Context
@@ -121,7 +121,9 @@ def check_object_counts(context: Context, kubectl: Kubectl, counts: Mapping[str,
 def problems(context: Context, kubectl: Kubectl) -> Iterator[tuple[str, str]]:
     """Yield a warning key and a message for each current problem with DNS, kube-proxy or aggregated APIs."""
     slices = kubectl.read_items(
-        f"/apis/discovery.k8s.io/v1/{SYSTEM}/endpointslices", labelSelector="kubernetes.io/service-name=kube-dns"
+        f"/apis/discovery.k8s.io/v1/{SYSTEM}/endpointslices",
+        labelSelector="kubernetes.io/service-name=kube-dns",
+        **CACHED,
     )
     if not any(
         is_endpoint_ready(endpoint) for endpoint_slice in slices for endpoint in endpoint_slice.get("endpoints") or ()
@@ -129,7 +131,9 @@ def problems(context: Context, kubectl: Kubectl) -> Iterator[tuple[str, str]]:
         yield DNS, f"cluster DNS is down because no CoreDNS pod is ready: {cause(kubectl, 'kube-dns')}"
     if (message := kube_proxy_problem(context, kubectl)) is not None:
         yield PROXY, f"{message}: {cause(kubectl, PROXY)}"
-    table = kubectl.read("/apis/apiregistration.k8s.io/v1/apiservices", accept=TABLE, includeObject="None") or {}
+    table = (
+        kubectl.read("/apis/apiregistration.k8s.io/v1/apiservices", accept=TABLE, includeObject="None", **CACHED) or {}
+    )
     unavailable = [row["cells"] for row in table.get("rows", ()) if row["cells"][2].startswith("False")]
     if descriptions := [
         f"{name} ({service}: {state})"
@@ -148,12 +152,12 @@ def kube_proxy_problem(context: Context, kubectl: Kubectl) -> str | None:
 
     Return None if there is no problem, or if the user replaced kube-proxy with another component.
     """
-    daemon_set = kubectl.read(f"/apis/apps/v1/{SYSTEM}/daemonsets/{PROXY}")
+    daemon_set = kubectl.read(f"/apis/apps/v1/{SYSTEM}/daemonsets/{PROXY}", **CACHED)
     if daemon_set is None:
         return "kube-proxy was deleted, so Services are unreachable" if manages_pod_network(context) else None
     name = context.machine.name
     local_pods = kubectl.read_items(
-        f"/api/v1/{SYSTEM}/pods", labelSelector=f"k8s-app={PROXY}", fieldSelector=f"spec.nodeName={name}"
+        f"/api/v1/{SYSTEM}/pods", labelSelector=f"k8s-app={PROXY}", fieldSelector=f"spec.nodeName={name}", **CACHED
     )
     if not any(is_pod_ready(pod) for pod in local_pods):
         return f"Services are unreachable from {name} because its kube-proxy is not running"

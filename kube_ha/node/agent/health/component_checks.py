@@ -68,7 +68,8 @@ def _has_manifest(context: Context, part: Part) -> bool:
 
 def unverified_tls_context() -> ssl.SSLContext:
     """Return a TLS context that accepts self-signed certificates. Use it only for components on loopback."""
-    tls = ssl.create_default_context()
+    # The default context would load the system's CAs, which takes longer than the request.
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     tls.check_hostname = False
     tls.verify_mode = ssl.CERT_NONE
     return tls

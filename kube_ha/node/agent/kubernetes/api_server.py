@@ -2,30 +2,29 @@
 
 import http.client
 import ssl
+from functools import lru_cache
 from pathlib import Path
 
+from kube_ha.node.agent.base.connections import Connections, file_version
 from kube_ha.node.health import API_PORT
 from kube_ha.node.messages import describe_error
 
 
 def not_ready(address: str, authority: Path) -> str | None:
     """Return the reason why the API server is not ready, or None. `authority` is the Kubernetes CA certificate."""
-    if not authority.is_file():
+    if (version := file_version(authority)) is None:
         return "this node does not have the Kubernetes CA certificate yet"
-    connection = http.client.HTTPSConnection(
-        address, API_PORT, timeout=3, context=ssl.create_default_context(cafile=str(authority))
-    )
     try:
-        connection.request("GET", "/readyz")
-        response = connection.getresponse()
-        body = response.read().decode(errors="replace")
+        status, body = _connections(address, API_PORT, authority, version).request("GET", "/readyz", {}, timeout=3)
     except (OSError, http.client.HTTPException) as error:
         return describe_error(error)
-    finally:
-        connection.close()
-    if response.status == http.client.OK:
-        return None
-    return describe_failed_checks(response.status, body)
+    return None if status == http.client.OK else describe_failed_checks(status, body.decode(errors="replace"))
+
+
+@lru_cache(maxsize=8)
+def _connections(address: str, port: int, authority: Path, version: object) -> Connections:
+    tls = ssl.create_default_context(cafile=str(authority))
+    return Connections(lambda: http.client.HTTPSConnection(address, port, context=tls))
 
 
 def describe_failed_checks(status: int, body: str) -> str:

@@ -1,7 +1,7 @@
 """The `installed-objects` step: restore the Kubernetes objects that kube-ha and kubeadm installed.
 
 Every control plane node runs this step without leader election, because concurrent repairs write the same content.
-While nothing is damaged, a round reads each object once from the API server's cache, and starts no process.
+While nothing is damaged, a round compares cached objects, and starts no process.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
-from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, ReadError, local_kubectl
+from kube_ha.node.agent.base.kubectl import CACHED, Kubectl, KubectlError, ReadError, local_kubectl
 from kube_ha.node.agent.kubernetes import addons, aws_addons, kubeadm_objects, metrics, storage
 from kube_ha.node.agent.kubernetes.routes import raise_errors
 from kube_ha.node.agent.step import Context
@@ -63,7 +63,7 @@ class InstalledObjects(PeriodicStep):
         """Yield the default roles that were deleted or emptied. An API server restores them only when it starts."""
         roles = {api_path(role): role for role in (role_of(obj) for obj in wanted if "roleRef" in obj)}
         for path in roles.keys() - set(map(api_path, wanted)):
-            if rules := (kubectl.read(path, resourceVersion="0") or {}).get("rules"):
+            if rules := (kubectl.read(path, **CACHED) or {}).get("rules"):
                 self._default_roles[path] = {**roles[path], "rules": rules}
             elif path in self._default_roles:
                 yield self._default_roles[path]
@@ -109,7 +109,7 @@ def of_kube_ha(context: Context) -> tuple[list[Object], list[Object]]:
 
 
 def find_damaged(kubectl: Kubectl, wanted: Iterable[Object]) -> list[Object]:
-    return [obj for obj in wanted if plan(obj, kubectl.read(api_path(obj), resourceVersion="0"))]
+    return [obj for obj in wanted if plan(obj, kubectl.read(api_path(obj), **CACHED))]
 
 
 def restore(context: Context, kubectl: Kubectl, damaged: Iterable[Object], wanted: Sequence[Object] = ()) -> None:

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
-from kube_ha.node.agent.base.kubectl import ReadError, local_kubectl
+from kube_ha.node.agent.base.kubectl import CACHED, ReadError, local_kubectl
 from kube_ha.node.agent.kubernetes import node_watch, verified_kubelets
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Machine
@@ -55,7 +55,7 @@ def approve(context: Context) -> None:
     with suppress(ReadError):
         kubectl = local_kubectl(context)
         pending = serving_requests.pending(
-            kubectl.read_items(REQUESTS, fieldSelector=f"spec.signerName={serving_requests.SIGNER}")
+            kubectl.read_items(REQUESTS, fieldSelector=f"spec.signerName={serving_requests.SIGNER}", **CACHED)
         )
         if not pending:
             return

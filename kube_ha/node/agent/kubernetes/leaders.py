@@ -59,6 +59,7 @@ class Leaders(PeriodicStep):
     def __init__(self) -> None:
         super().__init__()
         self._unchanged: Mapping[str, tuple[str, int]] = {}
+        self._in_use: set[str] = set()
 
     def look(self, context: Context) -> None:
         """Raise `StepError` if a controller manager or the scheduler is not renewing its leader election Lease.
@@ -67,7 +68,10 @@ class Leaders(PeriodicStep):
         """
         kubectl, versions = read_leases(context)
         context.write_rejection = None
-        self._unchanged = count_unchanged(self._unchanged, versions)
+        # A Lease that comes back into use starts with no missed checks.
+        counted = {lease: self._unchanged[lease] for lease in self._missed_checks(context) if lease in self._in_use}
+        self._unchanged = count_unchanged(counted, versions)
+        self._in_use = set(self._missed_checks(context))
         late = {lease: checks for lease, checks in self._missed_checks(context).items() if checks >= TRY_AFTER}
         if kubectl is None or not late:
             return

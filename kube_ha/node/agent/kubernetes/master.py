@@ -79,12 +79,14 @@ class Kubernetes(Step):
         ensure_etcd_client_certificate(context)
         images.import_missing(context)
         context.services.install(kubelet.UNIT, kubelet.service())
+        was_running = context.services.active(kubelet.UNIT)
         if phases.run_local(context, host_info):
             context.log(
                 self.name,
                 f"kubeadm set up this control plane node with Kubernetes {context.machine.kubernetes.version}",
             )
-            restart_running(context)
+            if was_running:
+                restart_running(context)
         context.services.start(kubelet.UNIT, wait=False)
         shutdown_command = command("kubernetes.shutdown", shutdown.seconds(context.machine))
         context.services.install(shutdown.UNIT, shutdown.service(context.machine, shutdown_command))
@@ -111,7 +113,7 @@ class Kubernetes(Step):
         while (reason := not_ready(context.machine.address, context.paths.authority)) is not None:
             if time.monotonic() > deadline:
                 raise NotYetError(describe_unready(context, reason))
-            time.sleep(0.1)
+            time.sleep(0.2)
 
 
 def describe_unready(context: Context, symptom: str) -> str:

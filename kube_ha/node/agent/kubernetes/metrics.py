@@ -3,7 +3,7 @@
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from kube_ha.node.agent.base.kubectl import Changes, Kubectl
+from kube_ha.node.agent.base.kubectl import CACHED, Changes, Kubectl
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import metrics_server
 from kube_ha.node.kubernetes.addons import NAMESPACE
@@ -36,10 +36,10 @@ def reconcile(machine: Machine, kubectl: Kubectl) -> str | None:
     """
     if not machine.kubernetes.metrics_server:
         return None
-    api_service = kubectl.read(API_SERVICE)
+    api_service = kubectl.read(API_SERVICE, **CACHED)
     if api_service is not None and not metrics_server.is_managed(api_service):
         return None
-    deployment = kubectl.read(DEPLOYMENT)
+    deployment = kubectl.read(DEPLOYMENT, **CACHED)
     if deployment is None:
         kubectl.apply(metrics_server.objects(machine))
         return f"{metrics_server.NAME} was missing, so the agent created it"

@@ -4,6 +4,7 @@ import hashlib
 import json
 import os
 import subprocess
+import tempfile
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Final
@@ -105,13 +106,24 @@ def run_local(context: Context, host: Host) -> bool:
     return True
 
 
-def write_manifest(context: Context, component: str) -> bool:
-    """Generate one component's static pod manifest from the current configuration. Return whether it changed."""
-    manifest = context.paths.root / MANIFESTS / f"{component}.yaml"
-    before = manifest.read_bytes()
+def manifest_path(context: Context, component: str) -> Path:
+    return context.paths.root / MANIFESTS / f"{component}.yaml"
+
+
+def render_manifest(context: Context, component: str) -> bytes:
+    """Write the configuration files, and return a component's static pod manifest without installing it."""
     _begin_change(context)
-    kubeadm_init(context, ("control-plane", component.removeprefix("kube-")))
-    return manifest.read_bytes() != before
+    configuration = context.paths.root / kubeadm.CONFIGURATION.lstrip("/")
+    phase = ("init", "phase", "control-plane", component.removeprefix("kube-"), f"--config={configuration}")
+    with tempfile.TemporaryDirectory() as folder:
+        variables = {**os.environ, "KUBEADM_INIT_DRYRUN_DIR": folder}
+        run_program(context.paths.binaries / "kubeadm", *phase, "--dry-run", env=variables)
+        return Path(folder, f"{component}.yaml").read_bytes()
+
+
+def write_manifest(context: Context, component: str) -> bool:
+    """Install one component's static pod manifest for the current configuration. Return whether it changed."""
+    return write(manifest_path(context, component), render_manifest(context, component))
 
 
 def reissue_serving_certificate(context: Context) -> None:
@@ -151,6 +163,8 @@ def trust_every_generation(context: Context) -> None:
     kubeadm writes only the CA that currently signs. During a CA rotation, other nodes may have certificates from the
     older or the newer CA.
     """
+    if context.paths.authority.read_text().count("BEGIN CERTIFICATE") == 1:
+        return
     for name in KUBECONFIGS:
         path = context.paths.root / f"etc/kubernetes/{name}.conf"
         ca_flag = f"--certificate-authority={context.paths.authority}"

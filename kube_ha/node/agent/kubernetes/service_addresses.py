@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
-from kube_ha.node.agent.base.kubectl import ReadError, local_kubectl
+from kube_ha.node.agent.base.kubectl import CACHED, ReadError, local_kubectl
 from kube_ha.node.agent.kubernetes import node_watch, nodes
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Machine
@@ -64,7 +64,7 @@ class ServiceAddresses(PeriodicStep):
         # If the local API server is unreachable, the other nodes do this work.
         with suppress(ReadError):
             kubectl = local_kubectl(context)
-            services = kubectl.read_items("/api/v1/services")
+            services = kubectl.read_items("/api/v1/services", fieldSelector="spec.type=LoadBalancer", **CACHED)
             if not any(item["spec"]["type"] == "LoadBalancer" for item in services):
                 return
             for service, addresses in outdated_services(services, node_watch.known_nodes(context)):

@@ -68,16 +68,15 @@ class Balancer(Step):
         self._front: Front | None = None
         self._sockets: frozenset[str] = frozenset()
         self._listening_since = 0.0
+        self._started_for: Machine | None = None
 
     def applies(self, machine: Machine) -> bool:
         return machine.role is Role.BALANCER
 
     def run(self, context: Context) -> None:
-        services, machine = context.services, context.machine
-        self._get_proxy(context).run()
-        changed = install(context, keepalived.CONFIGURATION, keepalived.render(machine), ("keepalived", "-t", "-f"))
-        restart = services.install(keepalived.UNIT, keepalived.service(machine))
-        start(context, keepalived.UNIT, changed=changed, restart=restart)
+        # This method is repeated until a control plane node is ready, and starting the services takes processes.
+        if not self._is_serving(context):
+            self._start_services(context)
         # Wait within this run, because the other load balancer must not stop until this one is ready.
         deadline = time.monotonic() + LISTENING_SECONDS
         while not self._is_standing_by(context) and time.monotonic() < deadline:
@@ -104,6 +103,24 @@ class Balancer(Step):
         # Use systemd's order: release the virtual IP while this load balancer still serves.
         context.services.stop(keepalived.UNIT)
         context.services.stop(haproxy.UNIT)
+
+    def _is_serving(self, context: Context) -> bool:
+        """Return whether this agent has started the proxy and Keepalived, and both still run."""
+        try:
+            if self._started_for == context.machine and self._is_standing_by(context):
+                self._get_proxy(context).up()
+                return True
+        except OSError:
+            pass
+        return False
+
+    def _start_services(self, context: Context) -> None:
+        machine = context.machine
+        self._get_proxy(context).run()
+        changed = install(context, keepalived.CONFIGURATION, keepalived.render(machine), ("keepalived", "-t", "-f"))
+        restart = context.services.install(keepalived.UNIT, keepalived.service(machine))
+        start(context, keepalived.UNIT, changed=changed, restart=restart)
+        self._started_for = machine
 
     def _get_proxy(self, context: Context) -> Front:
         self._front = self._front or create_proxy(context)

@@ -4,8 +4,8 @@ Only a check that passed before the change can stop it. A broken cluster can the
 """
 
 import json
-from collections.abc import Collection, Iterable
-from contextlib import suppress
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Final
 
@@ -27,12 +27,6 @@ def run_checks(context: Context, node: str, skipped: Collection[Check], patience
     """Test `node`, with one other Node as its peer. Raises `ApiError`."""
     machine, client = context.machine, local_kubectl(context, 10)
 
-    def kubectl(*arguments: str, stdin: str | None = None) -> str:
-        try:
-            return client(*arguments, stdin=stdin)
-        except KubectlError as error:
-            raise ApiError(str(error)) from None
-
     target = Target(
         own_network=machine.kubernetes.pod_network,
         enforces_policies=network_policies.enforced(machine),
@@ -43,7 +37,15 @@ def run_checks(context: Context, node: str, skipped: Collection[Check], patience
         dns_domain=machine.kubernetes.dns_domain,
         patience_seconds=patience,
     )
-    return Verification(kubectl, target).run()
+    return Verification(_api_errors()(client), target, items=_api_errors()(client.items)).run()
+
+
+@contextmanager
+def _api_errors() -> Iterator[None]:
+    try:
+        yield
+    except KubectlError as error:
+        raise ApiError(str(error)) from None
 
 
 def issue_token(kubectl: Kubectl) -> str:

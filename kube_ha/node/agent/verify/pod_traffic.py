@@ -6,7 +6,7 @@ from itertools import count
 from typing import Any, Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
-from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, ReadError, local_kubectl
+from kube_ha.node.agent.base.kubectl import CACHED, Kubectl, KubectlError, ReadError, local_kubectl
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.kubernetes.node_watch import known_nodes
 from kube_ha.node.agent.step import Context
@@ -28,16 +28,14 @@ class PodTraffic(PeriodicStep):
     def __init__(self) -> None:
         super().__init__()
         self._looks = count()
-        self._kubectl: Kubectl | None = None
         self._reports: dict[str, tuple[int, str | None]] = {}
         """Maps each Node with an unready pod to the number of the look that read its log, and the loss in it."""
 
     def look(self, context: Context) -> None:
-        # The connection is kept until a look fails, because a TLS handshake costs more than the look.
-        number, kubectl, self._kubectl = next(self._looks), self._kubectl or local_kubectl(context, 5), None
+        number, kubectl = next(self._looks), local_kubectl(context, 5)
         # Other steps report an API server that is down.
         with suppress(ReadError, KubectlError):
-            slices = kubectl.read_items(SLICES, labelSelector=f"kubernetes.io/service-name={watch.NAME}")
+            slices = kubectl.read_items(SLICES, labelSelector=f"kubernetes.io/service-name={watch.NAME}", **CACHED)
             ready = {nodes.name(node) for node in known_nodes(context) if nodes.ready(node)}
             losses = self._losses(kubectl, unready_pods(slices, ready), number)
             if len(ready) == 1:
@@ -50,7 +48,6 @@ class PodTraffic(PeriodicStep):
                 context.warnings.pop(SUBJECT, None)
             if number % SWEEP_LOOKS == 0:
                 delete_left_behind(kubectl)
-            self._kubectl = kubectl
 
     def _losses(self, kubectl: Kubectl, pods: Mapping[str, str], number: int) -> dict[str, str]:
         self._reports = {node: self._reports.get(node, (-REREAD_LOOKS, None)) for node in pods}
