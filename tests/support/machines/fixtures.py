@@ -55,6 +55,8 @@ def clone(pytestconfig: pytest.Config) -> Iterator[Path]:
             yield path
         finally:
             del pytestconfig.stash[CLONE]
+            # As long as the clone exists, it owns the stacks that `down` could not destroy.
+            shutil.rmtree(path)
             _purge()
             del os.environ["KUBE_HA_LOCAL_ROOT"]
 

@@ -6,10 +6,12 @@ would probably have the same problem.
 """
 
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
+from kube_ha.node.agent.base.kubectl import ReadError
 from kube_ha.node.agent.cloud import WorkerGroups
 from kube_ha.node.agent.kubernetes import node_watch, nodes
 from kube_ha.node.agent.step import Context
@@ -69,6 +71,11 @@ class UnreadyWorkers(PeriodicStep):
         return super().applies(machine) and machine.platform.replaces_workers
 
     def look(self, context: Context) -> None:
+        # Other steps report an API server that is down. A warning from here would outlast its restart by 30 s.
+        with suppress(ReadError):
+            self._replace_one(context)
+
+    def _replace_one(self, context: Context) -> None:
         assert isinstance(context.cloud, WorkerGroups)  # noqa: S101 - by `applies`
         all_nodes = node_watch.known_nodes(context)
         self._requested &= set(map(nodes.instance, all_nodes))
