@@ -5,12 +5,15 @@ providers.
 import argparse
 import sys
 from collections.abc import Sequence
+from pathlib import Path
 
-from kube_ha.bench import cloud_program, program, replacement, scale, spread, usage
+from kube_ha.bench import cloud_program, program, replacement, scale, side_by_side, spread, usage
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.refused import RefusedError
 from kube_ha.drills.api import ApiError
+from kube_ha.drills.errors import DrillError
 from kube_ha.local.provider.client import CloudRefusalError, UnreachableError, root
+from kube_ha.local.provider.commands import CommandError
 from kube_ha.local.provider.faults import Faults
 from kube_ha.local.provider.ownership import OwnershipError, check_ownership, current_backend
 from kube_ha.local.provider.processes import descendants
@@ -23,6 +26,8 @@ from tests.emulation.runs.project import cloud_stack_names
 
 EXPECTED_ERRORS = (
     ApiError,
+    CommandError,
+    DrillError,
     InstallMethodError,
     EngineError,
     MissingToolError,
@@ -48,8 +53,18 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument(
         "--nodes", type=positive_int, action="append", help="measure a local stack with this many simulated nodes"
     )
+    parser.add_argument("--against", help="commit to compare this checkout with")
+    parser.add_argument("--row", action="append", default=[], help="row to measure, or all")
+    parser.add_argument("--fault", action="append", default=[], help="drill to run")
+    parser.add_argument("--pace", type=positive_int, default=1, help="divisor of the drills' request rate")
+    parser.add_argument("--output", type=Path, help="directory for samples and logs")
     options = parser.parse_args(arguments)
     try:
+        if options.against or options.row or options.fault:
+            return side_by_side.run(
+                against=options.against, names=options.row, faults=options.fault, runs=options.runs,
+                pace=options.pace, output=options.output,
+            )  # fmt: skip
         if options.nodes:
             if options.stack in cloud_stack_names():
                 raise RefusedError(f"--nodes needs a local stack, but {options.stack} is a cloud stack")

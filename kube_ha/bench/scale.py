@@ -8,7 +8,6 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from itertools import pairwise
-from pathlib import Path
 from typing import Final
 
 from kube_ha.bench import replacement, simulated_nodes, spread, usage
@@ -108,10 +107,10 @@ class Bench:
 
     def steady_state(self) -> Iterator[Result]:
         pids = self._agent_pids()
-        stored, host, agents, started = self._stored_bytes(), host_seconds(), cpu_seconds(pids), time.monotonic()
+        stored, host, agents, started = self._stored_bytes(), usage.host_seconds(), cpu_seconds(pids), time.monotonic()
         latencies = sorted(seconds for _, seconds in send(WINDOW_SECONDS, self._read, self._write, self._list))
         elapsed = time.monotonic() - started
-        yield "host CPU", 100 * (host_seconds() - host) / elapsed / (os.cpu_count() or 1), "%"
+        yield "host CPU", 100 * (usage.host_seconds() - host) / elapsed / (os.cpu_count() or 1), "%"
         yield "CPU of one agent", 100 * (cpu_seconds(pids) - agents) / elapsed / len(pids), "% of a core"
         yield "memory of one agent", sum(usage.memory(usage.PROC / str(pid)) for pid in pids) / 1024 / len(pids), "MiB"
         yield "API latency, median", 1000 * latencies[len(latencies) // 2], "ms"
@@ -195,9 +194,3 @@ def send(seconds: float, *requests: Callable[[], None]) -> Iterator[tuple[float,
 def cpu_seconds(pids: Sequence[int]) -> float:
     """Return the CPU time of processes, including the commands that they have run."""
     return sum(usage.cpu_ticks(usage.PROC / str(pid)) for pid in pids) / usage.TICKS_PER_SECOND
-
-
-def host_seconds() -> float:
-    """Return the CPU time that this host has spent on anything other than idling or waiting for disks."""
-    user, nice, system, _, _, *interrupts = map(int, Path("/proc/stat").read_text().split()[1:8])
-    return (user + nice + system + sum(interrupts)) / usage.TICKS_PER_SECOND

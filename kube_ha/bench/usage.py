@@ -55,3 +55,9 @@ def sample_cpu(pids: Sequence[int], seconds: float) -> Counter[str]:
     return Counter(
         {name: round(MILLICORES_PER_CORE * used_ticks / elapsed_ticks) for name, used_ticks in spent.items()}
     )
+
+
+def host_seconds() -> float:
+    """Return the CPU time that this host has spent on anything other than idling or waiting for disks."""
+    user, nice, system, _, _, *interrupts = map(int, (PROC / "stat").read_text().split()[1:8])
+    return (user + nice + system + sum(interrupts)) / TICKS_PER_SECOND

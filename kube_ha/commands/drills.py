@@ -178,18 +178,51 @@ def kube_burner(load_file: File, folder: File, *, seconds: float = 120) -> int:
 
 
 @command(DRILLS, tools=True, emulated=True, exports=True)
-def bench(*, stack: Stack = DEFAULT_STACK, runs: Count = 3, nodes: tuple[int, ...] = ()) -> int:
+def bench(
+    *,
+    stack: Stack = DEFAULT_STACK,
+    runs: Count = 3,
+    nodes: tuple[int, ...] = (),
+    against: Text = "",
+    row: Annotated[tuple[str, ...], Parameter(show_default=False)] = (),
+    fault: Faults = (),
+    pace: Annotated[int, Parameter(validator=Number(gte=1, lte=5))] = 1,
+    output: OptionalFile = None,
+) -> int:
     """Measure boot time, memory use and the Pulumi program's overhead. Needs a git clone of kube-ha.
+
+    With --against, --row or --fault, measure commands and the idle cost on temporary clusters instead
+    (docs/development.md). The exit code is then 1 if a measurement failed.
 
     Parameters
     ----------
     runs
-        Number of runs per measurement.
+        Number of runs per measurement. Samples already saved in --output count toward this number.
     nodes
         Measure a local stack with this many simulated nodes instead. Repeat the option for several sizes. This kills
         machines and restores etcd, so use a stack that you do not need (docs/sizing.md).
+    against
+        Commit to compare this checkout with, in alternating pairs.
+    row
+        Row to measure: all, first-up, idle, help, typo, status, unchanged-up, flag, undelete, restore, kubeadm, down
+        or servers. Can be repeated. Default: all, unless --fault is given.
+    fault
+        Drill to run three times on each cluster. Can be repeated.
+    pace
+        Divide the rate of the drills' test requests by this factor (1 to 5) on a busy host.
+    output
+        Directory for samples and logs. Default: a directory in .state/bench that is named after the commits.
     """
-    exec_module("kube_ha.bench", "--stack", stack, "--runs", str(runs), *(f"--nodes={count}" for count in nodes))
+    options = [*(f"--row={name}" for name in row), *(f"--fault={name}" for name in fault)]
+    options += [f"--against={against}"] if against else []
+    if options and (nodes or stack != DEFAULT_STACK):
+        raise UsageError("--against, --row and --fault create their own stacks. Remove --stack and --nodes")
+    if output and not options:
+        raise UsageError("--output needs --against, --row or --fault. Add one of them, such as `--row all`")
+    if pace != 1 and not fault:
+        raise UsageError("--pace applies only to drills. Add --fault, or remove --pace")
+    options += [f"--pace={pace}", *([f"--output={output}"] if output else []), *(f"--nodes={count}" for count in nodes)]
+    exec_module("kube_ha.bench", "--stack", stack, "--runs", str(runs), *options)
 
 
 @command(DRILLS, tools=True, emulated=True)

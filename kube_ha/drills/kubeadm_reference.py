@@ -68,7 +68,7 @@ backend apiserverbackend
 """
 
 
-def keepalived(machine: Machine) -> str:
+def keepalived(machine: Machine, check: str = f"/usr/bin/python3 {CHECK_FILE}") -> str:
     """Return keepalived.conf as shown in the kubeadm HA guide.
 
     The first load balancer is the VRRP master. It sends one VRRP advertisement per second.
@@ -85,7 +85,7 @@ global_defs {{
     enable_script_security
 }}
 vrrp_script check_apiserver {{
-    script "/usr/bin/python3 {CHECK_FILE}"
+    script "{check}"
     interval 3
     weight -2
     fall 10
