@@ -88,7 +88,8 @@ def convert(machines: Sequence[MachineView], api: Api) -> None:
         else:
             write(machine, f"{host_configuration.DROP_INS}/zz-plain.conf", json.dumps(KUBELET_OPTIONS))
             write(machine, f"/run/systemd/system/{kubelet.UNIT}.d/plain.conf", KUBELET_DROP_IN)
-            shell(machine, f"systemctl daemon-reload; systemctl restart {kubelet.UNIT}")
+            shell(machine, f"sed -i /stats_collect_period/d {containerd.CONFIGURATION}")
+            shell(machine, f"systemctl daemon-reload; systemctl restart {containerd.UNIT} {kubelet.UNIT}")
     masters = [machine for machine in machines if machine.role == "master"]
     for machine in masters:
         command = f"^kube-apiserver .*--etcd-servers={etcd.client_url(machine.address)}"

@@ -44,6 +44,8 @@ GOALS: Final = {
     ("kubeadm", TOTAL): 1.2,
 }
 """Highest accepted median ratio to commit 41d7be7a. For `kubeadm`, it is the ratio to the reference cluster."""
+MIN_PAIRS: Final = 3
+"""Number of pairs that a verdict needs."""
 SMALL_PROGRAM: Final = 0.5
 """Percentage of a core below which a program is stored, but has no line in the table."""
 
@@ -117,12 +119,12 @@ def table(samples: Sequence[Sample]) -> Iterator[tuple[str, ...]]:
 
 def compare(row: str, name: str, this: Sequence[float], other: Sequence[float]) -> tuple[str, ...]:
     if name in (FAILED, LOST):
-        verdict = "" if not this else "missed" if any(this) else "met"
+        verdict = "missed" if any(this) else "met" if len(this) >= MIN_PAIRS else ""
         return format_range(this), format_range(other), "", "", "none", verdict
     floor, goal = (RESOLUTION, 1.0) if name == OUTAGE else (0.0, GOALS.get((row, name)))
     pairs = [(max(new, floor), max(old, floor)) for new, old in zip(this, other, strict=False)]
     ratios = [new / old for new, old in pairs if old]
-    verdict = "" if goal is None or not ratios else "met" if median(ratios) <= goal else "missed"
+    verdict = "" if goal is None or len(ratios) < MIN_PAIRS else "met" if median(ratios) <= goal else "missed"
     limit = "" if goal is None else f"{goal:g}"
     return format_range(this), format_range(other), format_range(ratios), str(len(ratios) or ""), limit, verdict
 

@@ -25,11 +25,13 @@ def line(stored, row, name):
 def test_the_verdict_uses_the_median_of_the_pairs_and_ignores_an_unpaired_sample():
     stored = [*series(THIS, "status", SECONDS, 1, 3, 2), *series(OTHER, "status", SECONDS, 10, 10, 20, 1)]
     assert line(stored, "status", SECONDS) == ("2 (1 to 3)", "10 (1 to 20)", "0.1 (0.1 to 0.3)", "3", "0.2", "met")
-    slower = [*series(THIS, "status", SECONDS, 3), *series(OTHER, "status", SECONDS, 10)]
+    slower = [*series(THIS, "status", SECONDS, 3, 3, 1), *series(OTHER, "status", SECONDS, 10, 10, 10)]
     assert line(slower, "status", SECONDS)[-1] == "missed"
 
 
-def test_one_side_alone_has_no_verdict():
+def test_a_verdict_needs_three_pairs():
+    two = [*series(THIS, "help", SECONDS, 1, 1), *series(OTHER, "help", SECONDS, 10, 10)]
+    assert line(two, "help", SECONDS)[2:] == ("0.1", "2", "0.25", "")
     assert line(series(THIS, "help", SECONDS, 0.25), "help", SECONDS) == ("0.25", "", "", "", "0.25", "")
 
 
@@ -41,12 +43,12 @@ def test_one_failed_request_in_any_run_misses_the_goal():
 
 def test_the_kubeadm_row_divides_this_checkouts_idle_cost_by_the_reference():
     stored = [*series(THIS, "idle", TOTAL, 60), *series(OTHER, "idle", TOTAL, 130), *series(THIS, "kubeadm", TOTAL, 40)]
-    assert line(stored, "kubeadm", TOTAL) == ("60", "40", "1.5", "1", "1.2", "missed")
+    assert line(stored, "kubeadm", TOTAL) == ("60", "40", "1.5", "1", "1.2", "")
 
 
 @pytest.mark.parametrize(("new", "verdict"), [(0, "met"), (0.4, "missed")])
 def test_a_drill_is_compared_with_one_that_had_no_outage(new, verdict):
-    stored = [*series(THIS, "drill x", OUTAGE, new), *series(OTHER, "drill x", OUTAGE, 0)]
+    stored = [*series(THIS, "drill x", OUTAGE, new), *series(OTHER, "drill x", OUTAGE, 0)] * 3
     assert line(stored, "drill x", OUTAGE)[-1] == verdict
 
 
