@@ -16,7 +16,7 @@ from kube_ha.drills import fault, kubeconfig, store
 from kube_ha.drills.api import Api, ApiError
 from kube_ha.drills.summary import summarize
 from kube_ha.local.provider.view import MachineView
-from kube_ha.waiting import wait_until
+from kube_ha.waiting import retry_call, wait_until
 from tests.support.machines import clone, configuring, steady_writer
 from tests.support.machines.stack import Stack
 
@@ -118,7 +118,9 @@ class LocalRows:
         self.await_health()
         collection = f"{steady_writer.CONFIG_MAPS}?labelSelector={steady_writer.LABEL.replace('=', '%3D')}"
         stored = {item["metadata"]["name"] for item in self.api.call("GET", collection)["items"]}
-        self.api.call("DELETE", collection, timeout=WAIT_SECONDS)
+        # The load balancer may remove the node that is busy with this request.
+        delete = partial(self.api.call, "DELETE", collection, timeout=WAIT_SECONDS)
+        retry_call(delete, ApiError, lambda error: error.retriable, WAIT_SECONDS, 1)
         changed = sum(f"--{FLAG}={FLAG_VALUE}" in words for words in idle.command_lines(STACK).values())
         if changed != MASTERS:
             raise RefusedError(f"`kube-ha up` succeeded, but {changed} of {MASTERS} API servers have the flag {FLAG}")
