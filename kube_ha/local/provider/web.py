@@ -6,6 +6,7 @@ import shutil
 import socket
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import cache
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from io import BufferedIOBase
 from typing import IO, Any
@@ -79,9 +80,13 @@ class Route:
     handler: Handler
 
     def match(self, method: str, path: str) -> tuple[str, ...] | None:
-        pattern = re.sub(r"\\\{\w+\\\}", "([^/]+)", re.sub(r"\\\{\w+\\\+\\\}", "(.+)", re.escape(self.path)))
-        matched = re.fullmatch(pattern, path) if method == self.method else None
+        matched = _pattern(self.path).fullmatch(path) if method == self.method else None
         return tuple(map(unquote, matched.groups())) if matched else None
+
+
+@cache
+def _pattern(path: str) -> re.Pattern[str]:
+    return re.compile(re.sub(r"\\\{\w+\\\}", "([^/]+)", re.sub(r"\\\{\w+\\\+\\\}", "(.+)", re.escape(path))))
 
 
 class Server(ThreadingHTTPServer):

@@ -238,3 +238,15 @@ def test_the_users_settings_decide_which_lease_must_be_renewed(
         warnings |= {text.partition(", although")[0] for text in context.warnings.values()}
     assert warnings == ({f"leaders: the leader election Lease of {stale} is not being renewed"} if stale else set())
     assert stale or api.writes == 0
+
+
+def test_a_lease_that_comes_back_into_use_gets_time_for_its_first_renewal(context, monkeypatch):
+    api, step = FakeApi(), Leaders()
+    monkeypatch.setattr(leaders, "local_kubectl", lambda *_: api)
+    api.versions = {MANAGER: 0, SCHEDULER: 0}
+    for flags, looks in (({"leader-elect": ["false"]}, 60), ({}, 5)):
+        context.configuration = Configuration(components={SCHEDULER: Component(flags=flags)})
+        for _ in range(looks):
+            api.versions[MANAGER] += 1
+            step.look(context)
+    assert api.writes > 0, "the Lease is watched again"

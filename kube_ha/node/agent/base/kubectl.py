@@ -89,7 +89,8 @@ class Kubectl:
         tls: Callable[[], ssl.SSLContext] = ssl.create_default_context,
         session: tuple[Connections, ApiCache] | None = None,
     ) -> None:
-        self._connections, self._cache = session or (_connections(server.removeprefix("https://"), tls), None)
+        self._connections = session[0] if session else _connections(server.removeprefix("https://"), tls)
+        self._cache = session[1] if session else None
         self._timeout_seconds = timeout_seconds
         timeout = f"--request-timeout={timeout_seconds}s"
         self._command = [str(binary), f"--kubeconfig={kubeconfig}", f"--server={server}", timeout]

@@ -104,7 +104,8 @@ class Etcd(Step):
                 self._resizing = Resizing()
             self._recheck_membership(context)
             # A learner passes health checks, so an interrupted join would otherwise never finish.
-            self._joining(context).promote_if_learner()
+            if not responds_ok(metrics_url(context.machine.address, "/readyz/non_learner"), timeout=1.5):
+                self._joining(context).promote_if_learner()
         self._defragmentation.tick(context, cluster(context), context.lock)
         if time.monotonic() - self._resized > RESIZE_SECONDS:
             self._resized = time.monotonic()

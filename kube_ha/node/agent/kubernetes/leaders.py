@@ -59,7 +59,6 @@ class Leaders(PeriodicStep):
     def __init__(self) -> None:
         super().__init__()
         self._unchanged: Mapping[str, tuple[str, int]] = {}
-        self._in_use: set[str] = set()
 
     def look(self, context: Context) -> None:
         """Raise `StepError` if a controller manager or the scheduler is not renewing its leader election Lease.
@@ -68,11 +67,10 @@ class Leaders(PeriodicStep):
         """
         kubectl, versions = read_leases(context)
         context.write_rejection = None
-        # A Lease that comes back into use starts with no missed checks.
-        counted = {lease: self._unchanged[lease] for lease in self._missed_checks(context) if lease in self._in_use}
-        self._unchanged = count_unchanged(counted, versions)
-        self._in_use = set(self._missed_checks(context))
-        late = {lease: checks for lease, checks in self._missed_checks(context).items() if checks >= TRY_AFTER}
+        periods = renewal_periods(context)
+        self._unchanged = count_unchanged(self._unchanged, {key: versions[key] for key in versions if key in periods})
+        missed = {lease: count - int(periods[lease] // LOOK_SECONDS) for lease, (_, count) in self._unchanged.items()}
+        late = {lease: checks for lease, checks in missed.items() if checks >= TRY_AFTER}
         if kubectl is None or not late:
             return
         if existing := [lease for lease in (*late, *versions) if versions[lease] != MISSING]:
@@ -88,15 +86,11 @@ class Leaders(PeriodicStep):
                 " API accepts writes. Check the component's pods in namespace kube-system"
             )
 
-    def _missed_checks(self, context: Context) -> dict[str, int]:
-        """Return the number of checks for which each Lease's renewal is overdue. Unused Leases are left out."""
-        periods = {lease_key(entry): entry.renewal_seconds for entry in elections.of_cluster(context.configuration)}
-        periods.setdefault(cloud_controller.NAME, 0)
-        return {
-            lease: checks - int(periods[lease] // LOOK_SECONDS)
-            for lease, (_, checks) in self._unchanged.items()
-            if lease in periods
-        }
+
+def renewal_periods(context: Context) -> dict[str, float]:
+    """Return the seconds between two renewals of each Lease that is in use."""
+    periods = {lease_key(entry): entry.renewal_seconds for entry in elections.of_cluster(context.configuration)}
+    return {cloud_controller.NAME: 0, **periods}
 
 
 def lease_key(election: elections.Election) -> str:
