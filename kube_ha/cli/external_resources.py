@@ -6,6 +6,7 @@ The objects are read from etcd's stored values, so that the comparison works whi
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
+from copy import deepcopy
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
@@ -99,17 +100,25 @@ def read_snapshot(file: Path) -> Inventory:
     return inventory
 
 
-def read_newest(storage: ClusterStorage, folder: Path) -> tuple[Inventory, float] | None:
-    """Return the newest recorded state and its time, or None if the cluster has no snapshot yet."""
+def read_newest(
+    storage: ClusterStorage, folder: Path, known: tuple[Source, Inventory] | None = None
+) -> tuple[Inventory, float] | None:
+    """Return the newest recorded state and its time, or None if the cluster has no snapshot yet.
+
+    `known` is a state that was already read. It replaces the newest snapshot if it is this cluster's and not older.
+    """
     history = History(storage)
     if not history.snapshots:
         return None
     snapshot = max(history.snapshots, key=lambda snapshot: snapshot.revision)
-    storage.store.download(SnapshotKeys(storage.uid).database(snapshot.name), str(file := folder / "newest.db"))
-    inventory, moment = read_snapshot(file), float(snapshot.time)
-    segments = following(history.segments, snapshot.revision)
+    if known and known[0].time is not None and known[0].revision >= snapshot.revision:
+        inventory, moment, revision = deepcopy(known[1]), known[0].time, known[0].revision
+    else:
+        storage.store.download(SnapshotKeys(storage.uid).database(snapshot.name), str(file := folder / "newest.db"))
+        inventory, moment, revision = read_snapshot(file), float(snapshot.time), snapshot.revision
+    segments = following(history.segments, revision)
     with suppress(BrokenSegmentError):
-        for change in ChangeStore(storage.store, storage.uid).read(segments, snapshot.revision):
+        for change in ChangeStore(storage.store, storage.uid).read(segments, revision):
             inventory.apply(Entry(change.key, change.value, change.deleted))
             moment = change.time
     return inventory, moment
@@ -137,12 +146,15 @@ def describe(items: Iterable[External], when: str, advice: Mapping[str, str]) ->
             yield from (f"outside   {kind} {when}. {advice[kind]}:", *names)
 
 
-def compare(storage: ClusterStorage, source: Source) -> tuple[list[str], list[str]]:
-    """Return the report lines for a restore, and the disks of the restored volumes. A failure never stops a restore."""
+def compare(storage: ClusterStorage, source: Source, downloads: Path | None = None) -> tuple[list[str], list[str]]:
+    """Return the report lines for a restore, and the disks of the restored volumes. A failure never stops a restore.
+
+    `downloads` is the folder in which the command keeps its copy of the snapshot.
+    """
     try:
         with tempfile.TemporaryDirectory(prefix="kube-ha-restore-") as folder:
-            then = read_snapshot(download_snapshot(storage, source, Path(folder)))
-            newest = read_newest(storage, Path(folder))
+            then = read_snapshot(download_snapshot(storage, source, downloads or Path(folder)))
+            newest = read_newest(storage, Path(folder), (source, then))
     except (CloudError, DatabaseError, RefusedError, OSError) as error:
         return [f"outside   cannot tell which volumes, load balancers and Nodes have changed: {error}"], []
     now, moment = newest or (Inventory(), 0)

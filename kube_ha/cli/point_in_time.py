@@ -1,5 +1,6 @@
 """Builds the snapshot for a point-in-time restore by replaying recorded etcd changes onto an earlier snapshot."""
 
+import hashlib
 import time
 from collections.abc import Iterator
 from dataclasses import replace
@@ -126,15 +127,18 @@ def describe_gap(segments: list[Segment], revision: int, at: float | None) -> st
 
 
 def download_snapshot(storage: ClusterStorage, source: Source, folder: Path) -> Path:
+    """Return a verified copy of the snapshot. Each snapshot is downloaded to a folder only once."""
     if source.file is not None:
         return source.file
-    storage.store.download(source.key, str(file := folder / "snapshot.db"))
-    if (digest := sha256_of(file)) != source.sha256:
+    if (file := folder / f"snapshot-{hashlib.sha256(source.key.encode()).hexdigest()[:8]}.db").exists():
+        return file
+    storage.store.download(source.key, str(unverified := file.with_suffix(".new")))
+    if (digest := sha256_of(unverified)) != source.sha256:
         raise RefusedError(
             f"{source.key} is damaged: its sha256 ({digest}) differs from the recorded value. Choose another"
             " snapshot with --snapshot"
         )
-    return file
+    return unverified.rename(file)
 
 
 def format_time(moment: float) -> str:

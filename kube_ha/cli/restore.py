@@ -4,30 +4,33 @@ The command writes a restore request to the cluster's bucket and reports progres
 request and perform the restore.
 """
 
-import json
 import secrets
 import tempfile
 import time
-import urllib.request
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
-from kube_ha.cli import cloud_commands, external_resources, verify
+from kube_ha.cli import cloud_commands, external_resources, kubeconfig, verify
 from kube_ha.cli import restore_plan as plan
 from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine
+from kube_ha.cli.live_revisions import (
+    await_recorded_changes,
+    newest_revision,
+    read_machine_records,
+    revision_at,  # noqa: F401 - a released name
+)
 from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.cli.point_in_time import install_etcd, replay_changes
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.restore_source import Source, source_from_file, source_from_store
+from kube_ha.cli.snapshots import notify_machines
 from kube_ha.cli.stack_state import control_plane_inputs, saved_settings
 from kube_ha.node.agent.backup.change_store import ChangeStore
 from kube_ha.node.agent.cloud import ConflictError, NotFoundError
-from kube_ha.node.etcd.changes import LAG_SECONDS
-from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.etcd.record import Keys, Record, RestoreOrder
 from kube_ha.node.etcd.restore import Progress, RestoreKeys, masters
 from kube_ha.toolchain.install_method import InstallMethodError
@@ -79,16 +82,14 @@ def run_restore(engine: Engine, options: RestoreOptions, folder: Path) -> int:
         if not commands.prepare_restore(engine, dry_run=options.dry_run, yes=options.yes):
             console.print("dry run: nothing was changed")
             return 0
-    if options.snapshot is None:
-        # If the download fails, the report says that the changes cannot be replayed.
-        with suppress(InstallMethodError):
-            install_etcd(storage)
+    if not options.dry_run:
+        # After this notice, the machines poll often. They then see the order at once.
+        notify_machines(storage)
     source = select_source(engine, storage, options, folder)
     with step("comparing volumes, load balancers and Nodes"):
         if (options.at or options.snapshot) and ChangeStore(storage.store, storage.uid).segments():
-            # Wait until the change log has the writes that were made just before this command.
-            time.sleep(max(0, started + LAG_SECONDS - time.monotonic()))
-        outside, disks = external_resources.compare(storage, source)
+            await_recorded_changes(storage, started)
+        outside, disks = external_resources.compare(storage, source, folder)
         volumes = adopt_volumes(engine, disks, carry_out=False)
     record = read_record(storage)
     previous_order, etag = read_last_order(storage)
@@ -135,6 +136,7 @@ def run_restore(engine: Engine, options: RestoreOptions, folder: Path) -> int:
             "this restore was not started, because another restore was started at the same time. Check"
             f" `kube-ha status --stack {engine.stack}` before you try again"
         ) from None
+    notify_machines(storage)
     if volumes:
         # Do this now, because the restore continues if the user closes the terminal.
         for line in adopt_volumes(engine, disks, carry_out=True):
@@ -157,6 +159,10 @@ def adopt_volumes(engine: Engine, disks: list[str], *, carry_out: bool) -> list[
 
 
 def select_source(engine: Engine, storage: ClusterStorage, options: RestoreOptions, folder: Path) -> Source:
+    if options.snapshot is None:
+        # If the download fails, the report says that the changes cannot be replayed.
+        with suppress(InstallMethodError):
+            install_etcd(storage)
     if options.source is None:
         source = source_from_store(storage, options.snapshot, options.at)
         if options.snapshot is not None:
@@ -202,7 +208,7 @@ def watch(
                 f"the restore discarded {source.describe_actual_loss(progress.ended_at, previous_order)}. The"
                 " etcd members keep a copy of the old data on disk",
             )
-        return await_ready(engine, started)
+        return await_ready(engine, started, order.begins_at)
     except KeyboardInterrupt:
         console.print(
             f"\nthe restore continues on the machines. To follow it, run `kube-ha status --stack {engine.stack}`"
@@ -229,9 +235,11 @@ def print_event(started: float, line: str) -> float:
     return time.monotonic()
 
 
-def await_ready(engine: Engine, started: float) -> int:
+def await_ready(engine: Engine, started: float, restored_revision: int | None = None) -> int:
     """Wait for the API, then test whether applications work. Return the exit status."""
-    return await_api(engine, started) or verify.conclude(engine, after_restore=True)
+    return await_api(engine, started) or verify.conclude(
+        engine, after_restore=True, restored_revision=restored_revision
+    )
 
 
 def await_api(engine: Engine, started: float) -> int:
@@ -240,10 +248,12 @@ def await_api(engine: Engine, started: float) -> int:
         # Opening API access also fails while no API server is running, so retry that too.
         with suppress(RefusedError), admin_kubectl(engine) as kubectl:
             while time.monotonic() < deadline:
-                with suppress(RefusedError):
-                    kubectl.run("get", "--raw", "/readyz")
-                    print_event(started, "the API is ready")
-                    return 0
+                # A handshake costs less than kubectl, which also retries for seconds if the connection is closed.
+                if kubeconfig.is_api_reachable(Path(kubectl.kubeconfig).read_text()):
+                    with suppress(RefusedError):
+                        kubectl.run("get", "--raw", "/readyz")
+                        print_event(started, "the API is ready")
+                        return 0
                 time.sleep(POLL_SECONDS)
         time.sleep(POLL_SECONDS)
     console.print(
@@ -273,29 +283,7 @@ def read_last_order(storage: ClusterStorage) -> tuple[RestoreOrder | None, str |
 
 
 def read_progress(storage: ClusterStorage, order: RestoreOrder) -> Progress:
-    prefix = RestoreKeys(storage.uid, order.generation).prefix
-    objects = {entry.key: storage.store.get(entry.key)[0] for entry in storage.store.list(prefix)}
+    keys = RestoreKeys(storage.uid, order.generation)
+    listed = (entry.key for entry in storage.store.list(keys.prefix))
+    objects = {key: storage.store.get(key)[0] if keys.has_content(key) else b"" for key in listed}
     return Progress.read(order, storage.uid, objects)
-
-
-def read_machine_records(storage: ClusterStorage) -> list[dict[str, Any]]:
-    prefix = Keys(storage.uid).presence("").removesuffix(".json")
-    return [json.loads(storage.store.get(entry.key)[0]) for entry in storage.store.list(prefix)]
-
-
-def newest_revision(machines: list[dict[str, Any]]) -> int | None:
-    """Return the highest revision of any etcd member, or None if no member is reachable."""
-    revisions = [revision for machine in machines if (revision := revision_at(machine["address"])) is not None]
-    return max(revisions, default=None)
-
-
-def revision_at(address: str) -> int | None:
-    try:
-        # A proxy cannot reach a machine's private address, and urllib does not understand ranges in NO_PROXY.
-        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with direct.open(metrics_url(address, "/metrics"), timeout=2) as response:
-            lines = response.read().decode().splitlines()
-    except OSError:
-        return None
-    gauge = "etcd_debugging_mvcc_current_revision "
-    return next((int(float(line.removeprefix(gauge))) for line in lines if line.startswith(gauge)), None)

@@ -3,6 +3,7 @@
 import secrets
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 from rich.table import Column
@@ -10,17 +11,20 @@ from rich.table import Column
 from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
-from kube_ha.node.agent.cloud import ConflictError, NotFoundError
+from kube_ha.node.agent.cloud import CloudError, ConflictError, NotFoundError
 from kube_ha.node.etcd.snapshots import Proof, Request, RequestKind, Response, Snapshot, SnapshotKeys
+from kube_ha.node.waiting import wait_until
 from kube_ha.toolchain.progress import console, print_json, print_table
 
-POLL_SECONDS = 0.5
+POLL_SECONDS = 0.2
+HAND_OVER_SECONDS = 10.0
+"""Time that a machine gets to delete a request after it has responded."""
 TIMEOUT_SECONDS = {
     RequestKind.SNAPSHOT: 120.0, RequestKind.DRILL: 600.0, RequestKind.UNDELETE: 1800.0, RequestKind.VERSIONS: 1800.0,
 }  # fmt: skip
 """How long the CLI waits for the machines to answer each kind of backup request, such as taking a snapshot.
 
-Machines check for requests every 10 s. The time for the work itself depends on the size of the etcd database.
+Machines notice a request within 3 s. The time for the work itself depends on the size of the etcd database.
 """
 
 UNITS = (("d", 86400), ("h", 3600), ("min", 60))
@@ -156,9 +160,23 @@ def request_and_wait(
         RefusedError: The request failed or timed out, or a different request of this kind is pending.
     """
     keys = SnapshotKeys(storage.uid)
-    request = submit_request(storage, keys.request(kind), Request(id=secrets.token_hex(8), **parameters))
+    wanted = Request(id=secrets.token_hex(8), **parameters)
+    request = submit_request(storage, keys.request(kind), wanted)
+
+    def is_answered_and_different() -> bool:
+        response = read_response(storage, keys.response(kind))
+        return response is not None and response.id == request.id and request != Request(id=request.id, **parameters)
+
+    def is_replaced() -> bool:
+        nonlocal request
+        request = submit_request(storage, keys.request(kind), wanted)
+        return not is_answered_and_different()
+
+    if request != wanted and is_answered_and_different():
+        wait_until(is_replaced, HAND_OVER_SECONDS, POLL_SECONDS)
     if request != Request(id=request.id, **parameters):
         raise RefusedError(f"another {kind.value} request is still in progress. Try again when it has finished")
+    notify_machines(storage)
     waited = 0.0
     while waited < TIMEOUT_SECONDS[kind]:
         if (response := read_response(storage, keys.response(kind))) is not None and response.id == request.id:
@@ -171,6 +189,12 @@ def request_and_wait(
         f"no machine responded to the {kind.value} request within {TIMEOUT_SECONDS[kind]:.0f} s. The request"
         " stays queued and runs when a machine is healthy. Check `kube-ha status`"
     )
+
+
+def notify_machines(storage: ClusterStorage) -> None:
+    """Make the machines look for requests and restore orders. If this fails, they find them up to 30 s later."""
+    with suppress(CloudError):
+        storage.store.put(SnapshotKeys(storage.uid).notice, secrets.token_hex(8).encode())
 
 
 def submit_request(storage: ClusterStorage, key: str, request: Request) -> Request:

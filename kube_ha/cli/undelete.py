@@ -8,12 +8,12 @@ from kube_ha.cli.changes import format_time
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.history import History, find_deletion, recent_changes
+from kube_ha.cli.live_revisions import await_recorded_changes
 from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.snapshots import format_duration, request_and_wait
+from kube_ha.cli.snapshots import format_duration, notify_machines, request_and_wait
 from kube_ha.node.agent.backup.outcome import FAILURES
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
-from kube_ha.node.etcd.changes import LAG_SECONDS
 from kube_ha.node.etcd.snapshots import RequestKind, Response, Snapshot
 from kube_ha.node.kubernetes import object_recovery
 from kube_ha.node.kubernetes.stored import ENCRYPTED, is_kind
@@ -56,8 +56,11 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
     if reason := object_recovery.selection_error(options.namespace, options.object):
         raise RefusedError(reason)
     storage = open_storage(engine)
-    with step("waiting for the latest changes to be recorded"):
-        time.sleep(max(0, started + LAG_SECONDS - time.monotonic()))
+    # After this notice, the machines poll often. They then see the request at once.
+    notify_machines(storage)
+    if not options.snapshot:
+        with step("waiting for the latest changes to be recorded"):
+            await_recorded_changes(storage, started)
     state, preview = preview_recovery(storage, options)
     age = format_duration(time.time() - taken.time) if (taken := Snapshot.parse(str(preview.snapshot))) else "?"
     # Older agents can only use a snapshot, and return no revision.
@@ -76,7 +79,7 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
         confirm(engine.cluster, "restore these objects")
     state = State(preview.snapshot, preview.revision)
     result = request_undelete(
-        storage, options, state, "restoring the objects and waiting for their pods", carry_out=True
+        storage, options, state, "restoring the objects and waiting for their pods", carry_out=True, preview=preview.id
     )
     for line in result.report:
         print_info(line)
@@ -163,11 +166,18 @@ def select_state(storage: ClusterStorage, options: UndeleteOptions) -> State:
 
 
 def request_undelete(
-    storage: ClusterStorage, options: UndeleteOptions, state: State, progress_label: str, *, carry_out: bool = False
+    storage: ClusterStorage,
+    options: UndeleteOptions,
+    state: State,
+    progress_label: str,
+    *,
+    carry_out: bool = False,
+    preview: str = "",
 ) -> Response:
     """Ask the cluster's agents to recreate the deleted objects, and wait for the response.
 
-    With `carry_out=False` this is a dry run: the response only lists what would be recreated.
+    With `carry_out=False` this is a dry run: the response only lists what would be recreated. `preview` is the ID of
+    the dry run that this request carries out.
     """
     with step(progress_label):
         return request_and_wait(
@@ -179,4 +189,5 @@ def request_undelete(
             object=options.object,
             carry_out=carry_out,
             overwrite=options.overwrite,
+            preview=preview,
         )

@@ -162,12 +162,12 @@ def require_nodes(kubectl: Kubectl, names: Sequence[str]) -> None:
         raise RefusedError(f"--node {unknown[0]}: the cluster has no such Node. Choose from {shorten(known)}")
 
 
-def conclude(engine: Engine, *, after_restore: bool = False) -> int:
+def conclude(engine: Engine, *, after_restore: bool = False, restored_revision: int | None = None) -> int:
     """End a command with the checks, and return its exit status."""
     target = stack_target(engine)
     with open_kubectl(engine) as kubectl:
         if after_restore:
-            target = replace(target, excluded=silent_nodes(kubectl))
+            target = replace(target, excluded=silent_nodes(kubectl, restored_revision))
         report = test(kubectl, target, waits=False)
     print_info("\n".join([*failure_lines(report.results), conclusion(report)]))
     if not report.passed:
@@ -175,16 +175,21 @@ def conclude(engine: Engine, *, after_restore: bool = False) -> int:
     return 0 if report.passed else 1
 
 
-def silent_nodes(kubectl: Kubectl) -> Mapping[str, str]:
-    """Return the Nodes whose kubelets do not report. Restored data can list machines that no longer exist as Ready."""
+def silent_nodes(kubectl: Kubectl, restored_revision: int | None = None) -> Mapping[str, str]:
+    """Return the Nodes whose kubelets do not report. Restored data can list machines that no longer exist as Ready.
+
+    A Lease that was written after `restored_revision` has been renewed since the restore.
+    """
 
     def renewals() -> dict[str, str]:
         leases = kubectl.get("leases", "--namespace=kube-node-lease")["items"]
+        if restored_revision is not None:
+            leases = [lease for lease in leases if int(lease["metadata"]["resourceVersion"]) <= restored_revision]
         return {lease["metadata"]["name"]: lease["spec"].get("renewTime", "") for lease in leases}
 
     first, deadline = renewals(), time.monotonic() + HEARTBEAT_SECONDS
     with step("waiting for the nodes to reconnect"):
-        while (silent := first.items() & renewals().items()) and time.monotonic() < deadline:
+        while (silent := first.items() & (renewals() if first else {}).items()) and time.monotonic() < deadline:
             time.sleep(1)
     if silent:
         warn(f"these Nodes have not reported since the restore: {shorten(sorted(name for name, _ in silent))}")

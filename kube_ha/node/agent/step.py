@@ -8,6 +8,7 @@ from typing import Any, ClassVar
 
 from kube_ha.node.agent.base.log import Log
 from kube_ha.node.agent.base.metrics import Metrics
+from kube_ha.node.agent.base.notices import Notices
 from kube_ha.node.agent.base.systemd import Services
 from kube_ha.node.agent.cloud import Cloud, Instance
 from kube_ha.node.boot.machine import Machine
@@ -108,6 +109,8 @@ class Context:
     """Function that reports this machine as not ready, for a step that is about to block the main loop."""
     wake: threading.Event = field(default_factory=threading.Event)
     """Event with which a background task ends the main loop's pause."""
+    notices: Notices = field(default_factory=Notices)
+    """Signal that a command has left a request or a restore order in the bucket."""
     booted_with: Machine = field(init=False)
     """The machine configuration from the user data."""
     lock: ClusterLock = field(init=False)

@@ -1,6 +1,7 @@
 """The ordered list of the agent's steps."""
 
 from kube_ha.node.agent.backup.changes import Changes
+from kube_ha.node.agent.backup.notice_watch import NoticeWatch
 from kube_ha.node.agent.backup.recovery_data import RecoveryData
 from kube_ha.node.agent.backup.restore import Restore
 from kube_ha.node.agent.backup.restore_drill import RestoreDrill
@@ -61,6 +62,7 @@ def all_steps() -> tuple[Step, ...]:
         Artifacts(),  # Download binaries, pinned by version and SHA-256.
         Packages(),  # Install OS packages that the image lacks.
         Configure(),  # Load the user's settings, and apply changes to them in place.
+        NoticeWatch(),  # Wake the steps that wait for a request or a restore order.
         Restore(),  # Stop this node's control plane during an etcd restore, then start it again.
         Etcd(),  # Join the etcd cluster and start etcd.
         Peers(),  # Close stalled connections to other members.

@@ -65,6 +65,10 @@ class RestoreKeys:
     def left(self, member: str) -> str:
         return f"{self.prefix}left/{member}"
 
+    def has_content(self, key: str) -> bool:
+        """Return whether `Progress` needs the object's content. For other objects, only the existence counts."""
+        return key.startswith((self.prepared(""), self.left("")))
+
 
 @dataclass(frozen=True)
 class Progress:

@@ -8,6 +8,7 @@ Keys under `clusters/<uid>/`:
     snapshots/lock.json                          held while a snapshot is taken
     brought/<sha256>.db                          imported or point-in-time snapshot for a restore
     requests/<kind>.json, <kind>-answer.json     an operator's request and a machine's response
+    requests/notice                              rewritten by a command, so that machines look for its request
     keys/<month>/<fingerprint>.wrapped           recovery keys needed to read snapshots
     inventory/<day>/<file>.yaml                  daily inventory of the cluster, suitable for diffs
     clocks/<machine>                             written to read the object store's clock
@@ -116,6 +117,8 @@ class Request(Stored):
     """
     revisions: tuple[int, ...] = ()
     """etcd revisions at which the agent reads the requested Kubernetes object, so that its versions can be compared."""
+    preview: str = ""
+    """ID of the dry run that this request carries out. The machine that served the dry run still has the objects."""
 
 
 class Response(Stored):
@@ -187,6 +190,7 @@ class SnapshotKeys:
         self.inventories: Final = f"{self._cluster}/inventory/"
         self.recovery: Final = f"{self._cluster}/keys/"
         self.lock: Final = f"{self.prefix}lock.json"
+        self.notice: Final = f"{self._cluster}/requests/notice"
         self.drill_lock: Final = f"{self.prefix}drill-lock.json"
 
     def database(self, name: str) -> str:

@@ -24,13 +24,18 @@ def read_output(capsys: pytest.CaptureFixture[str]) -> str:
     return " ".join((out + err).split())
 
 
-def test_data_loss_matches_the_dry_run(machines: Restorable, capsys: pytest.CaptureFixture[str]) -> None:
+def test_data_loss_matches_the_dry_run(
+    machines: Restorable, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     machines.put("k", "before")
     snapshot = machines.snapshot()
     for number in range(5):
         machines.put(f"after-{number}")
     capsys.readouterr()
+    monkeypatch.setattr(machines.store, "download", download := Mock(wraps=machines.store.download))
     assert machines.restore(dry_run=True) == 0
+    assert download.call_count == 1
+    assert not machines.store.list(SnapshotKeys(UID).notice), "a dry run writes nothing"
     predicted = re.search(r"lost (\d+) revisions", words := read_output(capsys))
     assert predicted is not None, words
     assert "nothing was changed" in words

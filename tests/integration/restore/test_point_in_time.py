@@ -3,6 +3,7 @@
 import time
 from collections.abc import Iterator
 from datetime import UTC, datetime
+from unittest.mock import Mock
 
 import pytest
 
@@ -51,9 +52,13 @@ def test_restore_to_the_second_before_a_deletion(writing: Restorable, capsys: py
     assert writing.value("after") == ""
 
 
-def test_restore_without_a_time_replays_all_uploaded_changes(writing: Restorable) -> None:
+def test_restore_without_a_time_replays_all_uploaded_changes(
+    writing: Restorable, monkeypatch: pytest.MonkeyPatch
+) -> None:
     put_and_await_upload(writing, "late")
+    monkeypatch.setattr(writing.store, "download", download := Mock(wraps=writing.store.download))
     assert writing.restore(yes=True) == 0
+    assert download.call_count == 1, "the workstation downloads the snapshot once"
     writing.heal()
     assert writing.value("late") == "x"
 

@@ -50,7 +50,7 @@ def test_crds_are_listed_in_pages(kubectl: Kubectl, answers: list[str], monkeypa
     assert max(output.count('"storedVersions"') for output in answers) == 2
 
 
-def test_waiting_for_deletion_makes_one_call_per_poll(
+def test_waiting_for_deletion_starts_no_process(
     kubectl: Kubectl, answers: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(deleted, "DELETION_TIMEOUT_SECONDS", 0)
@@ -60,7 +60,7 @@ def test_waiting_for_deletion_makes_one_call_per_poll(
     answers.clear()
     with pytest.raises(NotYetError, match="still being deleted"):
         deleted.wait_for_deletion(kubectl, held)
-    assert len(answers) == 1
+    assert answers == []
 
 
 def test_object_whose_crd_is_gone_counts_as_deleted(kubectl: Kubectl) -> None:
@@ -69,7 +69,7 @@ def test_object_whose_crd_is_gone_counts_as_deleted(kubectl: Kubectl) -> None:
         assert deleted.live_object(kubectl, {**shop.cart("default"), "apiVersion": f"{group}/v1"}) is None
 
 
-def test_released_volume_is_unbound_with_one_list_call(kubectl: Kubectl, answers: list[str]) -> None:
+def test_released_volume_is_unbound_without_a_list_command(kubectl: Kubectl, answers: list[str]) -> None:
     name, size, modes = {"namespace": "default", "name": "kept"}, {"storage": "1Gi"}, {"accessModes": ["ReadWriteOnce"]}
     volume_spec = {**modes, "capacity": size, "hostPath": {"path": "/kept"}, "claimRef": {**name, "uid": "old"}}
     claim_spec = {**modes, "resources": {"requests": size}, "volumeName": "kept"}
@@ -82,7 +82,7 @@ def test_released_volume_is_unbound_with_one_list_call(kubectl: Kubectl, answers
         [claim, volume], live, [item for item in live if item["kind"] == object_recovery.VOLUME]
     )
     assert list(deleted.write(kubectl, found)) == []
-    assert sum('"/kept"' in output for output in answers) == 1
+    assert sum('"/kept"' in output for output in answers) == 0
     assert kubectl("get", "pv/kept", "--output=jsonpath={.spec.claimRef.uid}") == ""
     kubectl.delete([claim, volume])
     kubectl("patch", "pv/kept", "pvc/kept", '--patch={"metadata": {"finalizers": null}}')

@@ -56,7 +56,7 @@ class Restorable(Machines):
         """Run the machines and connect the CLI to their object store."""
         monkeypatch.setattr(command, "open_storage", lambda engine: self.memory)
         # These machines run no API server.
-        monkeypatch.setattr(command, "await_ready", lambda engine, begun: 0)
+        monkeypatch.setattr(command, "await_ready", lambda engine, begun, revision: 0)
         with self.running():
             self.present()
             yield self

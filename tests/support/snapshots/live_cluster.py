@@ -17,11 +17,10 @@ from kube_ha.node.agent.backup import restore_drill, throwaway, undelete
 from kube_ha.node.agent.backup.restore_drill import drill
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
 from kube_ha.node.agent.backup.throwaway import (
-    HOST,
     ControlPlaneInputs,
     api_command,
+    connect,
     free_ports,
-    kubeconfig,
     process,
     wait_until_ready,
     write_credentials,
@@ -129,8 +128,7 @@ def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Ite
     patch.setattr(throwaway, "EXPENDABLE", ())
     try:
         with process("API server", command, folder) as server:
-            (folder / "kubeconfig").write_text(json.dumps(kubeconfig(folder, port)))
-            kubectl = Kubectl(inputs.kubectl, folder / "kubeconfig", f"https://{HOST}:{port}")
+            kubectl = connect(inputs, folder, port)
             wait_until_ready(kubectl, {"API server": server}, folder)
             for step in (restore_drill, undelete):
                 patch.setattr(step, "local_kubectl", lambda context: kubectl)

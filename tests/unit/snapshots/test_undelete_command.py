@@ -25,20 +25,22 @@ def removal(revision):
 def run(monkeypatch):
     """Run the command. Return its exit status, and the revision of each request that changed the cluster."""
 
-    def run(changes, earlier=None, report=("recovered 1 Secret",), preview="would recover 1 Secret"):
+    def run(changes, earlier=None, report=("recovered 1 Secret",), planned="would recover 1 Secret"):
         carried_out = []
 
-        def respond(storage, kind, *, revision, carry_out, **_):
+        def respond(storage, kind, *, revision, carry_out, preview, **_):
+            assert preview == ("r" if carry_out else "")
             hint = (earlier or {}).get(revision, 0)
             carried_out.extend([revision] * carry_out)
-            lines = report if carry_out else tuple(("would recover nothing" if hint else preview).splitlines())
+            lines = report if carry_out else tuple(("would recover nothing" if hint else planned).splitlines())
             return Response(id="r", snapshot=SNAPSHOT.name, report=lines, revision=revision, earlier_revision=hint)
 
         history = SimpleNamespace(backwards=lambda: reversed(changes), base_snapshot=lambda _: SNAPSHOT)
         monkeypatch.setattr(undelete, "History", lambda _: history)
         monkeypatch.setattr(undelete, "open_storage", lambda _: None)
         monkeypatch.setattr(undelete, "request_and_wait", respond)
-        monkeypatch.setattr(undelete, "LAG_SECONDS", 0)
+        monkeypatch.setattr(undelete, "notify_machines", lambda _: None)
+        monkeypatch.setattr(undelete, "await_recorded_changes", lambda *_: None)
         return undelete.undelete(None, SECRET), carried_out
 
     return run
@@ -60,14 +62,14 @@ def test_secret_is_recovered_from_before_its_deletion_began(run, changes, earlie
 
 
 def test_nothing_to_recover_is_a_failure(run):
-    assert run([removal(30)], preview="would recover nothing") == (1, [])
+    assert run([removal(30)], planned="would recover nothing") == (1, [])
     assert run([removal(30)], report=("recovered nothing",)) == (1, [29])
 
 
 def test_a_repeated_command_succeeds_once_the_pods_run(run):
     preview = "would recover nothing\nalready in the cluster: 1 Deployment"
-    assert run([removal(30)], preview=preview) == (0, [])
-    assert run([removal(30)], preview=f"{preview}\nnot running: Deployment shop/web: 0 of 2 pods") == (1, [])
+    assert run([removal(30)], planned=preview) == (0, [])
+    assert run([removal(30)], planned=f"{preview}\nnot running: Deployment shop/web: 0 of 2 pods") == (1, [])
 
 
 @pytest.mark.parametrize(

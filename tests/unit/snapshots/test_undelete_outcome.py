@@ -47,12 +47,17 @@ class Cluster:
         self.now += seconds
 
     def items(self, name, *_):
-        if name == "events":
-            return [
-                {"involvedObject": {"uid": uid}, "message": text, "lastTimestamp": "1"}
-                for uid, text in self.warnings.items()
-            ]
-        return [obj for obj in self.state(self.now) if obj["kind"] == name.partition(".")[0]]
+        assert name == "events", "polls must start no process"
+        return [
+            {"involvedObject": {"uid": uid}, "message": text, "lastTimestamp": "1"}
+            for uid, text in self.warnings.items()
+        ]
+
+    def read(self, path, **_):
+        if "/namespaces/" in path:
+            return {"items": [obj for obj in self.state(self.now) if obj["kind"] == path.rpartition("/")[2]]}
+        kinds = (*VERSIONS, "Deployment", "ReplicaSet", "StatefulSet", "DaemonSet")
+        return {"resources": [{"name": kind, "kind": kind, "namespaced": True} for kind in kinds]}
 
     def check(self, old, live, notes=()):
         self.state = live if callable(live) else lambda _: live
@@ -74,7 +79,8 @@ def test_check_waits_for_pods_that_start_slowly(cluster):
     def live(seconds):
         return [WEB, SET, *pods(SET, 2, {})[int(seconds // 150) :], *pods(SET, int(seconds // 150))]
 
-    assert (cluster.check(BEFORE, live), cluster.now) == (["all pods are ready: 1 Deployment"], 300)
+    assert cluster.check(BEFORE, live) == ["all pods are ready: 1 Deployment"]
+    assert 300 <= cluster.now <= 300 + outcome.PAUSE_SECONDS
 
 
 def test_pods_of_another_controller_do_not_count(cluster):

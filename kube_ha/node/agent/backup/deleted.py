@@ -2,13 +2,14 @@
 
 import time
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
 from kube_ha.node.agent.backup import recreation, stuck_namespace
-from kube_ha.node.agent.backup.discovery import definitions, resources
+from kube_ha.node.agent.backup.direct_requests import DirectClient
+from kube_ha.node.agent.backup.discovery import definitions
 from kube_ha.node.agent.backup.listing import (
-    KINDS_PER_COMMAND,
     NEVER_READ,
     WITH_MANAGERS,
     Unreadable,
@@ -18,7 +19,7 @@ from kube_ha.node.agent.backup.listing import (
     list_types_of,
 )
 from kube_ha.node.agent.backup.recreation import FAILED, OBJECTS_PER_COMMAND, resource
-from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, as_json_list
+from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, ReadError, as_json_list
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.snapshots import Request
 from kube_ha.node.kubernetes import object_recovery, owner_references
@@ -37,6 +38,7 @@ from kube_ha.node.kubernetes.objects import (
 
 __all__ = ["KINDS_PER_COMMAND", "NEVER_READ", "WITH_MANAGERS", "resource"]
 """Names that this module defined in earlier releases."""
+KINDS_PER_COMMAND: Final = 20
 
 NUMEROUS: Final = ("pods", "endpoints", "endpointslices.discovery.k8s.io", "leases.coordination.k8s.io")
 """Resource types that a search of all namespaces skips. They hold no data, and a large cluster has too many."""
@@ -45,6 +47,7 @@ DELETION_TIMEOUT_SECONDS: Final = 60.0
 
 The value is twice a pod's default grace period.
 """
+ANY_VOLUME: Final[Object] = {"apiVersion": "v1", "kind": VOLUME, "metadata": {}}
 IGNORED_ERRORS: Final = ("(AlreadyExists)", "Warning: ")
 
 
@@ -89,7 +92,7 @@ def read(kubectl: Kubectl, request: Request, report: list[str] | None = None) ->
     needed: list[Object] = [
         definition for obj in used if (definition := kubectl.get(DEFINITION, obj["metadata"]["name"], WITH_MANAGERS))
     ]
-    retained = filter(object_recovery.is_retained, kubectl.items("persistentvolumes"))
+    retained = filter(object_recovery.is_retained, list_types_of(kubectl, [ANY_VOLUME], None))
     needed += [obj for obj in retained if obj["metadata"]["name"] in volumes]
     selected = set(map(identity, objects))
     return objects, [obj for obj in needed if identity(obj) not in selected]
@@ -137,6 +140,8 @@ def namespace_objects(
 
 
 def live_object(kubectl: Kubectl, obj: Object) -> Object | None:
+    with suppress(ReadError):
+        return DirectClient(kubectl).get(obj)
     with ignore_unknown_kind():
         return kubectl.get(*recreation.address(obj))
     return None
@@ -148,14 +153,12 @@ def live_objects(kubectl: Kubectl, old: Sequence[Object], unreadable: Unreadable
     Objects are selected by kind and namespace, and CRDs by name. Their owners, the ServiceAccounts of their tokens
     and all PersistentVolumes are included.
     """
-    examples: list[Object] = [{"apiVersion": "v1", "kind": VOLUME, "metadata": {}}]
+    examples: list[Object] = [ANY_VOLUME]
     for obj in {identity(obj): obj for obj in (*related_objects(old), *old)}.values():
         if kind(obj) != DEFINITION:
             examples.append(obj)
         elif live := live_object(kubectl, obj):
             yield live
-    # Refresh kubectl's discovery cache, which may still list deleted CRDs.
-    resources(kubectl)
     yield from list_types_of(kubectl, examples, unreadable)
 
 
@@ -264,9 +267,10 @@ def write(kubectl: Kubectl, plan: Revival) -> Iterator[str]:
     for name in sorted(unreadable.keys() & set(map(kind, plan.objects))):
         yield f"{FAILED}: the owner references of kind {name}: {unreadable[name]}. Run this command again"
     created, remade = set(map(identity, plan.objects)), set(map(identity, plan.remade))
+    direct = DirectClient(kubectl)
     for obj in plan.originals:
         if identity(obj) in live and identity(obj) not in remade:
-            yield from recreation.restore_metadata(kubectl, obj, live, is_new=identity(obj) in created)
+            yield from recreation.restore_metadata(kubectl, obj, live, is_new=identity(obj) in created, direct=direct)
 
 
 def run_in_batches(kubectl: Kubectl, verb: str, objects: Sequence[Object]) -> Iterator[str]:

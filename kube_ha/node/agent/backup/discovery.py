@@ -4,12 +4,14 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError
+from kube_ha.node.agent.backup.direct_requests import DirectClient
+from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, ReadError
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.kubernetes.object_recovery import Object, without
 
 INCOMPLETE: Final = "unable to retrieve the complete list of server APIs"
 """kubectl's error text when an aggregated API does not respond."""
+API_SERVICE: Final = {"apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService"}
 SERVED_SECONDS: Final = 60.0
 CRDS_PER_PAGE: Final = 25
 """Number of CRDs to fetch in one list request. It is small because a single CRD's schemas can take a megabyte."""
@@ -27,7 +29,11 @@ def resources(kubectl: Kubectl, *options: str) -> list[str]:
 
 def aggregated_versions(kubectl: Kubectl) -> set[tuple[str, str]]:
     """Return the group and version of each API that another server implements."""
-    specs = (service["spec"] for service in kubectl.paged("/apis/apiregistration.k8s.io/v1/apiservices", 500))
+    try:
+        services = DirectClient(kubectl).items(API_SERVICE, "", required=True)
+    except ReadError:
+        services = list(kubectl.paged("/apis/apiregistration.k8s.io/v1/apiservices", 500))
+    specs = (service["spec"] for service in services)
     return {(spec["group"], spec["version"]) for spec in specs if spec.get("service")}
 
 
@@ -86,5 +92,9 @@ def storage_resource_name(definition: Object) -> str:
     Reading another version may need a conversion webhook, which may not be available during a recovery.
     """
     spec = definition["spec"]
-    version = max(spec["versions"], key=lambda candidate: (candidate["served"], candidate["storage"]))
-    return f"{spec['names']['plural']}.{version['name']}.{spec['group']}"
+    return f"{spec['names']['plural']}.{storage_version(definition)}.{spec['group']}"
+
+
+def storage_version(definition: Object) -> str:
+    versions = definition["spec"]["versions"]
+    return str(max(versions, key=lambda candidate: (candidate["served"], candidate["storage"]))["name"])

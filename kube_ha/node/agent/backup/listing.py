@@ -4,12 +4,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Final
 
-from kube_ha.node.agent.backup.discovery import aggregated_versions, resources, storage_resource_name
+from kube_ha.node.agent.backup.direct_requests import DirectClient
+from kube_ha.node.agent.backup.discovery import aggregated_versions, resources, storage_resource_name, storage_version
 from kube_ha.node.agent.backup.recreation import reason_of, resource
-from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError
+from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, ReadError
 from kube_ha.node.kubernetes.objects import Object, group, kind
 
-KINDS_PER_COMMAND: Final = 20
 WITH_MANAGERS: Final = "--show-managed-fields"
 NEVER_READ: Final = ("events", "events.events.k8s.io", "nodes", "customresourcedefinitions.apiextensions.k8s.io")
 
@@ -31,29 +31,30 @@ def list_all(
     """
     by_name = {crd["metadata"]["name"]: crd for crd in crds}
     aggregated = {name for name, _ in aggregated_versions(kubectl)}
-    names = [
-        name
-        for name in resources(
-            kubectl, f"--namespaced={str(namespaced).lower()}", "--verbs=list,create", "--output=name"
-        )
-        if name not in (*NEVER_READ, *skipped) and (name in by_name or name.partition(".")[2] not in aggregated)
-    ]
-    for begin in range(0, len(names), KINDS_PER_COMMAND):
-        batch = names[begin : begin + KINDS_PER_COMMAND]
-        with suppress(KubectlError):
-            stored = (storage_resource_name(by_name[name]) if name in by_name else name for name in batch)
-            yield from kubectl.items(",".join(stored), *scope, WITH_MANAGERS)
+    direct = DirectClient(kubectl)
+    namespace = "".join(option.removeprefix("--namespace=") for option in scope if option.startswith("--namespace="))
+    for line in resources(kubectl, f"--namespaced={str(namespaced).lower()}", "--verbs=list,create", "--no-headers"):
+        plural, *_, api_version, _, type_name = line.split()
+        api_group = api_version.rpartition("/")[0]
+        name = f"{plural}.{api_group}" if api_group else plural
+        if name in (*NEVER_READ, *skipped) or (api_group in aggregated and name not in by_name):
             continue
-        for name in batch:
-            try:
-                if name in by_name:
-                    yield from (get_custom(kubectl, by_name[name], *scope) or {}).get("items") or ()
-                else:
-                    yield from kubectl.items(name, *scope, WITH_MANAGERS)
-            except KubectlError as error:
-                if unreadable is None:
-                    raise
-                unreadable[name] = reason_of(error)
+        if name in by_name:
+            api_version = f"{api_group}/{storage_version(by_name[name])}"
+        with suppress(ReadError):
+            yield from direct.items(
+                {"apiVersion": api_version, "kind": type_name}, namespace, managers=True, required=True
+            )
+            continue
+        try:
+            if name in by_name:
+                yield from (get_custom(kubectl, by_name[name], *scope) or {}).get("items") or ()
+            else:
+                yield from kubectl.items(name, *scope, WITH_MANAGERS)
+        except KubectlError as error:
+            if unreadable is None:
+                raise
+            unreadable[name] = reason_of(error)
 
 
 def get_custom(kubectl: Kubectl, crd: Object, *arguments: str) -> Object | None:
@@ -81,7 +82,15 @@ def list_types_of(kubectl: Kubectl, objects: Iterable[Object], unreadable: Unrea
     for obj in objects:
         examples[resource(obj)] = obj
         namespaces_by_type.setdefault(resource(obj), set()).add(obj["metadata"].get("namespace", ""))
+    direct, has_refreshed = DirectClient(kubectl), False
     for name, (namespace, *more) in namespaces_by_type.items():
+        with suppress(ReadError):
+            yield from direct.items(examples[name], "" if more else namespace)
+            continue
+        if not has_refreshed:
+            # kubectl's discovery cache may still list deleted CRDs.
+            resources(kubectl)
+            has_refreshed = True
         try:
             with ignore_unknown_kind():
                 yield from kubectl.items(name, "--all-namespaces" if more else f"--namespace={namespace}")

@@ -34,6 +34,8 @@ UNCHANGED_SECONDS: Final = 10.0
 """Time without progress after which the check ends, if the missing pods were also missing before the deletion."""
 MAX_SECONDS: Final = 600.0
 PAUSE_SECONDS: Final = 2.0
+FIRST_PAUSE_SECONDS: Final = 0.25
+"""Pause between the first polls. It grows to a tenth of the elapsed time, up to `PAUSE_SECONDS`."""
 SLICE: Final = "EndpointSlice"
 
 
@@ -63,7 +65,7 @@ def check(kubectl: Kubectl, plan: Revival, notes: Sequence[str] = (), *, wait: b
         except KubectlError as error:
             if not wait or time.monotonic() >= last_progress + STALLED_SECONDS:
                 return [f"{NOT_CHECKED}: the result: {reason_of(error)}. Run this command again to check it"]
-        time.sleep(PAUSE_SECONDS)
+        time.sleep(min(max((time.monotonic() - started) / 10, FIRST_PAUSE_SECONDS), PAUSE_SECONDS))
 
 
 def watched(plan: Revival) -> Iterator[Object]:

@@ -8,8 +8,9 @@ from contextlib import suppress
 from itertools import groupby
 from typing import Any, Final
 
+from kube_ha.node.agent.backup.direct_requests import DirectClient
 from kube_ha.node.agent.backup.discovery import is_served, wait_until_served
-from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, KubectlTimeoutError, as_json_list
+from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, KubectlTimeoutError, ReadError, as_json_list
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.kubernetes import owner_references
 from kube_ha.node.kubernetes.object_recovery import IMMUTABLE, describe_conflict
@@ -95,6 +96,17 @@ def enforce_quota(kubectl: Kubectl, quota: Object) -> None:
 
 
 def create_batch(kubectl: Kubectl, objects: Sequence[Object]) -> list[Object]:
+    """Create objects in order, and return those that were refused. kubectl takes over after the first failure."""
+    direct = DirectClient(kubectl)
+    for index, obj in enumerate(objects):
+        try:
+            direct.create(obj)
+        except ReadError:
+            return create_with_kubectl(kubectl, objects[index:])
+    return []
+
+
+def create_with_kubectl(kubectl: Kubectl, objects: Sequence[Object]) -> list[Object]:
     """Create objects with one command, and return those that were refused. kubectl's errors do not name them."""
     try:
         send(kubectl, "create", objects)
@@ -187,7 +199,9 @@ def overwrite(kubectl: Kubectl, objects: Sequence[Object]) -> Iterator[str]:
             yield f"{FAILED}: {full_title(obj)}: cannot overwrite it: {explain(error)}"
 
 
-def restore_metadata(kubectl: Kubectl, obj: Object, live: Mapping[Identity, Object], *, is_new: bool) -> Iterator[str]:
+def restore_metadata(
+    kubectl: Kubectl, obj: Object, live: Mapping[Identity, Object], *, is_new: bool, direct: DirectClient | None = None
+) -> Iterator[str]:
     """Give a live object the owners of its old version `obj`. A new object also gets its field managers back.
 
     Without its field managers, the next server-side apply by Helm, Flux or Pulumi would report conflicts.
@@ -200,8 +214,7 @@ def restore_metadata(kubectl: Kubectl, obj: Object, live: Mapping[Identity, Obje
         metadata["managedFields"] = managers
     try:
         if metadata:
-            patch = json.dumps({"metadata": metadata})
-            kubectl("patch", *address(obj), "--type=merge", "--patch-file=/dev/stdin", stdin=patch)
+            merge_patch(kubectl, direct or DirectClient(kubectl), obj, {"metadata": metadata})
     except KubectlError as error:
         yield f"{FAILED}: the owner references and field managers of {full_title(obj)}: {explain(error)}"
     if is_new and (missing := owner_references.missing_owners(obj, live)):
@@ -209,6 +222,13 @@ def restore_metadata(kubectl: Kubectl, obj: Object, live: Mapping[Identity, Obje
             f"{full_title(obj)}: is back without its owner {', '.join(missing)}, which does not exist. Recover the"
             " owner, or delete this object when you no longer need it"
         )
+
+
+def merge_patch(kubectl: Kubectl, direct: DirectClient, obj: Object, patch: Object) -> None:
+    try:
+        direct.patch(obj, patch)
+    except ReadError:
+        kubectl("patch", *address(obj), "--type=merge", "--patch-file=/dev/stdin", stdin=json.dumps(patch))
 
 
 def is_temporary(error: KubectlError) -> bool:

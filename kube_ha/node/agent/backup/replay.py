@@ -113,10 +113,7 @@ class Replayer:
 
     def write(self, revision: int, changes: Sequence[Change]) -> None:
         if revision != self.revision + 1:
-            raise ReplayError(
-                f"revision {self.revision + 1} is missing from the change log, which jumps from revision"
-                f" {self.revision} to {revision}. Later writes cannot be restored"
-            )
+            raise missing_revision(self.revision, revision)
         if time.monotonic() - self._renewed >= RENEWAL_SECONDS:
             self._renew()
         for lease in {change.lease for change in changes} - self._leases - {0}:
@@ -151,6 +148,13 @@ class Replayer:
             dict(fields(value)).get(1) for number, value in fields(response) if number == 2 and isinstance(value, bytes)
         ]
         return _revision(response), {lease for lease in leases if isinstance(lease, int)}
+
+
+def missing_revision(last: int, following: int) -> ReplayError:
+    return ReplayError(
+        f"revision {last + 1} is missing from the change log, which jumps from revision {last} to {following}. Later"
+        " writes cannot be restored"
+    )
 
 
 def _operation(change: Change) -> bytes:

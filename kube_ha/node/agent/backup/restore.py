@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable
 from typing import Final
 
+from kube_ha.node.agent.backup import restored_leases
 from kube_ha.node.agent.base.common_objects import read_order, update_object
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.cloud import Cloud, CloudError, ConflictError
@@ -23,9 +24,16 @@ from kube_ha.node.etcd.etcd import client_url, metrics_url
 from kube_ha.node.etcd.record import Keys, RestoreOrder, Stored
 from kube_ha.node.etcd.restore import STOP_SECONDS, Ended, Finished, Preparation, Progress, RestoreKeys
 from kube_ha.node.kubernetes import kubelet
+from kube_ha.node.waiting import wait_until
 
-ORDER_SECONDS: Final = 3.0
-"""Interval between checks of the bucket for a restore request. Each check reads one small object."""
+ORDER_SECONDS: Final = 11.0
+"""Interval between checks of the bucket for a restore request that came without a notice."""
+ACTIVE_ORDER_SECONDS: Final = 3.0
+"""Interval between checks whether a running restore was withdrawn or superseded."""
+
+PREPARE_SECONDS: Final = 3.0
+"""Time for which a machine blocks its main loop, once for each restore, until a majority has the snapshot."""
+POLL_SECONDS: Final = 0.2
 
 DISABLED_MANIFESTS: Final = "etc/kubernetes/manifests-aside"
 
@@ -48,18 +56,20 @@ class Orders:
     def __init__(self) -> None:
         self._order: RestoreOrder | None = None
         self._read = float("-inf")
-        self._finished = 0
+        self._notices = self._finished = self._awaited = 0
 
     def current(self, context: Context) -> RestoreOrder | None:
-        """Return the current restore request, or None. The result is cached for `ORDER_SECONDS`.
+        """Return the current restore request, or None. The result is cached for `ORDER_SECONDS`, or until a notice.
 
         Raises:
             CloudError: The bucket cannot be read.
         """
-        now = time.monotonic()
-        if now - self._read >= ORDER_SECONDS:
+        now, notices = time.monotonic(), context.notices.count
+        is_active = self._order is not None and not self._order.finished
+        seconds = min(ORDER_SECONDS, ACTIVE_ORDER_SECONDS) if is_active else ORDER_SECONDS
+        if now - self._read >= seconds or notices != self._notices:
             self._order = read_order(context.cloud, context.machine.uid)
-            self._read = now
+            self._read, self._notices = now, notices
         return self._order
 
     def unfinished(self, context: Context) -> Progress | None:
@@ -71,6 +81,19 @@ class Orders:
         if progress.finished:
             self._finished = order.generation
             return None
+        return progress
+
+    def await_majority(self, context: Context, order: RestoreOrder) -> Progress:
+        """Return the progress of a restore. On the first call, wait briefly until a majority has the snapshot."""
+        progress = Progress(order)
+
+        def is_decided() -> bool:
+            nonlocal progress
+            progress = read_progress(context.cloud, context.machine.uid, order)
+            return progress.is_prepared or progress.is_impossible
+
+        seconds, self._awaited = (0 if self._awaited == order.generation else PREPARE_SECONDS), order.generation
+        wait_until(is_decided, seconds, POLL_SECONDS)
         return progress
 
 
@@ -113,11 +136,12 @@ class MemberRestore:
             return
         if not responds_ok(metrics_url(context.machine.address, SERVING_PATH), timeout=1.5):
             return
-        if self.orders.unfinished(context) is None:
+        if (progress := self.orders.unfinished(context)) is None:
             # An older agent finished the restore and tracked restored members elsewhere. Mark all members as restored.
             mark_finished(context.cloud, context.machine.uid, order, dict.fromkeys(order.members, ""))
             return
         etcdctl.delete_prefix((client_url(context.machine.address),), MASTER_LEASES)
+        restored_leases.release_all(context, progress)
         mark_finished(context.cloud, context.machine.uid, order, {})
         finished = RestoreKeys(context.machine.uid, generation).finished
         put_if_absent(context.cloud, finished, Finished(member=context.machine.name))
@@ -129,9 +153,12 @@ class MemberRestore:
         uid, member = context.machine.uid, context.machine.name
         keys = RestoreKeys(uid, order.generation)
         put_if_absent(context.cloud, keys.prepared(member), Preparation())
-        progress = read_progress(context.cloud, uid, order)
+        progress = self.orders.await_majority(context, order)
         if not progress.is_prepared:
             raise NotYetError(progress.stage())
+        if order.generation not in self._prepared_since:
+            # The step `Restore` stops this machine's control plane. Run it without the main loop's pause.
+            context.wake.set()
         since = self._prepared_since.setdefault(order.generation, time.monotonic())
         if progress.running_masters and not progress.left and time.monotonic() - since < STOP_SECONDS:
             raise NotYetError(progress.stage())
@@ -160,6 +187,8 @@ class Restore(Step):
         try:
             progress = self._orders.unfinished(context)
             order = self._orders.current(context)
+            if progress is not None and not progress.is_prepared and not context.machine.carries_member:
+                progress = self._orders.await_majority(context, progress.order)
         except CloudError:
             # The state of the restore is unknown, so a stopped control plane stays stopped.
             return (
@@ -253,8 +282,9 @@ def start(context: Context) -> None:
 
 
 def read_progress(cloud: Cloud, uid: str, order: RestoreOrder) -> Progress:
-    prefix = RestoreKeys(uid, order.generation).prefix
-    return Progress.read(order, uid, {entry.key: cloud.get(entry.key)[0] for entry in cloud.list(prefix)})
+    keys = RestoreKeys(uid, order.generation)
+    listed = (entry.key for entry in cloud.list(keys.prefix))
+    return Progress.read(order, uid, {key: cloud.get(key)[0] if keys.has_content(key) else b"" for key in listed})
 
 
 def withdraw(cloud: Cloud, uid: str, order: RestoreOrder, reason: str) -> None:

@@ -32,7 +32,8 @@ from kube_ha.node.etcd.snapshots import Catalogue, Metadata, Proof, RequestKind,
 from kube_ha.node.kubernetes.certificates import parse_ca
 from kube_ha.node.messages import describe_error
 
-ROUND_SECONDS: Final = 10.0
+ROUND_SECONDS: Final = 30.0
+"""Interval between checks for a request that came without a notice."""
 SCHEDULE_CHECK_SECONDS: Final = 600.0
 
 DRILL_SECONDS: Final = 86400.0
@@ -66,7 +67,9 @@ class RestoreDrill(Step):
 
     def run(self, context: Context) -> None:
         if self._background is None:
-            self._background = Background(context, self.name, lambda: self.round(context), ROUND_SECONDS)
+            self._background = Background(
+                context, self.name, lambda: self.round(context), ROUND_SECONDS, serves_requests=True
+            )
             self._background.start()
 
     def round(self, context: Context) -> None:

@@ -77,7 +77,9 @@ class Snapshots(Step):
         if self._background is None:
             # Remove temporary files that an agent crash may have left.
             shutil.rmtree(context.paths.state / "snapshots", ignore_errors=True)
-            self._background = Background(context, self.name, lambda: self.round(context), ROUND_SECONDS)
+            self._background = Background(
+                context, self.name, lambda: self.round(context), ROUND_SECONDS, serves_requests=True
+            )
             self._background.start()
 
     def leave(self, context: Context) -> None:

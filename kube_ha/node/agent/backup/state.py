@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.agent.backup.change_store import ChangeStore
+from kube_ha.node.agent.backup.merged_changes import Merger
 from kube_ha.node.agent.backup.replay import ReplayError, Tools, replay
 from kube_ha.node.agent.backup.snapshot_file import DamagedError
 from kube_ha.node.agent.backup.take_snapshot import scratch_directory, store
@@ -45,11 +46,14 @@ def downloaded_snapshot(context: Context, name: str, metadata: Metadata) -> Iter
 
 
 @contextmanager
-def snapshot_at_revision(context: Context, name: str, revision: int, *, compact: int = 0) -> Iterator[Path]:
+def snapshot_at_revision(
+    context: Context, name: str, revision: int, *, compact: int = 0, merge: bool = False
+) -> Iterator[Path]:
     """Yield a temporary snapshot file with etcd's data at `revision`.
 
     Start from the stored snapshot `name`. If it is older than `revision`, replay the later writes from the change log.
     After a replay, etcd's history is compacted to the revision in `compact`, where 0 means no compaction.
+    With `merge`, the keys get the same values much faster, but their revisions and history differ.
 
     Raises:
         DamagedError: The snapshot is corrupt.
@@ -64,7 +68,16 @@ def snapshot_at_revision(context: Context, name: str, revision: int, *, compact:
         changes = change_store.read(following(change_store.segments(), metadata.revision), metadata.revision)
         later = path.with_name("later.db")
         selected = takewhile(lambda change: change.revision <= revision, changes)
-        reached = replay(tools(context), path, metadata.revision, selected, later, compact=compact)
+        merger = Merger(metadata.revision)
+        reached = replay(
+            tools(context),
+            path,
+            metadata.revision,
+            merger.merge(selected) if merge else selected,
+            later,
+            compact=compact,
+        )
+        reached = merger.revision if merge else reached
         if reached != revision:
             raise ReplayError(
                 f"cannot rebuild etcd's data at revision {revision}, because the change log after snapshot {name}"

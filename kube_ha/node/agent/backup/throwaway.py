@@ -6,17 +6,18 @@ Both processes listen only on loopback, run at the lowest priority, and are the 
 import json
 import os
 import socket
+import ssl
 import subprocess
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
 from kube_ha.node.agent.backup.snapshot_file import LOW_PRIORITY, TookTooLongError, timeout_for_size
 from kube_ha.node.agent.base.files import write
-from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError
+from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, ReadError
 from kube_ha.node.kubernetes.certificates import KeyPair, Request, issue
 
 HOST: Final = "127.0.0.1"
@@ -27,6 +28,9 @@ START_SECONDS: Final = 300.0
 
 Startup takes about ten seconds on an idle machine, but minutes next to a busy control plane.
 """
+
+COMMAND_SECONDS: Final = 15.0
+"""Interval at which kubectl also tests a starting API server. kubectl waits longer for a server that is starved."""
 
 EXPENDABLE: Final = (*LOW_PRIORITY, "choom", "-n", "1000", "--")
 """Command prefix that runs a process at the lowest priority and makes it the OOM killer's first choice."""
@@ -64,8 +68,7 @@ def open_snapshot(kit: ControlPlaneInputs, snapshot: Path, folder: Path) -> Iter
     with ExitStack() as stack:
         etcd = stack.enter_context(process("etcd", etcd_command(kit, folder, client, peer), folder))
         server = stack.enter_context(process("API server", api_command(kit, folder, client, api), folder))
-        write(folder / "kubeconfig", json.dumps(kubeconfig(folder, api)).encode())
-        kubectl = Kubectl(kit.kubectl, folder / "kubeconfig", f"https://{HOST}:{api}")
+        kubectl = connect(kit, folder, api)
         wait_until_ready(
             kubectl,
             {"etcd": etcd, "API server": server},
@@ -73,6 +76,16 @@ def open_snapshot(kit: ControlPlaneInputs, snapshot: Path, folder: Path) -> Iter
             timeout_for_size(snapshot.stat().st_size, START_SECONDS),
         )
         yield kubectl
+
+
+def connect(kit: ControlPlaneInputs, folder: Path, port: int) -> Kubectl:
+    def tls() -> ssl.SSLContext:
+        context = ssl.create_default_context(cafile=folder / "kubernetes-ca.crt")
+        context.load_cert_chain(folder / "client.crt", folder / "client.key")
+        return context
+
+    write(folder / "kubeconfig", json.dumps(kubeconfig(folder, port)).encode())
+    return Kubectl(kit.kubectl, folder / "kubeconfig", f"https://{HOST}:{port}", tls=tls)
 
 
 def restore(etcdutl: Path, snapshot: Path, data: Path, prefix: Sequence[str] = LOW_PRIORITY) -> None:
@@ -191,13 +204,17 @@ def wait_until_ready(
     kubectl: Kubectl, processes: Mapping[str, subprocess.Popen[bytes]], folder: Path, seconds: float = START_SECONDS
 ) -> None:
     """Wait until the API server can read from etcd. Raises `ThrowawayError` or `TookTooLongError`."""
-    deadline = time.monotonic() + seconds
+    deadline, next_command, reason = time.monotonic() + seconds, time.monotonic() + min(seconds, COMMAND_SECONDS), ""
     while True:
-        try:
-            kubectl("get", "--raw=/api/v1/namespaces?limit=1")
-            return
-        except KubectlError as error:
-            reason = str(error)
+        with suppress(ReadError):
+            if kubectl.read("/api/v1/namespaces", limit="1"):
+                return
+        if time.monotonic() >= next_command:
+            try:
+                kubectl("get", "--raw=/api/v1/namespaces?limit=1")
+                return
+            except KubectlError as error:
+                reason, next_command = str(error), time.monotonic() + COMMAND_SECONDS
         for name, child in processes.items():
             if child.poll() is not None:
                 raise ThrowawayError(
@@ -209,7 +226,7 @@ def wait_until_ready(
                 f"cannot open the snapshot, because the temporary API server did not respond within {seconds:.0f}"
                 f" s: {reason}"
             )
-        time.sleep(1)
+        time.sleep(0.1)
 
 
 def log_tail(log: Path) -> str:

@@ -4,8 +4,9 @@ It opens a snapshot with a temporary etcd and API server, and recreates the obje
 handles user requests to show how an object changed over time.
 """
 
+import time
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from kube_ha.node.agent.backup import deleted, outcome, stuck_namespace
@@ -24,7 +25,7 @@ from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.etcd.snapshots import Request, RequestKind, Response
 from kube_ha.node.kubernetes import object_recovery
 from kube_ha.node.kubernetes.object_recovery import Revival
-from kube_ha.node.kubernetes.objects import full_title, is_terminating
+from kube_ha.node.kubernetes.objects import Object, full_title, is_terminating
 from kube_ha.node.messages import describe_error
 
 MAX_SNAPSHOTS_SEARCHED: Final = 4
@@ -33,19 +34,49 @@ MAX_SNAPSHOTS_SEARCHED: Final = 4
 MAX_REPORT_LINES: Final = 20
 """Number of report lines that the agent writes to its own log. The user gets all lines."""
 
+RETRY_SECONDS: Final = 2.0
+"""Pause before this node tries again to serve a request, and the head start of the node that served its preview."""
+PREVIEW_SECONDS: Final = 300.0
+"""Time for which the objects of a preview stay in memory, while the user decides."""
+
+
+@dataclass(frozen=True)
+class Selection:
+    """The objects that were read from an earlier state. See `deleted.read`."""
+
+    old: list[Object]
+    needed: list[Object]
+    notes: list[str]
+    earlier_revision: int
+    read_at: float = field(default_factory=time.monotonic)
+
+
+_previews: dict[tuple[str, str, int, str, str], Selection] = {}
+"""The last preview's objects, by request ID, snapshot, revision, namespace and object. Only one thread uses them."""
+
 
 class Undelete(PeriodicStep):
     name = "undelete"
     pause_seconds = ROUND_SECONDS
+    serves_requests = True
 
     def __init__(self) -> None:
         super().__init__()
         self._lock: ClusterLock | None = None
 
     def look(self, context: Context) -> None:
-        pending_kinds = [kind for kind in HANDLERS if requests.pending(context, kind) is not None]
-        if not pending_kinds:
-            return
+        if any(time.monotonic() - selection.read_at > PREVIEW_SECONDS for selection in _previews.values()):
+            _previews.clear()
+        while pending := {kind: request for kind in HANDLERS if (request := requests.pending(context, kind))}:
+            previewed_here = {"", *(key[0] for key in _previews)}
+            if any(request.preview not in previewed_here for request in pending.values()):
+                time.sleep(RETRY_SECONDS)
+            if self._serve(context, list(pending)):
+                return
+            time.sleep(RETRY_SECONDS)
+
+    def _serve(self, context: Context, pending_kinds: Sequence[RequestKind]) -> bool:
+        """Serve the requests, or return False if another node holds the lock."""
         # Share the restore test's lock, because both open a snapshot. Reuse the lock object so that it can detect a
         # dead holder.
         self._lock = self._lock or ClusterLock(context.cloud, store(context).keys.drill_lock, context.machine.name)
@@ -56,6 +87,8 @@ class Undelete(PeriodicStep):
                         requests.respond(context, kind, handle_request(context, request, kind))
         except LockedError as error:
             context.log.changed(self.name, str(error))
+            return False
+        return True
 
 
 def handle_request(context: Context, request: Request, kind: RequestKind = RequestKind.UNDELETE) -> Response:
@@ -123,16 +156,8 @@ def carry_out(context: Context, plan: Revival) -> list[str]:
 
 def plan_recovery(context: Context, name: str, request: Request) -> Revival | None:
     """Return the plan to recover the requested objects from snapshot `name`, or None if it does not contain them."""
-    notes: list[str] = []
-    try:
-        with (
-            snapshot_at_revision(context, name, request.revision) as path,
-            open_snapshot(control_plane_inputs(context), path, path.parent) as restored,
-        ):
-            old, needed = deleted.read(restored, request, notes)
-            earlier = revision_before_deletion(restored, old[0]) if old and is_terminating(old[0]) else 0
-    except DamagedError:
-        raise NotYetError(f"snapshot {name} is damaged. Choose another snapshot with --snapshot") from None
+    selection = select_objects(context, name, request)
+    old, needed, notes = selection.old, selection.needed, list(selection.notes)
     if not old:
         return None
     kubectl = local_kubectl(context)
@@ -142,7 +167,37 @@ def plan_recovery(context: Context, name: str, request: Request) -> Revival | No
         notes.append(f"Namespace {plan.stuck_namespace}: removed its finalizer, which waited for an unavailable API")
         # The namespace controller may have deleted more objects since the first plan.
         plan = deleted.plan(kubectl, old, needed, overwrite=request.overwrite)
-    return replace(plan, left=[*plan.left, *notes], earlier_revision=earlier)
+    return replace(plan, left=[*plan.left, *notes], earlier_revision=selection.earlier_revision)
+
+
+def select_objects(context: Context, name: str, request: Request) -> Selection:
+    """Read the requested objects from snapshot `name`, unless the request's preview has read them on this node."""
+    selected = (name, request.revision, request.namespace, request.object)
+    if selection := _previews.pop((request.preview, *selected), None):
+        return selection
+    selection = read_state(context, name, request, merge=True)
+    if selection.earlier_revision and request.revision > store(context).metadata(name).revision:
+        # Only the original revisions show when the deletion began.
+        selection = read_state(context, name, request, merge=False)
+    # A type that could not be read gets another attempt, because its webhook may work by then.
+    if selection.old and not selection.notes and not request.carry_out:
+        _previews.clear()
+        _previews[(request.id, *selected)] = selection
+    return selection
+
+
+def read_state(context: Context, name: str, request: Request, *, merge: bool) -> Selection:
+    notes: list[str] = []
+    try:
+        with (
+            snapshot_at_revision(context, name, request.revision, merge=merge) as path,
+            open_snapshot(control_plane_inputs(context), path, path.parent) as restored,
+        ):
+            old, needed = deleted.read(restored, request, notes)
+            earlier = revision_before_deletion(restored, old[0]) if old and is_terminating(old[0]) else 0
+    except DamagedError:
+        raise NotYetError(f"snapshot {name} is damaged. Choose another snapshot with --snapshot") from None
+    return Selection(old, needed, notes, earlier)
 
 
 def truncate_lines(lines: Sequence[str]) -> list[str]:

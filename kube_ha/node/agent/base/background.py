@@ -17,14 +17,24 @@ RETRY_SECONDS: Final = 60.0
 class Background:
     """A thread that calls `work` repeatedly.
 
-    If `work` raises an exception, the machine's status shows a warning until a later call succeeds.
+    If `work` raises an exception, the machine's status shows a warning until a later call succeeds. With
+    `serves_requests`, a command's notice ends the pause between calls.
     """
 
-    def __init__(self, context: Context, subject: str, work: Callable[[], None], pause_seconds: float) -> None:
+    def __init__(
+        self,
+        context: Context,
+        subject: str,
+        work: Callable[[], None],
+        pause_seconds: float,
+        *,
+        serves_requests: bool = False,
+    ) -> None:
         self._context = context
         self._subject = subject
         self._work = work
         self._pause = pause_seconds
+        self._serves_requests = serves_requests
         self._thread = threading.Thread(target=self._forever, name=subject, daemon=True)
 
     def start(self) -> None:
@@ -46,14 +56,19 @@ class Background:
 
     def _forever(self) -> None:
         while True:
-            succeeded = self.once()
-            time.sleep(self._pause if succeeded else min(self._pause, RETRY_SECONDS))
+            seen = self._context.notices.count
+            pause = self._pause if self.once() else min(self._pause, RETRY_SECONDS)
+            if self._serves_requests:
+                self._context.notices.wait(seen, pause)
+            else:
+                time.sleep(pause)
 
 
 class PeriodicStep(Step, ABC):
     """Base class for agent steps that run a periodic background task on every control plane node."""
 
     pause_seconds: ClassVar[float]
+    serves_requests: ClassVar[bool] = False
 
     def __init__(self) -> None:
         self._background: Background | None = None
@@ -63,7 +78,7 @@ class PeriodicStep(Step, ABC):
 
     def run(self, context: Context) -> None:
         self._background = self._background or Background(
-            context, self.name, lambda: self.look(context), self.pause_seconds
+            context, self.name, lambda: self.look(context), self.pause_seconds, serves_requests=self.serves_requests
         )
         self._background.start()
 

@@ -173,6 +173,13 @@ class Kubectl:
         """Send a strategic merge patch over HTTPS. Ignore an object that does not exist. Raises `ReadError`."""
         self._request("PATCH", path, {}, {"Content-Type": "application/strategic-merge-patch+json"}, json.dumps(patch))
 
+    def write(self, method: str, path: str, content: Mapping[str, Any], **parameters: str) -> dict[str, Any] | None:
+        """Send an object with POST, or a merge patch with PATCH. Return None if not found. Raises `ReadError`."""
+        content_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        return self._request(
+            method, path, parameters, {"Content-Type": content_type}, json.dumps(content), timeout=self._timeout_seconds
+        )
+
     def watch(self, path: str, version: str, seconds: int) -> Iterator[dict[str, Any]]:
         """Yield the watch events of the list at `path` after the resource version `version`, for about `seconds`.
 
@@ -208,7 +215,7 @@ class Kubectl:
             raise error_type(f"{path}: {describe_error(error)}") from None
         if status == http.client.NOT_FOUND:
             return None
-        if status != http.client.OK:
+        if status not in (http.client.OK, http.client.CREATED):
             raise ReadError(
                 f"the API server returned HTTP {status} for {path}:"
                 f" {' '.join(body[:300].decode(errors='replace').split())}"
