@@ -4,6 +4,7 @@ PYTHON  ?= python3
 VENV    := .venv
 PY      := $(VENV)/bin/python
 # Stamps are named for the checksum of their inputs, so a step runs again only when these change.
+# bin/kube-ha computes the same names.
 stamp    = $(VENV)/.$(1)-$(shell cat $(2) | cksum | cut -d ' ' -f 1)
 INPUTS  := requirements.lock $(wildcard kube_ha/old_names.py)
 SYNCED  := $(call stamp,synced,$(INPUTS))

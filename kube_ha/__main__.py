@@ -3,14 +3,24 @@
 import os
 import sys
 
+from kube_ha import help_cache, startup
 from kube_ha.toolchain import interruption
 
 
 def main() -> int:
     interruption.install_interrupt_hook()
+    startup.tune_interpreter()
+    topic = help_cache.topic_of(sys.argv[1:])
+    if topic is not None and (text := help_cache.load(topic)):
+        sys.stdout.write(text)
+        return 0
     # Imported after the hook is installed, so that an early Ctrl-C prints no traceback.
     from kube_ha.commands import UsageError, old_forms, running  # noqa: PLC0415
 
+    if topic is not None and (text := running.render_help(topic)):
+        help_cache.save(topic, text)
+        sys.stdout.write(text)
+        return 0
     try:
         match sys.argv[1:]:
             case ["--make", target]:

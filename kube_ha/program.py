@@ -15,19 +15,15 @@ from kube_ha.components import base, providers
 from kube_ha.components.configuration import attempted_revision
 from kube_ha.components.deployed import Deployed
 from kube_ha.components.inputs import NetworkSource, Resolved, without_secrets
-from kube_ha.components.registry import PLATFORMS, Management
+from kube_ha.components.registry import PLATFORMS
 from kube_ha.control_plane import downloads
-from kube_ha.control_plane.configuration import build
 from kube_ha.load_balancers import citrix, f5
 from kube_ha.load_balancers.front import Front
 from kube_ha.node.boot.machine import Peer
 from kube_ha.places import adapt_commands
 from kube_ha.settings import (
-    cluster_size,
-    end_of_life,
-    etcd_version,
-    immutable,
     kubernetes_version,
+    resolution,
     saved_settings,
     secret_settings,
     stack_name,
@@ -126,36 +122,22 @@ def control_plane(
         state = saved_settings.read_state(saved_settings.current_stack()) if state is None else state
         saved = saved_settings.load(name, state)
         target = kubernetes_version.requested_change(settings, saved)
-        settings = etcd_version.keep_running_version(kubernetes_version.keep_running_version(settings, saved), saved)
-        settings = cluster_size.apply(settings, saved, pulumi.warn)
-        topology = settings.topology
-        to_save = immutable.settings_to_save(settings, topology)
-        immutable.validate_changes(to_save, saved)
-        if warning := end_of_life.check(settings):
-            pulumi.warn(adapt_commands(warning))
-        workers_version, configuration = "", build.UserConfiguration()
-        if settings.control_plane is Management.SELF_MANAGED:
-            versions = kubernetes_version.versions_to_deploy(settings, saved)
-            settings = settings.model_copy(update={"kubernetes_version": versions.control_plane})
-            workers_version = versions.workers
-            to_save |= kubernetes_version.versions_to_save(versions, saved)
-            to_save[cluster_size.MOST_WORKERS] = cluster_size.most_workers(settings)
-            configuration = build.build(settings, workers_version)
-            build.reject_change_during_upgrade(settings, configuration, saved)
+        resolved = resolution.resolve(settings, saved, pulumi.warn)
     except ValueError as error:
         raise pulumi.RunError(adapt_commands(f"stack {name}:\n{error}")) from None
     if guard and target:
         guard(target)
 
+    settings, to_save = resolved.settings, dict(resolved.to_save)
     platform = PLATFORMS[settings.cloud, settings.control_plane]
     parent = opts.parent if inputs and opts else None
     args = base.ControlPlaneArgs(
         settings=settings,
-        topology=topology,
-        workers_version=workers_version,
+        topology=resolved.topology,
+        workers_version=resolved.workers_version,
         saved=saved,
         deployed=Deployed.from_state(state, name),
-        configuration=configuration,
+        configuration=resolved.configuration,
         attempted_revision=attempted_revision(state, name),
         account=providers.account_in(state, name, platform.cloud.account),
         network=inputs.network if inputs else NetworkSource.LITERAL,

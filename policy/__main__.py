@@ -7,8 +7,12 @@ from pulumi_policy import EnforcementLevel, PolicyPack
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from kube_ha.policy.catalogue import RULES
-from kube_ha.policy.pack import Pack, is_strict
+from kube_ha import startup
+
+startup.tune_interpreter()
+
+from kube_ha.policy.catalogue import RULES  # noqa: E402 - must come after the tuning
+from kube_ha.policy.pack import Pack, is_strict  # noqa: E402
 
 PolicyPack(
     "kube-ha",

@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 from types import TracebackType
 from typing import Final, Protocol, Self
 
-from kube_ha.cli import cloud_commands, configuration, kubeconfig
+from kube_ha.cli import cloud_commands, kubeconfig, stack_state
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl, kubectl_for
 from kube_ha.cli.refused import RefusedError
@@ -48,8 +48,17 @@ class Forwarding(Protocol):
         """
 
 
+def cloud_of(engine: Engine) -> Cloud:
+    """Return the cloud in the stack's state. Only a stack that is not deployed needs its settings for this."""
+    if cloud := stack_state.deployed_cloud(engine.resources()):
+        return cloud
+    from kube_ha.cli import configuration  # noqa: PLC0415 - slow to import
+
+    return configuration.load_settings(engine).cloud
+
+
 def is_local(engine: Engine) -> bool:
-    return configuration.load_settings(engine).cloud is Cloud.LOCAL
+    return cloud_of(engine) is Cloud.LOCAL
 
 
 @contextmanager
@@ -83,7 +92,7 @@ def forwarding(engine: Engine, text: str) -> Forwarding:
 
 
 def commands(engine: Engine) -> cloud_commands.CloudCommands:
-    return cloud_commands.for_cloud(configuration.load_settings(engine).cloud)
+    return cloud_commands.for_cloud(cloud_of(engine))
 
 
 def explain_remote_kubectl(engine: Engine, text: str) -> bool:

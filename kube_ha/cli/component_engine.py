@@ -13,7 +13,7 @@ from kube_ha.cli.engine import Engine
 from kube_ha.cli.stack_state import CONTROL_PLANES, Resource
 from kube_ha.places import FILE
 from kube_ha.settings.config_text import config_text
-from kube_ha.settings.stack import NAMESPACE
+from kube_ha.settings.keys import NAMESPACE
 
 STACK_FILES: Final = re.compile(rb"kube-ha:(cloud|scenario)|name:\W*kube-ha\b")
 

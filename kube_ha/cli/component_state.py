@@ -5,14 +5,15 @@ The state belongs to the user's own Pulumi program. This module does no I/O.
 
 import json
 from collections.abc import Sequence
-from typing import Any
-
-from pulumi.runtime.rpc import is_rpc_secret
+from typing import Any, Final
 
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.stack_state import CONTROL_PLANES, STASH, Resource, resource_name
 from kube_ha.settings.config_text import config_text
-from kube_ha.settings.saved_settings import SETTINGS
+from kube_ha.settings.keys import SETTINGS
+
+SECRET_SIGNATURE: Final = ("4dabf18193072939515e22adb298388d", "1b47061264138c4ac30d75fd1eb44270")
+"""The key and the value that mark a secret in Pulumi's state. Pulumi's SDK has them too, but is slow to import."""
 
 
 def choose_cluster(resources: Sequence[Resource], stack: str, requested: str) -> str:
@@ -68,7 +69,7 @@ def is_encrypted(value: Any) -> bool:
 
 def reveal_secrets(value: Any) -> Any:
     """Return a value from `pulumi stack export --show-secrets` with its secrets as plain values."""
-    if is_rpc_secret(value):
+    if isinstance(value, dict) and SECRET_SIGNATURE in value.items():
         return reveal_secrets(json.loads(value["plaintext"]))
     if isinstance(value, dict):
         return {key: reveal_secrets(item) for key, item in value.items()}

@@ -6,7 +6,7 @@ import sys
 from kube_ha.cli import bare_bucket, cloud_commands, configuration, interrupted, leftovers, provider_guards, stack_state
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine
-from kube_ha.cli.kubeconfig import kubeconfig_path
+from kube_ha.cli.kubeconfig import digest_path, kubeconfig_path
 from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider import ownership
 from kube_ha.local.provider.client import root
@@ -66,6 +66,7 @@ def down(engine: Engine, *, confirmed_name: str = "") -> int:
             for bucket in buckets:
                 print_info("\n".join(bare_bucket.describe_use(bucket, engine.stack)))
     kubeconfig_path(engine.stack).unlink(missing_ok=True)
+    digest_path(engine.stack).unlink(missing_ok=True)
     if local:
         # Delete resources that an interrupted run created but never recorded in the state.
         purge = [sys.executable, "-m", "kube_ha.local.provider", "purge", "--stack", engine.stack]

@@ -10,7 +10,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.cli import login
+from kube_ha.cli import file_backend, login
 from kube_ha.toolchain import workstation
 from kube_ha.toolchain.cache import binary
 
@@ -150,6 +150,8 @@ class Engine:
         return self._state_section("pending_operations")
 
     def _state_section(self, section: str) -> list[dict[str, Any]]:
+        if self._deployment is None:
+            self._deployment = file_backend.read_deployment(self.env, self.repository, self.stack)
         if self._deployment is None:
             try:
                 exported = json.loads(self.read("stack", "export", "--stack", self.stack))

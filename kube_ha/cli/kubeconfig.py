@@ -1,10 +1,13 @@
 """`kube-ha kubeconfig`, and helpers that read, adapt and save the administrator's kubeconfig."""
 
 import base64
+import hashlib
+import json
 import os
 import shutil
 import socket
 import sys
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import urlsplit
@@ -13,6 +16,7 @@ import yaml
 
 from kube_ha import cluster_tls
 from kube_ha.cli.engine import Engine, EngineError
+from kube_ha.cli.stack_state import stack_outputs
 from kube_ha.toolchain import environment
 
 TIMEOUT_SECONDS: Final = 3.0
@@ -24,10 +28,41 @@ def print_kubeconfig(engine: Engine) -> int:
 
 
 def admin_kubeconfig(engine: Engine) -> str:
+    """Return the stack's kubeconfig. Pulumi needs a second to decrypt it, so prefer the file from `kube-ha up`."""
+    in_state = stack_outputs(engine.resources()).get("kubeconfig")
+    if isinstance(in_state, str):
+        return in_state
+    saved = ""
+    with suppress(OSError, ValueError):
+        saved = kubeconfig_path(engine.stack).read_text() if in_state else ""
+        if saved and digest_path(engine.stack).read_text() == digest(engine, saved):
+            return saved
     outputs = engine.outputs() if engine.resources() else {}
     if "kubeconfig" not in outputs:
         raise EngineError(f"stack {engine.stack} is not deployed. Run `kube-ha up --stack {engine.stack}` first")
+    if saved and saved == outputs["kubeconfig"]:
+        with suppress(OSError):
+            write_private(digest_path(engine.stack), digest(engine, saved))
     return str(outputs["kubeconfig"])
+
+
+def save(engine: Engine) -> Path:
+    """Write the stack's kubeconfig to its file, and return the path."""
+    path, text = kubeconfig_path(engine.stack), admin_kubeconfig(engine)
+    write_private(path, text)
+    write_private(digest_path(engine.stack), digest(engine, text))
+    return path
+
+
+def digest(engine: Engine, text: str) -> str:
+    """Return a hash of a kubeconfig and of the encrypted output. It changes with an update, and with an edit."""
+    encrypted = stack_outputs(engine.resources()).get("kubeconfig")
+    return hashlib.sha256(json.dumps([encrypted, text], sort_keys=True).encode()).hexdigest()
+
+
+def digest_path(stack: str) -> Path:
+    path = kubeconfig_path(stack)
+    return path.with_name(f".{path.name}.sha256")
 
 
 def endpoint(kubeconfig: str) -> tuple[str, int]:

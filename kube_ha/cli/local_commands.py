@@ -4,27 +4,27 @@ import subprocess
 from collections.abc import Mapping
 from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from kube_ha.cli.bare_bucket import cluster_ids
 from kube_ha.cli.cloud_commands import CloudCommands
 from kube_ha.cli.engine import Engine, EngineError
-from kube_ha.cli.local_machines import GROUP
 from kube_ha.cli.machine_logs import Shell
 from kube_ha.cli.object_store import LocalStore, Store
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.stack_state import outputs_of
+from kube_ha.cli.stack_state import LOCAL_GROUP, outputs_of
 from kube_ha.cli.status.model import Instance
-from kube_ha.components.local.self_managed import addresses
 from kube_ha.local.provider import ownership, state
 from kube_ha.local.provider.bucket_client import BucketClient
 from kube_ha.local.provider.client import Client, CloudRefusalError, UnreachableError
-from kube_ha.local.provider.faults import enter
-from kube_ha.local.provider.operations import MACHINE_PATH
+from kube_ha.local.provider.faults import MACHINE_PATH, enter
 from kube_ha.local.provider.progress import describe_status
 from kube_ha.local.provider.rolling import is_outdated
 from kube_ha.local.provider.specs import WORKER, Bucket
 from kube_ha.local.provider.view import MachineView
-from kube_ha.settings.stack import Settings
+
+if TYPE_CHECKING:
+    from kube_ha.settings.stack import Settings
 
 
 class LocalCommands(CloudCommands):
@@ -75,7 +75,9 @@ class LocalCommands(CloudCommands):
 
         return nullcontext(run)
 
-    def reserved_addresses(self, engine: Engine, settings: Settings) -> Mapping[str, str]:
+    def reserved_addresses(self, engine: Engine, settings: "Settings") -> Mapping[str, str]:
+        from kube_ha.components.local.self_managed import addresses  # noqa: PLC0415 - `status` does not need it
+
         return addresses.plan(settings.network.cidr, settings.topology).machines
 
 
@@ -84,7 +86,7 @@ def machine_views(engine: Engine) -> list[MachineView]:
 
     Machines are filtered by network, because a stack can contain several clusters, each with its own network.
     """
-    networks = [resource["inputs"]["network"] for resource in engine.resources() if resource["type"] == GROUP]
+    networks = [resource["inputs"]["network"] for resource in engine.resources() if resource["type"] == LOCAL_GROUP]
     client = Client()
     try:
         return client.machines(stack=engine.stack, network=networks[0]) if networks and client.has_state else []

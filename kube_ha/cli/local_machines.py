@@ -5,7 +5,7 @@ from typing import Final
 
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.stack_state import resource_name
+from kube_ha.cli.stack_state import LOCAL_GROUP, resource_name
 from kube_ha.local.provider import progress, state
 from kube_ha.local.provider.client import Client, root
 from kube_ha.local.provider.processors import scale_timeout
@@ -14,7 +14,7 @@ from kube_ha.node.etcd.membership import NO_QUORUM
 from kube_ha.node.verify import roll_state
 from kube_ha.toolchain.progress import step, update_progress
 
-GROUP: Final = "local:index:MachineGroup"
+GROUP: Final = LOCAL_GROUP
 READINESS: Final = "local:index:Readiness"
 POLL_SECONDS: Final = 0.5
 NO_QUORUM_SECONDS: Final = 90.0

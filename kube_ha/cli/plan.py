@@ -41,6 +41,13 @@ class Change:
         return f"{self.operation:7} {self.kind} {self.name}{properties}"
 
 
+class Plan(list[Change]):
+    def __init__(self, changes: Iterable[Change] = (), *, is_unchanged: bool = False) -> None:
+        super().__init__(changes)
+        self.is_unchanged = is_unchanged
+        """Whether an update would change neither a resource nor anything else in the state."""
+
+
 def read_changes(event_log: Iterable[str]) -> list[Change]:
     """Return the changes to cloud resources. Components, providers and saved settings are left out."""
     changes = []

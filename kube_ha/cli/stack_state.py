@@ -8,6 +8,7 @@ from kube_ha.components.registry import Cloud, Management
 CONTROL_PLANES: Final = {f"kube-ha:{cloud}:ControlPlane" for cloud in Cloud}
 STACK: Final = "pulumi:pulumi:Stack"
 STASH: Final = "pulumi:index:Stash"
+LOCAL_GROUP: Final = "local:index:MachineGroup"
 LOCAL_PACKAGES = {"pulumi", "kube-ha", "local", "tls", "random"}
 """Pulumi packages that create nothing in a real cloud. Their resources exist only on this host or in the Pulumi state.
 """
@@ -30,12 +31,22 @@ def is_local(resources: Sequence[Resource]) -> bool:
 
 def has_endpoint(resources: Sequence[Resource]) -> bool:
     """Return whether a completed update has exported the API's endpoint."""
-    return any(resource["type"] == STACK and resource.get("outputs", {}).get("endpoint") for resource in resources)
+    return bool(stack_outputs(resources).get("endpoint"))
+
+
+def stack_outputs(resources: Sequence[Resource]) -> dict[str, Any]:
+    """Return the stack's outputs. A secret is a mapping that holds its ciphertext."""
+    return next((resource.get("outputs") or {} for resource in resources if resource["type"] == STACK), {})
 
 
 def control_plane_inputs(resources: Sequence[Resource]) -> dict[str, Any] | None:
     """Return the inputs of the ControlPlane component, or None if the stack is not deployed."""
     return next((resource["inputs"] for resource in resources if resource["type"] in CONTROL_PLANES), None)
+
+
+def deployed_cloud(resources: Sequence[Resource]) -> Cloud | None:
+    types = (resource["type"] for resource in resources if resource["type"] in CONTROL_PLANES)
+    return next((Cloud(kind.split(":")[1]) for kind in types), None)
 
 
 def is_managed(declaration: Mapping[str, Any]) -> bool:

@@ -1,6 +1,8 @@
 """`kube-ha up` deploys a stack and prints the next steps. `kube-ha preview` shows what an update would change."""
 
+import json
 import os
+import re
 import subprocess
 import tempfile
 from collections.abc import Sequence
@@ -13,11 +15,13 @@ from kube_ha.cli import (
     held_drains,
     interrupted,
     key_generations,
+    kubeconfig,
     leftovers,
     local_machines,
     plan,
     removed_resources,
     stack_state,
+    unchanged,
     verify,
 )
 from kube_ha.cli.api_access import describe_nodes, explain_remote_kubectl, open_kubeconfig
@@ -53,6 +57,8 @@ Try next:
 OWN_PLUGIN = "Nodes stay NotReady until you install a network plugin. See docs/networking.md\n\n"
 DNS_ENDPOINT = ".gke.goog"
 CONNECT = "  kube-ha connect{stack}     run this in another terminal to open a tunnel to the private API\n"
+PLAN_ERROR = re.compile(r"resource plan|plan for resource|have a plan|serializ", re.IGNORECASE)
+"""Pattern of the errors of `--save-plan`, an option that Pulumi still calls a preview feature."""
 
 
 def up(engine: Engine, *, yes: bool = False, tests_applications: bool = True) -> int:
@@ -73,17 +79,19 @@ def up(engine: Engine, *, yes: bool = False, tests_applications: bool = True) ->
     if not previous_resources:
         warn_about_unshared_state(engine)
     with removed_resources.unprotect_removed_volumes(engine):
-        review_plan(engine, check_policies(engine), yes=yes)
+        planned = check_policies(engine)
+        review_plan(engine, planned, yes=yes)
         removed_resources.unlock_balancers(engine)
         leftovers.sweep(engine)
-        with held_drains.reported(kubeconfig_path(engine.stack)):
-            engine.run("up", "--yes", "--skip-preview", "--stack", engine.stack)
+        if not planned.is_unchanged:
+            with held_drains.reported(kubeconfig_path(engine.stack)):
+                engine.run("up", "--yes", "--skip-preview", "--stack", engine.stack)
     local_machines.await_ready(engine)
     leftovers.delete_unused_files(engine)
-    outputs = engine.outputs()
-    path = kubeconfig_path(engine.stack)
-    write_private(path, str(outputs["kubeconfig"]))
-    print_info(f"\nendpoint    {outputs['endpoint']}\nkubeconfig  {path}\n")
+    path = kubeconfig.save(engine)
+    address = stack_state.stack_outputs(engine.resources()).get("endpoint")
+    address = address if isinstance(address, str) else engine.outputs()["endpoint"]
+    print_info(f"\nendpoint    {address}\nkubeconfig  {path}\n")
     node_identities.block_metadata_access(engine, previous_resources)
     is_remote = uses_remote_kubectl(engine, path)
     direct, status = (False, 0) if is_remote else show_nodes(engine, path)
@@ -118,22 +126,31 @@ def warn_about_unshared_state(engine: Engine) -> None:
         )
 
 
-def check_policies(engine: Engine) -> list[plan.Change]:
-    """Run `pulumi preview` with the policy pack, to find violations before anything changes. Return the changes.
+def check_policies(engine: Engine) -> plan.Plan:
+    """Run `pulumi preview` with the policy pack, to find violations before anything changes.
 
     `pulumi up` alone is not enough, because it checks stack-wide policies only after making its changes.
 
     Raises:
         EngineError: A mandatory policy is violated, or the program fails. The details are printed first.
     """
-    with step("policies"), tempfile.NamedTemporaryFile("r", suffix=".json") as event_log:
-        options = ("--policy-pack", "policy", "--suppress-outputs", "--event-log", event_log.name)
-        result = engine.capture("preview", *options, "--stack", engine.stack)
-        events = event_log.read().splitlines()
+    with step("policies"), tempfile.TemporaryDirectory() as folder:
+        event_log, plan_file = Path(folder, "events.json"), Path(folder, "plan.json")
+        command = ("preview", "--policy-pack", "policy", "--suppress-outputs", "--event-log", str(event_log))
+        may_be_unchanged = bool(engine.resources()) and not engine.pending()
+        save_plan = ("--save-plan", str(plan_file)) if may_be_unchanged else ()
+        result = engine.capture(*command, *save_plan, "--stack", engine.stack)
+        if save_plan and result.returncode != 0 and PLAN_ERROR.search(result.stdout + result.stderr):
+            plan_file.unlink(missing_ok=True)
+            result = engine.capture(*command, "--stack", engine.stack)
+        events = event_log.read_text().splitlines() if event_log.exists() else []
+        saved_plan = json.loads(plan_file.read_bytes()) if result.returncode == 0 and plan_file.exists() else {}
     if result.returncode != 0:
         print_info(result.stdout + result.stderr)
         raise EngineError(f"stack {engine.stack} was not changed: fix the errors or policy violations above")
-    return plan.read_changes(events)
+    return plan.Plan(
+        plan.read_changes(events), is_unchanged=unchanged.is_unchanged(saved_plan, events, engine.resources())
+    )
 
 
 def review_plan(engine: Engine, changes: Sequence[plan.Change], *, yes: bool) -> None:

@@ -87,6 +87,8 @@ class Command:
     """
     exports: bool = False
     """Whether the command needs the environment variables that `kube-ha env` prints. They are set before it runs."""
+    deploys: bool = False
+    """Whether the command runs the program with the stack file as it is. Invalid settings are then refused first."""
 
 
 COMMANDS: Final[dict[str, Command]] = {}
@@ -95,7 +97,13 @@ Function = TypeVar("Function", bound=Callable[..., int])
 
 
 def command(
-    group: Group, name: str = "", *, tools: bool = False, emulated: bool = False, exports: bool = False
+    group: Group,
+    name: str = "",
+    *,
+    tools: bool = False,
+    emulated: bool = False,
+    exports: bool = False,
+    deploys: bool = False,
 ) -> Callable[[Function], Function]:
     """Return a decorator that registers a function as a `kube-ha` command.
 
@@ -105,7 +113,7 @@ def command(
     def register(function: Function) -> Function:
         command_name = name or function.__name__.replace("_", "-")
         app.command(function, name=command_name, group=group, sort_key=len(COMMANDS), version_flags=())
-        COMMANDS[command_name] = Command(group, tools, emulated, exports)
+        COMMANDS[command_name] = Command(group, tools, emulated, exports, deploys)
         return function
 
     return register

@@ -70,7 +70,7 @@ def check(*, stack: Stack = DEFAULT_STACK, as_json: Json = False) -> int:
     return check(open_stack(stack), as_json=as_json)
 
 
-@command(CLUSTERS, tools=True)
+@command(CLUSTERS, tools=True, deploys=True)
 def preview(*, stack: Stack = DEFAULT_STACK) -> int:
     """Show what an update would change, and which policies it would violate."""
     from kube_ha.cli.up import preview
@@ -78,7 +78,7 @@ def preview(*, stack: Stack = DEFAULT_STACK) -> int:
     return preview(open_stack(stack))
 
 
-@command(CLUSTERS, tools=True)
+@command(CLUSTERS, tools=True, deploys=True)
 def up(*, stack: Stack = DEFAULT_STACK, yes: Yes = False) -> int:
     """Install the tools, check the policies, show the plan, run `pulumi up` and write a kubeconfig.
 

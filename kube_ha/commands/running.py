@@ -12,7 +12,7 @@ from cyclopts import CycloptsError
 
 from kube_ha import sudo
 from kube_ha.commands import COMMANDS, UsageError, app
-from kube_ha.commands.base import DEFAULT_STACK, Command, module_command
+from kube_ha.commands.base import DEFAULT_STACK, Command, module_command, open_stack
 from kube_ha.places import FILE, adapt_commands, find_project, is_installed
 
 FAILED: Final = 1
@@ -22,6 +22,18 @@ WRITTEN_FOLDERS: Final = (".state", "stacks", "build", "monitoring")
 OUTPUT_OPTIONS: Final = ("file", "folder", "output")
 INSTEAD_OF_STACK: Final = ("bucket", "inventory")
 """Options with which a command needs no stack."""
+EXPECTED_ERRORS: Final = (
+    ("kube_ha.cli.engine", "EngineError"),
+    ("kube_ha.cli.refused", "RefusedError"),
+    ("kube_ha.local.provider.client", "CloudRefusalError"),
+    ("kube_ha.local.provider.client", "UnreachableError"),
+    ("kube_ha.local.provider.faults", "NotRunningError"),
+    ("kube_ha.local.provider.ownership", "OwnershipError"),
+    ("kube_ha.node.agent.cloud", "CloudError"),
+    ("kube_ha.settings.text_files", "UnreadableError"),
+    ("kube_ha.toolchain.cache", "MissingToolError"),
+    ("kube_ha.toolchain.install_method", "InstallMethodError"),
+)
 
 
 def run(words: Sequence[str], *, prepare: bool = True) -> int:
@@ -60,6 +72,15 @@ def parse(words: Sequence[str], *, defaults: bool = True) -> tuple[Callable[...,
     if defaults:
         arguments.apply_defaults()
     return function, arguments
+
+
+def render_help(topic: str) -> str:
+    """Return the help of a command, or of `kube-ha` for an empty topic. Return "" if there is no such command."""
+    if topic and topic not in COMMANDS:
+        return ""
+    with app.console.capture() as output:
+        app.help_print([topic] if topic else [], console=app.console)
+    return output.get()
 
 
 def lacks_stack(given: BoundArguments) -> bool:
@@ -102,13 +123,20 @@ def prepare_command(name: str, needs: Command, arguments: BoundArguments) -> int
     from kube_ha.toolchain.environment import local_networks, no_proxy_variables
 
     os.environ.update(no_proxy_variables(os.environ, local_networks()))
-    # On a colleague's computer or a CI runner, any command can be the first.
-    if needs.tools or workstation.lacks_cloud_tools(stack):
-        ready = module_command("kube_ha.toolchain", "ready", stack, *(["--emulated"] if needs.emulated else []))
-        # The other commands may print JSON or a kubeconfig, and may work without the missing tool.
-        status = subprocess.run(ready, stdout=None if needs.tools else sys.__stderr__, check=False).returncode
-        if status and needs.tools:
+    if needs.deploys:
+        from kube_ha.cli import early_check
+
+        early_check.refuse_invalid_settings(open_stack(stack))
+    if needs.tools:
+        from kube_ha.toolchain.__main__ import main
+
+        if status := main(["ready", stack, *(["--emulated"] if needs.emulated else [])]):
             return status
+    elif workstation.lacks_cloud_tools(stack):
+        # On a colleague's computer or a CI runner, any command can be the first. It may print JSON or a kubeconfig, and
+        # may work without the missing tool.
+        ready = module_command("kube_ha.toolchain", "ready", stack, *(["--emulated"] if needs.emulated else []))
+        subprocess.run(ready, stdout=sys.__stderr__, check=False)
     elif belongs_to_root(stack):
         raise UsageError("the local stacks on this host belong to root: run this command with sudo")
     if needs.exports:
@@ -154,20 +182,8 @@ def expected_errors() -> tuple[type[Exception], ...]:
 
     Any other exception is a bug, and is shown with a traceback.
     """
-    from kube_ha.cli.engine import EngineError
-    from kube_ha.cli.refused import RefusedError
-    from kube_ha.local.provider.client import CloudRefusalError, UnreachableError
-    from kube_ha.local.provider.faults import NotRunningError
-    from kube_ha.local.provider.ownership import OwnershipError
-    from kube_ha.node.agent.cloud import CloudError
-    from kube_ha.settings.text_files import UnreadableError
-    from kube_ha.toolchain.cache import MissingToolError
-    from kube_ha.toolchain.install_method import InstallMethodError
-
-    return (
-        CloudError, CloudRefusalError, EngineError, InstallMethodError, MissingToolError, NotRunningError,
-        OwnershipError, RefusedError, UnreachableError, UnreadableError,
-    )  # fmt: skip
+    # A module that was never imported cannot have raised an error.
+    return tuple(getattr(sys.modules[module], name) for module, name in EXPECTED_ERRORS if module in sys.modules)
 
 
 def report(error: Exception, status: int) -> int:

@@ -10,13 +10,11 @@ from typing import Any, Final
 import pulumi
 from pulumi.runtime import invoke
 
+from kube_ha.settings import keys
+
 STACK: Final = "pulumi:pulumi:Stack"
 STASH: Final = "pulumi:index:Stash"
-SETTINGS: Final = "settings"
-"""Key under which the stack's state saves the arguments of a kube-ha component, as JSON.
-
-CLI commands read the arguments from the state, because they are not in a stack file.
-"""
+SETTINGS: Final = keys.SETTINGS
 PARTIAL_STATE_ERROR: Final = "failed to load checkpoint"
 RETRY_DELAYS: Final = (0.1, 0.2, 0.4, 0.8, 1.6)
 """Seconds between attempts to read a state file that is being written."""

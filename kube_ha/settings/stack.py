@@ -31,6 +31,7 @@ from kube_ha.node.verify.results import Check
 from kube_ha.releases import RELEASES
 from kube_ha.settings import errors as setting_errors
 from kube_ha.settings import existing_network, host_rules, load_balancer, managed_checks, node_pools
+from kube_ha.settings import keys as setting_keys
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.backups import BackupSettings
 from kube_ha.settings.components import (
@@ -56,7 +57,7 @@ from kube_ha.settings.self_managed import (
 )
 from kube_ha.settings.workers import WorkerGroup, worker_group_error
 
-NAMESPACE: Final = "kube-ha"
+NAMESPACE: Final = setting_keys.NAMESPACE
 
 KUBERNETES_VERSIONS: Final = tuple(release.kubernetes for release in RELEASES)
 """Kubernetes versions that kube-ha can install, newest first."""

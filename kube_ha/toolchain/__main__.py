@@ -22,12 +22,17 @@ IMAGE = "machine image"
 
 def main(arguments: Sequence[str]) -> int:
     # Raise an exception on SIGTERM, so that child processes are stopped and partial directories are removed.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    previous_handler = signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     try:
         return run(parser().parse_args(arguments))
     except (InstallMethodError, MissingToolError) as error:
         print_error(error)
         return 1
+    except KeyboardInterrupt:
+        console.print("interrupted. Run the command again to resume")
+        return INTERRUPTED
+    finally:
+        signal.signal(signal.SIGTERM, previous_handler)
 
 
 def parser() -> argparse.ArgumentParser:
@@ -102,8 +107,4 @@ def prepare_stack(stack: str, *, emulated: bool = False) -> int:
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main(sys.argv[1:]))
-    except KeyboardInterrupt:
-        console.print("interrupted. Run the command again to resume")
-        sys.exit(INTERRUPTED)
+    sys.exit(main(sys.argv[1:]))

@@ -5,6 +5,7 @@ If one of these sources fails, the others are still read.
 
 import time
 from collections.abc import Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cached_property
 
@@ -16,10 +17,9 @@ from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.stack_state import is_managed
+from kube_ha.cli.stack_state import control_plane_inputs, is_managed
 from kube_ha.cli.status.assess import WORKER, declared_machines
 from kube_ha.cli.status.model import Observations
-from kube_ha.cli.upgrade_state import DesiredVersions
 from kube_ha.node import heartbeat
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.node.agent.cloud import CloudError, NotFoundError
@@ -35,23 +35,33 @@ class Collector:
 
     def __init__(self, engine: Engine, exit_stack: ExitStack) -> None:
         self._engine, self._exit_stack = engine, exit_stack
-        self._declaration = DesiredVersions.from_state(engine).declaration
+        if (declaration := control_plane_inputs(engine.resources())) is None:
+            raise RefusedError(f"stack {engine.stack} is not deployed. Run `kube-ha up --stack {engine.stack}` first")
+        self._declaration = declaration
         self._cloud = cloud_commands.for_cloud(self._declaration["cloud"])
 
     def collect(self) -> Observations:
+        """Read the API and the cloud at the same time, because an API that is down takes long to time out."""
         observed = Observations(self._engine.stack, time.time(), self._declaration)
         try:
-            # A raw request skips API discovery, whose retries take most of a minute when the API is down.
-            observed.nodes = self.kubectl.get_raw("/api/v1/nodes")["items"]
+            # Open the tunnel first, because a cloud SDK's session must not be shared between threads.
+            kubectl = self.kubectl
         except RefusedError as error:
             observed.api_error = " ".join(str(error).split())
-        else:
-            with record_error(observed, "disruption budgets"):
-                observed.held_drains = held_drains.find(self.kubectl, observed.nodes)
+            self._read_cloud(observed)
+            return observed
+        with ThreadPoolExecutor(1) as pool:
+            api = pool.submit(read_api, kubectl, observed)
+            self._read_cloud(observed)
+            api.result()
+        observed.errors = dict(sorted(observed.errors.items()))
+        return observed
+
+    def _read_cloud(self, observed: Observations) -> None:
         if is_managed(self._declaration):
             with record_error(observed, "cloud"):
                 observed.parts = self._cloud.managed_parts(self._engine)
-            return observed
+            return
         with record_error(observed, "cloud"):
             observed.instances = self._cloud.instances(self._engine)
             observed.images = self._cloud.machine_images(self._engine)
@@ -60,7 +70,6 @@ class Collector:
             names = filter(None, {*declared_machines(self._declaration), *others})
             observed.heartbeats = read_heartbeats(self._storage, names)
             read_snapshots(self._storage, observed)
-        return observed
 
     @cached_property
     def kubectl(self) -> Kubectl:
@@ -77,6 +86,17 @@ def record_error(observed: Observations, source: str) -> Iterator[None]:
         yield
     except (RefusedError, CloudError, BrokenSnapshotError) as error:
         observed.errors[source] = str(error)
+
+
+def read_api(kubectl: Kubectl, observed: Observations) -> None:
+    try:
+        # A raw request skips API discovery, whose retries take most of a minute when the API is down.
+        observed.nodes = kubectl.get_raw("/api/v1/nodes")["items"]
+    except RefusedError as error:
+        observed.api_error = " ".join(str(error).split())
+    else:
+        with record_error(observed, "disruption budgets"):
+            observed.held_drains = held_drains.find(kubectl, observed.nodes)
 
 
 def read_heartbeats(storage: ClusterStorage, machines: Iterable[str]) -> dict[str, heartbeat.Heartbeat]:

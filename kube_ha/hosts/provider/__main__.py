@@ -11,9 +11,12 @@ def main() -> None:
     engine = next((argument for argument in sys.argv[1:] if not argument.startswith("-")), None)
     if engine is None:
         sys.exit("This program is a Pulumi plugin. Pulumi starts it for a stack with `cloud: hosts`.")
+    from kube_ha import startup  # noqa: PLC0415 - sys.path must be set first
     from kube_ha.local.provider.interrupts import exit_on_signal  # noqa: PLC0415 - must come before slow imports
 
     exit_on_signal()
+    startup.tune_interpreter()
+    startup.import_protocol_only()
     from kube_ha.hosts.provider.server import serve  # noqa: PLC0415 - as above
 
     serve(engine)

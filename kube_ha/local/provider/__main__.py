@@ -39,9 +39,12 @@ def plugin() -> None:
 
     This is the entry point of `pulumi-resource-local`.
     """
+    from kube_ha import startup  # noqa: PLC0415 - sys.path must be set first
     from kube_ha.local.provider.interrupts import exit_on_signal  # noqa: PLC0415 - must come before slow imports
 
     exit_on_signal()
+    startup.tune_interpreter()
+    startup.import_protocol_only()
     from kube_ha.local.provider.provider import serve  # noqa: PLC0415 - as above
 
     serve(next(argument for argument in sys.argv[1:] if not argument.startswith("-")))

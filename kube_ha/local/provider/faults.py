@@ -1,8 +1,12 @@
 """Fault injection for the machines and networks of the local cloud, used by the command line and by drills."""
 
+from typing import Final
+
 from kube_ha.local.provider.client import Client
 from kube_ha.local.provider.cuts import CutKind
 from kube_ha.local.provider.view import MachineView
+
+MACHINE_PATH: Final = "/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 class NotRunningError(Exception):

@@ -12,7 +12,7 @@ from typing import Final, NoReturn
 from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider.client import Client
 from kube_ha.local.provider.cuts import CutKind
-from kube_ha.local.provider.faults import Faults
+from kube_ha.local.provider.faults import MACHINE_PATH, Faults
 from kube_ha.local.provider.ownership import check_ownership, current_backend
 from kube_ha.local.provider.purge import purge as purge_stack
 from kube_ha.local.provider.purge import wait_for_supervisor_exit
@@ -21,7 +21,6 @@ from kube_ha.local.provider.view import MachineView
 from kube_ha.node.messages import display_name
 from kube_ha.toolchain.progress import print_json, print_table
 
-MACHINE_PATH: Final = "/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 COLUMNS: Final = ("machine", "role", "zone", "address", "incarnation", "up since", "ready", "phase", "message")
 
 

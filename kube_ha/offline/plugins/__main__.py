@@ -7,10 +7,13 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 # Modules in this directory could shadow other modules, so import them only through kube_ha.offline.plugins.
 sys.path.remove(str(Path(__file__).resolve().parent))
 
+from kube_ha import startup
 from kube_ha.local.provider.interrupts import exit_on_signal
 
 if __name__ == "__main__":
     exit_on_signal()
+    startup.tune_interpreter()
+    startup.import_protocol_only()
 
 from importlib import import_module
 from importlib.metadata import version

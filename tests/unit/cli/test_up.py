@@ -9,8 +9,9 @@ import pytest
 
 from kube_ha.cli import kubeconfig, up
 from kube_ha.cli.engine import EngineError
+from kube_ha.cli.plan import Plan
 from kube_ha.cli.refused import RefusedError
-from tests.support.cli.engines import DeployedEngine
+from tests.support.cli.engines import DeployedEngine, resource
 
 
 def test_kubeconfig_is_replaced_by_a_file_with_mode_0600(tmp_path: Path) -> None:
@@ -53,7 +54,7 @@ def steps(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """Replace the preparation steps of `up` with stubs, and return the list that records their order."""
     calls: list[str] = []
     for name in PREPARATION_STEPS:
-        monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine, name=name: calls.append(name))
+        monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine, name=name: calls.append(name) or Plan())
     monkeypatch.setattr(up, "review_plan", lambda *_, **__: calls.append("review_plan"))
     return calls
 
@@ -110,12 +111,11 @@ def test_new_cloud_stack_in_the_checkout_gets_a_warning(stack, backend, warns, s
     assert ("only in .state/ on this computer" in " ".join(capsys.readouterr().err.split())) is warns
 
 
-class PreviewEngine:
+class PreviewEngine(DeployedEngine):
     """Fake engine whose preview exits with the given status."""
 
-    stack = "prod-aws"
-
     def __init__(self, status: int) -> None:
+        super().__init__()
         self.status = status
 
     def capture(self, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -141,3 +141,19 @@ def test_known_passphrase_is_refused_unless_pulumi_cloud_is_the_backend(tmp_path
         up.require_private_passphrase(engine)
     env["PULUMI_BACKEND_URL"] = "https://api.pulumi.com"
     up.require_private_passphrase(engine)
+
+
+def test_up_without_changes_skips_only_the_update(steps: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(up, "check_policies", lambda _: Plan(is_unchanged=True))
+    monkeypatch.setattr(up.local_machines, "await_ready", Mock(side_effect=EngineError("waited for the machines")))
+    with pytest.raises(EngineError, match="waited for the machines"):
+        up.up(FailingEngine())
+    assert steps[-3:] == ["review_plan", *PREPARATION_STEPS[-2:]]
+
+
+def test_preview_is_repeated_if_pulumi_cannot_save_its_plan() -> None:
+    engine = DeployedEngine(resource("pulumi:pulumi:Stack", "s"))
+    failed = subprocess.CompletedProcess([], 255, "error: Expected a new resource plan for urn", "")
+    engine.capture = Mock(side_effect=[failed, subprocess.CompletedProcess([], 0, "", "")])
+    assert not up.check_policies(engine).is_unchanged
+    assert ["--save-plan" in call.args for call in engine.capture.call_args_list] == [True, False]

@@ -6,6 +6,7 @@ import sys
 import threading
 import time
 from concurrent import futures
+from importlib.util import find_spec, module_from_spec
 from typing import NoReturn
 
 # Install the handlers before the slow imports. The engine may interrupt the host at once, and it would print the
@@ -14,6 +15,11 @@ for number in (signal.SIGINT, signal.SIGTERM):
     signal.signal(number, lambda *_: os._exit(0))
 
 ENGINE = os.getppid()
+
+# Load only the protocol's modules. The packages above them would import the whole SDK, twice in each Pulumi command.
+for package in ("pulumi", "pulumi.runtime", "pulumi.runtime.proto"):
+    if spec := find_spec(package):
+        sys.modules[package] = module_from_spec(spec)
 
 import grpc  # noqa: E402
 from pulumi.runtime.proto import language_pb2_grpc  # noqa: E402

@@ -10,6 +10,7 @@ import yaml
 
 from kube_ha.cli import connect, kubeconfig, up, upgrade
 from kube_ha.cli.engine import Engine
+from kube_ha.cli.plan import Plan
 from kube_ha.cli.refused import RefusedError
 from kube_ha.policy.clusters import AKS
 from kube_ha.settings.saved_settings import STACK
@@ -55,7 +56,7 @@ def engine(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Any:
         "key_generations.validate_rotation_step",
     ):
         monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine: None)
-    monkeypatch.setattr("kube_ha.cli.up.check_policies", lambda engine: [])
+    monkeypatch.setattr("kube_ha.cli.up.check_policies", lambda engine: Plan())
     monkeypatch.setattr("kube_ha.cli.up.kubeconfig_path", lambda stack: tmp_path / stack)
     monkeypatch.setattr(kubeconfig, "is_api_reachable", lambda text: False)
     return FakeAksEngine()
