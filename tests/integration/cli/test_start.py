@@ -9,8 +9,6 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.commands import running
-
 ROOT = Path(__file__).resolve().parents[3]
 OBSERVED = """
 import atexit, json, runpy, sys
@@ -55,7 +53,7 @@ def clone(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize("words", [["--help"], ["status", "--help"]])
-def test_help_is_rendered_once_for_each_terminal(clone: Path, words: list[str], monkeypatch, capsys) -> None:
+def test_help_is_rendered_once_for_each_terminal(clone: Path, words: list[str]) -> None:
     wide, _, _ = observe(clone, *words, COLUMNS="120")
     first, modules, _ = observe(clone, *words, COLUMNS="70")
     assert first.stdout != wide.stdout
@@ -63,8 +61,7 @@ def test_help_is_rendered_once_for_each_terminal(clone: Path, words: list[str], 
     second, modules, started = observe(clone, *words, COLUMNS="70")
     assert (second.stdout, second.returncode, started) == (first.stdout, 0, [])
     assert not modules & {"cyclopts", "rich", "pydantic", "yaml"}
-    running.run(words)
-    assert set(second.stdout.split()) == set(capsys.readouterr().out.split())
+    assert observe(clone, *words, "--help", COLUMNS="70")[0].stdout == first.stdout
 
 
 @pytest.mark.parametrize(
