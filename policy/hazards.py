@@ -11,7 +11,7 @@ from kube_ha.policy import declared
 from kube_ha.policy.properties import Properties, UndecidedError
 from kube_ha.policy.resources import Resource
 from kube_ha.settings.component_tables import scalars
-from kube_ha.settings.stack import NAMESPACE
+from kube_ha.settings.keys import NAMESPACE
 
 INPUT: Final = "configuration"
 API_SERVER: Final = ("apiServer",)

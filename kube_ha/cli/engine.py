@@ -86,6 +86,9 @@ class Engine:
 
         In a project without a stack `local`, an existing selection is kept, because it is the default of all commands.
         """
+        location = self.env, self.repository, self.stack
+        if file_backend.is_selected(*location) and file_backend.read_deployment(*location):
+            return
         if LOCAL_STACK not in stack_names(self.repository):
             stacks = json.loads(self.read("stack", "ls", "--json"))
             if any(stack["current"] for stack in stacks):

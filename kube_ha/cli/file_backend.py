@@ -1,5 +1,6 @@
 """Read a stack's state from a Pulumi backend in a local folder, without the cost of starting the Pulumi CLI."""
 
+import hashlib
 import json
 import re
 from collections.abc import Mapping
@@ -48,6 +49,18 @@ def read_checkpoint(backend: Path, project: str, stack: str) -> dict[str, Any] |
         return {}
     content = json.loads(file.read_bytes())
     return dict(content["checkpoint"].get("latest") or {}) if content["version"] in CHECKPOINT_VERSIONS else None
+
+
+def is_selected(environ: Mapping[str, str], project: Path, stack: str) -> bool:
+    """Return whether `pulumi stack select` has already selected the stack. Return False if in doubt."""
+    path_hash = hashlib.sha1(bytes(project / FILE), usedforsecurity=False).hexdigest()
+    try:
+        name = yaml.safe_load((project / FILE).read_bytes())["name"]
+        workspace = Path(environ["PULUMI_HOME"], "workspaces", f"{name}-{path_hash}-workspace.json")
+        selected = json.loads(workspace.read_bytes())["stacks"][environ["PULUMI_BACKEND_URL"]]
+    except (OSError, ValueError, LookupError, TypeError, yaml.YAMLError):
+        return False
+    return bool(selected == f"organization/{name}/{stack}")
 
 
 def names_in(folder: Path) -> set[str]:

@@ -16,7 +16,11 @@ from kube_ha.toolchain.progress import console, print_error, print_info, warn
 PROGRAM: Final = '''\
 """The program of every stack; what a stack is follows from its file in stacks/."""
 
-from kube_ha.program import run
+from kube_ha import startup
+
+startup.tune_interpreter()
+
+from kube_ha.program import run  # noqa: E402 - must come after the tuning
 
 run()
 '''

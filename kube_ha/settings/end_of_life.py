@@ -1,11 +1,16 @@
 """Check for Kubernetes versions that have reached, or will soon reach, their end of life."""
 
+from __future__ import annotations
+
 from datetime import UTC, date, datetime, timedelta
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from kube_ha.components.registry import Cloud, Management
 from kube_ha.releases import NEWEST, release
-from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
+from kube_ha.settings.keys import NAMESPACE
+
+if TYPE_CHECKING:
+    from kube_ha.settings.stack import Settings
 
 WARNING_PERIOD: Final = timedelta(days=90)
 ALLOWED: Final = "allowEndOfLife"
@@ -45,5 +50,7 @@ def check(settings: Settings) -> str | None:
         return None
     message = f"{NAMESPACE}:kubernetesVersion: got {reason}"
     if end_of_life_message(version, today()) and settings.cloud is not Cloud.LOCAL and not settings.allow_end_of_life:
+        from kube_ha.settings.stack import SettingsError  # noqa: PLC0415 - the policy pack does not need the models
+
         raise SettingsError(f"{message} {OVERRIDE_HINT}")
     return message

@@ -3,6 +3,7 @@
 from typing import Final
 
 NAMESPACE: Final = "kube-ha"
+ALLOW_SUBSTITUTES: Final = "allowSubstitutes"
 SETTINGS: Final = "settings"
 """Key under which the stack's state saves the arguments of a kube-ha component, as JSON.
 

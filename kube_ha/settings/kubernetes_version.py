@@ -1,12 +1,16 @@
 """Choose the Kubernetes versions of the control plane and the workers, and check that a version change is possible."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from kube_ha import releases
 from kube_ha.components.registry import Cloud, Management
-from kube_ha.settings.stack import Settings
+
+if TYPE_CHECKING:
+    from kube_ha.settings.stack import Settings
 
 VERSION: Final = "kubernetesVersion"
 WORKERS: Final = "workersVersion"

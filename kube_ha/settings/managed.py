@@ -63,7 +63,8 @@ class AccessGrant(Group):
 class CloudAddOn(Group):
     """An add-on that EKS, AKS or GKE installs and maintains."""
 
-    name: str = Field(pattern=r"^[A-Za-z][\w-]{0,99}$")
+    # With `\w`, which includes all of Unicode, this pattern would take 60 ms to compile at every start.
+    name: str = Field(pattern=r"^[A-Za-z][A-Za-z0-9_-]{0,99}$")
     """The cloud's name for the add-on, such as vpc-cni, azureKeyvaultSecretsProvider or gcsFuseCsiDriver."""
     enabled: bool = True
     """Install the add-on. Set this to false to remove it."""

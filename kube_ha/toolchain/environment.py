@@ -8,7 +8,7 @@ from pathlib import Path
 
 from kube_ha import sudo
 from kube_ha.places import find_project, is_installed
-from kube_ha.toolchain import cache, plugins, workstation
+from kube_ha.toolchain import cache, plugin_homes, workstation
 
 REPOSITORY = find_project()
 LOCAL_PASSPHRASE = "local"  # noqa: S105 - see variables()
@@ -40,10 +40,10 @@ def variables(
     if (user_tools_dir := sudo.user_tools(repository)).is_dir():
         tool_dirs.append(str(user_tools_dir))
     other_dirs = [folder for folder in environ.get("PATH", "").split(os.pathsep) if folder and folder not in tool_dirs]
-    mocks = mocks and plugins.has_mocks(repository)
+    mocks = mocks and plugin_homes.has_mocks(repository)
     result = {
         "PATH": os.pathsep.join([*tool_dirs, *other_dirs]),
-        "PULUMI_HOME": str(plugins.mock_home(repository) if mocks else plugins.shared_home()),
+        "PULUMI_HOME": str(plugin_homes.mock_home(repository) if mocks else plugin_homes.shared_home()),
         "PULUMI_SKIP_UPDATE_CHECK": "true",
         # Otherwise the engine downloads the provider of every installed SDK, which means three clouds for any stack.
         "PULUMI_OPTION_SKIP_PLUGIN_PRE_INSTALL": "true",
@@ -58,7 +58,7 @@ def variables(
         result["PULUMI_CONFIG_PASSPHRASE"] = LOCAL_PASSPHRASE
     if mocks:
         result[NO_DOWNLOADS] = "true"
-    elif environ.get("PULUMI_HOME") == str(plugins.mock_home(repository)):  # Undo an earlier `kube-ha env`.
+    elif environ.get("PULUMI_HOME") == str(plugin_homes.mock_home(repository)):  # Undo an earlier `kube-ha env`.
         result[NO_DOWNLOADS] = "false"
     return result
 

@@ -17,15 +17,16 @@ from kube_ha.places import PACKAGE
 from kube_ha.toolchain import cache, offline_package
 from kube_ha.toolchain.fetcher import Fetcher, UnreachableError, host_of
 from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.plugin_homes import NAMES, SHEBANG, has_mocks, is_mock, mock_home, shared_home
 from kube_ha.toolchain.progress import step, warn
 from kube_ha.toolchain.substitutes import Substitutes
 
-NAMES = ("random", "tls")
+__all__ = ["NAMES", "has_mocks", "is_mock", "mock_home", "shared_home"]
+
 SOURCES = PACKAGE / "offline" / "plugins"
 PLUGIN_HOST = "https://get.pulumi.com/"
 """A host that `pulumi plugin install` downloads from."""
 INSTALL_SECONDS = 900
-SHEBANG = "#!/bin/sh\n"
 
 
 @dataclass(frozen=True)
@@ -37,34 +38,6 @@ class Plugin:
 
 def versions() -> dict[str, str]:
     return {name: importlib.metadata.version(f"pulumi-{name}") for name in NAMES}
-
-
-def shared_home() -> Path:
-    """Return the `PULUMI_HOME` directory with the official provider plugins. All of the user's kube-ha projects share
-    it.
-    """
-    return cache.root() / "pulumi"
-
-
-def mock_home(repository: Path) -> Path:
-    """Return the `PULUMI_HOME` directory that holds the mock tls and random providers of one git clone.
-
-    The mock providers run the code in that clone, so other clones cannot share them.
-    """
-    return repository / ".state" / "pulumi"
-
-
-def has_mocks(repository: Path) -> bool:
-    return any(is_mock(mock_home(repository), name) for name in NAMES)
-
-
-def is_mock(pulumi_home: Path, name: str) -> bool:
-    for path in pulumi_home.glob(f"plugins/resource-{name}-v*/pulumi-resource-{name}"):
-        with path.open("rb") as executable:
-            start = executable.read(4096)
-        if start.startswith(SHEBANG.encode()) and start.endswith(f' {name} "$@"\n'.encode()):
-            return True
-    return False
 
 
 def home(repository: Path) -> Path:

@@ -7,11 +7,12 @@ must set `allowSubstitutes`.
 
 from typing import Final
 
+from kube_ha.settings import keys
 from kube_ha.toolchain.fetcher import UnreachableError, host_of
 from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.progress import warn
 
-SETTING: Final = "allowSubstitutes"
+SETTING: Final = keys.ALLOW_SUBSTITUTES
 
 
 class Substitutes:

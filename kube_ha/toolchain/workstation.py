@@ -6,7 +6,8 @@ from typing import Any, Final
 import yaml
 
 from kube_ha.places import find_project
-from kube_ha.toolchain import cache, substitutes
+from kube_ha.settings import keys
+from kube_ha.toolchain import cache
 from kube_ha.toolchain.platforms import host_platform
 from kube_ha.toolchain.tool import Tool
 from kube_ha.toolchain.versions import TEST_ONLY_TOOLS, TOOLS, tool
@@ -36,7 +37,7 @@ def is_local(stack: str) -> bool:
 
 def allows_substitutes(stack: str) -> bool:
     """Return whether a stack may use source builds and mock providers when official hosts are unreachable."""
-    value = str(setting(stack, substitutes.SETTING)).strip().lower()
+    value = str(setting(stack, keys.ALLOW_SUBSTITUTES)).strip().lower()
     # These are the strings that pydantic parses as true.
     return is_local(stack) or value in ("1", "on", "t", "true", "y", "yes")
 

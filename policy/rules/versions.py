@@ -11,9 +11,9 @@ from kube_ha.components.registry import Cloud
 from kube_ha.policy import declared
 from kube_ha.policy.resources import CONTROL_PLANE, Resource
 from kube_ha.policy.rule import ALWAYS, Config, Severity, resource_rule
+from kube_ha.releases import RELEASES
 from kube_ha.settings import end_of_life
 from kube_ha.settings.kubernetes_version import SKEW, VERSION, WORKERS, minor
-from kube_ha.settings.stack import KUBERNETES_VERSIONS
 
 
 @resource_rule(
@@ -32,10 +32,11 @@ def kubernetes_gets_security_fixes(control_plane: Resource, config: Config) -> I
         or properties.flag(end_of_life.ALLOWED)
     ):
         return
-    if (version := properties.text(VERSION)) not in KUBERNETES_VERSIONS:
+    supported = [release.kubernetes for release in RELEASES]
+    if (version := properties.text(VERSION)) not in supported:
         yield (
             f"the cluster has Kubernetes {version or '(no version)'}, which is not supported; use one of:"
-            f" {', '.join(KUBERNETES_VERSIONS)}."
+            f" {', '.join(supported)}."
         )
     elif message := end_of_life.end_of_life_message(version, end_of_life.today()):
         yield f"the cluster has Kubernetes {message} {end_of_life.OVERRIDE_HINT}"

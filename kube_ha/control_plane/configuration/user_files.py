@@ -5,9 +5,6 @@ import re
 from pathlib import Path
 from typing import Any, Final
 
-from cryptography import x509
-from cryptography.hazmat.primitives.serialization import Encoding
-
 from kube_ha.components.platform_spec import UNKNOWN
 from kube_ha.settings import text_files
 
@@ -63,6 +60,9 @@ def certificates(value: str) -> str:
     """Return the certificates in a PEM file, without anything else that the file contains."""
     if value == UNKNOWN:
         return value
+    from cryptography import x509  # noqa: PLC0415 - slow to import, and most stacks have no certificates
+    from cryptography.hazmat.primitives.serialization import Encoding  # noqa: PLC0415 - as above
+
     lines = "\n".join(line.strip() for line in text(value).splitlines())
     try:
         found = x509.load_pem_x509_certificates(lines.encode())

@@ -9,7 +9,7 @@ import pytest
 from kube_ha.cli import login
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.selected_stack import NoStackError, choose
-from kube_ha.toolchain import cache, plugins
+from kube_ha.toolchain import cache, plugin_homes
 
 
 @pytest.fixture
@@ -20,7 +20,7 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setenv("PULUMI_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "theirs")
     monkeypatch.setenv("PULUMI_SKIP_UPDATE_CHECK", "true")
-    monkeypatch.setattr(plugins, "shared_home", lambda: tmp_path / "shared")
+    monkeypatch.setattr(plugin_homes, "shared_home", lambda: tmp_path / "shared")
     monkeypatch.chdir(tmp_path)
     (tmp_path / "Pulumi.yaml").write_text("name: kube-ha\nruntime: python\nstackConfigDir: stacks\n")
     for folder in ("stacks", "state"):

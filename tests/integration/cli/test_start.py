@@ -79,7 +79,7 @@ def test_mistyped_setting_is_refused_without_a_process(clone: Path, command: str
     assert (result.returncode, started) == (1, [])
     assert result.stderr.startswith("error: stack local:\nkube-ha:")
     assert message in result.stderr
-    assert not modules & {"pulumi", "grpc", "kube_ha.toolchain.provisioning"}
+    assert not modules & {"pulumi", "grpc", "cryptography", "rich", "kube_ha.toolchain.fetcher"}
 
 
 def test_status_needs_neither_the_settings_nor_an_sdk() -> None:

@@ -26,6 +26,7 @@ pulumi.export("kubeconfig", pulumi.Output.secret("old"))
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> Project:
     project = Project.begun(tmp_path_factory.mktemp("project"))
+    project.env["PULUMI_HOME"] = str(project.folder / "home")
     project.program(PROGRAM)
     project.run("up", "--yes", "--skip-preview")
     return project
@@ -34,6 +35,12 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Project:
 def test_state_file_equals_the_export(project: Project) -> None:
     exported = json.loads(project.run("stack", "export"))["deployment"]
     assert file_backend.read_deployment(project.env, project.folder, "test") == exported
+
+
+def test_selection_is_read_from_the_workspace(project: Project) -> None:
+    assert not file_backend.is_selected(project.env, project.folder, "test")
+    project.run("stack", "select", "test")
+    assert [file_backend.is_selected(project.env, project.folder, name) for name in ("test", "other")] == [True, False]
 
 
 @pytest.mark.parametrize(

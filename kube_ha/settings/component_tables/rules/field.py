@@ -5,8 +5,6 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from cryptography import x509
-
 from kube_ha.settings.component_tables import scalars
 from kube_ha.settings.dotted import dotted
 
@@ -69,6 +67,8 @@ class Field:
         self.require(count == 1 or (optional and not count), f"needs either `{first}` or `{second}`, but not both")
 
     def holds_certificates(self, pem: bytes) -> None:
+        from cryptography import x509  # noqa: PLC0415 - slow to import, and most stacks have no certificates
+
         try:
             x509.load_pem_x509_certificates(pem)
         except ValueError:
