@@ -82,6 +82,7 @@ def preview(*, stack: Stack = DEFAULT_STACK) -> int:
 def up(*, stack: Stack = DEFAULT_STACK, yes: Yes = False) -> int:
     """Install the tools, check the policies, show the plan, run `pulumi up` and write a kubeconfig.
 
+    Skips `pulumi up` if it would change neither a resource nor the state.
     In a cloud, asks before it replaces or deletes a cluster, a group of machines or anything that holds data.
     """
     from kube_ha.cli.up import up

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from kube_ha.node.kubernetes.kubeadm import LEADER_ELECTION
+from kube_ha.node.defaults import LEADER_ELECTION
 from kube_ha.policy.hazards import (
     API_SERVER,
     CONTROLLER_MANAGER,

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kube_ha.node.boot.machine import Etcd
+from kube_ha.node.defaults import ETCD_QUOTA_BYTES
 from kube_ha.policy.resources import Resource
 from kube_ha.policy.rule import Config, Severity, resource_rule
 
@@ -25,7 +25,7 @@ burst credits.
 """
 
 SIZE_PATH: Final = {EBS: "size", GCP_DISK: "size", AZURE_DISK: "diskSizeGB", LOCAL_VOLUME: "sizeMb"}
-QUOTA_GIB: Final = Etcd.model_fields["quota_bytes"].default / 1024**3
+QUOTA_GIB: Final = ETCD_QUOTA_BYTES / 1024**3
 
 
 def token(volume: Resource) -> str:

@@ -11,6 +11,7 @@ from typing import Any, Final, Self
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from kube_ha.node import platforms
+from kube_ha.node.defaults import ETCD_QUOTA_BYTES
 from kube_ha.node.platform_spec import Platform
 
 MACHINE_FILE: Final = Path("/etc/kube-ha/machine.json")
@@ -57,7 +58,7 @@ class Etcd(Document):
     members: tuple[Peer, ...]
     heartbeat_ms: int
     election_ms: int
-    quota_bytes: int = 8 * 1024**3
+    quota_bytes: int = ETCD_QUOTA_BYTES
     options: dict[str, Any] = Field(default_factory=dict)
     """The user's additional keys for etcd's configuration file. They come from the cluster configuration."""
 

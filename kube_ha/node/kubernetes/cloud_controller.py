@@ -7,10 +7,10 @@ The agent's `routes` step maintains a route table in each zone instead.
 from typing import Final
 
 from kube_ha.node.boot.machine import Machine
+from kube_ha.node.defaults import LEADER_ELECTION
 from kube_ha.node.health import API_PORT
 from kube_ha.node.kubernetes import kubelet, service_balancers
 from kube_ha.node.kubernetes.addons import NAMESPACE
-from kube_ha.node.kubernetes.kubeadm import LEADER_ELECTION
 from kube_ha.node.kubernetes.workloads import (
     GROUP,
     RESTRICTED_SECURITY_CONTEXT,

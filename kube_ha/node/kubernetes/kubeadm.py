@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.configuration import Configuration
+from kube_ha.node.defaults import LEADER_ELECTION
 from kube_ha.node.etcd.local_proxy import ENDPOINT
 from kube_ha.node.health import (
     API_PORT,
@@ -33,13 +34,6 @@ SIGNING_CA: Final = f"{PKI}/signing-ca.crt"
 The usual ca.crt cannot be used, because it contains two certificates during a CA rotation.
 """
 
-LEADER_ELECTION: Final = {
-    # After a leader is killed, failover takes 17 s on average and 23 s at most. After a graceful stop it is immediate,
-    # because the scheduler releases its own lease and the agent releases the controller managers' leases.
-    "leader-elect-lease-duration": "15s",
-    "leader-elect-renew-deadline": "10s",
-    "leader-elect-retry-period": "2s",
-}
 
 STARTUP_PROBE: Final = {
     "initialDelaySeconds": 0, "periodSeconds": 1, "timeoutSeconds": 1, "failureThreshold": START_SECONDS,

@@ -82,11 +82,18 @@ def test_mistyped_setting_is_refused_without_a_process(clone: Path, command: str
     assert not modules & {"pulumi", "grpc", "cryptography", "rich", "kube_ha.toolchain.fetcher"}
 
 
-def test_status_needs_neither_the_settings_nor_an_sdk() -> None:
-    imports = "import sys, kube_ha.cli.component_engine, kube_ha.cli.local_commands, kube_ha.cli.status.show"
-    command = [sys.executable, "-c", f"{imports}; print(*sys.modules)"]
+@pytest.mark.parametrize(
+    ("needed", "unneeded"),
+    [
+        (("cli.component_engine", "cli.local_commands", "cli.status.show"), ("pulumi", "boto3")),
+        (("policy.catalogue",), ("pydantic",)),
+    ],
+    ids=("status", "policies"),
+)
+def test_slow_modules_are_not_imported(needed: tuple[str, ...], unneeded: tuple[str, ...]) -> None:
+    command = [sys.executable, "-c", f"import sys, kube_ha.{', kube_ha.'.join(needed)}; print(*sys.modules)"]
     modules = set(subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split())
-    assert not modules & {"pulumi", "boto3", "cryptography", "kube_ha.settings.stack"}
+    assert not modules & {*unneeded, "cryptography", "kube_ha.settings.stack"}
 
 
 @pytest.mark.parametrize(
