@@ -66,7 +66,7 @@ def down(engine: Engine, *, confirmed_name: str = "") -> int:
             for bucket in buckets:
                 print_info("\n".join(bare_bucket.describe_use(bucket, engine.stack)))
     kubeconfig_path(engine.stack).unlink(missing_ok=True)
-    digest_path(engine.stack).unlink(missing_ok=True)
+    digest_path(kubeconfig_path(engine.stack)).unlink(missing_ok=True)
     if local:
         # Delete resources that an interrupted run created but never recorded in the state.
         purge = [sys.executable, "-m", "kube_ha.local.provider", "purge", "--stack", engine.stack]

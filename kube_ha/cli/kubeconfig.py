@@ -35,23 +35,21 @@ def admin_kubeconfig(engine: Engine) -> str:
     saved = ""
     with suppress(OSError, ValueError):
         saved = kubeconfig_path(engine.stack).read_text() if in_state else ""
-        if saved and digest_path(engine.stack).read_text() == digest(engine, saved):
+        if saved and digest_path(kubeconfig_path(engine.stack)).read_text() == digest(engine, saved):
             return saved
     outputs = engine.outputs() if engine.resources() else {}
     if "kubeconfig" not in outputs:
         raise EngineError(f"stack {engine.stack} is not deployed. Run `kube-ha up --stack {engine.stack}` first")
     if saved and saved == outputs["kubeconfig"]:
         with suppress(OSError):
-            write_private(digest_path(engine.stack), digest(engine, saved))
+            write_private(digest_path(kubeconfig_path(engine.stack)), digest(engine, saved))
     return str(outputs["kubeconfig"])
 
 
-def save(engine: Engine) -> Path:
-    """Write the stack's kubeconfig to its file, and return the path."""
-    path, text = kubeconfig_path(engine.stack), admin_kubeconfig(engine)
+def save(engine: Engine, path: Path) -> None:
+    text = admin_kubeconfig(engine)
     write_private(path, text)
-    write_private(digest_path(engine.stack), digest(engine, text))
-    return path
+    write_private(digest_path(path), digest(engine, text))
 
 
 def digest(engine: Engine, text: str) -> str:
@@ -60,8 +58,7 @@ def digest(engine: Engine, text: str) -> str:
     return hashlib.sha256(json.dumps([encrypted, text], sort_keys=True).encode()).hexdigest()
 
 
-def digest_path(stack: str) -> Path:
-    path = kubeconfig_path(stack)
+def digest_path(path: Path) -> Path:
     return path.with_name(f".{path.name}.sha256")
 
 

@@ -88,7 +88,8 @@ def up(engine: Engine, *, yes: bool = False, tests_applications: bool = True) ->
                 engine.run("up", "--yes", "--skip-preview", "--stack", engine.stack)
     local_machines.await_ready(engine)
     leftovers.delete_unused_files(engine)
-    path = kubeconfig.save(engine)
+    path = kubeconfig_path(engine.stack)
+    kubeconfig.save(engine, path)
     address = stack_state.stack_outputs(engine.resources()).get("endpoint")
     address = address if isinstance(address, str) else engine.outputs()["endpoint"]
     print_info(f"\nendpoint    {address}\nkubeconfig  {path}\n")

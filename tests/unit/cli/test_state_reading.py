@@ -57,13 +57,14 @@ def test_kubeconfig_is_decrypted_only_after_an_update_or_an_edit(tmp_path: Path,
     engine.update("first")
     assert read_twice() == ({"first"}, 2)
     assert [path.name for path in tmp_path.iterdir()] == [".gitignore"]
-    path = kubeconfig.save(engine)
+    path = kubeconfig.kubeconfig_path(engine.stack)
+    kubeconfig.save(engine, path)
     assert read_twice() == ({"first"}, 0)
     engine.update("first")
     assert read_twice() == ({"first"}, 1)
     engine.update("rotated")
     assert read_twice() == ({"rotated"}, 2)
-    kubeconfig.save(engine)
+    kubeconfig.save(engine, path)
     path.write_text("edited")
     assert read_twice() == ({"rotated"}, 2)
 
