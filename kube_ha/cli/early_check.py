@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.cli import stack_state
+from kube_ha.cli.component_engine import is_own_program
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.components.platform_spec import UNKNOWN
 from kube_ha.places import FILE
@@ -27,30 +28,31 @@ class AmbiguousError(Exception):
     """Only Pulumi knows which value the program gets."""
 
 
-def refuse_invalid_settings(engine: Engine) -> None:
+def refuse_invalid_settings(stack: str, project: Path) -> None:
     """Raise `EngineError` with the program's message if the program would reject the stack file."""
-    file = engine.repository / "stacks" / f"Pulumi.{engine.stack}.yaml"
+    file = project / "stacks" / f"Pulumi.{stack}.yaml"
     try:
         # Pulumi runs the program in the project's folder, where relative paths start.
-        with suppress(AmbiguousError), chdir(engine.repository):
-            validate(engine, file)
+        with suppress(AmbiguousError, OSError), chdir(project):
+            if file.is_file() and not is_own_program(project):
+                validate(stack, project, file)
     except text_files.UnreadableError:
         raise
     except ValueError as error:
         if UNKNOWN not in str(error):
-            raise EngineError(f"stack {engine.stack}:\n{error}") from None
+            raise EngineError(f"stack {stack}:\n{error}") from None
 
 
-def validate(engine: Engine, file: Path) -> None:
-    settings = load(read_config(file, engine.repository / FILE))
-    stack_name.check(engine.stack, settings.cloud)
+def validate(stack: str, project: Path, file: Path) -> None:
+    settings = load(read_config(file, project / FILE))
+    stack_name.check(stack, settings.cloud)
     if lines := "\n".join(secret_settings.stack_file_errors(state_secrets.read(file).get("config") or {}, NAMESPACE)):
         raise SettingsError(lines)
     try:
         resolve(settings, {})
     except ValueError:
         # A running cluster may have another version, with other flags. A remote state is slow to read.
-        resolve(settings, saved_settings(engine))
+        resolve(settings, saved_settings(stack, project))
 
 
 def resolve(settings: Settings, saved: Mapping[str, Any]) -> None:
@@ -59,9 +61,9 @@ def resolve(settings: Settings, saved: Mapping[str, Any]) -> None:
     resolution.resolve(settings, saved, warn=lambda _: None)
 
 
-def saved_settings(engine: Engine) -> Mapping[str, Any]:
+def saved_settings(stack: str, project: Path) -> Mapping[str, Any]:
     try:
-        resources = engine.resources()
+        resources = Engine(stack, project).resources()
     except (EngineError, MissingToolError):
         raise AmbiguousError from None
     saved = stack_state.saved_settings(resources)

@@ -12,7 +12,7 @@ from cyclopts import CycloptsError
 
 from kube_ha import sudo
 from kube_ha.commands import COMMANDS, UsageError, app
-from kube_ha.commands.base import DEFAULT_STACK, Command, module_command, open_stack
+from kube_ha.commands.base import DEFAULT_STACK, Command, module_command
 from kube_ha.places import FILE, adapt_commands, find_project, is_installed
 
 FAILED: Final = 1
@@ -126,7 +126,7 @@ def prepare_command(name: str, needs: Command, arguments: BoundArguments) -> int
     if needs.deploys:
         from kube_ha.cli import early_check
 
-        early_check.refuse_invalid_settings(open_stack(stack))
+        early_check.refuse_invalid_settings(stack, find_project())
     if needs.tools:
         from kube_ha.toolchain.__main__ import main
 

@@ -52,7 +52,7 @@ class Cluster:
         authorities = b64encode(BOTH.encode()).decode()
         cluster = {"server": "https://api.example:6443", "certificate-authority-data": authorities}
         text = yaml.safe_dump({"clusters": [{"cluster": cluster}]})
-        return SimpleNamespace(stack="s", resources=lambda: [{}], outputs=lambda: {"kubeconfig": text})
+        return SimpleNamespace(stack="s", resources=lambda: [{"type": "a"}], outputs=lambda: {"kubeconfig": text})
 
 
 @pytest.fixture
