@@ -63,7 +63,7 @@ def system_problems(host: HostSettings, facts: Facts) -> Iterator[str]:
     if facts.missing_programs:
         yield (
             f"these programs are missing: {', '.join(facts.missing_programs)}. On Debian, run `apt-get install iproute2"
-            " kmod procps e2fsprogs`"
+            " kmod procps gzip e2fsprogs`"
         )
     if facts.selinux == "1":
         yield "SELinux is enforcing. Run `setenforce 0`, and set SELINUX=permissive in /etc/selinux/config"

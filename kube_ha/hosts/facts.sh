@@ -12,7 +12,7 @@ echo "owner $(cat /opt/kube-ha/owner 2>/dev/null)"
 echo "time $(date +%s)"
 echo "memory_kib $(sed -n 's/^MemTotal: *\([0-9]*\).*/\1/p' /proc/meminfo)"
 echo "selinux $(cat /sys/fs/selinux/enforce 2>/dev/null)"
-for program in bridge df ip modprobe mount sha256sum ss sysctl tar useradd ${device:+blkid mkfs.ext4 wipefs}; do
+for program in bridge df gzip ip modprobe mount sha256sum ss sysctl tar useradd ${device:+blkid mkfs.ext4 wipefs}; do
   command -v "$program" >/dev/null || echo "missing_programs $program"
 done
 for folder in /opt /var/lib; do

@@ -1,13 +1,13 @@
 """Upload a release to a host, or remove kube-ha from a host. An upload does not affect the running release."""
 
-from collections.abc import Callable, Mapping
-from functools import cache
+import os
+from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Final
 
-from kube_ha.hosts import facts
+from kube_ha.hosts import compression, facts, receiver
 from kube_ha.hosts.ssh import HostError, Ssh
-from kube_ha.node.agent.base.files import sha256_of
 from kube_ha.node.boot.worker import PATH
 from kube_ha.node.hosts import layout
 from kube_ha.node.hosts.release import Release
@@ -16,13 +16,16 @@ CLAIM: Final = Path(__file__).with_name("claim.sh")
 RESET: Final = Path(__file__).with_name("reset.sh")
 
 RECEIVE: Final = (
-    'cd "$1" && cat > "$2.part" && [ "$(wc -c < "$2.part")" = "$3" ] && sync "$2.part" && mv "$2.part" "$2"'
-    ' || { rm -f "$2.part"; echo "the upload of $4 is incomplete" >&2; exit 1; }'
+    'cd "$1" && gzip -dc | cat > "$2.part" && sync "$2.part"'
+    ' || { rm -f "$2.part"; echo "the upload of $3 is incomplete" >&2; exit 1; };'
+    ' if [ "$(sha256sum < "$2.part")" = "$2  -" ]; then mv "$2.part" "$2";'
+    f' else rm "$2.part"; echo {receiver.DAMAGED} "$2"; fi'
 )
-"""Script that stores standard input under its SHA-256. It is one line, for login shells such as csh.
-
-It checks only the size. The workstation verifies the file, and SSH protects it on the way.
+"""Script that stores a gzip file from standard input under its content's SHA-256. It receives the archive with Python,
+and `receiver.py` receives all other files. It is one line, for login shells such as csh. With `cat`, a failed write is
+an error, while a failure of gzip counts as a damaged file.
 """
+PIECE_BYTES: Final = 2**20
 
 
 def owner(release: Release) -> str:
@@ -34,26 +37,86 @@ def here_document(text: str) -> str:
     return f"cat <<'END_OF_KUBE_HA_FILE'\n{text.rstrip()}\nEND_OF_KUBE_HA_FILE\n"
 
 
-@cache
-def checksum_of(file: Path) -> str:
-    return sha256_of(file)
-
-
 def install(ssh: Ssh, release: Release, sources: Mapping[str, str], progress: Callable[[str], None]) -> None:
     """Upload the files that the host lacks. `sources` maps each SHA-256 to a file on the workstation."""
     claim = f"write_reset_script() {{\n{here_document(RESET.read_text())}}}\n{CLAIM.read_text()}"
     present = ssh.script(claim, owner(release), *facts.PATHS).split()
     missing = {checksum: Path(sources[checksum]) for checksum in sorted(release.checksums - set(present))}
-    total, sent = sum(file.stat().st_size for file in missing.values()), 0
-    for checksum, file in missing.items():
-        progress(f"uploading {total >> 20} MiB, {sent * 5 // total * 20} % done")
-        if checksum_of(file) != checksum:
-            raise HostError(f"{file} on this workstation is damaged. Delete it, then run `pulumi up` again")
-        with file.open("rb") as content:
-            size = file.stat().st_size
-            ssh.run("sh", "-c", RECEIVE, "sh", layout.FILES, checksum, size, file.name, stdin=content)
-        sent += size
+    if missing:
+        upload(ssh, missing, release.archives.userland, progress)
     ssh.script(unpack_script(release))
+
+
+def upload(ssh: Ssh, files: Mapping[str, Path], userland: str, progress: Callable[[str], None]) -> None:
+    """Send files by their SHA-256. Each file is compressed while the earlier files travel."""
+    others = [checksum for checksum in files if checksum != userland]
+    sizes = {checksum: file.stat().st_size for checksum, file in files.items()}
+    compressed: dict[str, Future[Path]] = {}
+    sent = 0.0
+
+    def read(checksums: list[str], prefix: bytes = b"") -> Iterator[bytes]:
+        nonlocal sent
+        yield prefix
+        for checksum in checksums:
+            path = compressed[checksum].result()
+            ratio = sizes[checksum] / max(path.stat().st_size, 1)
+            with path.open("rb") as file:
+                while piece := file.read(PIECE_BYTES):
+                    progress(f"uploading, {int(sent * 5 / max(sum(sizes.values()), 1)) * 20} % done")
+                    sent += len(piece) * ratio
+                    yield piece
+
+    def check(output: str) -> None:
+        for checksum in (checksum for checksum in files if f"{receiver.DAMAGED} {checksum}" in output):
+            compression.discard(checksum)
+            raise HostError(
+                f"{ssh.target.name}: {files[checksum].name} arrived incomplete or with another SHA-256, and was not"
+                " installed. To compress and send it again, run `pulumi up`"
+            )
+
+    pool = ThreadPoolExecutor(os.cpu_count())
+    try:
+        for checksum in sorted(files, key=lambda checksum: checksum != userland):
+            encode = compression.gzip if checksum == userland else compression.blocks
+            compressed[checksum] = pool.submit(compression.compress, files[checksum], checksum, encode)
+        if userland in files:
+            arguments = (layout.FILES, userland, files[userland].name)
+            check(ssh.run("sh", "-c", RECEIVE, "sh", *arguments, stdin=read([userland])))
+        python = layout.UNPACKED / userland / "bin/python3"
+        ssh.script(f"{extract_script(userland)}{start_test(python)}")
+        program = Path(receiver.__file__).read_bytes()
+        start = f"import sys; exec(sys.stdin.buffer.read({len(program)}))"
+        check(ssh.run(python, "-I", "-S", "-c", start, layout.FILES, *others, stdin=read(others, program)))
+    finally:
+        pool.shutdown(cancel_futures=True)
+
+
+def start_test(python: Path) -> str:
+    return f"""\
+if ! output=$({python} -I -S -c '' 2>&1); then
+  echo "kube-ha's programs do not start on this host: $output" >&2
+  exit 1
+fi
+"""
+
+
+def extract_script(*archives: str) -> str:
+    """Return a script that unpacks each uploaded archive, unless the archive is unpacked already."""
+    return f"""\
+set -eu
+umask 022
+cd {layout.UNPACKED}
+extracted=
+for archive in {" ".join(archives)}; do
+  [ ! -d $archive ] || continue
+  rm -rf $archive.part
+  mkdir $archive.part
+  tar --extract --no-same-owner --touch --file {layout.FILES}/$archive --directory $archive.part
+  extracted="$extracted $archive"
+done
+[ -z "$extracted" ] || sync --file-system .
+for archive in $extracted; do mv -T $archive.part $archive; done
+"""
 
 
 def unpack_script(release: Release) -> str:
@@ -66,18 +129,7 @@ export PYTHONPATH={layout.UNPACKED}/{archives.agent}:{layout.UNPACKED}/{archives
 exec {layout.UNPACKED}/{archives.userland}/bin/python3 -P -s -u -m kube_ha.node.hosts {folder} "$@"
 """
     return f"""\
-set -eu
-umask 022
-cd {layout.UNPACKED}
-for archive in {" ".join(archives.model_dump().values())}; do
-  [ ! -d $archive ] || continue
-  rm -rf $archive.part
-  mkdir $archive.part
-  tar --extract --no-same-owner --touch --file {layout.FILES}/$archive --directory $archive.part
-  sync --file-system .
-  mv -T $archive.part $archive
-done
-if [ ! -d {folder} ]; then
+{extract_script(*archives.model_dump().values())}if [ ! -d {folder} ]; then
   umask 077
   rm -rf {layout.HOME}/incoming
   mkdir {layout.HOME}/incoming

@@ -6,7 +6,8 @@ import shutil
 import subprocess
 import tempfile
 import threading
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import IO, Final, Self
 
@@ -143,6 +144,10 @@ class Ssh:
         stop(self._master)
         self._temporary.cleanup()
 
+    def delete_files(self) -> None:
+        """Delete the connection's temporary files. Running commands continue, but no other command can start."""
+        self._temporary.cleanup()
+
     @property
     def is_open(self) -> bool:
         return self._master.poll() is None
@@ -156,14 +161,9 @@ class Ssh:
         remote = shlex.join(["sh", "-c", AS_ROOT, "sh", *map(str, words)])
         return self.command("-oClearAllForwardings=yes", remote=remote)
 
-    def run(self, *words: object, stdin: bytes | IO[bytes] = b"") -> str:
+    def run(self, *words: object, stdin: bytes | Iterable[bytes] = b"") -> str:
         """Run a command as root and return its output. Raises `HostError`."""
-        result = subprocess.run(
-            self.as_root(words),
-            input=stdin if isinstance(stdin, bytes) else None,
-            stdin=None if isinstance(stdin, bytes) else stdin,
-            capture_output=True, check=False, start_new_session=True,
-        )  # fmt: skip
+        result = feed(self.as_root(words), [stdin] if isinstance(stdin, bytes) else stdin)
         name, output = self.target.name, result.stderr.decode(errors="replace").strip()
         if result.returncode == SSH_FAILED:
             raise connection_error(self.target, output)
@@ -180,6 +180,23 @@ class Ssh:
         """Run a shell script as root, with `words` as its arguments. The script may contain secrets."""
         # The braces make the shell read the whole script first, so a broken connection cannot run a part of it.
         return self.run("sh", "-s", "--", *words, stdin=f"{{\n{text}\n}} </dev/null\n".encode())
+
+
+def feed(command: Sequence[str], pieces: Iterable[bytes]) -> subprocess.CompletedProcess[bytes]:
+    """Run a command with `pieces` as its standard input. The command may end before it has read all pieces."""
+    with tempfile.TemporaryFile() as stdout, tempfile.TemporaryFile() as stderr:
+        process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=stdout, stderr=stderr, start_new_session=True)
+        try:
+            assert process.stdin  # noqa: S101 - for the type checker
+            with suppress(BrokenPipeError), process.stdin:
+                process.stdin.writelines(pieces)
+            process.wait()
+        finally:
+            process.kill()
+            process.wait()
+        stdout.seek(0)
+        stderr.seek(0)
+        return subprocess.CompletedProcess(command, process.returncode, stdout.read(), stderr.read())
 
 
 def start(command: Sequence[str], stderr: IO[bytes]) -> subprocess.Popen[bytes]:

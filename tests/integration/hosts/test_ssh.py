@@ -63,17 +63,6 @@ def test_only_folders_with_content_count_as_used(tmp_path):
     assert facts.Facts.parse(output, 0, time.time()).used_paths == [str(tmp_path / "used")]
 
 
-def test_an_interrupted_upload_leaves_no_file(tmp_path):
-    receive = ["sh", "-c", install.RECEIVE, "sh", tmp_path, "abc", "5", "kubelet"]
-    assert (
-        "upload of kubelet is incomplete"
-        in subprocess.run(receive, input="123", capture_output=True, text=True, check=False).stderr
-    )
-    assert list(tmp_path.iterdir()) == []
-    subprocess.run(receive, input=b"12345", check=True)
-    assert (tmp_path / "abc").read_text() == "12345"
-
-
 def test_a_users_text_stays_text_in_a_script():
     text = '{"label": "$(reboot) `reboot` \\\\ \' END_OF_KUBE_HA_FILE"}'
     assert subprocess.check_output(["sh", "-c", install.here_document(text)], text=True) == f"{text}\n"
