@@ -1,6 +1,8 @@
 """Prepare the files that kube-ha uploads to the user's own servers. This works on any workstation, without root."""
 
 import hashlib
+import re
+import tarfile
 import tempfile
 from dataclasses import replace
 from pathlib import Path
@@ -34,6 +36,12 @@ LIBRARIES: Final = f"agent-libraries-{PLATFORM}"
 STORAGE: Final = "local-path-provisioner"
 STORAGE_LIBRARIES: Final = ("libc.so.6", "libselinux.so.1", "libpcre2-8.so.0")
 """Shared libraries of the shell and the two programs in the image of local-path-provisioner."""
+UNUSED_LIBRARY_FILES: Final = re.compile(
+    r"boto(core|3)/data/(?!(s3|signin|sso|sso-oidc|sts)/)[^/]+/.*|.*\.cpython-(?!311-)[^/]+\.so"
+)
+"""Files of the agent's libraries that no host uses: the descriptions of all AWS services except S3 and the sources of
+credentials, and modules for Python versions that the userland does not have.
+"""
 
 
 def provide(architecture: str, *, substitutes: bool = False, download: bool = True) -> tuple[Artifact, ...] | None:
@@ -48,7 +56,26 @@ def provide(architecture: str, *, substitutes: bool = False, download: bool = Tr
         with store.lock(lambda holder: print_info(f"waiting for {holder}, which is installing tools …")):
             files = fetch_all(architecture, installer)
     installer.substitutes.announce()
-    return files
+    return files and tuple(trim_libraries(file) if file.name == LIBRARIES else file for file in files)
+
+
+def trim_libraries(libraries: Artifact) -> Artifact:
+    """Return the archive of the agent's libraries without the files that hosts do not use."""
+    key = hashlib.sha256(f"{libraries.sha256} {UNUSED_LIBRARY_FILES.pattern}".encode()).hexdigest()[:16]
+    archive = libraries.source.with_name(f"{PLATFORM}-trimmed-{key}.tar")
+    if not archive.exists():
+        # Other processes may write the same file, and a preview must not wait for the cache's lock.
+        with tempfile.TemporaryDirectory(dir=archive.parent) as folder:
+            partial = Path(folder, archive.name)
+            with tarfile.open(libraries.source) as full, tarfile.open(partial, "w", format=tarfile.PAX_FORMAT) as tar:
+                for member in full:
+                    if not UNUSED_LIBRARY_FILES.fullmatch(member.name):
+                        tar.addfile(member, full.extractfile(member))
+            partial.replace(archive)
+    digest = catalogue.sha256(archive)
+    return replace(
+        libraries, source=archive, sha256=digest, version=digest[:12], path=f"{catalogue.LIBRARIES}/{digest}"
+    )
 
 
 def planned() -> tuple[Artifact, ...]:
