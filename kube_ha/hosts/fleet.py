@@ -1,7 +1,7 @@
 """The hosts of one cluster, with a session for each."""
 
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from typing import Self, TypeVar
 
 from kube_ha.hosts.session import RemoteStore, Session
@@ -52,6 +52,11 @@ class Fleet:
         for session in self._sessions.values():
             session.close()
 
+    def resume(self) -> None:
+        """Forget broken connections, and the host through which the store was reached."""
+        self.each(self.hosts, lambda host: self[host].close_if_broken())
+        self.store = RemoteStore(self[host] for host in self.with_agent)
+
     def __getitem__(self, host: Entry) -> Session:
         return self._sessions[host.name]
 
@@ -69,3 +74,23 @@ class Fleet:
         """Run an action for all hosts at once, and return the results by host name."""
         listed: Sequence[Host] = list(hosts)
         return dict(zip((host.name for host in listed), parallel_map(action, listed), strict=True))
+
+
+class FleetPool:
+    """Keeps sessions open between the operations of one update, because a new session takes a second or more."""
+
+    def __init__(self) -> None:
+        self._idle: dict[str, Fleet] = {}
+
+    @contextmanager
+    def borrow(self, inventory: str) -> Iterator[Fleet]:
+        """Yield the fleet of an inventory in JSON. No other thread uses that fleet meanwhile."""
+        fleet = self._idle.pop(inventory, None) or Fleet(Inventory.model_validate_json(inventory))
+        try:
+            fleet.resume()
+            yield fleet
+        except BaseException:
+            fleet.close()
+            raise
+        if self._idle.setdefault(inventory, fleet) is not fleet:
+            fleet.close()

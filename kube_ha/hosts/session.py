@@ -47,6 +47,12 @@ class Session:
         self._process = None
         self._resources.close()
 
+    def close_if_broken(self) -> None:
+        """Test a connection that has been idle, so that the next request opens another connection if necessary."""
+        with self.lock, suppress(HostError):
+            if self._process:
+                self.call("status")
+
     def call(self, method: str, **arguments: Any) -> Any:
         """Return the result of a request. Raise `CloudError` if the store fails, and otherwise `HostError`."""
         with self.lock:
@@ -76,6 +82,8 @@ class Session:
             if status == 3:
                 raise HostError(f"{self.name}: kube-ha is not installed on this host. Run `pulumi up`")
             raise HostError(f"{self.name}: kube-ha's programs do not start on this host: {output}")
+        # Pulumi can kill a provider that still has open sessions.
+        connection.delete_files()
         self._process = process
         return process
 

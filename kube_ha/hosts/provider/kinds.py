@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any, ClassVar, Final
 
 from kube_ha.hosts import install, workers
-from kube_ha.hosts.fleet import Fleet, Inventory
+from kube_ha.hosts.fleet import Fleet, FleetPool, Inventory
 from kube_ha.hosts.rollout import Goal, Rollout
 from kube_ha.hosts.ssh import HostError, Ssh, Target, UnreachableError
 from kube_ha.hosts.waiting import Reporter
@@ -19,6 +19,7 @@ Inputs = Mapping[str, Any]
 
 FORGET: Final = "KUBE_HA_FORGET_UNREACHABLE_HOSTS"
 """Environment variable that lets a destroy continue without the hosts that do not respond."""
+FLEETS: Final = FleetPool()
 
 
 class Kind:
@@ -89,7 +90,7 @@ class RolloutKind(Kind):
             pod_network=inputs["podNetwork"],
         )
         previous = Inventory.model_validate_json(old["inventory"]).hosts if old else ()
-        with Fleet(Inventory.model_validate_json(inputs["inventory"])) as fleet:
+        with FLEETS.borrow(inputs["inventory"]) as fleet:
             Rollout(fleet, goal, reporter).run(is_first=old is None, previous=previous)
         return {"revision": secrets.token_hex(8)}
 
@@ -117,7 +118,7 @@ class StoreObjectKind(Kind):
 
     def apply(self, inputs: Inputs, old: Inputs | None, reporter: Reporter) -> dict[str, Any]:
         key, content = inputs["key"], inputs["content"].encode()
-        with Fleet(Inventory.model_validate_json(inputs["inventory"])) as fleet:
+        with FLEETS.borrow(inputs["inventory"]) as fleet:
             fleet.store.put(key, content)
             if key.startswith(host_configuration.PREFIX):
                 workers.give(fleet, fleet.workers, key, content)
