@@ -1,18 +1,21 @@
 """The agent's steps on the user's own servers."""
 
 import copy
+import threading
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from ipaddress import ip_interface
 from pathlib import Path
 from typing import Final
 
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.base.kubectl import KUBECONFIG, KubectlError, local_kubectl
-from kube_ha.node.agent.kubernetes.master import Kubernetes
+from kube_ha.node.agent.etcd.member import Etcd
+from kube_ha.node.agent.kubernetes.master import Kubernetes, start_containerd
 from kube_ha.node.agent.kubernetes.routes import Routes
-from kube_ha.node.agent.machine import volume
+from kube_ha.node.agent.machine import images, volume
 from kube_ha.node.agent.machine.balancer import Balancer
+from kube_ha.node.agent.machine.host import detect
 from kube_ha.node.agent.step import Context, NotYetError, Step, StepError
 from kube_ha.node.balancers import haproxy, keepalived
 from kube_ha.node.boot.machine import Machine, Peer, Role
@@ -22,6 +25,8 @@ from kube_ha.node.hosts.bucket_copy import BucketCopy
 from kube_ha.node.hosts.commands import drain_arguments, interface_with, run
 from kube_ha.node.hosts.release import HostRole, Release, Roster
 from kube_ha.node.hosts.store.service import read_status
+from kube_ha.node.kubernetes import containerd
+from kube_ha.node.messages import describe_error
 
 DRAIN_SECONDS: Final = 300
 """Time for evicting a control plane node's pods. It must be well within the lock's `rolling.LOCK_SECONDS`."""
@@ -31,6 +36,8 @@ def adapt(common: Sequence[Step]) -> Iterator[Step]:
     for step in common:
         if isinstance(step, volume.Volume):
             yield from (Store(), HostVolume())
+        elif isinstance(step, Etcd):
+            yield from (FirstImages(), step)
         elif isinstance(step, Kubernetes):
             # The kubelet and kubeadm use the virtual address, so it must exist before Kubernetes starts.
             yield from (HostBalancer(), step)
@@ -86,6 +93,37 @@ class HostVolume(volume.Volume):
 
     def leave(self, context: Context) -> None:
         """Keep the volume mounted for the next release."""
+
+
+class FirstImages(Step):
+    """Step that imports a new host's images in the background, while etcd and the load balancer start.
+
+    It must follow the `configuration` step, which writes containerd's proxy settings. A failure must not hold up etcd,
+    so it is only logged. The `kubernetes` step waits for the import, repeats it if necessary, and reports its errors.
+    """
+
+    name = "images"
+
+    def applies(self, machine: Machine) -> bool:
+        return machine.role is Role.MASTER
+
+    def run(self, context: Context) -> None:
+        if (context.paths.root / containerd.CONFIGURATION.lstrip("/")).exists():
+            return
+        with self._logging_errors(context):
+            start_containerd(context, detect(context.paths.root))
+            threading.Thread(target=self._import, args=(context,), name=self.name, daemon=True).start()
+
+    def _import(self, context: Context) -> None:
+        with self._logging_errors(context):
+            images.import_missing(context)
+
+    @contextmanager
+    def _logging_errors(self, context: Context) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:
+            context.log(self.name, f"the import is postponed until Kubernetes starts: {describe_error(error)}")
 
 
 class HostBalancer(Balancer):

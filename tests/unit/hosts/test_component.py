@@ -83,6 +83,7 @@ def test_a_release_keeps_its_id_on_the_host(result):
 def test_the_balancer_starts_before_kubernetes_and_leaves_first(result):
     names = [step.name for step in steps_of(release(result, "a").machine)]
     assert names.index("balancer") == names.index("kubernetes") - 1
+    assert names.index("configuration") < names.index("images") < names.index("kubernetes")
     assert names[-1] == "in-place"
     assert "routes" not in names
     assert {"store", "volume", "etcd"} <= {step.name for step in steps_of(release(result, "d").machine)}

@@ -1,9 +1,12 @@
 """Import container images from downloaded archives into containerd before the kubelet needs them."""
 
 import json
+import os
 import subprocess
 import tarfile
+import threading
 from collections.abc import Collection, Iterable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Final
 
@@ -11,6 +14,9 @@ from kube_ha.node.agent.step import Context, StepError
 
 FOLDER: Final = "/opt/kube-ha/images/"
 _NAME: Final = "io.containerd.image.name"
+MAX_PARALLEL_IMPORTS: Final = 4
+
+_importing: Final = threading.Lock()
 
 
 def archives(context: Context) -> list[Path]:
@@ -36,15 +42,19 @@ def names(archive: Path) -> set[str]:
 
 
 def import_missing(context: Context) -> None:
+    """Import the images that containerd lacks. If another thread is importing images, wait for that thread first."""
     paths = archives(context)
     if not paths:
         return
-    present = set(_ctr(context, "images", "ls", "--quiet").split())
-    for archive in paths:
-        if not names(archive) <= present:
-            # Without --local, containerd 2.4 lists the image but does not unpack it.
-            _ctr(context, "images", "import", "--local", str(archive))
-            context.log("images", f"imported {archive.name}")
+
+    def import_archive(archive: Path) -> None:
+        # Without --local, containerd 2.4 lists the image but does not unpack it.
+        _ctr(context, "images", "import", "--local", str(archive))
+        context.log("images", f"imported {archive.name}")
+
+    with _importing, ThreadPoolExecutor(min(os.cpu_count() or 1, MAX_PARALLEL_IMPORTS)) as pool:
+        present = set(_ctr(context, "images", "ls", "--quiet").split())
+        list(pool.map(import_archive, [archive for archive in paths if not names(archive) <= present]))
 
 
 def substitute_missing(context: Context, required: Iterable[str]) -> None:
