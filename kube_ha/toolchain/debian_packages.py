@@ -11,6 +11,7 @@ import subprocess
 import tarfile
 import tempfile
 from collections.abc import Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Final
 
@@ -47,6 +48,8 @@ PATH: Final = "/opt/kube-ha/packages/debian.tar"
 """Path where a cloud machine stores the tar file with its extra Debian packages."""
 
 ROLES: Final = ("master",)
+
+PARALLEL_DOWNLOADS: Final = 6
 
 INDEX: Final = "Packages"
 WANTED: Final = "wanted"
@@ -145,12 +148,18 @@ def download(
         UnreachableError: The last mirror is unreachable, and no other mirror provided the package.
         InstallMethodError: A download failed for another reason.
     """
-    files = []
-    for number, package in enumerate(packages, 1):
+
+    def download_package(package: Package) -> Path:
         archive = "debian-security" if package.fields["Filename"].startswith(SECURITY) else "debian"
         urls = [f"{mirror.format(archive=archive, date=date)}/{package.fields['Filename']}" for mirror in mirrors]
-        files.append(from_first_mirror(package, urls, into / package.name, fetcher))
-        update_progress(f"{number} of {len(packages)}")
+        return from_first_mirror(package, urls, into / package.name, fetcher)
+
+    files = []
+    # Most packages are small, so their time goes to connecting. After an error, `map` cancels the waiting downloads.
+    with ThreadPoolExecutor(PARALLEL_DOWNLOADS) as pool:
+        for file in pool.map(download_package, packages):
+            files.append(file)
+            update_progress(f"{len(files)} of {len(packages)}")
     return files
 
 

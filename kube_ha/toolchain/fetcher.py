@@ -8,6 +8,7 @@ build.
 import hashlib
 import os
 import ssl
+import threading
 import time
 import urllib.error
 import urllib.parse
@@ -80,6 +81,7 @@ class Fetcher:
         self._probed: dict[str, str] = {}
         """Maps the base URL of each checked host to its connection error. The value is empty if the host responded."""
         self._quick_probes: dict[str, bool] = {}
+        self._probing = threading.Lock()
 
     def read(self, url: str) -> bytes:
 
@@ -116,12 +118,13 @@ class Fetcher:
     def reach(self, url: str) -> None:
         """Raise `UnreachableError` if the host of `url` does not respond after several attempts."""
         origin = origin_of(url)
-        if origin not in self._probed:
-            for number, seconds in enumerate(PROBE_SECONDS):
-                time.sleep(PROBE_PAUSE_SECONDS if number else 0)
-                self._probed[origin] = probe(origin, seconds)
-                if not self._probed[origin]:
-                    break
+        with self._probing:
+            if origin not in self._probed:
+                for number, seconds in enumerate(PROBE_SECONDS):
+                    time.sleep(PROBE_PAUSE_SECONDS if number else 0)
+                    self._probed[origin] = probe(origin, seconds)
+                    if not self._probed[origin]:
+                        break
         if self._probed[origin]:
             raise UnreachableError(url, self._probed[origin])
 

@@ -3,6 +3,7 @@
 import hashlib
 import re
 import tarfile
+import threading
 from pathlib import Path
 
 import pytest
@@ -34,6 +35,21 @@ def test_mirrors_are_tried_in_order_and_a_wrong_checksum_stops_the_run(tmp_path:
     mirrors.files["http://own.example/debian/pool/main/t/t_1_all.deb"] = b"changed"
     with pytest.raises(InstallMethodError, match=r"http://own.*sha256 is"):
         debian_packages.download([entry(content)], tmp_path, MIRRORS, "2026", mirrors)
+
+
+def test_packages_download_at_the_same_time_and_keep_their_order(tmp_path: Path) -> None:
+    both = threading.Barrier(2, timeout=30)
+
+    class SlowSite(Site):
+        def open(self, *arguments):
+            both.wait()
+            return super().open(*arguments)
+
+    paths = {name: f"pool/main/{name}_1_all.deb" for name in "ba"}
+    mirrors = SlowSite({f"http://own.example/debian/{path}": package(name) for name, path in paths.items()})
+    entries = [entry(package(name), path) for name, path in paths.items()]
+    files = debian_packages.download(entries, tmp_path, MIRRORS, "2026", mirrors)
+    assert [file.read_bytes() for file in files] == [package("b"), package("a")]
 
 
 def test_security_fixes_come_from_their_own_archive(tmp_path: Path) -> None:
