@@ -70,8 +70,9 @@ class Systemd:
         return changed
 
     def start(self, unit: str, *, wait: bool = True) -> None:
-        # Enable the unit, so that it starts after a reboot before the agent reaches the cloud.
-        self._systemctl("enable", "--quiet", unit)
+        # Enable the unit, so that it starts after a reboot before the agent reaches the cloud. This reloads systemd.
+        if not any(link.is_symlink() for link in self._units.glob(f"*.wants/{unit}")):
+            self._systemctl("enable", "--quiet", unit)
         self._systemctl("start", *_no_block(wait), unit)
 
     def restart(self, unit: str, *, wait: bool = True) -> None:
