@@ -76,8 +76,7 @@ def saved_settings(stack: str, project: Path) -> Mapping[str, Any]:
 def read_config(file: Path, project_file: Path) -> dict[str, str]:
     """Return the settings as Pulumi would pass them to the program, with a placeholder for each secret."""
     content, project = state_secrets.read(file), text_files.read_yaml(project_file) if project_file.exists() else None
-    is_only_source = isinstance(project, dict) and "config" not in project and "environment" not in content
-    if not is_only_source or not content.get("config"):
+    if not isinstance(project, dict) or "config" in project or "environment" in content or not content.get("config"):
         raise AmbiguousError
     written = text_files.parse_documents(text_files.read(file), file)[0]["config"]
     config = {}

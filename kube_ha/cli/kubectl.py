@@ -11,9 +11,7 @@ from typing import Any
 from kube_ha.cli.refused import RefusedError
 from kube_ha.toolchain import store, versions
 from kube_ha.toolchain.cache import MissingToolError, binary
-from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.progress import print_info
-from kube_ha.toolchain.substitutes import Substitutes
 
 
 @dataclass(frozen=True)
@@ -68,5 +66,8 @@ def install_missing(name: str, *, substitutes: bool = False, waiting: Callable[[
     with suppress(MissingToolError):
         if binary(name):
             return
+    from kube_ha.toolchain.install import Installer  # noqa: PLC0415 - slow to import, and rarely needed
+    from kube_ha.toolchain.substitutes import Substitutes  # noqa: PLC0415 - as above
+
     with store.lock(waiting):
         Installer(substitutes=Substitutes(allowed=substitutes)).install(versions.tool(name))

@@ -85,7 +85,7 @@ def test_mistyped_setting_is_refused_without_a_process(clone: Path, command: str
 @pytest.mark.parametrize(
     ("needed", "unneeded"),
     [
-        (("cli.component_engine", "cli.local_commands", "cli.status.show"), ("pulumi", "boto3")),
+        (("cli.component_engine", "cli.local_commands", "cli.status.show"), ("pulumi", "kube_ha.toolchain.install")),
         (("policy.catalogue",), ("pydantic",)),
     ],
     ids=("status", "policies"),

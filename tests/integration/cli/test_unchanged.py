@@ -1,4 +1,4 @@
-"""With the real engine: the state is read without Pulumi, and an update is skipped only if it would save nothing."""
+"""The state file equals Pulumi's export, and an update is skipped only if it would save nothing."""
 
 import json
 from pathlib import Path

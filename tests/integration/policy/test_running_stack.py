@@ -2,6 +2,7 @@
 
 import pytest
 
+from kube_ha.cli import up
 from tests.support.emulation.strict import check_stack_settles, strict_engine
 
 
@@ -9,3 +10,4 @@ from tests.support.emulation.strict import check_stack_settles, strict_engine
 def test_stack_passes_the_strict_policies_and_settles(tmp_path):
     with strict_engine(tmp_path, "dev-gke") as engine:
         check_stack_settles(engine)
+        assert up.check_policies(engine).is_unchanged
