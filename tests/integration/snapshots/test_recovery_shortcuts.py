@@ -9,7 +9,8 @@ import pytest
 
 from kube_ha.cli.history import History
 from kube_ha.cli.object_store import ClusterStorage
-from kube_ha.node.agent.backup import change_writer, discovery, listing, replay, restored_leases
+from kube_ha.node.agent.backup import change_writer, discovery, listing, recreation, replay, restored_leases
+from kube_ha.node.agent.backup.direct_requests import DirectClient
 from kube_ha.node.agent.backup.undelete import handle_request
 from kube_ha.node.agent.base.kubectl import Kubectl, ReadError
 from kube_ha.node.etcd.record import RestoreOrder
@@ -97,6 +98,25 @@ def test_direct_requests_list_the_same_objects_as_kubectl(live, monkeypatch):
     assert {"Cart", "Secret", "ConfigMap", "Service"} <= {obj["kind"] for obj in direct[1]}
     monkeypatch.setattr(Kubectl, "read", Mock(side_effect=ReadError("timed out")))
     assert listed() == direct
+
+
+def test_embedded_object_is_stored_with_the_same_bytes_as_by_kubectl(live):
+    data = {"z": ["a && b > c < d", "gr\u00fc\u00df \u2028 \U0001f600 \t"], "a": {"n": 1.5}}
+    direct, reference = in_namespace(
+        "default", [manifest("apps/v1", "ControllerRevision", name, data=data, revision=1) for name in ("a", "b")]
+    )
+    DirectClient(live.kubectl).create(direct)
+    recreation.send(live.kubectl, "create", [reference])
+    # The API server encodes the object again for a patch, and refuses if the bytes of `data` change.
+    for name in ("b", "a"):
+        live.kubectl("label", f"controllerrevision/{name}", "patched=yes")
+    first, second = (
+        live.kubectl("get", f"--raw=/apis/apps/v1/namespaces/default/controllerrevisions/{name}").partition('"data":')[
+            2
+        ]
+        for name in ("a", "b")
+    )
+    assert first == second != ""
 
 
 @pytest.mark.parametrize(

@@ -23,7 +23,7 @@ class Connections:
         weakref.finalize(self, _close_all, self._idle)
 
     def request(
-        self, method: str, path: str, headers: Mapping[str, str], timeout: float, body: str | None = None
+        self, method: str, path: str, headers: Mapping[str, str], timeout: float, body: str | bytes | None = None
     ) -> tuple[int, bytes]:
         """Return the status and the content of the response. The request must be idempotent.
 

@@ -177,7 +177,7 @@ class Kubectl:
         """Send an object with POST, or a merge patch with PATCH. Return None if not found. Raises `ReadError`."""
         content_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
         return self._request(
-            method, path, parameters, {"Content-Type": content_type}, json.dumps(content), timeout=self._timeout_seconds
+            method, path, parameters, {"Content-Type": content_type}, as_go_json(content), timeout=self._timeout_seconds
         )
 
     def watch(self, path: str, version: str, seconds: int) -> Iterator[dict[str, Any]]:
@@ -200,7 +200,7 @@ class Kubectl:
 
     def _request(
         self, method: str, path: str, parameters: Mapping[str, str], headers: dict[str, str],
-        content: str | None = None, *, timeout: float = READ_TIMEOUT_SECONDS,
+        content: str | bytes | None = None, *, timeout: float = READ_TIMEOUT_SECONDS,
     ) -> dict[str, Any] | None:  # fmt: skip
         try:
             if self._cache is not None and CACHED.items() <= parameters.items():
@@ -247,6 +247,12 @@ def _connections(address: str, tls: Callable[[], ssl.SSLContext]) -> Connections
             raise ReadError(f"cannot load the credentials for the API server: {describe_error(error)}") from None
 
     return Connections(connect)
+
+
+def as_go_json(content: Mapping[str, Any]) -> bytes:
+    """Encode as kubectl does. Kubernetes compares embedded objects, such as a ControllerRevision's, byte by byte."""
+    text = json.dumps(content, separators=(",", ":"), sort_keys=True, ensure_ascii=False)
+    return re.sub("[<>&\u2028\u2029]", lambda match: f"\\u{ord(match[0]):04x}", text).encode()
 
 
 def as_json_list(objects: Iterable[dict[str, Any]]) -> str:
