@@ -6,6 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from kube_ha.cli.verify import silent_nodes
 from kube_ha.node.agent.backup import restore as module
 from kube_ha.node.agent.backup.restore import DISABLED_MANIFESTS, MemberRestore, Restore, withdraw
 from kube_ha.node.agent.base.common_objects import read_order
@@ -40,6 +41,7 @@ def master(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
     monkeypatch.setattr(module, "terminate", lambda component: None)
     monkeypatch.setattr(module, "ORDER_SECONDS", 0)
     monkeypatch.setattr(module, "QUIET_SECONDS", 0)
+    monkeypatch.setattr(module, "PREPARE_SECONDS", 0)
     return context
 
 
@@ -153,6 +155,42 @@ def test_master_without_etcd_that_boots_during_a_restore_waits(master: Context) 
     order(master, prepared=2)
     with pytest.raises(NotYetError, match="restore with ID 2"):
         Restore().run(master)
+
+
+def test_member_waits_for_the_majority_once_and_then_wakes_the_main_loop(
+    master: Context, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(module, "PREPARE_SECONDS", 600)
+    monkeypatch.setattr("time.sleep", lambda _: order(master, prepared=3))
+    consent = MemberRestore().consent(master, Mock())
+    with pytest.raises(NotYetError, match="stopping the control plane"):
+        consent(ORDER)
+    assert master.wake.is_set()
+    for member in MEMBERS:
+        master.cloud.delete(KEYS.prepared(member.name))
+    with pytest.raises(NotYetError, match="members have the snapshot ready"):
+        consent(ORDER)
+
+
+def test_leases_are_released_before_the_control_plane_may_start(
+    master: Context, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(module, "responds_ok", lambda url, timeout: True)
+    markers = []
+    monkeypatch.setattr(
+        module.restored_leases, "release_all", lambda *_: markers.append(master.cloud.list(KEYS.finished))
+    )
+    order(master, prepared=3)
+    MemberRestore().finish(master, Mock(), ORDER.generation)
+    assert markers == [[]]
+    assert master.cloud.list(KEYS.finished)
+
+
+def test_node_that_renewed_its_lease_since_the_restore_is_not_awaited(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kube_ha.cli.verify.HEARTBEAT_SECONDS", 0)
+    versions = {"gone": "90", "back": "101"}
+    leases = [{"metadata": {"name": name, "resourceVersion": at}, "spec": {}} for name, at in versions.items()]
+    assert list(silent_nodes(Mock(get=lambda *_: {"items": leases}), 100)) == ["gone"]
 
 
 def test_nothing_changes_without_a_restore_order(master: Context) -> None:
