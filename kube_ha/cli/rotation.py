@@ -19,9 +19,9 @@ from kube_ha.cli.key_generations import (
     describe_generations,
     write_generations,
 )
+from kube_ha.cli.live_revisions import read_machine_records
 from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.restore import read_machine_records
 from kube_ha.cli.up import up
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.toolchain.progress import console, print_info
