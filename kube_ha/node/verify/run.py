@@ -101,7 +101,9 @@ class Verification:
                 sites.append(_site(snapshot, index, name))
         if sites:
             self._progress("testing the network, Services, DNS and the API")
-            yield from self._from_pods(sites, all_nodes, snapshot)
+            # A machine that is down can still be listed as Ready, and must not make the checks of other Nodes fail.
+            doubtful = {*target.excluded, *map(nodes.name, chosen)} - {site.node for site in sites}
+            yield from self._from_pods(sites, [n for n in all_nodes if nodes.name(n) not in doubtful], snapshot)
         if no_volume:
             yield Result(Check.VOLUME, "", Outcome.NOT_APPLICABLE, no_volume)
         elif sites:

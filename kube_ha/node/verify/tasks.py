@@ -72,7 +72,7 @@ def plan(site: Site, sites: Sequence[Site], all_nodes: Sequence[nodes.Node], tar
     yield Task(Check.DNS, f"a pod cannot resolve {probe.API_NAME}", ("resolve", probe.API_NAME))
     yield from _api_tasks(target)
     yield Task(Check.POLICY, "a NetworkPolicy does not block a port of a pod on this node", ("blocked", site.server))
-    if target.own_network and (agent := _other_agent(site.node, all_nodes)):
+    if target.own_network and (agent := _other_agent(site.node, all_nodes, {peer.node for peer in sites})):
         call = ("masqueraded", nodes.address(agent), AGENT_PORT, API_PORT)
         failure = f"a pod's connection to the machine {nodes.name(agent)} is not masqueraded"
         yield Task(Check.MASQUERADE, failure, call, nodes.name(agent))
@@ -88,9 +88,11 @@ def _api_tasks(target: Target) -> Iterator[Task]:
             yield Task(Check.API, failure, ("api", name, target.api_server, API_PORT))
 
 
-def _other_agent(name: str, all_nodes: Sequence[nodes.Node]) -> nodes.Node | None:
+def _other_agent(name: str, all_nodes: Sequence[nodes.Node], tested: Collection[str]) -> nodes.Node | None:
+    """Return another control plane node. A tested Node is preferred, because its machine is known to be running."""
     candidates = (node for node in all_nodes if nodes.has_agent(node) and nodes.ready(node) and nodes.address(node))
-    return next((node for node in candidates if nodes.name(node) != name), None)
+    others = [node for node in candidates if nodes.name(node) != name]
+    return max(others, key=lambda node: nodes.name(node) in tested, default=None)
 
 
 def is_settled(task: Task, error: str, target: Target) -> bool:
