@@ -245,7 +245,7 @@ class Verification:
                     return Obstacle(f"`kubectl exec` fails: {starting.quote(str(error))}")
                 continue
             pending = [task for task in pending if not tasks.is_settled(task, errors[task], self._target)]
-            late = [task for task in pending if task.check in tasks.NEED_A_WATCH]
+            late = [task for task in pending if tasks.awaits_a_watch(task, errors[task])]
             # Another kind of failure does not go away, so a rollback must not wait.
             deadline = self._reconnected_at if late == pending else 0.0
             if not pending or self.is_deleted or not patience.wait(len(pending), at_least_until=deadline):

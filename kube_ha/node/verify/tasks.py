@@ -101,6 +101,13 @@ def is_settled(task: Task, error: str, target: Target) -> bool:
     return not error or error.startswith(probe.NOT_APPLICABLE) or is_optional
 
 
+def awaits_a_watch(task: Task, error: str) -> bool:
+    """Return whether a task may fail only because a program on the Node has not reconnected to the API server."""
+    # The last API server to stop empties the `kubernetes` Service. kube-proxy refuses connections until it reconnects.
+    uses_service = task.check is Check.API and not task.call[2:]
+    return task.check in NEED_A_WATCH or (uses_service and error == "Connection refused")
+
+
 def isolated(errors: Mapping[str, Mapping[Task, str]], check: Check) -> set[str]:
     """Return the Nodes that reach none of their peers, if other Nodes do. Failures to reach them are not blamed."""
     reached = {

@@ -300,8 +300,9 @@ def test_no_machine_can_write_the_configuration(stack):
     [
         ("apiServer.extraArgs[1]", "goaway-chance=0.5", NODE, "--goaway-chance can not be"),
         ("etcd.extraArgs.tls-min-version", "TLS9", NODE, "TLS9"),
-        ("kubelet.imageGCLowThresholdPercent", "150", NODE, "imageGCLowThresholdPercent"),
-        ("workers[0].kubelet.imageGCLowThresholdPercent", "150", WORKER, "imageGCLowThresholdPercent"),
+        # The preview cannot know that the kubelet accepts this value only together with another field.
+        ("kubelet.maxParallelImagePulls", "5", NODE, "maxParallelImagePulls cannot be larger"),
+        ("workers[0].kubelet.maxParallelImagePulls", "5", WORKER, "maxParallelImagePulls cannot be larger"),
     ],
 )
 def test_a_broken_value_is_rolled_back_on_the_only_node(configured, setting, value, machine, error):
@@ -318,6 +319,7 @@ def test_a_broken_value_is_rolled_back_on_the_only_node(configured, setting, val
     resources = json.loads(stack.pulumi("stack", "export").output)["deployment"]["resources"]
     assert sum("kubeconfig" in resource.get("outputs", {}) for resource in resources) == 2
     eventually(lambda: kubelet(stack, machine)["imageGCLowThresholdPercent"] == 80, stack.problems, 120)
+    assert kubelet(stack, machine).get("maxParallelImagePulls") != 5
     stack.wait_for_redundancy()
     assert stack.incarnations() == configured.boots
 

@@ -23,15 +23,17 @@ def running(app):
 
 
 @pytest.mark.parametrize(
-    ("uptime", "broken_until", "expected", "seconds"),
+    ("uptime", "broken_until", "error", "expected", "seconds"),
     [
-        (10, {"resolve": 110}, {Check.DNS: Outcome.PASSED}, 110),
-        (10, {"resolve": 999}, {Check.DNS: Outcome.FAILED}, 125),
-        (3600, {"resolve": 110}, {Check.DNS: Outcome.FAILED}, 23),
-        (10, {"resolve": 110, "api": 999}, {Check.DNS: Outcome.NOT_RUN, Check.API: Outcome.FAILED}, 23),
+        (10, {"resolve": 110}, "no answer", {Check.DNS: Outcome.PASSED}, 110),
+        (10, {"resolve": 999}, "no answer", {Check.DNS: Outcome.FAILED}, 125),
+        (3600, {"resolve": 110}, "no answer", {Check.DNS: Outcome.FAILED}, 23),
+        (10, {"resolve": 110, "api": 999}, "no answer", {Check.DNS: Outcome.NOT_RUN, Check.API: Outcome.FAILED}, 23),
+        (10, {"resolve": 110, "api": 110}, "Connection refused", {Check.API: Outcome.PASSED}, 110),
+        (3600, {"api": 110}, "Connection refused", {Check.API: Outcome.FAILED}, 23),
     ],
 )
-def test_only_a_young_api_server_extends_the_wait(monkeypatch, uptime, broken_until, expected, seconds):
+def test_only_a_young_api_server_extends_the_wait(monkeypatch, *, uptime, broken_until, error, expected, seconds):
     now = [0.0]
     clock = SimpleNamespace(monotonic=lambda: sum(now), time=lambda: START + uptime + sum(now), sleep=now.append)
     for module in (patience, run):
@@ -40,7 +42,7 @@ def test_only_a_young_api_server_extends_the_wait(monkeypatch, uptime, broken_un
     def kubectl(verb, subject, *rest, stdin=None):
         if verb == "exec":
             calls = json.loads(rest[-1]).items()
-            return json.dumps({key: "no answer" * (sum(now) < broken_until.get(call[0], 0)) for key, call in calls})
+            return json.dumps({key: error * (sum(now) < broken_until.get(call[0], 0)) for key, call in calls})
         items = {"nodes": [NODE], run.KINDS: [*running("client-0"), *running("server-0")]}
         is_metrics = subject == "--raw=/metrics/slis"
         return (
