@@ -25,6 +25,7 @@ from kube_ha.node.boot.machine import MACHINE_FILE, Machine
 from kube_ha.node.etcd import etcd, local_proxy
 from kube_ha.node.health import API_PORT
 from kube_ha.node.kubernetes import containerd, draining, host_configuration, kubeadm, kubelet
+from kube_ha.node.kubernetes.objects import conditions
 from kube_ha.waiting import wait_until_empty
 
 TIMEOUT_SECONDS: Final = 600.0
@@ -146,17 +147,12 @@ def pod_problems(pods: Sequence[dict[str, Any]], masters: Sequence[str]) -> list
     """Return how the pods differ from those of a healthy kubeadm cluster."""
     components = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
     static = [f"{component}-{master}" for component in components for master in masters]
-    conditions = {pod["metadata"]["name"]: pod["status"].get("conditions", ()) for pod in pods}
-    ready = [name for name, found in conditions.items() if any(is_ready(condition) for condition in found)]
+    ready = {pod["metadata"]["name"]: "Ready" in conditions(pod, "True") for pod in pods}
     return [
         f"pod {name} {'is not ready' if is_expected else 'still exists'}"
-        for name in dict.fromkeys([*static, *conditions])
-        if not (is_expected := name in static or name.startswith(ADD_ONS)) or name not in ready
+        for name in dict.fromkeys([*static, *ready])
+        if not (is_expected := name in static or name.startswith(ADD_ONS)) or not ready.get(name)
     ]
-
-
-def is_ready(condition: dict[str, str]) -> bool:
-    return (condition["type"], condition["status"]) == ("Ready", "True")
 
 
 def write(machine: MachineView, path: str, content: str) -> None:

@@ -11,6 +11,7 @@ from itertools import pairwise
 from typing import Final
 
 from kube_ha.bench import replacement, simulated_nodes, spread, usage
+from kube_ha.bench.usage import host_seconds
 from kube_ha.cli import snapshots
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubeconfig import kubeconfig_path
@@ -107,10 +108,10 @@ class Bench:
 
     def steady_state(self) -> Iterator[Result]:
         pids = self._agent_pids()
-        stored, host, agents, started = self._stored_bytes(), usage.host_seconds(), cpu_seconds(pids), time.monotonic()
+        stored, host, agents, started = self._stored_bytes(), host_seconds(), cpu_seconds(pids), time.monotonic()
         latencies = sorted(seconds for _, seconds in send(WINDOW_SECONDS, self._read, self._write, self._list))
         elapsed = time.monotonic() - started
-        yield "host CPU", 100 * (usage.host_seconds() - host) / elapsed / (os.cpu_count() or 1), "%"
+        yield "host CPU", 100 * (host_seconds() - host) / elapsed / (os.cpu_count() or 1), "%"
         yield "CPU of one agent", 100 * (cpu_seconds(pids) - agents) / elapsed / len(pids), "% of a core"
         yield "memory of one agent", sum(usage.memory(usage.PROC / str(pid)) for pid in pids) / 1024 / len(pids), "MiB"
         yield "API latency, median", 1000 * latencies[len(latencies) // 2], "ms"

@@ -30,9 +30,10 @@ from kube_ha.cli.restore_source import Source, source_from_file, source_from_sto
 from kube_ha.cli.snapshots import notify_machines
 from kube_ha.cli.stack_state import control_plane_inputs, saved_settings
 from kube_ha.node.agent.backup.change_store import ChangeStore
+from kube_ha.node.agent.base import common_objects
 from kube_ha.node.agent.cloud import ConflictError, NotFoundError
 from kube_ha.node.etcd.record import Keys, Record, RestoreOrder
-from kube_ha.node.etcd.restore import Progress, RestoreKeys, masters
+from kube_ha.node.etcd.restore import Progress, masters
 from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.progress import console, print_error, print_info, step
 
@@ -283,7 +284,4 @@ def read_last_order(storage: ClusterStorage) -> tuple[RestoreOrder | None, str |
 
 
 def read_progress(storage: ClusterStorage, order: RestoreOrder) -> Progress:
-    keys = RestoreKeys(storage.uid, order.generation)
-    listed = (entry.key for entry in storage.store.list(keys.prefix))
-    objects = {key: storage.store.get(key)[0] if keys.has_content(key) else b"" for key in listed}
-    return Progress.read(order, storage.uid, objects)
+    return common_objects.read_progress(storage.store, storage.uid, order)

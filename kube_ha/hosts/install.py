@@ -8,6 +8,7 @@ from typing import Final
 
 from kube_ha.hosts import compression, facts, receiver
 from kube_ha.hosts.ssh import HostError, Ssh
+from kube_ha.node.agent.base.files import sha256_of
 from kube_ha.node.boot.worker import PATH
 from kube_ha.node.hosts import layout
 from kube_ha.node.hosts.release import Release
@@ -35,6 +36,11 @@ def owner(release: Release) -> str:
 def here_document(text: str) -> str:
     """Return a shell command that prints `text` unchanged."""
     return f"cat <<'END_OF_KUBE_HA_FILE'\n{text.rstrip()}\nEND_OF_KUBE_HA_FILE\n"
+
+
+def checksum_of(file: Path) -> str:
+    """Return a file's SHA-256. This is a released name."""
+    return sha256_of(file)
 
 
 def install(ssh: Ssh, release: Release, sources: Mapping[str, str], progress: Callable[[str], None]) -> None:

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Final
 
 from kube_ha.node.agent.backup import restored_leases
-from kube_ha.node.agent.base.common_objects import read_order, update_object
+from kube_ha.node.agent.base.common_objects import read_order, read_progress, update_object
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.cloud import Cloud, CloudError, ConflictError
 from kube_ha.node.agent.etcd.cluster import SERVING_PATH, responds_ok
@@ -279,12 +279,6 @@ def start(context: Context) -> None:
     disabled_dir.rmdir()
     if context.services.active(kubelet.UNIT):
         context.services.restart(kubelet.UNIT, wait=False)
-
-
-def read_progress(cloud: Cloud, uid: str, order: RestoreOrder) -> Progress:
-    keys = RestoreKeys(uid, order.generation)
-    listed = (entry.key for entry in cloud.list(keys.prefix))
-    return Progress.read(order, uid, {key: cloud.get(key)[0] if keys.has_content(key) else b"" for key in listed})
 
 
 def withdraw(cloud: Cloud, uid: str, order: RestoreOrder, reason: str) -> None:

@@ -3,14 +3,19 @@
 import json
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TypeVar
+from typing import Protocol, TypeVar
 
-from kube_ha.node.agent.cloud import ConflictError, NotFoundError
+from kube_ha.node.agent.cloud import ConflictError, NotFoundError, StoredObject
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.lock import Store
 from kube_ha.node.etcd.record import Encrypted, Keys, Record, RestoreOrder, Stored
+from kube_ha.node.etcd.restore import Progress, RestoreKeys
 
 StoredT = TypeVar("StoredT", bound=Stored)
+
+
+class ListableStore(Store, Protocol):
+    def list(self, prefix: str) -> list[StoredObject]: ...
 
 
 def read_record(store: Store, uid: str) -> tuple[Record | None, str | None]:
@@ -83,3 +88,9 @@ def restored_by(store: Store, uid: str, order: RestoreOrder, member: str) -> str
         return str(json.loads(store.get(Keys(uid).restored(order.generation, member))[0])["nonce"])
     except NotFoundError:
         return None
+
+
+def read_progress(cloud: ListableStore, uid: str, order: RestoreOrder) -> Progress:
+    keys = RestoreKeys(uid, order.generation)
+    listed = (entry.key for entry in cloud.list(keys.prefix))
+    return Progress.read(order, uid, {key: cloud.get(key)[0] if keys.has_content(key) else b"" for key in listed})

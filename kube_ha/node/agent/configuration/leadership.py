@@ -67,7 +67,7 @@ def take(context: Context, components: Iterable[str]) -> None:
     """Wait until this node's components lead. After `REQUEST_SECONDS`, leave the Leases where they are."""
     if context.machine.kubernetes.masters > 1 and (wanted := [c for c in components if not is_leader(context, c)]):
         with requested(context, wanted):
-            _wait(lambda: all(is_leader(context, component) for component in wanted))
+            wait_until(lambda: all(is_leader(context, c) for c in wanted), REQUEST_SECONDS, POLL_SECONDS)
 
 
 def hand_back(context: Context, components: Iterable[str], seconds: float = REQUEST_SECONDS) -> None:
@@ -90,7 +90,7 @@ def step_aside(
             static_pods.freeze(component)
             kubeconfig = Path(f"/etc/kubernetes/{component.removeprefix('kube-')}.conf")
             context.log("leadership", release_lease(component, kubeconfig=kubeconfig))
-        _wait(until, seconds)
+        wait_until(until, seconds, POLL_SECONDS)
 
 
 def requests(all_nodes: Iterable[nodes.Node], own_name: str, now: float) -> set[tuple[str, str]]:
@@ -129,7 +129,3 @@ class LeaseRequests(PeriodicStep):
         if new := current() - self._served:
             self._served |= new
             step_aside(context, sorted({component for component, _ in new}), lambda: not new & current())
-
-
-def _wait(is_done: Callable[[], bool], seconds: float = REQUEST_SECONDS) -> None:
-    wait_until(is_done, seconds, POLL_SECONDS)
