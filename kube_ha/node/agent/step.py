@@ -103,6 +103,8 @@ class Context:
     """The user's settings that this machine runs. `machine` includes their etcd and backup settings."""
     reconfiguring: bool = False
     """Whether components are restarting to apply new settings, so that a failed health check is no fault."""
+    restored_generation: int = 0
+    """ID of the last etcd restore after which this node's control plane has started."""
     watched_nodes: Mapping[str, Mapping[str, Any]] | None = None
     """Summaries of all Nodes by name, or None while the agent has no watch. See `kubernetes/node_watch.py`."""
     announce: Callable[[str, str], None] = lambda phase, message: None

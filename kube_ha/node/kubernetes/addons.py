@@ -63,13 +63,13 @@ def manifests(kubernetes: Kubernetes) -> list[dict[str, Any]]:
     ]
 
 
-def marker(version: str, fingerprint: str) -> dict[str, Any]:
+def marker(version: str, fingerprint: str, endpoint: str = "") -> dict[str, Any]:
     """Return the ConfigMap that records which add-ons are installed. It is written after all other add-on objects."""
     return {
         "apiVersion": "v1",
         "kind": "ConfigMap",
         "metadata": {"name": MARKER, "namespace": NAMESPACE},
-        "data": {"version": version, "fingerprint": fingerprint},
+        "data": {"version": version, "fingerprint": fingerprint, **({"endpoint": endpoint} if endpoint else {})},
     }
 
 

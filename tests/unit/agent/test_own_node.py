@@ -69,3 +69,21 @@ def test_unready_node_is_only_a_warning_with_a_custom_network_plugin(context: Co
     assert context.warnings == {"node": "this machine's Node is not Ready: cni plugin not initialized"}
     assert check_node_ready(context, node("master-1", providerID=MINE)) is None
     assert context.warnings == {}
+
+
+def test_add_ons_are_checked_once_as_soon_as_the_api_is_back_from_a_restore(
+    context: Context, recorded: Mock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    step, reconcile, not_ready = Addons(), Mock(return_value=None), Mock(return_value="Connection refused")
+    monkeypatch.setattr(addons, "local_kubectl", lambda context: recorded)
+    monkeypatch.setattr(addons, "control_plane_nodes", lambda *_: [])
+    monkeypatch.setattr(addons, "not_ready", not_ready)
+    monkeypatch.setattr(step, "_reconcile", reconcile)
+    monkeypatch.setattr(step, "_checked", float("inf"))
+    context.restored_generation = 2
+    step.tick(context)
+    assert reconcile.call_count == 0
+    not_ready.return_value = None
+    step.tick(context)
+    step.tick(context)
+    assert reconcile.call_count == 1

@@ -219,6 +219,7 @@ class Restore(Step):
         marker = context.paths.state / "restored-generation"
         served = int(marker.read_text()) if marker.is_file() else 0
         if not _manifests_disabled(context) and served >= generation:
+            context.restored_generation = generation
             return
         # Also track the generation in memory. If a full disk blocks the marker file, the restart must not repeat.
         if not _manifests_disabled(context) and self._served < generation and processes(API_SERVER):
@@ -230,7 +231,7 @@ class Restore(Step):
                 "started the control plane on this node again, because the etcd restore"
                 f" {f'with ID {generation} ' if generation else ''}has ended",
             )
-        self._served = generation
+        self._served = context.restored_generation = generation
         write(marker, str(generation).encode())
 
 

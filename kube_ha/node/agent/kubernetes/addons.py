@@ -11,7 +11,8 @@ from typing import Any, Final
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, local_kubectl
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.kubernetes import aws_addons, dns_version, metrics, nodes, storage, taint
+from kube_ha.node.agent.kubernetes import aws_addons, dns_version, metrics, nodes, proxy_endpoint, storage, taint
+from kube_ha.node.agent.kubernetes.api_server import not_ready
 from kube_ha.node.agent.kubernetes.master_keys import secret
 from kube_ha.node.agent.kubernetes.phases import KubeadmError, kubeadm_init
 from kube_ha.node.agent.kubernetes.pod_network import configure
@@ -70,6 +71,8 @@ class Addons(Step):
         self._checked = 0.0
         self._unhealthy_reason: str | None = None
         self._lock: ClusterLock | None = None
+        self._generation = 0
+        """The last etcd restore after which the add-ons were checked."""
         self._absent = 0
         """Number of consecutive timeouts while waiting for this machine's Node to register."""
 
@@ -78,6 +81,7 @@ class Addons(Step):
 
     def run(self, context: Context) -> None:
         kubectl = local_kubectl(context)
+        self._generation = context.restored_generation
         try:
             node = self._own_node(context, kubectl)
             if nodes.belongs_to_another_machine(node, context.machine.provider_id):
@@ -119,8 +123,14 @@ class Addons(Step):
 
     def tick(self, context: Context) -> str | None:
         interval = CHECK_SECONDS if self._unhealthy_reason is None else UNHEALTHY_CHECK_SECONDS
-        if time.monotonic() - self._checked > interval:
+        is_restored = (
+            self._generation != context.restored_generation
+            and not_ready(context.machine.address, context.paths.authority) is None
+        )
+        if is_restored or time.monotonic() - self._checked > interval:
             self._checked = time.monotonic()
+            if is_restored:
+                self._generation = context.restored_generation
             kubectl = local_kubectl(context)
             try:
                 all_nodes = control_plane_nodes(kubectl, context.machine.name)
@@ -234,6 +244,8 @@ def should_install(context: Context, kubectl: Kubectl, expected_fingerprint: str
 
 
 def install(context: Context, kubectl: Kubectl, token: str, expected_fingerprint: str) -> None:
+    kubernetes = context.machine.kubernetes
+    has_moved = proxy_endpoint.is_outdated(kubectl, kubernetes.endpoint)
     # The file contains the bootstrap token, so it is kept in memory and deleted afterwards.
     configuration = context.paths.run / "kubeadm-with-token.yaml"
     write(configuration, kubeadm.render(context.machine, host.detect(context.paths.root), token).encode())
@@ -243,8 +255,11 @@ def install(context: Context, kubectl: Kubectl, token: str, expected_fingerprint
             kubeadm_init(context, phase, configuration)
     finally:
         configuration.unlink()
+    if has_moved:
+        proxy_endpoint.restart(kubectl)
+        context.log(Addons.name, f"restarted kube-proxy, which used another API endpoint than {kubernetes.endpoint}")
     apply_objects(kubectl, context.machine)
-    kubectl.apply([addons.marker(context.machine.kubernetes.version, expected_fingerprint)])
+    kubectl.apply([addons.marker(kubernetes.version, expected_fingerprint, kubernetes.endpoint)])
 
 
 def proxy_replaced(kubectl: Kubectl, machine: Machine) -> bool:
