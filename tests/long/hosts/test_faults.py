@@ -39,15 +39,13 @@ def test_the_host_with_the_address_and_the_etcd_leader_dies(cluster, run):
 
 def test_a_host_rebuilds_both_of_its_etcd_members_by_itself(cluster):
     before = cluster.etcd_members("a")
-    # An older file may belong to a deleted object, which is not copied again.
-    files = set(
-        cluster["b"].shell("find /var/lib/kube-ha/store/files -name '[!.]*' -type f -mmin -1 -printf '%f '").split()
-    )
-    assert files
+    files = cluster.store_files("a")
     with clients.writing(cluster):
         cluster["b"].shell("rm -rf /var/lib/etcd/*-*-* /var/lib/kube-ha/store/member /var/lib/kube-ha/store/files/*")
         assert wait_until(lambda: cluster.etcd_members("a").get("b", before["b"]) != before["b"], 600, 2)
         cluster.await_healthy()
+    files &= cluster.store_files("a")
+    assert files
     assert wait_until(lambda: files <= set(cluster["b"].shell("ls /var/lib/kube-ha/store/files").split()), 60, 1)
 
 

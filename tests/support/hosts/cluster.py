@@ -3,6 +3,7 @@
 import json
 import os
 import pty
+import shlex
 import subprocess
 import time
 
@@ -136,6 +137,16 @@ class HostsCluster:
         tls = "--cacert=client-ca.crt --cert=client.crt --key=client.key"
         endpoint = f"--endpoints=https://{self[name].address}:2379"
         return self[name].shell(f"cd /etc/kube-ha/etcd; etcdctl {tls} {endpoint} {' '.join(words)}")
+
+    def store_files(self, name):
+        """Return the files of the store's objects. A host's folder also has files whose writer lost a conflict."""
+        script = (
+            "from kube_ha.node.hosts.store.objects import connect;"
+            f"print(*(entry.file for _, entry in connect('{self[name].address}').scan('')))"
+        )
+        # The release's launcher knows the paths of its Python and its libraries.
+        launcher = self[name].shell("cat /opt/kube-ha/current/run").partition(" -m ")[0]
+        return set(self[name].shell(f"{launcher} -c {shlex.quote(script)}").split())
 
     def etcd_members(self, name):
         """Return the ID of each voting member by name, as the host `name` sees them."""
