@@ -12,8 +12,8 @@ from kube_ha.bench.samples import PROGRAM, TOTAL, Values
 from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider import cgroups, processes
 
-SETTLE_SECONDS: Final = 90.0
-WINDOW_SECONDS: Final = 90.0
+SETTLE_SECONDS: Final = 60.0
+WINDOW_SECONDS: Final = 60.0
 AGENT: Final = "agent"
 SUPERVISOR: Final = "local cloud"
 
