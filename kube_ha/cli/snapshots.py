@@ -13,7 +13,6 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.node.agent.cloud import CloudError, ConflictError, NotFoundError
 from kube_ha.node.etcd.snapshots import Proof, Request, RequestKind, Response, Snapshot, SnapshotKeys
-from kube_ha.node.waiting import wait_until
 from kube_ha.toolchain.progress import console, print_json, print_table
 
 POLL_SECONDS = 0.2
@@ -160,22 +159,7 @@ def request_and_wait(
         RefusedError: The request failed or timed out, or a different request of this kind is pending.
     """
     keys = SnapshotKeys(storage.uid)
-    wanted = Request(id=secrets.token_hex(8), **parameters)
-    request = submit_request(storage, keys.request(kind), wanted)
-
-    def is_answered_and_different() -> bool:
-        response = read_response(storage, keys.response(kind))
-        return response is not None and response.id == request.id and request != Request(id=request.id, **parameters)
-
-    def is_replaced() -> bool:
-        nonlocal request
-        request = submit_request(storage, keys.request(kind), wanted)
-        return not is_answered_and_different()
-
-    if request != wanted and is_answered_and_different():
-        wait_until(is_replaced, HAND_OVER_SECONDS, POLL_SECONDS)
-    if request != Request(id=request.id, **parameters):
-        raise RefusedError(f"another {kind.value} request is still in progress. Try again when it has finished")
+    request = submit_or_join(storage, kind, Request(id=secrets.token_hex(8), **parameters))
     notify_machines(storage)
     waited = 0.0
     while waited < TIMEOUT_SECONDS[kind]:
@@ -189,6 +173,20 @@ def request_and_wait(
         f"no machine responded to the {kind.value} request within {TIMEOUT_SECONDS[kind]:.0f} s. The request"
         " stays queued and runs when a machine is healthy. Check `kube-ha status`"
     )
+
+
+def submit_or_join(storage: ClusterStorage, kind: RequestKind, wanted: Request) -> Request:
+    """Submit `wanted`, and return it or an equal pending request. Raise `RefusedError` if another one is pending."""
+    keys, deadline = SnapshotKeys(storage.uid), time.monotonic() + HAND_OVER_SECONDS
+    while True:
+        request = submit_request(storage, keys.request(kind), wanted)
+        if request == wanted.model_copy(update={"id": request.id}):
+            return request
+        # A machine deletes a request just after it has responded.
+        response = read_response(storage, keys.response(kind))
+        if response is None or response.id != request.id or time.monotonic() > deadline:
+            raise RefusedError(f"another {kind.value} request is still in progress. Try again when it has finished")
+        time.sleep(POLL_SECONDS)
 
 
 def notify_machines(storage: ClusterStorage) -> None:

@@ -25,7 +25,7 @@ class Connections:
     def request(
         self, method: str, path: str, headers: Mapping[str, str], timeout: float, body: str | bytes | None = None
     ) -> tuple[int, bytes]:
-        """Return the status and the content of the response. The request must be idempotent.
+        """Return the status and the content of the response. The request must be safe to send twice.
 
         Raises:
             OSError, http.client.HTTPException: The request failed.

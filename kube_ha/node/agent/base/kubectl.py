@@ -174,7 +174,13 @@ class Kubectl:
         self._request("PATCH", path, {}, {"Content-Type": "application/strategic-merge-patch+json"}, json.dumps(patch))
 
     def write(self, method: str, path: str, content: Mapping[str, Any], **parameters: str) -> dict[str, Any] | None:
-        """Send an object with POST, or a merge patch with PATCH. Return None if not found. Raises `ReadError`."""
+        """Send an object with POST, or a merge patch with PATCH. Return None if not found.
+
+        A request on a broken connection is sent again, so a new object must have a name, not `generateName`.
+
+        Raises:
+            ReadError: The request failed.
+        """
         content_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
         return self._request(
             method, path, parameters, {"Content-Type": content_type}, as_go_json(content), timeout=self._timeout_seconds
