@@ -103,7 +103,7 @@ def is_settled(task: Task, error: str, target: Target) -> bool:
 
 def awaits_a_watch(task: Task, error: str) -> bool:
     """Return whether a task may fail only because a program on the Node has not reconnected to the API server."""
-    # The last API server to stop empties the `kubernetes` Service. kube-proxy refuses connections until it reconnects.
+    # Without the EndpointSlice of `api_endpoint.py`, the last API server to stop empties the `kubernetes` Service.
     uses_service = task.check is Check.API and not task.call[2:]
     return task.check in NEED_A_WATCH or (uses_service and error == "Connection refused")
 

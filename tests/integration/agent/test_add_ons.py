@@ -9,7 +9,7 @@ from kube_ha.node.agent.base.kubectl import Kubectl
 from kube_ha.node.agent.kubernetes import metrics
 from kube_ha.node.agent.kubernetes.addons import apply_objects
 from kube_ha.node.boot.machine import Machine
-from kube_ha.node.kubernetes import local_storage, metrics_server, storage_class
+from kube_ha.node.kubernetes import api_endpoint, local_storage, metrics_server, storage_class
 from kube_ha.node.kubernetes.storage_class import DEFAULT_ANNOTATION, default_class_names
 from tests.support import api_server
 from tests.support.api_server import ApiServer
@@ -130,3 +130,11 @@ def test_user_storage_class_is_kept_and_the_add_on_is_not_installed(api: ApiServ
         apply_objects(api.kubectl, machine)
         assert (storage_classes(api), has_provisioner(api)) == ({name: "rancher.io/local-path"}, False)
     api.kubectl.delete([own])
+
+
+def test_fallback_endpoint_of_the_only_api_server_is_removed_when_the_control_plane_grows(api: ApiServer) -> None:
+    apply_objects(api.kubectl, ON)
+    [endpoint] = api.kubectl.get("endpointslice", api_endpoint.NAME, "--namespace=default")["endpoints"]
+    assert endpoint == {"addresses": [ON.address], "conditions": {"ready": False, "serving": True, "terminating": True}}
+    apply_objects(api.kubectl, with_kubernetes(ON, masters=3))
+    assert api.kubectl.get("endpointslice", api_endpoint.NAME, "--namespace=default") is None

@@ -111,12 +111,18 @@ def test_kubelet_that_exits_is_named_with_its_own_error(stack):
         on_master(stack, "sed -i /KUBELET_EXTRA_ARGS/d /var/lib/kubelet/kubeadm-flags.env")
 
 
+def api_service(stack):
+    return stack.kubectl("get", "service", "kubernetes", "--output=jsonpath={.spec.clusterIP}")
+
+
 def test_rejected_configuration_is_named(stack):
     configuring.edit(stack, apiServer={"extraArgs": {"goaway-chance": 0.5}})
     up = stack.start(*configuring.up_command(stack))
     await_log(stack, "kube-apiserver", "goaway-chance can not be")
     await_cause(stack, "goaway-chance can not be", time.monotonic())
     assert "goaway-chance can not be" in up.communicate()[0]
+    # kube-proxy may not have reconnected to the restarted API server yet.
+    on_master(stack, f"python3 -c 'import socket; socket.create_connection((\"{api_service(stack)}\", 443), 5)'")
     configuring.update(stack, apiServer=None)
 
 

@@ -22,6 +22,7 @@ from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.kubernetes import (
     addons,
+    api_endpoint,
     autoscaler,
     cloud_controller,
     ebs,
@@ -217,6 +218,7 @@ def manifests(machine: Machine) -> list[dict[str, Any]]:
         *network_policies.manifests(machine),
         *monitoring.manifests(machine),
         *watch.manifests(machine),
+        *([api_endpoint.endpoint_slice(machine)] if api_endpoint.is_needed(machine) else ()),
     ]
 
 
@@ -281,6 +283,7 @@ def apply_objects(kubectl: Kubectl, machine: Machine) -> None:
     optional = [add_on.changes(kubectl, machine) for add_on in (metrics, storage, aws_addons)]
     unwanted = [] if network_policies.enforced(machine) else network_policies.objects()
     unwanted += [] if machine.kubernetes.network_probe else watch.objects(machine.kubernetes.dns_domain)
+    unwanted += [] if api_endpoint.is_needed(machine) else [api_endpoint.endpoint_slice(machine)]
     kubectl.apply([*manifests(machine), *chain.from_iterable(to_apply for to_apply, _ in optional)])
     if to_delete := [*unwanted, *chain.from_iterable(to_delete for _, to_delete in optional)]:
         kubectl.delete(to_delete)
