@@ -57,6 +57,19 @@ def test_kubelet_is_restarted_if_its_node_was_deleted(
     assert recorded.mock_calls == [RESTART]
 
 
+def test_restarted_kubelet_gets_more_time_to_register_after_each_restart(
+    context: Context, recorded: Mock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    step, clock, restarts = Addons(), Mock(), []
+    monkeypatch.setattr(addons, "time", clock)
+    for second in range(0, 220, 5):
+        clock.monotonic.return_value = second
+        recorded.reset_mock()
+        assert step._reconcile(context, recorded, [] if second else [node("master-1", providerID=BEFORE)])
+        restarts += [second] * recorded.mock_calls.count(RESTART)
+    assert restarts == [0, 30, 90, 210]
+
+
 def test_node_is_kept_if_the_provider_id_matches_or_is_unset(context: Context) -> None:
     assert not belongs_to_another_machine(node("master-1", providerID=MINE), context.machine.provider_id)
     assert not belongs_to_another_machine(node("master-1", providerID=BEFORE), "")

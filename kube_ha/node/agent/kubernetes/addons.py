@@ -45,6 +45,12 @@ ABSENT_ROUNDS: Final = 4
 """Number of consecutive timeouts while waiting for this machine's Node before the agent restarts the kubelet. A kubelet
 normally registers its Node within seconds.
 """
+REGISTRATION_SECONDS: Final = 30.0
+"""Time that a restarted kubelet gets to register its Node. It doubles with each further restart.
+
+Before the kubelet registers, it spends about 3 s on each container that has just ended.
+"""
+MAX_REGISTRATION_SECONDS: Final = 480.0
 SUBJECT: Final = "node"
 MANAGED_ADDONS: Final = (
     "kube-proxy",
@@ -72,6 +78,7 @@ class Addons(Step):
         self._checked = 0.0
         self._unhealthy_reason: str | None = None
         self._lock: ClusterLock | None = None
+        self._registration_seconds = self._registration_deadline = 0.0
         self._generation = 0
         """The last etcd restore after which the add-ons were checked."""
         self._absent = 0
@@ -86,7 +93,7 @@ class Addons(Step):
         try:
             node = self._own_node(context, kubectl)
             if nodes.belongs_to_another_machine(node, context.machine.provider_id):
-                raise NotYetError(reregister(context, kubectl))
+                raise NotYetError(self._await_registration(reregister(context, kubectl)))
             join_pod_network(context, node)
             mark_control_plane(context, node)
             self._install(context, kubectl)
@@ -117,10 +124,21 @@ class Addons(Step):
         except NotYetError:
             self._absent += 1
             if self._absent % ABSENT_ROUNDS == 0 and kubectl.get("node", context.machine.name) is None:
-                context.log(self.name, register(context))
+                context.log(self.name, self._register(context))
             raise
         self._absent = 0
         return node
+
+    def _register(self, context: Context) -> str:
+        if time.monotonic() < self._registration_deadline:
+            return "waiting for the restarted kubelet to register this machine's Node"
+        return self._await_registration(register(context))
+
+    def _await_registration(self, message: str) -> str:
+        """Start the wait for a kubelet that was just restarted, and return `message`."""
+        seconds = min(2 * self._registration_seconds or REGISTRATION_SECONDS, MAX_REGISTRATION_SECONDS)
+        self._registration_seconds, self._registration_deadline = seconds, time.monotonic() + seconds
+        return message
 
     def tick(self, context: Context) -> str | None:
         interval = CHECK_SECONDS if self._unhealthy_reason is None else UNHEALTHY_CHECK_SECONDS
@@ -145,9 +163,10 @@ class Addons(Step):
         own_node = next((node for node in all_nodes if nodes.name(node) == context.machine.name), None)
         if own_node is None:
             # The Node was deleted manually, or while this machine was unreachable for a long time.
-            return register(context)
+            return self._register(context)
         if nodes.belongs_to_another_machine(own_node, context.machine.provider_id):
-            return reregister(context, kubectl)
+            return self._await_registration(reregister(context, kubectl))
+        self._registration_seconds = self._registration_deadline = 0.0
         join_pod_network(context, own_node)
         mark_control_plane(context, own_node)
         kept = [context.machine.name, *(member.name for member in context.machine.etcd.members)]
