@@ -24,7 +24,7 @@ from kube_ha.hosts.ssh import HostError
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.boot import bundle
 from kube_ha.node.hosts import layout
-from kube_ha.node.hosts.release import STORE_CA, WRAPPING_KEY, Bucket, HostRole, Release
+from kube_ha.node.hosts.release import STORE_CA, WRAPPING_KEY, Bucket, HostRole
 from kube_ha.releases import NEWEST_ETCD
 from kube_ha.settings import host_rules
 from kube_ha.settings.hosts import HostSettings, runs_member
@@ -104,18 +104,19 @@ class ControlPlane(SelfManaged):
             UNKNOWN in text for text in (*self.member_addresses.values(), self.host)
         )
 
-        def release(uid: str, secrets: Mapping[str, str]) -> Release:
+        def release(uid: str, secrets: Mapping[str, str]) -> pulumi.Output[str]:
             cluster = self.describe(uid, self.name, self.host, [self.host.partition(":")[0]])
-            return releases.build(host, cluster, files or (), self.agent.sha256, secrets)
+            built = releases.build(host, cluster, files or (), self.agent.sha256, secrets)
+            return pulumi.Output.secret(built.model_dump_json())
 
-        encoded = pulumi.Output.all(self.pki.uid, self.secrets).apply(lambda values: release(*values).model_dump_json())
+        values = pulumi.Output.all(self.pki.uid, self.secrets)
         sources = {self.agent.sha256: str(self.agent.file), **{file.sha256: str(file.source) for file in files or ()}}
         inputs = {
             "address": host.address,
             "role": str(host.role),
             "etcdDevice": host.etcd_device or "",
             "ssh": pulumi.Output.secret(survey.target(self.settings, host).model_dump_json()),
-            "release": encoded.apply(pulumi.Output.secret) if is_known else unknown(),
+            "release": values.apply(lambda known: release(*known)) if is_known else unknown(),
             # The paths differ between workstations, and a preview may not have the files.
             "sources": unknown() if pulumi.runtime.is_dry_run() else json.dumps(sources),
         }

@@ -1,12 +1,15 @@
 """`HostsControlPlane` under Pulumi's mocks."""
 
 import json
+from unittest.mock import Mock
 
 import pulumi
 import pytest
 
 from kube_ha import testing
 from kube_ha.components.hosts import HostsControlPlane
+from kube_ha.components.hosts.self_managed import releases
+from kube_ha.components.hosts.self_managed.files import Files
 from kube_ha.hosts.fleet import Inventory
 from kube_ha.hosts.ssh import Target
 from kube_ha.node.agent.steps import steps_of
@@ -59,6 +62,15 @@ def test_outputs_reach_the_hosts(result):
     assert Inventory.model_validate_json(reveal(rollout.inputs["inventory"])).roster.members == [
         "192.0.2.100", "192.0.2.101", "192.0.2.102",
     ]  # fmt: skip
+
+
+def test_preview_of_a_running_stack_needs_no_files_of_a_new_version(monkeypatch):
+    monkeypatch.setattr(Files, "get", lambda *_: None)
+    monkeypatch.setattr(releases, "build", build := Mock())
+    # As in a running stack, the cluster's ID and its secrets are known.
+    result = testing.run(lambda: HostsControlPlane("shop", scenario="development", hosts=[host("a")]))
+    assert inputs(result, "a")["address"] == host("a")["address"]
+    build.assert_not_called()
 
 
 def test_each_role_gets_only_its_own_secrets(result):
