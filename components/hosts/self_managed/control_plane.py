@@ -104,10 +104,10 @@ class ControlPlane(SelfManaged):
             UNKNOWN in text for text in (*self.member_addresses.values(), self.host)
         )
 
-        def release(uid: str, secrets: Mapping[str, str]) -> pulumi.Output[str]:
+        def release(values: list[Any]) -> str:
+            uid, secrets = values
             cluster = self.describe(uid, self.name, self.host, [self.host.partition(":")[0]])
-            built = releases.build(host, cluster, files or (), self.agent.sha256, secrets)
-            return pulumi.Output.secret(built.model_dump_json())
+            return releases.build(host, cluster, files or (), self.agent.sha256, secrets).model_dump_json()
 
         values = pulumi.Output.all(self.pki.uid, self.secrets)
         sources = {self.agent.sha256: str(self.agent.file), **{file.sha256: str(file.source) for file in files or ()}}
@@ -116,7 +116,7 @@ class ControlPlane(SelfManaged):
             "role": str(host.role),
             "etcdDevice": host.etcd_device or "",
             "ssh": pulumi.Output.secret(survey.target(self.settings, host).model_dump_json()),
-            "release": values.apply(lambda known: release(*known)) if is_known else unknown(),
+            "release": values.apply(release).apply(pulumi.Output.secret) if is_known else unknown(),
             # The paths differ between workstations, and a preview may not have the files.
             "sources": unknown() if pulumi.runtime.is_dry_run() else json.dumps(sources),
         }

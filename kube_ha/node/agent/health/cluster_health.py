@@ -1,7 +1,8 @@
 """The `cluster-health` step: detect problems that users can cause while every machine is healthy.
 
 The step checks DNS, Services, aggregated APIs and object counts. Each problem becomes a warning that names the cause,
-because a restart or a replacement would not help. An add-on that is down because it was deleted is recreated.
+because a restart or a replacement would not help. An add-on that is down is recreated if it was deleted, and
+moved if its Nodes are unreachable.
 """
 
 from collections import Counter, deque
@@ -11,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from kube_ha.node.agent.base.background import PeriodicStep
 from kube_ha.node.agent.base.kubectl import CACHED, TABLE, Kubectl, ReadError, local_kubectl
-from kube_ha.node.agent.kubernetes import installed_objects, kubeadm_objects, metrics
+from kube_ha.node.agent.kubernetes import installed_objects, kubeadm_objects, metrics, stranded_add_ons
 from kube_ha.node.agent.kubernetes.installed_objects import admin_role_binding
 from kube_ha.node.agent.step import Context
 from kube_ha.node.kubernetes import api_failover, failover
@@ -101,6 +102,8 @@ class ClusterHealth(PeriodicStep):
                 else:
                     context.warnings.pop(subject, None)
             recreate_deleted(context, kubectl, current_problems)
+            for message in stranded_add_ons.move(kubectl, dict(context.watched_nodes or {})):
+                context.log(self.name, message)
 
 
 def check_object_counts(context: Context, kubectl: Kubectl, counts: Mapping[str, deque[int]]) -> None:
