@@ -1,6 +1,6 @@
 """Upgrades, a key rotation and a recovery from the bucket alone, on a development cluster with a worker.
 
-The tests run in order.
+The tests run in order. Each needs the first test, which creates the cluster.
 """
 
 import pytest
@@ -43,6 +43,7 @@ def test_up_with_an_etcd_disk_that_must_be_blank(cluster, backups):
     host.shell("wipefs --all /dev/etcd")
     cluster.up()
     assert host.shell("findmnt --noheadings --output LABEL,SOURCE /var/lib/etcd").split()[-1] == "/dev/etcd"
+    cluster.kubectl("create", "secret", "generic", "login", "--from-literal=password=tea")
     application.deploy(cluster)
     application.assert_connected(cluster)
 
@@ -56,7 +57,6 @@ def test_kubernetes_goes_back_and_forward_by_a_minor_version(cluster):
 
 
 def test_keys_are_rotated(cluster):
-    cluster.kubectl("create", "secret", "generic", "login", "--from-literal=password=tea")
     before = cluster["a"].shell("cat /etc/kubernetes/pki/sa.pub")
     for options in ((), ("--now",), ("--now",)):
         cluster.cli("rotate-keys", "--yes", *options)
