@@ -27,6 +27,7 @@ from kube_ha.node.kubernetes import (
     failover,
     host_configuration,
     kubelet,
+    node_repair,
     repairing,
 )
 from kube_ha.node.kubernetes.kernel import MODULES, SYSCTLS
@@ -432,9 +433,9 @@ WantedBy=multi-user.target
 def register_service(worker: Worker) -> str:
     """Render the unit that restarts the kubelet if its Node is missing, as after an etcd restore or a manual deletion.
 
-    A kubelet registers its Node only at startup.
+    A kubelet registers its Node only at startup. `node_repair.py` reads the Node's pod range from the saved answer.
     """
-    ask = "curl --silent --output /dev/null --write-out %%{http_code} --max-time 10"
+    ask = f"curl --silent --output {node_repair.NODE_FILE} --write-out %%{{http_code}} --max-time 10"
     ask += f" --cacert /etc/kubernetes/pki/ca.crt --cert {CERTIFICATE} https://{worker.endpoint}/api/v1/nodes/%H"
     # Check twice, because a kubelet that has just received its certificate is about to register.
     wait = f'gone() {{ [ "$$({ask})" = 404 ]; }}; until gone && sleep 10 && gone; do sleep 10; done'
@@ -446,6 +447,7 @@ StartLimitIntervalSec=0
 
 [Service]
 Environment=PATH={PATH}
+UMask=077
 ExecStart=/bin/sh -c '{wait}; systemctl restart {kubelet.UNIT}'
 Restart=always
 RestartSec=10

@@ -1,6 +1,6 @@
 """Restore a node's kernel settings, nftables rules and pod bridge after another program has removed or altered them.
 
-A check starts no process, and reads only /proc, two files and netlink. Workers run this file as a program, so it
+A check starts no process, and reads only /proc, a few files and netlink. Workers run this file as a program, so it
 uses only the standard library. Agents import it.
 
     kube-ha-repair SYSCTL=VALUE ...
@@ -9,6 +9,7 @@ uses only the standard library. Agents import it.
 import errno
 import json
 import os
+import re
 import signal
 import socket
 import struct
@@ -17,7 +18,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
-from ipaddress import IPv4Network
+from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 from typing import Final
 
@@ -29,6 +30,12 @@ RULES: Final = "/etc/kube-ha/pods.nft"
 BRIDGE: Final = "cni0"
 CNI_FILES: Final = ("/etc/cni/net.d/10-kube-ha.conflist", "/etc/cni/net.d/10-containerd-net.conflist")
 """The CNI configuration, which the agent writes on a control plane node and containerd writes on a worker."""
+NODE_FILE: Final = "/run/kube-ha-node.json"
+"""A worker's Node object, as the unit that registers a missing Node has last read it."""
+ADDRESSES: Final = "/var/lib/cni/networks/kube-ha"
+"""Folder of the CNI plugin host-local. Each pod address is a file that starts with the ID of the pod's sandbox."""
+SANDBOX_SECONDS: Final = 60.0
+"""Longest time between the assignment of a pod's address and the start of its sandbox."""
 MODULES: Final = {"net.bridge": "br_netfilter", "net.netfilter": "nf_conntrack"}
 """Maps a group of sysctls to the kernel module that provides the group."""
 
@@ -190,6 +197,42 @@ def pod_range(text: str) -> IPv4Network | None:
         return None
 
 
+def assigned_range(root: Path) -> IPv4Network | None:
+    """Return the pod range of a worker's Node, or None if it is not known."""
+    try:
+        return IPv4Network(json.loads((root / NODE_FILE.lstrip("/")).read_bytes())["spec"]["podCIDR"])
+    except (OSError, ValueError, LookupError):
+        return None
+
+
+def stop_pods_outside(own_range: IPv4Network, root: Path) -> Iterator[str]:
+    """Kill the sandbox of each pod with an address from an earlier range, and yield the address.
+
+    The kubelet then starts the pod again with a new address.
+    """
+    for file in (root / ADDRESSES.lstrip("/")).glob("[0-9]*"):
+        # The kubelet may be deleting the pod.
+        with suppress(OSError, ValueError):
+            if IPv4Address(file.name) in own_range or not (sandbox := re.match(r"[0-9a-f]{64}", file.read_text())):
+                continue
+            if kill_container(sandbox[0], root):
+                yield file.name
+            elif time.time() - file.stat().st_mtime < SANDBOX_SECONDS:
+                continue
+            file.unlink()
+
+
+def kill_container(container_id: str, root: Path) -> bool:
+    """Kill the processes in a container's cgroup. Return whether there were any."""
+    is_killed = False
+    for file in (root / "proc").glob("[0-9]*/cgroup"):
+        with suppress(OSError):
+            if container_id in file.read_text(errors="replace"):
+                os.kill(int(file.parent.name), signal.SIGKILL)
+                is_killed = True
+    return is_killed
+
+
 def has_route(network: IPv4Network, device: str) -> bool:
     destination, mask = (f"{struct.unpack('=I', part.packed)[0]:08X}" for part in (network[0], network.netmask))
     routes = map(str.split, Path("/proc/net/route").read_text().splitlines())
@@ -266,8 +309,24 @@ class Node:
     def _keep_pod_network(self) -> None:
         for path in CNI_FILES:
             if own_range := pod_range(self._keep_file(path, pod_range)):
+                own_range = self._follow_node(path, own_range)
                 self._bridge.keep(own_range)
+                for address in stop_pods_outside(own_range, self._root):
+                    self._log(f"restarted the pod {address}, because this node's pod range is now {own_range}")
                 return
+
+    def _follow_node(self, path: str, old_range: IPv4Network) -> IPv4Network:
+        """Put a worker's pod range into its CNI configuration, and return the range.
+
+        A Node gets another range when it registers again, or from a restore. containerd writes the file only once.
+        """
+        if (new_range := assigned_range(self._root) or old_range) != old_range:
+            self._write(path, self._files[path].replace(f'"{old_range}"', f'"{new_range}"'))
+            self._log(f"changed the pod range in {path} from {old_range} to {new_range}")
+            if BRIDGE in links():
+                # The CNI plugin refuses a bridge that has another address.
+                run("ip", "link", "delete", BRIDGE)
+        return new_range
 
     def _keep_file(self, path: str, is_valid: Callable[[str], object]) -> str:
         """Return a file's last valid content, and restore that content if the file is missing or invalid.
@@ -278,13 +337,18 @@ class Node:
         if file.exists() and is_valid(text := file.read_text(errors="replace")):
             self._files[path] = text
         elif path in self._files:
-            file.parent.mkdir(parents=True, exist_ok=True)
-            temporary = file.with_suffix(".restored")
-            temporary.touch(0o600)
-            temporary.write_text(self._files[path])
-            temporary.replace(file)
+            self._write(path, self._files[path])
             self._log(f"restored the file {path}, which was removed or damaged")
         return self._files.get(path, "")
+
+    def _write(self, path: str, text: str) -> None:
+        file = self._root / path.lstrip("/")
+        file.parent.mkdir(parents=True, exist_ok=True)
+        temporary = file.with_suffix(".restored")
+        temporary.touch(0o600)
+        temporary.write_text(text)
+        temporary.replace(file)
+        self._files[path] = text
 
     def _keep_sysctls(self, sysctls: Mapping[str, str]) -> None:
         """Set the sysctls that this kernel has, and load a module again if its sysctls have disappeared."""

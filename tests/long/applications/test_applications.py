@@ -1,9 +1,11 @@
 """A stateless and a stateful application on a local stack survive the loss or replacement of their worker."""
 
+import json
 import time
 import urllib.request
 from collections.abc import Iterator
 from dataclasses import replace
+from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 from typing import Any, Final
 
@@ -54,7 +56,9 @@ def test_applications_survive_the_loss_and_replacement_of_their_worker(stack: St
 
     stack.kubectl("delete", "node", WORKER)
     eventually(lambda: " Ready " in stack.kubectl("get", "node", WORKER), lambda: stack.console(WORKER)[-4000:], 120)
+    eventually(lambda: has_its_new_range(stack), lambda: stack.kubectl("get", "pods", "-A", "--output=wide"), 120)
     wait_for_response(stack)
+    stack.run("bin/kube-ha", "verify", "--stack", stack.name, timeout=600)
 
     before = pod(stack)
     clone.declare(stack.clone, stack.declaration, labels="{disk: fast}")
@@ -166,6 +170,14 @@ def stateful_set() -> dict[str, Any]:
             "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
         },
     }
+
+
+def has_its_new_range(stack: Stack) -> bool:
+    """Return whether the worker's pods have addresses from the range that its Node got when it registered again."""
+    pod_range = IPv4Network(stack.kubectl("get", "node", WORKER, "--output=jsonpath={.spec.podCIDR}"))
+    listed = json.loads(stack.kubectl("get", "pods", "-A", f"--field-selector=spec.nodeName={WORKER}", "--output=json"))
+    addresses = [item["status"].get("podIP") for item in listed["items"] if not item["spec"].get("hostNetwork")]
+    return bool(addresses) and all(address and IPv4Address(address) in pod_range for address in addresses)
 
 
 def wait_for_starts(stack: Stack, count: int, *scope: str) -> float:

@@ -1,6 +1,8 @@
 """The agent restores kernel settings, the CNI configuration and the route to its own pods."""
 
 import json
+import os
+import signal
 import subprocess
 from pathlib import Path
 from unittest.mock import Mock
@@ -11,7 +13,7 @@ from kube_ha.node.agent.kubernetes import pod_network
 from kube_ha.node.agent.machine.network_repair import NetworkRepair
 from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.etcd import etcd
-from kube_ha.node.kubernetes import cni
+from kube_ha.node.kubernetes import cni, node_repair
 from tests.support.agent.recorded import cloud_of, only_master
 
 OWN_PODS = "10.244.1.0/24"
@@ -79,3 +81,49 @@ def test_lost_route_to_the_nodes_own_pods_is_restored_and_logged(context: Contex
     pod_network.configure(context, OWN_PODS)
     assert OWN_PODS in context.cloud.routes()
     assert "restored the route" in log.call_args.args[1]
+
+
+@pytest.fixture
+def worker(tmp_path: Path, log: Mock, run: Mock, monkeypatch: pytest.MonkeyPatch) -> node_repair.Node:
+    create(tmp_path / node_repair.CNI_FILES[1].lstrip("/"), json.dumps(cni.render(OWN_PODS, "10.244.0.0/16")))
+    monkeypatch.setattr(node_repair, "links", lambda: {cni.BRIDGE: {}})
+    monkeypatch.setattr(node_repair.Bridge, "keep", Mock())
+    return node_repair.Node(log, tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("answer", "pod_range"),
+    [
+        ('{"spec": {"podCIDR": "10.244.2.0/24"}}', "10.244.2.0/24"),
+        ('{"spec": {"podCIDR": "10.244.1.0/24"}}', OWN_PODS),
+        ('{"spec": {}}', OWN_PODS),
+        ('{"kind": "Status", "code": 404}', OWN_PODS),
+        ('{"spec": {"podCIDR": "10.244.2', OWN_PODS),
+    ],
+)
+def test_worker_follows_the_pod_range_of_its_node(
+    answer: str, pod_range: str, worker: node_repair.Node, tmp_path: Path, run: Mock
+) -> None:
+    create(tmp_path / node_repair.NODE_FILE.lstrip("/"), answer)
+    assert (worker.repair({}), worker.repair({})) == ("", "")
+    written = (tmp_path / node_repair.CNI_FILES[1].lstrip("/")).read_text()
+    assert json.loads(written) == cni.render(pod_range, "10.244.0.0/16")
+    deletions = [("ip", "link", "delete", cni.BRIDGE)] * (pod_range != OWN_PODS)
+    assert [call.args[0] for call in run.call_args_list] == deletions
+
+
+def test_only_pods_with_addresses_from_an_earlier_range_are_restarted(
+    worker: node_repair.Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(os, "kill", kill := Mock())
+    folder = tmp_path / node_repair.ADDRESSES.lstrip("/")
+    current, old, starting, ended, unwritten = "10.244.1.2", "10.244.0.2", "10.244.0.3", "10.244.0.4", "10.244.0.5"
+    for letter, address in zip("abcd", (current, old, starting, ended), strict=True):
+        create(folder / address, f"{letter * 64}\r\neth0")
+    create(folder / unwritten)
+    os.utime(folder / ended, (0, 0))
+    for process, letter in ((10, "a"), (11, "b")):
+        create(tmp_path / f"proc/{process}/cgroup", f"0::/kubepods.slice/cri-containerd-{letter * 64}.scope\n")
+    assert (worker.repair({}), worker.repair({})) == ("", "")
+    assert [call.args for call in kill.call_args_list] == [(11, signal.SIGKILL)]
+    assert {file.name for file in folder.iterdir()} == {current, starting, unwritten}

@@ -100,3 +100,18 @@ def test_add_ons_are_checked_once_as_soon_as_the_api_is_back_from_a_restore(
     step.tick(context)
     step.tick(context)
     assert reconcile.call_count == 1
+
+
+def test_a_new_pod_range_is_configured_at_once(
+    context: Context, recorded: Mock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    step, reconcile, checks = Addons(), Mock(return_value=None), []
+    monkeypatch.setattr(addons, "local_kubectl", lambda context: recorded)
+    monkeypatch.setattr(addons, "control_plane_nodes", lambda *_: [])
+    monkeypatch.setattr(addons, "time", Mock(monotonic=lambda: 1.0))
+    monkeypatch.setattr(step, "_reconcile", reconcile)
+    for spec in ({}, {"podCIDR": "10.244.0.0/24"}, {}, {"podCIDR": "10.244.2.0/24"}, {"podCIDR": "10.244.2.0/24"}):
+        context.watched_nodes = {"master-1": {"spec": spec}}
+        step.tick(context)
+        checks.append(reconcile.call_count)
+    assert checks == [0, 1, 1, 2, 2]

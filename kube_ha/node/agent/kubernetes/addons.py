@@ -81,6 +81,8 @@ class Addons(Step):
         self._registration_seconds = self._registration_deadline = 0.0
         self._generation = 0
         """The last etcd restore after which the add-ons were checked."""
+        self._pod_range: str | None = None
+        """The pod range that this machine's Node had at the last check."""
         self._absent = 0
         """Number of consecutive timeouts while waiting for this machine's Node to register."""
 
@@ -94,6 +96,7 @@ class Addons(Step):
             node = self._own_node(context, kubectl)
             if nodes.belongs_to_another_machine(node, context.machine.provider_id):
                 raise NotYetError(self._await_registration(reregister(context, kubectl)))
+            self._pod_range = nodes.pod_cidr(node)
             join_pod_network(context, node)
             mark_control_plane(context, node)
             self._install(context, kubectl)
@@ -146,8 +149,11 @@ class Addons(Step):
             self._generation != context.restored_generation
             and not_ready(context.machine.address, context.paths.authority) is None
         )
-        if is_restored or time.monotonic() - self._checked > interval:
-            self._checked = time.monotonic()
+        # A Node that registers again gets a new range. Until the next check, its pods get addresses that do not work.
+        own_node = (context.watched_nodes or {}).get(context.machine.name)
+        pod_range = (nodes.pod_cidr(own_node) if own_node else None) or self._pod_range
+        if is_restored or pod_range != self._pod_range or time.monotonic() - self._checked > interval:
+            self._checked, self._pod_range = time.monotonic(), pod_range
             if is_restored:
                 self._generation = context.restored_generation
             kubectl = local_kubectl(context)

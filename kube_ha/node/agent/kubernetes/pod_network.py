@@ -24,7 +24,7 @@ def configure(context: Context, node_cidr: str) -> None:
     if write(conflist, json.dumps(cni.render(node_cidr, pod_cidr, mtu), indent=2).encode()):
         context.log(SUBJECT, f"wrote {cni.CONFIGURATION} for the pod range {node_cidr}")
     if old_range and str(old_range) != node_cidr:
-        # The bridge would keep its old address next to the new one, and pods could get either as their gateway.
+        # The CNI plugin refuses a bridge that has another address. `node_repair.py` restarts the old range's pods.
         subprocess.run(["ip", "link", "delete", cni.BRIDGE], check=False, capture_output=True)
     # An overlay needs no routes in the cloud.
     is_lost = context.booted and mtu is None and not context.cloud.routes().get(node_cidr)
