@@ -1,5 +1,10 @@
-"""Print one line instead of a traceback on Ctrl-C, even while Python is still importing modules."""
+"""Print one line instead of a traceback on Ctrl-C, even while Python is still importing modules.
 
+Print nothing if the reader of standard output has ended, as in `kube-ha logs master-1 | head`.
+"""
+
+import os
+import select
 import sys
 from types import TracebackType
 
@@ -11,7 +16,16 @@ def install_interrupt_hook() -> None:
     def hook(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
         if issubclass(kind, KeyboardInterrupt):
             print("\ninterrupted", file=sys.stderr)
+        elif issubclass(kind, BrokenPipeError) and has_lost_its_reader(sys.stdout.fileno()):
+            # Python flushes standard output once more when it exits.
+            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         else:
             previous_hook(kind, error, trace)
 
     sys.excepthook = hook
+
+
+def has_lost_its_reader(descriptor: int) -> bool:
+    poll = select.poll()
+    poll.register(descriptor, select.POLLOUT)
+    return any(events & (select.POLLERR | select.POLLHUP) for _, events in poll.poll(0))
