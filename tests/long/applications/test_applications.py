@@ -54,9 +54,11 @@ def test_applications_survive_the_loss_and_replacement_of_their_worker(stack: St
     wait_for_starts(stack, 2)
     assert stack.machines()[WORKER].incarnation == 2
 
+    old_range = pod_range(stack)
     stack.kubectl("delete", "node", WORKER)
     eventually(lambda: " Ready " in stack.kubectl("get", "node", WORKER), lambda: stack.console(WORKER)[-4000:], 120)
     eventually(lambda: has_its_new_range(stack), lambda: stack.kubectl("get", "pods", "-A", "--output=wide"), 120)
+    assert pod_range(stack) != old_range
     wait_for_response(stack)
     stack.run("bin/kube-ha", "verify", "--stack", stack.name, timeout=600)
 
@@ -172,12 +174,16 @@ def stateful_set() -> dict[str, Any]:
     }
 
 
+def pod_range(stack: Stack) -> IPv4Network:
+    return IPv4Network(stack.kubectl("get", "node", WORKER, "--output=jsonpath={.spec.podCIDR}"))
+
+
 def has_its_new_range(stack: Stack) -> bool:
     """Return whether the worker's pods have addresses from the range that its Node got when it registered again."""
-    pod_range = IPv4Network(stack.kubectl("get", "node", WORKER, "--output=jsonpath={.spec.podCIDR}"))
+    new_range = pod_range(stack)
     listed = json.loads(stack.kubectl("get", "pods", "-A", f"--field-selector=spec.nodeName={WORKER}", "--output=json"))
     addresses = [item["status"].get("podIP") for item in listed["items"] if not item["spec"].get("hostNetwork")]
-    return bool(addresses) and all(address and IPv4Address(address) in pod_range for address in addresses)
+    return bool(addresses) and all(address and IPv4Address(address) in new_range for address in addresses)
 
 
 def wait_for_starts(stack: Stack, count: int, *scope: str) -> float:
