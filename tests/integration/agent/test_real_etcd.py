@@ -15,7 +15,7 @@ from kube_ha.node.agent.base.sock_diag import Connection
 from kube_ha.node.agent.etcd import slow_disk, slow_link, slow_member
 from kube_ha.node.agent.etcd.etcdctl import Etcdctl, EtcdctlError
 from kube_ha.node.agent.etcd.folders import Folders
-from kube_ha.node.agent.etcd.hand_over import hand_over
+from kube_ha.node.agent.etcd.hand_over import hand_over, has_exited
 from kube_ha.node.agent.etcd.member import cluster, joining
 from kube_ha.node.agent.etcd.slow_disk import Watch, fetch_member_metrics
 from kube_ha.node.agent.etcd.slow_member import SlowMember
@@ -157,6 +157,7 @@ def test_leadership_is_transferred_to_a_running_member(formed: World) -> None:
     leader = leader_of(formed).name
     first, second = (name for name in endpoints if name != leader)
     formed.kill(first)
+    assert [member.name for member in formed.members if has_exited(member.address)] == [first]
     assert hand_over(etcdctl, endpoints[leader]) == f"{second} is the new leader"
     assert hand_over(etcdctl, endpoints[leader]) == "not the leader"
 

@@ -7,12 +7,17 @@ must finish in well under a second, so it uses only the standard library.
 """
 
 import json
+import socket
 import sys
 import urllib.request
+from contextlib import suppress
 from pathlib import Path
+from typing import Final
 from urllib.parse import urlsplit
 
 from kube_ha.node.agent.etcd.etcdctl import Etcdctl, EtcdctlError
+
+METRICS_PORT: Final = 2381
 
 
 def hand_over(etcdctl: Etcdctl, endpoint: str) -> str:
@@ -39,15 +44,27 @@ def hand_over(etcdctl: Etcdctl, endpoint: str) -> str:
 
 def _alive(host: str) -> bool:
     try:
-        with urllib.request.urlopen(f"http://{host}:2381/livez", timeout=0.5) as response:
+        with urllib.request.urlopen(f"http://{host}:{METRICS_PORT}/livez", timeout=0.5) as response:
             return bool(response.status == 200)
     except OSError:
         return False
 
 
+def has_exited(host: str) -> bool:
+    """Return whether the member refuses connections, as after a kill. etcdctl would wait for its whole timeout."""
+    with suppress(OSError):
+        try:
+            socket.create_connection((host, METRICS_PORT), 0.5).close()
+        except ConnectionRefusedError:
+            return True
+    return False
+
+
 def main(binary: str, folder: str) -> None:
     files = Path(folder)
     endpoint = json.loads((files / "etcd.json").read_text())["advertise-client-urls"]
+    if has_exited(urlsplit(endpoint).hostname or ""):
+        return
     etcdctl = Etcdctl(Path(binary), files / "client-ca.crt", files / "client.crt", files / "client.key")
     try:
         sys.stdout.write(f"leadership: {hand_over(etcdctl, endpoint)}\n")
