@@ -78,6 +78,8 @@ def etcd_probe_pod() -> dict[str, Any]:
 
 def convert(machines: Sequence[MachineView], api: Api) -> None:
     """Convert the machines, and wait until all pods are ready."""
+    # The application checks of an earlier row do not wait for their volume's deletion, which needs the provisioner.
+    wait_until_empty(lambda: api.call("GET", "/api/v1/persistentvolumes")["items"], TIMEOUT_SECONDS, 1)
     for machine in machines:
         stop_units(machine, kept=(*KEPT_UNITS, local_proxy.UNIT))
     delete_add_ons(api)
