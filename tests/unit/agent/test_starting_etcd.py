@@ -80,3 +80,19 @@ def test_only_a_member_with_data_waits_for_its_turn(
         folders.prepare(DATA)
     member(tmp_path, begin).start(DATA, STATIC, "", existing=True)
     assert done == (["waited", "started"] if with_log else ["started"])
+
+
+def test_restored_member_reads_its_configuration_before_the_corruption_check_is_turned_on_again(
+    tmp_path: Path, folders: Folders
+) -> None:
+    write_log(folders)
+    etcd, read = member(tmp_path, lambda: None), []
+
+    def is_running(_: str) -> bool:
+        read.append("InitialCorruptCheck=false" in etcd.files.configuration.read_text())
+        return len(read) == 2
+
+    etcd.fetch_health = is_running
+    etcd.start(DATA, STATIC, "", existing=False)
+    assert read == [True, True]
+    assert "InitialCorruptCheck=true" in etcd.files.configuration.read_text()

@@ -27,6 +27,7 @@ from kube_ha.node.etcd.etcd import UNIT, Files, Start, client_url, configuration
 from kube_ha.node.etcd.membership import Data, Quorum, Voter
 from kube_ha.node.etcd.record import RestoreOrder, Static
 from kube_ha.node.messages import describe_error
+from kube_ha.node.waiting import wait_until
 
 WAL_TIMEOUT_SECONDS: Final = 30.0
 """Time to wait for a new etcd member to create its write-ahead log. It includes time to fetch the member list first."""
@@ -148,6 +149,9 @@ class EtcdCluster:
             self._await_turn()
         self.services.start(UNIT, wait=False)
         self._await_log(data)
+        if has_log and not check_corruption:
+            # etcd must have read its configuration. Otherwise all members would wait 5 s for each other's check.
+            wait_until(lambda: self.fetch_health(metrics_url(self.me.address, LIVENESS_PATH)), TURN_SECONDS, 0.1)
         self._configure(Start.with_log(path))
 
     def reconfigure(self) -> bool:
