@@ -435,7 +435,8 @@ def register_service(worker: Worker) -> str:
 
     A kubelet registers its Node only at startup. `node_repair.py` reads the Node's pod range from the saved answer.
     """
-    ask = f"curl --silent --output {node_repair.NODE_FILE} --write-out %%{{http_code}} --max-time 10"
+    # The options are short, because EC2's limit on user data leaves no room.
+    ask = f"curl -so {node_repair.NODE_FILE} -w %%{{http_code}} -m 10"
     ask += f" --cacert /etc/kubernetes/pki/ca.crt --cert {CERTIFICATE} https://{worker.endpoint}/api/v1/nodes/%H"
     # Check twice, because a kubelet that has just received its certificate is about to register.
     wait = f'gone() {{ [ "$$({ask})" = 404 ]; }}; until gone && sleep 10 && gone; do sleep 10; done'
@@ -447,7 +448,6 @@ StartLimitIntervalSec=0
 
 [Service]
 Environment=PATH={PATH}
-UMask=077
 ExecStart=/bin/sh -c '{wait}; systemctl restart {kubelet.UNIT}'
 Restart=always
 RestartSec=10
