@@ -6,7 +6,7 @@ import threading
 import time
 import zlib
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from types import TracebackType
 from typing import Final, Protocol, Self
 
@@ -20,6 +20,8 @@ from kube_ha.toolchain.environment import no_proxy_variables
 FIRST_PORT: Final = 16443
 PORTS: Final = 1000
 
+QUICK_SECONDS: Final = 0.3
+"""Time for a direct connection to an API server that needed a tunnel last time. Most firewalls do not answer."""
 OPENING_SECONDS: Final = 30.0
 CHECK_INTERVAL_SECONDS: Final = 5.0
 """Interval between health checks of a tunnel. The checks also prevent an idle timeout."""
@@ -68,17 +70,24 @@ def open_kubeconfig(engine: Engine) -> Iterator[str]:
     Raises:
         RefusedError: The API is unreachable, or kubectl's credential plugin is missing.
     """
-    text = kubeconfig.admin_kubeconfig(engine)
+    known = kubeconfig.behind_tunnel(engine)
+    text = known or kubeconfig.admin_kubeconfig(engine)
     local = is_local(engine)
     if not local and (hint := kubeconfig.missing_plugin_hint(text)):
         raise RefusedError(hint)
-    if local or kubeconfig.is_api_reachable(text):
-        # The API is reachable directly. kubectl would use the shell's proxy, which may not reach a private address.
-        os.environ.update(no_proxy_variables(os.environ, [kubeconfig.endpoint(text)[0]]))
-        yield text
-        return
-    with Tunnel(text, forwarding(engine, text), preferred_port(engine.cluster)) as tunnel:
-        yield tunnel.kubeconfig
+    with ExitStack() as stack:
+        tunnel = None
+        if not local and not kubeconfig.is_api_reachable(text, QUICK_SECONDS if known else kubeconfig.TIMEOUT_SECONDS):
+            try:
+                tunnel = stack.enter_context(Tunnel(text, forwarding(engine, text), preferred_port(engine.cluster)))
+            except RefusedError:
+                # The workstation may have joined a slow VPN since then.
+                if not (known and kubeconfig.is_api_reachable(text)):
+                    raise
+        if tunnel is None:
+            # kubectl would use the shell's proxy, which may not reach a private address.
+            os.environ.update(no_proxy_variables(os.environ, [kubeconfig.endpoint(text)[0]]))
+        yield tunnel.kubeconfig if tunnel else text
 
 
 @contextmanager

@@ -26,7 +26,7 @@ def connect(engine: Engine) -> int:
     console.print(f"connecting to the API of {engine.cluster} …")
     try:
         with tunnel:
-            kubeconfig.write_private(path, tunnel.kubeconfig)
+            kubeconfig.save_reachable(engine, path, text, tunnel.kubeconfig)
             print_info(f"In another terminal:\n{usage}\nPress Ctrl-C to close the tunnel.")
             threading.Event().wait()
     except KeyboardInterrupt:

@@ -52,6 +52,27 @@ def save(engine: Engine, path: Path) -> None:
     write_private(digest_path(path), digest(engine, text))
 
 
+def save_reachable(engine: Engine, path: Path, text: str, working: str) -> None:
+    """Save the kubeconfig that works from here. If it differs from the stack's `text`, record the need for a tunnel."""
+    write_private(path, working)
+    if working != text:
+        write_private(digest_path(path), f"{digest(engine, working)} {cluster_entry(yaml.safe_load(text))['server']}")
+
+
+def behind_tunnel(engine: Engine) -> str | None:
+    """Return the stack's kubeconfig if the last `up` or `connect` needed a tunnel, and the file is still current."""
+    if not stack_outputs(engine.resources()).get("kubeconfig"):
+        return None
+    with suppress(OSError, ValueError):
+        path = kubeconfig_path(engine.stack, engine.cluster)
+        saved, (checksum, server) = path.read_text(), digest_path(path).read_text().split()
+        if checksum == digest(engine, saved):
+            document = yaml.safe_load(saved)
+            cluster_entry(document)["server"] = server
+            return yaml.safe_dump(document, sort_keys=False)
+    return None
+
+
 def digest(engine: Engine, text: str) -> str:
     """Return a hash of a kubeconfig and of the encrypted output. It changes with an update, and with an edit."""
     encrypted = stack_outputs(engine.resources()).get("kubeconfig")
@@ -81,7 +102,7 @@ def via_local_port(kubeconfig: str, port: int) -> str:
     return yaml.safe_dump(document, sort_keys=False)
 
 
-def is_api_reachable(kubeconfig: str) -> bool:
+def is_api_reachable(kubeconfig: str, seconds: float = TIMEOUT_SECONDS) -> bool:
     """Return whether a TLS handshake with the kubeconfig's API server succeeds.
 
     The certificate is verified, so an unrelated server at the same address gives False.
@@ -91,7 +112,7 @@ def is_api_reachable(kubeconfig: str) -> bool:
     ca_bundle = ca_certificates(kubeconfig).decode() or None
     try:
         with (
-            socket.create_connection((host, port), TIMEOUT_SECONDS) as tcp_socket,
+            socket.create_connection((host, port), seconds) as tcp_socket,
             cluster_tls.client_context(ca_bundle).wrap_socket(
                 tcp_socket, server_hostname=entry.get("tls-server-name", host)
             ),

@@ -28,7 +28,7 @@ from kube_ha.cli.api_access import describe_nodes, explain_remote_kubectl, open_
 from kube_ha.cli.azure import node_identities
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine, EngineError
-from kube_ha.cli.kubeconfig import endpoint, kubeconfig_path, write_private
+from kube_ha.cli.kubeconfig import endpoint, kubeconfig_path
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.upgrade_state import require_first_step_done
@@ -185,7 +185,7 @@ def show_nodes(engine: Engine, path: Path) -> tuple[bool, int]:
     text = path.read_text()
     try:
         with open_kubeconfig(engine) as working_config:
-            write_private(path, working_config)
+            kubeconfig.save_reachable(engine, path, text, working_config)
             if endpoint(working_config)[0].endswith(DNS_ENDPOINT):
                 console.print("access      through GKE's DNS endpoint, controlled by IAM\n")
             nodes = subprocess.run([binary("kubectl"), "--kubeconfig", path, "get", "nodes"], check=False)

@@ -1,11 +1,15 @@
 """The state and the kubeconfig are read without Pulumi only if the result is certain."""
 
 import json
+from contextlib import nullcontext
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from kube_ha.cli import file_backend, kubeconfig, unchanged
+from kube_ha.cli import api_access, file_backend, kubeconfig, unchanged
+from kube_ha.cli.refused import RefusedError
+from kube_ha.control_plane.kubeconfig import render
 from tests.support.cli.engines import DeployedEngine, resource
 
 CHECKPOINT = json.dumps({"version": 3, "checkpoint": {"latest": {"resources": []}}})
@@ -67,6 +71,41 @@ def test_kubeconfig_is_decrypted_only_after_an_update_or_an_edit(tmp_path: Path,
     kubeconfig.save(engine, path)
     path.write_text("edited")
     assert read_twice() == ({"rotated"}, 2)
+
+
+def test_a_stack_that_needed_a_tunnel_opens_it_without_decrypting_or_waiting(tmp_path: Path, monkeypatch) -> None:
+    engine, waits, network = EncryptingEngine(), [], SimpleNamespace(latency=60.0, has_tunnel=True)
+
+    def tunnel(text, *_):
+        if not network.has_tunnel:
+            raise RefusedError("no tunnel")
+        return nullcontext(SimpleNamespace(kubeconfig=kubeconfig.via_local_port(text, 16443)))
+
+    def access():
+        waits.clear()
+        before = len(engine.commands)
+        with api_access.open_kubeconfig(engine) as text:
+            return kubeconfig.endpoint(text)[0], sum(waits), engine.commands[before:]
+
+    monkeypatch.setattr("kube_ha.toolchain.environment.state", lambda: tmp_path)
+    monkeypatch.setattr("os.environ", {})
+    monkeypatch.setattr(kubeconfig, "is_api_reachable", lambda _, s=3.0: waits.append(s) or network.latency < s)
+    monkeypatch.setattr(api_access, "Tunnel", tunnel)
+    monkeypatch.setattr(api_access, "forwarding", lambda *_: None)
+    monkeypatch.setattr(api_access, "preferred_port", lambda _: 16443)
+    monkeypatch.setattr(api_access, "is_local", lambda _: False)
+    engine.update(text := render("s", "https://10.0.0.1:6443", "Q0E=", {}))
+    assert access() == ("127.0.0.1", 3.0, ["decrypt"])
+    path = kubeconfig.kubeconfig_path(engine.stack)
+    kubeconfig.save_reachable(engine, path, text, kubeconfig.via_local_port(text, 16443))
+    assert access() == ("127.0.0.1", 0.3, [])
+    assert kubeconfig.admin_kubeconfig(engine) == text
+    network.latency = 0.1
+    assert access() == ("10.0.0.1", 0.3, [])
+    network.latency, network.has_tunnel = 1.0, False
+    assert access() == ("10.0.0.1", 3.3, [])
+    engine.update(render("s", "https://10.0.0.2:6443", "Q0E=", {}))
+    assert access() == ("10.0.0.2", 3.0, ["decrypt"])
 
 
 @pytest.mark.parametrize(

@@ -58,7 +58,7 @@ def engine(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Any:
         monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine: None)
     monkeypatch.setattr("kube_ha.cli.up.check_policies", lambda engine: Plan())
     monkeypatch.setattr("kube_ha.cli.up.kubeconfig_path", lambda stack: tmp_path / stack)
-    monkeypatch.setattr(kubeconfig, "is_api_reachable", lambda text: False)
+    monkeypatch.setattr(kubeconfig, "is_api_reachable", lambda *_: False)
     return FakeAksEngine()
 
 

@@ -14,7 +14,7 @@ CLUSTER = f"/subscriptions/{SUBSCRIPTION}{PATH}"
 
 
 def test_pools_are_cordoned_together_and_drained_until_they_are_empty(az, monkeypatch, tmp_path):
-    monkeypatch.setattr(kubeconfig, "is_api_reachable", lambda _: False)
+    monkeypatch.setattr(kubeconfig, "is_api_reachable", lambda *_: False)
     monkeypatch.setattr("time.sleep", lambda _: None)
     # The second call, which is the first drain, times out.
     calls = az(f"""echo "{{\\"exitCode\\": $(($(wc -l < {tmp_path}/az.log) == 2)), \\"logs\\": \\"\\"}}" """)

@@ -23,7 +23,7 @@ def test_dns_endpoint_is_verified_with_the_system_cas(monkeypatch: pytest.Monkey
 
 
 def test_missing_auth_plugin_error_includes_the_install_command(monkeypatch: pytest.MonkeyPatch) -> None:
-    engine = SimpleNamespace(stack="prod-gke")
+    engine = SimpleNamespace(stack="prod-gke", resources=list)
     monkeypatch.setattr(kubeconfig, "admin_kubeconfig", lambda _: KUBECONFIG)
     monkeypatch.setattr(api_access, "is_local", lambda _: False)
     monkeypatch.setattr(kubeconfig.shutil, "which", lambda _: None)
