@@ -2,8 +2,9 @@
 
 import pytest
 
+from kube_ha.node.health import NODE_SILENT_SECONDS
 from tests.support.machines.clone import PRODUCTION
-from tests.support.machines.configuring import edit, flags, nodes, restarted_for, up_command, update
+from tests.support.machines.configuring import edit, flags, nodes, processes, restarted_for, up_command, update
 from tests.support.machines.stack import UP_SECONDS, Stack, eventually
 from tests.support.machines.steady_writer import PAUSE_SECONDS, writing
 
@@ -78,3 +79,32 @@ def test_a_machine_that_boots_after_a_rejection_gets_the_working_settings(stack)
     assert {"--max-requests-inflight=800", "--goaway-chance=0.001"} <= set(flags(stack, "master-2"))
     assert restarted_for(stack, "master-2") == tried
     assert "rejected the new settings" in stack.machines()["master-2"].message
+
+
+def test_a_node_stays_ready_while_its_api_server_starts_slowly(stack):
+    def ready_since():
+        query = '{.items[*].status.conditions[?(@.type=="Ready")].lastTransitionTime}'
+        return stack.kubectl("get", "nodes", f"--output=jsonpath={query}")
+
+    def freeze_new_api_server():
+        for node in names:
+            pid, words = processes(stack, node).get("kube-apiserver", ("", []))
+            if "--goaway-chance=0.002" in words:
+                stack.injector.run(
+                    node,
+                    "sh",
+                    "-c",
+                    f"kill -STOP {pid}; sleep {NODE_SILENT_SECONDS + 10}; kill -CONT {pid}",
+                    timeout=60,
+                )
+                return True
+        return False
+
+    stack.wait_for_redundancy()
+    names, before = nodes(stack), ready_since()
+    edit(stack, apiServer={"extraArgs": {**WORKING, "goaway-chance": 0.002}})
+    process = stack.start(*up_command(stack))
+    eventually(freeze_new_api_server, stack.problems, 300)
+    output, _ = process.communicate(timeout=UP_SECONDS)
+    assert process.returncode == 0, output
+    assert ready_since() == before

@@ -15,7 +15,10 @@ PART = Part.SCHEDULER
 
 
 class Kubelet:
-    """Stops the pod one second after its manifest is removed, and deletes the pod's directory a second later."""
+    """Stops the pod one second after its manifest is removed, and deletes the pod's directory a second later.
+
+    It reserves the pod's name for another half second.
+    """
 
     def __init__(self, context, monkeypatch):
         root, self.seconds, self.stopping_since = context.paths.root, 0.0, None
@@ -36,7 +39,7 @@ class Kubelet:
 
     def sleep(self, seconds):
         content = self.manifest.read_text() if self.manifest.exists() else None
-        self.seen.append((content, self.folder.exists()))
+        self.seen.append((content, not self.has_stopped_for(2.5)))
         if content != "old" and self.stopping_since is None:
             self.stopping_since = self.seconds
         self.seconds += seconds

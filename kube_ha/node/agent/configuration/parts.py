@@ -3,17 +3,18 @@
 import re
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from kube_ha.node.agent.base.files import write
-from kube_ha.node.agent.base.kubectl import KubectlError, local_kubectl
+from kube_ha.node.agent.base.kubectl import ReadError, local_kubectl
 from kube_ha.node.agent.configuration import leadership
 from kube_ha.node.agent.etcd.cluster import responds_ok
 from kube_ha.node.agent.etcd.member import cluster
 from kube_ha.node.agent.etcd.metrics_page import fetch
 from kube_ha.node.agent.health.component_checks import check_controller
-from kube_ha.node.agent.kubernetes import phases
+from kube_ha.node.agent.kubernetes import node_lease, phases
 from kube_ha.node.agent.kubernetes.api_server import not_ready
 from kube_ha.node.agent.kubernetes.leaders import lease_write_error
 from kube_ha.node.agent.kubernetes.leases import UNRELEASED_LEASES, release_lease
@@ -32,10 +33,15 @@ HAND_OVER_SECONDS: Final = 5.0
 """Time for other nodes to take this node's Leases. They try every 4.4 s or sooner. The API server serves for 7 s."""
 CLEANUP_SECONDS: Final = 8.0
 """Longest wait for the kubelet to delete a stopped pod, which it does every 2 s."""
+RELEASE_SECONDS: Final = 0.75
+"""Time for which the kubelet may still reserve a pod's name after it has deleted the pod's directory. The kubelet looks
+for the pod's volumes every 0.3 s, and then deletes its cgroup.
+"""
 LEADING_SECONDS: Final = 15.0
 """Time for which a new controller manager must survive as the leader. It starts its controllers within this time."""
 QUOTA_SHARE: Final = 0.9
 """Largest share of a new etcd quota that the database may already use."""
+ACCESS_REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
 
 Check = Callable[[], str | None]
 
@@ -50,6 +56,9 @@ def apply(context: Context, part: Part, /, *, testing: bool) -> str | None:
             # The API server reloads its certificate.
             phases.reissue_serving_certificate(context)
             return None
+        case Part.API_SERVER:
+            with node_lease.renewed(context):
+                return _replace_static_pod(context, part, testing=testing)
         case _:
             return _replace_static_pod(context, part, testing=testing)
 
@@ -93,6 +102,7 @@ def _replace_static_pod(context: Context, part: Part, *, testing: bool) -> str |
         if stopped is None and part in UNRELEASED_LEASES:
             release_lease(UNRELEASED_LEASES[part])
         wait_until(pod.is_old_pod_gone, CLEANUP_SECONDS, POLL_SECONDS)
+        time.sleep(RELEASE_SECONDS)
     finally:
         write(path, manifest)
     pod.fails_on_exit = testing
@@ -121,21 +131,23 @@ def _replace_static_pod(context: Context, part: Part, *, testing: bool) -> str |
 def _api_requests(context: Context) -> list[Check]:
     """Return checks of what a ready API server can still refuse: writes, and the access of nodes and controllers."""
 
-    def access(user: str, *request: str) -> Check:
+    def access(user: str, groups: list[str], **request: str) -> Check:
+        spec = {"user": user, "groups": [*groups, "system:authenticated"], "resourceAttributes": request}
+
         def check() -> str | None:
-            try:
-                local_kubectl(context, 5)("auth", "can-i", f"--as={user}", *request)
-            except KubectlError:
-                return f"{user} would lose its access to the API. Keep the Node and RBAC authorizers in force"
-            return None
+            with suppress(ReadError):
+                review = local_kubectl(context, 5).write("POST", ACCESS_REVIEWS, {"spec": spec})
+                if review and review["status"].get("allowed"):
+                    return None
+            return f"{user} would lose its access to the API. Keep the Node and RBAC authorizers in force"
 
         return check
 
     name = context.machine.name
     return [
         lambda: lease_write_error(context),
-        access(f"system:node:{name}", "get", f"nodes/{name}", "--as-group=system:nodes"),
-        access("system:kube-scheduler", "list", "nodes"),
+        access(f"system:node:{name}", ["system:nodes"], verb="get", resource="nodes", name=name),
+        access("system:kube-scheduler", [], verb="list", resource="nodes"),
     ]
 
 
