@@ -52,7 +52,7 @@ def install_tools(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = Tru
     steps = [*plan, *then]
     positions = {name: position(steps, index) for index, name in enumerate(steps)}
     with store.lock(print_waiting) if plan or not host_is_ready else nullcontext():
-        installed = [installer.install(item, positions.get(item.name, "")) for item in tools]
+        installed = [found or installer.install(item, positions.get(item.name, "")) for item, found in present]
         if any(map(is_engine_built_from_source, installed)):
             from kube_ha.offline.plugins import python_host  # noqa: PLC0415 - optional package
 
