@@ -8,8 +8,6 @@ from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cached_property
-from pathlib import Path
-from typing import Any, Final
 
 from pydantic import ValidationError
 
@@ -22,16 +20,10 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.stack_state import control_plane_inputs, is_managed
 from kube_ha.cli.status.assess import WORKER, declared_machines
 from kube_ha.cli.status.model import Observations
-from kube_ha.drills import kubeconfig
-from kube_ha.drills.api import Api, ApiError
-from kube_ha.drills.errors import DrillError
 from kube_ha.node import heartbeat
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.node.agent.cloud import CloudError, NotFoundError
 from kube_ha.node.etcd.record import Keys
-
-NODES: Final = "/api/v1/nodes"
-DIRECT_SECONDS: Final = 1.0
 
 
 class Collector:
@@ -98,25 +90,13 @@ def record_error(observed: Observations, source: str) -> Iterator[None]:
 
 def read_api(kubectl: Kubectl, observed: Observations) -> None:
     try:
-        observed.nodes = list_nodes(kubectl)
+        # A raw request skips API discovery, whose retries take most of a minute when the API is down.
+        observed.nodes = kubectl.get_raw("/api/v1/nodes")["items"]
     except RefusedError as error:
         observed.api_error = " ".join(str(error).split())
     else:
         with record_error(observed, "disruption budgets"):
             observed.held_drains = held_drains.find(kubectl, observed.nodes)
-
-
-def list_nodes(kubectl: Kubectl) -> list[dict[str, Any]]:
-    """Try a request of our own first, because kubectl takes longer to start than a healthy API takes to answer.
-
-    kubectl runs credential plugins, waits longer, and explains errors.
-    """
-    page = None
-    if type(kubectl) is Kubectl:
-        with suppress(DrillError, ApiError):
-            page = Api(kubeconfig.load(Path(kubectl.kubeconfig))).call("GET", NODES, timeout=DIRECT_SECONDS)
-    # A raw request skips API discovery, whose retries take most of a minute when the API is down.
-    return list((page or kubectl.get_raw(NODES))["items"])
 
 
 def read_heartbeats(storage: ClusterStorage, machines: Iterable[str]) -> dict[str, heartbeat.Heartbeat]:
