@@ -16,7 +16,7 @@ from kube_ha.node.agent.backup.change_store import BrokenSegmentError
 from kube_ha.node.etcd.changes import Change
 from kube_ha.node.etcd.snapshots import RequestKind
 from kube_ha.node.kubernetes.stored import Name, has_kind, last_manager, parse_key
-from kube_ha.toolchain.progress import console, print_json, print_table, step
+from kube_ha.toolchain.progress import console, print_json, print_table, print_text, step
 
 NOISY_RESOURCES: Final = frozenset(
     {"leases", "masterleases", "peerserverleases", "events", "endpoints", "endpointslices", "ranges"}
@@ -194,8 +194,9 @@ def print_diffs(storage: ClusterStorage, history: History, options: ChangesOptio
         )
         return 0
     for change, user, text in diffs:
-        print(f"{format_time(change.time)}  {verb(change)}{user and f' by {user}'}")
-        print("".join(f"    {line}\n" for line in text.splitlines()), end="")
+        print_text(f"{format_time(change.time)}  {verb(change)}{user and f' by {user}'}")
+        for line in text.split("\n") if text else ():
+            print_text(f"    {line}")
     return 0
 
 

@@ -20,7 +20,7 @@ from kube_ha.cli.status.assess import WORKER, declared_machines, find_instance
 from kube_ha.cli.status.collect import read_heartbeats, record_error
 from kube_ha.cli.status.model import Instance, Observations
 from kube_ha.cli.upgrade_state import DesiredVersions
-from kube_ha.toolchain.progress import print_info
+from kube_ha.toolchain.progress import print_info, print_text
 
 AGENT_LINE: Final = re.compile(r"(?:\d{4}-\d\d-\d\dT[\d:.]+Z )?kube-ha [\w -]+: .*")
 """Pattern of a kube-ha agent's log line in console output. Older agents write no time.
@@ -81,7 +81,7 @@ def follow_log(
 
 
 def print_entries(entries: list[machine_logs.Entry]) -> None:
-    print(CONTROL_CODES.sub("", "\n".join(map(str, entries))), flush=True)
+    print_text(CONTROL_CODES.sub("", "\n".join(map(str, entries))))
 
 
 def locate(engine: Engine, machine: str) -> tuple[CloudCommands, Instance]:
@@ -113,4 +113,4 @@ def print_console(output: str, machine: str, lines: int) -> None:
             " normal for workers, which run no kube-ha agent. For their kubelet, add --component kubelet"
         )
     for line in (log or console.splitlines())[-lines:]:
-        print(line)
+        print_text(line)

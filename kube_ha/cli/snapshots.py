@@ -13,7 +13,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.node.agent.cloud import CloudError, ConflictError, NotFoundError
 from kube_ha.node.etcd.snapshots import Proof, Request, RequestKind, Response, Snapshot, SnapshotKeys
-from kube_ha.toolchain.progress import console, print_json, print_table
+from kube_ha.toolchain.progress import console, print_json, print_table, print_text
 
 POLL_SECONDS = 0.2
 HAND_OVER_SECONDS = 10.0
@@ -45,7 +45,9 @@ def verify(storage: ClusterStorage, name: str | None) -> int:
     proof = snapshot_store.proof(tested)
     if proof is None:
         raise RefusedError(f"the restore test of {tested} recorded no result. Run `kube-ha verify-snapshot` again")
-    print(f"{tested}: restore test {'passed' if proof.proven else 'FAILED'} in {proof.seconds:.0f} s: {proof.message}")
+    print_text(
+        f"{tested}: restore test {'passed' if proof.proven else 'FAILED'} in {proof.seconds:.0f} s: {proof.message}"
+    )
     return 0 if proof.proven else 1
 
 

@@ -21,7 +21,7 @@ from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.verify.results import Check, Outcome, Result
 from kube_ha.node.verify.run import ApiError, Verification
 from kube_ha.node.verify.target import Target
-from kube_ha.toolchain.progress import print_info, step, update_progress, warn
+from kube_ha.toolchain.progress import print_info, print_text, step, update_progress, warn
 
 HEARTBEAT_SECONDS: Final = 30.0
 """Time in which every running kubelet renews its Lease, also after it has had to reconnect."""
@@ -152,7 +152,7 @@ def verify(
     if as_json:
         sys.stdout.write(json.dumps({"stack": engine.stack, **asdict(report)}, indent=2) + "\n")
     else:
-        sys.stdout.write("\n".join([*summary_lines(report), *failure_lines(report.results), conclusion(report), ""]))
+        print_text("\n".join([*summary_lines(report), *failure_lines(report.results), conclusion(report)]))
     return 0 if report.passed else 1
 
 

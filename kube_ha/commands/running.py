@@ -187,5 +187,7 @@ def expected_errors() -> tuple[type[Exception], ...]:
 
 
 def report(error: Exception, status: int) -> int:
-    print(f"error: {adapt_commands(str(error))}", file=sys.stderr)
+    from kube_ha.node.messages import printable
+
+    print(f"error: {printable(adapt_commands(str(error)))}", file=sys.stderr)
     return status

@@ -19,6 +19,18 @@ DISPLAY_NAMES: Final = {
 """Maps names of steps and warnings to the names that users see. Metric labels and stored records keep the keys."""
 
 PYTHON_DETAILS: Final = re.compile(r"\[Errno -?\d+\] |\[SSL(: \w+)?\] | ?\(_ssl\.c:\d+\)|_ssl\.c:\d+: ")
+CONTROL_CHARACTERS: Final = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+"""Characters with which a terminal moves, erases or reorders text. Tabs and line feeds are not among them."""
+
+
+def printable(text: str) -> str:
+    """Return text from the cluster with its control characters as escapes, such as `\\x1b`."""
+    return CONTROL_CHARACTERS.sub(lambda found: ascii(found[0])[1:-1], text.replace("\r\n", "\n"))
+
+
+def one_line(text: str) -> str:
+    """Return `printable` text that cannot start a line of its own."""
+    return printable(text).replace("\n", "\\n")
 
 
 def display_name(name: str) -> str:

@@ -13,6 +13,7 @@ from rich.console import Console
 from rich.table import Column, Table
 from rich.text import Text
 
+from kube_ha.node.messages import one_line, printable
 from kube_ha.places import adapt_commands
 
 HEARTBEAT_SECONDS = 30.0
@@ -28,11 +29,12 @@ NAMED_STEPS = 3
 class MessageConsole(Console):
     """Console that rewrites `kube-ha` commands in messages to match the user's installation.
 
-    The user can then copy and run the commands.
+    The user can then copy and run the commands. Control characters are escaped, because messages quote the cluster.
     """
 
     def print(self, *objects: Any, **options: Any) -> None:
-        super().print(*(adapt_commands(item) if isinstance(item, str) else item for item in objects), **options)
+        items = (printable(adapt_commands(item)) if isinstance(item, str) else item for item in objects)
+        super().print(*items, **options)
 
 
 # Messages contain external text. Brackets in lists, URNs and paths must not be parsed as markup.
@@ -80,8 +82,13 @@ def print_table(columns: Sequence[str | Column], rows: Iterable[Sequence[str]], 
     """Print a table to standard output. Without a terminal, the width is `log_width`."""
     table = Table(*columns, box=None, pad_edge=False, show_header=bool(columns))
     for row in rows:
-        table.add_row(*row)
+        table.add_row(*map(one_line, row))
     Console(width=None if sys.stdout.isatty() else log_width, highlight=False, markup=False).print(table)
+
+
+def print_text(text: str = "") -> None:
+    """Print a result that may quote the cluster to standard output."""
+    print(printable(text), flush=True)
 
 
 def print_json(value: object) -> None:
@@ -89,7 +96,7 @@ def print_json(value: object) -> None:
 
 
 def update_progress(progress_text: str) -> None:
-    running.progress_text = f" {progress_text}"
+    running.progress_text = f" {one_line(progress_text)}"
     running.show(running.progress_text)
 
 

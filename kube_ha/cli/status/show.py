@@ -12,7 +12,8 @@ from kube_ha.cli.snapshots import format_duration, restore_test_json
 from kube_ha.cli.status.assess import assess, shorten
 from kube_ha.cli.status.collect import Collector
 from kube_ha.cli.status.model import Report
-from kube_ha.toolchain.progress import print_info, print_json, print_table
+from kube_ha.node.messages import one_line
+from kube_ha.toolchain.progress import print_info, print_json, print_table, print_text
 
 UNHEALTHY: Final = 3
 """Exit status when the cluster has a problem, or when `--wait` times out."""
@@ -71,10 +72,10 @@ def print_report(report: Report) -> None:
         print_table(("part", "Kubernetes", "state"), ((p.name, p.version, p.state) for p in report.managed_parts))
         print()
     for label, text in summary_lines(report):
-        print(f"{label:14}{text}")
+        print_text(f"{label:14}{one_line(text)}")
     for label, issues in (("problem", report.problems), ("warning", report.warnings)):
         for issue in issues:
-            print(f"\n{label}: {issue.message}\n  {issue.next_step}")
+            print_text(f"\n{label}: {one_line(issue.message)}\n  {issue.next_step}")
 
 
 def summary_lines(report: Report) -> Iterator[tuple[str, str]]:

@@ -4,6 +4,8 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from kube_ha.node.messages import one_line
+
 HIDDEN: Final = ("data", "stringData", "metadata.annotations")
 """Fields of a Secret whose values the diff hides. Annotations are included, because they can contain the whole Secret.
 """
@@ -21,7 +23,7 @@ def differences(old: Values | None, new: Values | None) -> list[str]:
     before, after = (dict(values(obj)) if obj else {} for obj in (old, new))
     secret = (new or old or {}).get("kind") == "Secret"
     return [
-        line(path, before, after, hidden=secret and path.startswith(HIDDEN))
+        one_line(line(path, before, after, hidden=secret and path.startswith(HIDDEN)))
         for path in sorted(before.keys() | after.keys())
         if before.get(path) != after.get(path) or (path in before) != (path in after)
     ]
