@@ -90,6 +90,9 @@ backend {BACKEND}
 listen metrics
   mode http
   bind {machine.address}:{METRICS_PORT}
+  # Otherwise idle connections to this port could use up the limit that it shares with the API.
+  maxconn 100
+  timeout http-request 5s
   timeout client 10s
   http-request use-service prometheus-exporter if {{ path /metrics }}
 """

@@ -10,12 +10,14 @@ import threading
 import time
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum, auto
 from http.client import HTTPConnection, HTTPException
 from typing import Final
 
 from kube_ha.node.agent.base.background import Background
+from kube_ha.node.agent.base.limited_server import accept
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.etcd import local_proxy
@@ -163,10 +165,7 @@ def listen(watch: Watch, server: socket.socket) -> None:
 
 
 def _serve_checks(watch: Watch, server: socket.socket) -> None:
-    while True:
-        connection, _ = server.accept()
-        with connection:
-            try:
-                connection.sendall(watch.state())
-            except OSError:
-                continue  # The load balancer closed the connection and will retry.
+    while server.fileno() >= 0:
+        # The load balancer may have closed the connection, or this process may lack descriptors for a moment.
+        with suppress(OSError), accept(server)[0] as connection:
+            connection.sendall(watch.state())

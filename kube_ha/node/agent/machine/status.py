@@ -1,15 +1,18 @@
 """Publish this machine's status in a file, on an HTTP endpoint and to the cloud."""
 
+import io
 import json
 import threading
 import time
 from contextlib import suppress
 from dataclasses import asdict, dataclass
+from functools import lru_cache
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Final
 
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.base.kubectl import ReadError
+from kube_ha.node.agent.base.limited_server import LimitedServer, RequestReader
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.health import component_metrics
 from kube_ha.node.agent.health.component_checks import PORTS
@@ -17,12 +20,14 @@ from kube_ha.node.agent.kubernetes.api_server import not_ready
 from kube_ha.node.agent.machine.expiry import days_left
 from kube_ha.node.agent.step import Context
 from kube_ha.node.health import AGENT_PORT, READINESS_PATH
-from kube_ha.node.messages import describe_error, describe_phase
+from kube_ha.node.messages import describe_error, describe_phase, printable
 
 METRICS: Final = "text/plain; version=0.0.4"
 
 REPORT_SECONDS: Final = 30.0
 """Interval at which an unchanged status is reported to the cloud again."""
+RELAY_SECONDS: Final = 1.0
+"""Time for which a component's metrics are reused, so that clients cannot keep the component busy."""
 
 
 @dataclass(frozen=True)
@@ -54,7 +59,8 @@ class Reporter:
 
     def publish(self, *, ready: bool, phase: str, message: str) -> None:
         """Publish the status if it changed. Also report it to the cloud every `REPORT_SECONDS`."""
-        context, now = self._context, time.monotonic()
+        # Warnings quote the cluster's objects, and Pulumi prints this message.
+        context, now, message = self._context, time.monotonic(), printable(message)
         self._warning_subjects.update(tuple(context.warnings))
         for subject in self._warning_subjects:
             context.metrics.set("concern", subject in context.warnings, {"subject": subject})
@@ -82,6 +88,10 @@ class Reporter:
         self._last_status = status
 
 
+class Server(LimitedServer, ThreadingHTTPServer):
+    """The HTTP server on `AGENT_PORT`."""
+
+
 def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> ThreadingHTTPServer:
     """Start the status server in a background thread.
 
@@ -89,8 +99,18 @@ def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> Threa
     uses if the user has a health check script, and `/source`, which shows a test pod whether it is masqueraded. It uses
     plain HTTP on all addresses, because no response contains a secret.
     """
+    relaying = {component: threading.Lock() for component in map(str, PORTS)}
+
+    @lru_cache(maxsize=len(PORTS))
+    def relayed(component: str, _period: float) -> str:
+        return component_metrics.read(context, component)
 
     class Handler(BaseHTTPRequestHandler):
+        def setup(self) -> None:
+            super().setup()
+            self.rfile.close()
+            self.rfile = io.BufferedReader(RequestReader(self.connection))
+
         def handle(self) -> None:
             # A health check that timed out has closed its connection. A traceback would only clutter the agent's log.
             with suppress(ConnectionError):
@@ -113,7 +133,9 @@ def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> Threa
 
         def _relay(self, component: str) -> None:
             try:
-                self._answer(METRICS, component_metrics.read(context, component))
+                with relaying[component]:
+                    metrics = relayed(component, time.monotonic() // RELAY_SECONDS)
+                self._answer(METRICS, metrics)
             except ReadError as error:
                 self.send_error(502, str(error))
 
@@ -128,7 +150,6 @@ def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> Threa
             """Do not log requests."""
 
     Handler.timeout = 5
-    server = ThreadingHTTPServer(("", port), Handler)
-    server.daemon_threads = True
+    server = Server(("", port), Handler)
     threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 5}, daemon=True).start()
     return server

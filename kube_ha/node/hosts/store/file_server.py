@@ -18,10 +18,10 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
 from io import BufferedIOBase
 from pathlib import Path
-from socketserver import ThreadingTCPServer
 from typing import IO, Any, Final
 
 from kube_ha.node.agent.base.files import sync_folder
+from kube_ha.node.agent.base.limited_server import LimitedServer
 from kube_ha.node.hosts.layout import STORE_FILES_PORT
 from kube_ha.node.hosts.store.tls import Credentials
 from kube_ha.node.messages import describe_error
@@ -58,21 +58,25 @@ def save(folder: Path, name: str, source: IO[bytes] | BufferedIOBase, size: int)
     sync_folder(folder)
 
 
-class FileServer(ThreadingTCPServer):
-    allow_reuse_address = daemon_threads = True
-    request_queue_size = 64
-
+class FileServer(LimitedServer):
     def __init__(self, address: str, folder: Path, credentials: Credentials) -> None:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         self.folder, self._credentials = folder, credentials
         super().__init__((address, STORE_FILES_PORT), Handler)
 
+    def get_request(self) -> tuple[socket.socket, Any]:
+        request, source = super().get_request()
+        with request:
+            request.settimeout(IDLE_SECONDS)
+            request.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            tls = self._credentials.context(ssl.Purpose.CLIENT_AUTH)
+            return tls.wrap_socket(request, server_side=True, do_handshake_on_connect=False), source
+
     def finish_request(self, request: Any, client_address: Any) -> None:
         # The handshake runs in the request's own thread, so that a silent client cannot block the server.
-        request.settimeout(IDLE_SECONDS)
-        request.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        with self._credentials.context(ssl.Purpose.CLIENT_AUTH).wrap_socket(request, server_side=True) as secured:
-            super().finish_request(secured, client_address)
+        request.do_handshake()
+        self.trust(request)
+        super().finish_request(request, client_address)
 
     def handle_error(self, request: Any, client_address: Any) -> None:
         """Do not log broken connections. The client reports them."""
