@@ -52,6 +52,7 @@ from kube_ha.node.kubernetes.objects import (
     volume_of,
     without,
 )
+from kube_ha.node.messages import one_line
 
 __all__ = [
     "BOUND", "CHANGES", "CLAIM", "CONTROLLER_UID", "DEFINITION", "REVISION", "SERVER_SET_METADATA", "TOKEN",
@@ -134,7 +135,17 @@ class Revival:
     def remarks(self) -> list[str]:
         """Report lines that account for all objects which are not recovered unchanged."""
         groups = {"left to their controllers": self.remade, EXISTING: self.existing}
-        return [*(f"{label}: {count_kinds(objects)}" for label, objects in groups.items() if objects), *self.left]
+        counts = (f"{label}: {count_kinds(objects)}" for label, objects in groups.items() if objects)
+        return [*counts, *self.left, *filter(None, map(describe_grant, (*self.objects, *self.changed)))]
+
+
+def describe_grant(obj: Object) -> str:
+    """Return the permissions that a binding gives, or "". The agent creates it even if its author no longer could."""
+    if kind(obj) not in ("RoleBinding", "ClusterRoleBinding"):
+        return ""
+    subjects = ", ".join(f"{subject['kind']} {subject['name']}" for subject in obj.get("subjects") or ())
+    role = obj.get("roleRef", {})
+    return one_line(f"{full_title(obj)}: gives {role.get('kind')} {role.get('name')} to {subjects or 'nobody'}")
 
 
 def selection_error(namespace: str, name: str) -> str:

@@ -1,5 +1,6 @@
 """Names and properties of Kubernetes objects in the JSON form that an API server returns."""
 
+import re
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
@@ -11,6 +12,8 @@ VOLUME: Final = "PersistentVolume"
 CLAIM: Final = "PersistentVolumeClaim"
 QUOTA: Final = "ResourceQuota"
 TOKEN: Final = "kubernetes.io/service-account-token"  # noqa: S105 - a Secret type
+TYPE: Final = re.compile(r"([a-z0-9][a-z0-9.-]*/)?[a-z][a-z0-9-]* [A-Za-z][A-Za-z0-9-]*")
+"""Pattern of an `apiVersion` and a `kind` that an API server can serve."""
 
 
 def count_kinds(objects: Iterable[Object]) -> str:
@@ -26,6 +29,14 @@ def kind(obj: Object) -> str:
     """Return the object's kind. Third-party kinds include their group, because they can reuse names such as Service."""
     is_builtin = "." not in group(obj) or group(obj).endswith(".k8s.io")
     return str(obj["kind"]) if is_builtin else f"{obj['kind']}.{group(obj)}"
+
+
+def has_valid_type(reference: Object) -> bool:
+    """Return whether an owner reference can name a real type.
+
+    Kubernetes accepts almost any text there, which must not become an option of kubectl or a part of a URL.
+    """
+    return bool(TYPE.fullmatch(f"{reference.get('apiVersion')} {reference.get('kind')}"))
 
 
 def title(obj: Object) -> str:

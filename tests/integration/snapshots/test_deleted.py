@@ -2,14 +2,17 @@
 
 from collections.abc import Iterator
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from kube_ha.node.agent.backup import deleted, discovery
-from kube_ha.node.agent.base.kubectl import Kubectl
+from kube_ha.node.agent.backup.direct_requests import DirectClient
+from kube_ha.node.agent.base.kubectl import Kubectl, ReadError
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.snapshots import Request
 from kube_ha.node.kubernetes import object_recovery
+from kube_ha.node.kubernetes.objects import full_title
 from tests.support.api_server import ApiServer
 from tests.support.snapshots import shop
 
@@ -86,3 +89,30 @@ def test_released_volume_is_unbound_without_a_list_command(kubectl: Kubectl, ans
     assert kubectl("get", "pv/kept", "--output=jsonpath={.spec.claimRef.uid}") == ""
     kubectl.delete([claim, volume])
     kubectl("patch", "pv/kept", "pvc/kept", '--patch={"metadata": {"finalizers": null}}')
+
+
+@pytest.mark.parametrize(
+    "owner",
+    [{"kind": "--some-option=x"}, {"kind": "Pod,secrets"}, {"apiVersion": "../version"}, {"kind": "Cart/x"}],
+)
+def test_an_owner_reference_is_never_an_option_or_a_path(kubectl: Kubectl, owner, monkeypatch) -> None:
+    reference = {"apiVersion": "v1", "kind": "Pod", "name": "gone", "uid": "1", **owner}
+    metadata = {"namespace": "default", "name": "owned", "ownerReferences": [reference]}
+    kubectl.apply([owned := {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}])
+    old, needed = deleted.read(kubectl, Request(id="r", namespace="default", object="configmap/owned"))
+    kubectl.delete([owned])
+    commands, call = [], Kubectl.__call__
+    monkeypatch.setattr(Kubectl, "__call__", lambda *words, **rest: commands.append(words) or call(*words, **rest))
+    # After a failed direct request, kubectl takes over.
+    monkeypatch.setattr(DirectClient, "items", Mock(side_effect=ReadError("busy")))
+    plan = deleted.plan(kubectl, old, needed, overwrite=False)
+    assert "ConfigMap default/owned" in " ".join([*map(full_title, plan.objects), *plan.remarks])
+    assert {words[-2] for words in commands if "get" in words} == {"PersistentVolume.v1.", "ConfigMap.v1."}
+
+
+def test_the_preview_names_the_permissions_that_come_back(kubectl: Kubectl) -> None:
+    kubectl("create", "rolebinding", "team", "--namespace=default", "--clusterrole=admin", "--user=ada")
+    old, needed = deleted.read(kubectl, Request(id="r", namespace="default", object="rolebinding/team"))
+    kubectl("delete", "rolebinding", "team", "--namespace=default")
+    remarks = deleted.plan(kubectl, old, needed, overwrite=False).remarks
+    assert remarks == ["RoleBinding default/team: gives ClusterRole admin to User ada"]

@@ -30,6 +30,7 @@ from kube_ha.node.kubernetes.objects import (
     Object,
     conditions,
     full_title,
+    has_valid_type,
     identity,
     is_named,
     is_token,
@@ -167,7 +168,8 @@ def related_objects(old: Sequence[Object]) -> Iterator[Object]:
     for obj in old:
         namespace = identity(obj)[1]
         for owner in obj["metadata"].get("ownerReferences", ()):
-            yield {**owner, "metadata": {"namespace": namespace, "name": owner["name"]}}
+            if has_valid_type(owner):
+                yield {**owner, "metadata": {"namespace": namespace, "name": owner["name"]}}
         if is_token(obj):
             yield {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"namespace": namespace, "name": ""}}
 
