@@ -10,7 +10,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from kube_ha.node.kubernetes.serving_requests import GROUP, pending, rejection_reason
+from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
+from kube_ha.node.kubernetes.serving_requests import GROUP, ClusterNames, pending, rejection_reason
 
 NODES = [
     {"metadata": {"name": name}, "status": {"addresses": [{"type": "InternalIP", "address": a} for a in addresses]}}
@@ -30,7 +31,8 @@ def request(user: str, *names: str, subject: str = "", groups: tuple[str, ...] =
     builder = x509.CertificateSigningRequestBuilder().subject_name(x509.Name(parts))
     if names:
         alternatives: list[x509.GeneralName] = [
-            x509.IPAddress(ipaddress.ip_address(name)) if name[0].isdigit() else x509.DNSName(name) for name in names
+            x509.IPAddress(ipaddress.ip_address(name)) if name[0] in "0123456789:" else x509.DNSName(name)
+            for name in names
         ]
         builder = builder.add_extension(x509.SubjectAlternativeName(alternatives), critical=False)
     csr = builder.sign(ec.generate_private_key(ec.SECP256R1()), hashes.SHA256())
@@ -70,6 +72,42 @@ def request(user: str, *names: str, subject: str = "", groups: tuple[str, ...] =
 def test_only_names_and_addresses_of_the_requesting_node_are_approved(asked: dict[str, Any], why: str | None) -> None:
     reason = rejection_reason(asked, NODES, RESERVED)
     assert reason is None if why is None else why in str(reason)
+
+
+CLUSTER = ClusterNames(("api.example.com", "master-1.example.com"), "10.96.0.0/12", "corp.internal")
+
+
+def node_with(name, address, **labels):
+    return {"metadata": {"name": name, "labels": labels}, "status": {"addresses": [{"address": address}]}}
+
+
+@pytest.mark.parametrize(
+    "claimed",
+    [
+        "kubernetes", "kubernetes.default", "kubernetes.default.svc", "Kubernetes.Default.SVC.corp.internal.",
+        "webhook.shop.svc", "10.96.0.1", "::ffff:10.96.0.1", "10.77.0.10", "::ffff:10.77.0.10", "API.example.com",
+        "*.example.com", "MASTER-1",
+    ],
+)  # fmt: skip
+@pytest.mark.parametrize("as_its_name", [False, True])
+def test_a_worker_gets_no_name_of_the_api_or_a_service_by_claiming_it(claimed, as_its_name):
+    name = claimed if as_its_name else "new"
+    asked = request(f"system:node:{name}", claimed)
+    assert "another machine" in rejection_reason(asked, [NODES[0], node_with(name, claimed)], RESERVED, CLUSTER)
+
+
+@pytest.mark.parametrize(
+    ("node", "name"),
+    [
+        (node_with("ip-10-0-1-5.ec2.internal", "ec2-1.compute.amazonaws.com"), "ec2-1.compute.amazonaws.com"),
+        (node_with("new", "new.corp.internal"), "new.corp.internal"),
+        (node_with("master-1", "master-1.example.com"), "master-1.example.com"),
+        (node_with("m", "master-1.example.com", **{CONTROL_PLANE: ""}), "master-1.example.com"),
+    ],
+)
+def test_ordinary_host_names_are_still_approved(node, name):
+    own = node["metadata"]["name"]
+    assert rejection_reason(request(f"system:node:{own}", own, name), [node], RESERVED, CLUSTER) is None
 
 
 def test_decided_request_is_not_pending() -> None:

@@ -60,13 +60,11 @@ def approve(context: Context) -> None:
         if not pending:
             return
         nodes = node_watch.known_nodes(context)
-        refused = []
+        refused, reserved, cluster = [], reserved_addresses(context.machine), cluster_names(context)
         for request in pending:
             name = request["metadata"]["name"]
-            if (
-                reason := serving_requests.rejection_reason(request, nodes, reserved_addresses(context.machine))
-            ) is None:
-                kubectl("certificate", "approve", name)
+            if (reason := serving_requests.rejection_reason(request, nodes, reserved, cluster)) is None:
+                kubectl("certificate", "approve", "--", name)
                 context.log(
                     KubeletCertificates.name, f"approved certificate request {name} of {request['spec']['username']}"
                 )
@@ -74,6 +72,12 @@ def approve(context: Context) -> None:
                 refused.append(f"certificate request {name} was not approved: {reason}")
         if refused:
             raise RefusedError("; ".join(refused))
+
+
+def cluster_names(context: Context) -> serving_requests.ClusterNames:
+    kubernetes = context.machine.kubernetes
+    api = (*kubernetes.certificate_names, *context.configuration.certificate_names)
+    return serving_requests.ClusterNames(api, kubernetes.service_cidr, kubernetes.dns_domain)
 
 
 def reserved_addresses(machine: Machine) -> dict[str, str]:
