@@ -75,6 +75,19 @@ class Configuration(Stored):
     def component(self, part: str) -> Component:
         return self.components.get(part, Component())
 
+    def foreign_paths(self) -> list[str]:
+        """Return the paths of the files that no setting can produce. An agent would write them as root."""
+        known = {
+            host_configuration.KUBELET_SETTINGS, host_configuration.LOGINS,
+            host_configuration.CONTAINERD_ENVIRONMENT, host_configuration.TRUSTED_CERTIFICATES,
+        }  # fmt: skip
+        folders = dict.fromkeys(self.host_files.keys() - known, host_configuration.REGISTRIES)
+        for part, component in self.components.items():
+            folders |= {f"{component.directory(part)}/{name}": FILES for name in component.files}
+        return sorted(
+            path for path, folder in folders.items() if not path.startswith(f"{folder}/") or ".." in path.split("/")
+        )
+
     def changed_parts(self, new: Self, machine: Machine) -> list[Part]:
         """Return the parts of `machine` that the configuration `new` changes, in the order in which to apply them."""
         changed: set[str] = set()

@@ -167,6 +167,20 @@ def test_a_backup_plan_or_a_mirror_applies_without_any_restart(nodes, monkeypatc
     assert (nodes[0].folder / mirror.lstrip("/")).read_text() == "x"
 
 
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"host_files": {"/root/marker": "x"}},
+        {"host_files": {f"{REGISTRIES}/../../../root/marker": "x"}},
+        {"components": {Part.SCHEDULER: Component(files={"../../../../root/marker": "x"})}},
+    ],
+)
+def test_a_file_that_no_setting_produces_is_rejected(nodes, files):
+    progress = deploy(nodes[:1], OLD.model_copy(update={"revision": "2-e", **files}))
+    assert "root/marker, which no setting produces" in progress.failure.message
+    assert not list(nodes[0].folder.rglob("marker"))
+
+
 def test_a_reboot_needs_no_bucket_and_a_missing_object_changes_nothing(nodes, monkeypatch):
     deploy(nodes, NEW)
     nodes[0].objects.clear()

@@ -5,7 +5,7 @@ from typing import Protocol
 
 from kube_ha.node.agent.configuration import state
 from kube_ha.node.agent.configuration.state import State
-from kube_ha.node.agent.step import Context
+from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.configuration import Configuration, Failure, Part
 from kube_ha.node.kubernetes import host_configuration
@@ -21,6 +21,11 @@ class Apply(Protocol):
 
 
 def switch(context: Context, configuration: Configuration) -> None:
+    if paths := configuration.foreign_paths():
+        raise StepError(
+            f"the configuration has the file {paths[0]}, which no setting produces. Find out who changed the"
+            " configuration in the bucket or store"
+        )
     state.use(context, configuration)
     if context.machine.role is Role.MASTER:
         host_configuration.sync(context.paths.root, configuration.host_files)
