@@ -27,6 +27,8 @@ TERMINATED_STATE: Final = "Terminated"
 DRAINED_STATES: Final = ("Terminating:Wait", "Terminating:Proceed")
 """Lifecycle states of an instance that the load balancers have deregistered."""
 POLL_SECONDS: Final = 2.0
+ROLE_TAG: Final = "kube-ha:role"
+"""Tag of the groups of control plane nodes and etcd machines."""
 
 
 class Lifecycle(ABC):
@@ -40,6 +42,13 @@ class Lifecycle(ABC):
         """The boto3 client for Auto Scaling."""
 
     def replace_worker(self, instance: str) -> None:
+        # A Node reports its own instance ID, and this machine's role may also terminate control plane machines.
+        group = self._group(instance)
+        if any(tag["Key"] == ROLE_TAG and tag["Value"] != "worker" for tag in group.get("Tags", ())):
+            raise CloudError(
+                f"a worker's Node names the instance {instance}, which is in {group['AutoScalingGroupName']} and is no"
+                " worker. Delete that Node, and find out who registered it"
+            )
         with translate_errors(instance):
             self._replace(instance)
 

@@ -165,6 +165,14 @@ def test_replace_worker_terminates_it_through_its_group(machine: Machine, world:
         machine.cloud.replace_worker("i-0123")
 
 
+@pytest.mark.parametrize("role", ["master", "member"])
+def test_replace_worker_refuses_an_instance_of_the_control_plane(machine, world, role) -> None:
+    claimed = world.launch(f"claimed-{role}", role=role)
+    with pytest.raises(CloudError, match="is no worker"):
+        machine.cloud.replace_worker(claimed[0])
+    assert world.instances(f"claimed-{role}") == claimed
+
+
 def test_terminated_returns_only_terminated_instances(machine: Machine, world: EmulatedAccount) -> None:
     ended, running = world.launch("some", 2)
     world.ask("ec2", "terminate_instances", InstanceIds=[ended])
