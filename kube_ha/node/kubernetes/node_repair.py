@@ -32,6 +32,8 @@ CNI_FILES: Final = ("/etc/cni/net.d/10-kube-ha.conflist", "/etc/cni/net.d/10-con
 """The CNI configuration, which the agent writes on a control plane node and containerd writes on a worker."""
 NODE_FILE: Final = "/run/kube-ha-node.json"
 """A worker's Node object, as the unit that registers a missing Node has last read it."""
+VOLUMES: Final = "/var/lib/volumes"
+"""Folder of the local volumes. Each has mode 0777, so that a pod can write as any user."""
 ADDRESSES: Final = "/var/lib/cni/networks/kube-ha"
 """Folder of the CNI plugin host-local. Each pod address is a file that starts with the ID of the pod's sandbox."""
 SANDBOX_SECONDS: Final = 60.0
@@ -298,7 +300,19 @@ class Node:
                 check()
             except (OSError, RepairError) as error:
                 errors.append(f"cannot restore this machine's network settings: {error}")
+        try:
+            self._keep_private()
+        except OSError as error:
+            errors.append(f"cannot close a file to this machine's other users: {error}")
         return "; ".join(errors)
+
+    def _keep_private(self) -> None:
+        if RULES in self._files:
+            (self._root / VOLUMES.lstrip("/")).mkdir(0o700, parents=True, exist_ok=True)
+        for path in (VOLUMES, NODE_FILE):
+            file = self._root / path.lstrip("/")
+            if file.exists() and (mode := file.stat().st_mode) & 0o077:
+                file.chmod(mode & 0o700)
 
     def _keep_rules(self) -> None:
         if script := self._keep_file(RULES, str.strip):

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from kube_ha.node.boot.bare_source import bare
-from kube_ha.node.kubernetes import cni, repairing
+from kube_ha.node.kubernetes import cni, node_repair, repairing
 from tests.support.agent import damaged_node
 from tests.support.agent.damaged_node import CONFLIST
 from tests.support.agent.processes import in_namespaces
@@ -125,3 +125,12 @@ def test_workers_service_restores_rules_and_settings(tmp_path: Path) -> None:
         until intact && grep -q 'which was removed' log; do sleep 0.2; done; cat log
     """
     assert "restored the nftables table ip kube-ha, which was removed" in in_namespaces("sh", "-ec", script)
+
+
+def test_other_users_cannot_enter_the_volumes_or_read_the_node(tmp_path: Path) -> None:
+    volumes, node = (tmp_path / path.lstrip("/") for path in (node_repair.VOLUMES, node_repair.NODE_FILE))
+    (volumes / "pvc-1").mkdir(parents=True)
+    node.parent.mkdir(exist_ok=True)
+    node.write_text("{}")
+    after(f"chmod 777 {volumes} {volumes}/pvc-1 && chmod 644 {node}", tmp_path)
+    assert [path.stat().st_mode & 0o777 for path in (volumes, volumes / "pvc-1", node)] == [0o700, 0o777, 0o600]
