@@ -333,7 +333,8 @@ CHECKS: Final = (
         "3.1.1",
         "Users do not authenticate by client certificates",
         None,
-        "Only the administrator's kubeconfig has a client certificate. For users, set kube-ha:authentication.oidc.",
+        "The administrator and `kube-ha kubeconfig --user` have client certificates. For lasting access, set"
+        " kube-ha:authentication.oidc.",
     ),
     Check(
         "3.1.2",

@@ -1,6 +1,9 @@
 """Commands for API access, workers, load balancers and monitoring."""
 
 from pathlib import Path
+from typing import Annotated
+
+from cyclopts import Parameter
 
 from kube_ha.commands.base import (
     ACCESS,
@@ -10,6 +13,7 @@ from kube_ha.commands.base import (
     File,
     Stack,
     Text,
+    UsageError,
     command,
     open_cluster,
     open_stack,
@@ -17,11 +21,39 @@ from kube_ha.commands.base import (
 
 
 @command(ACCESS)
-def kubeconfig(*, stack: Stack = DEFAULT_STACK, cluster: Cluster = "") -> int:
-    """Print the administrator's kubeconfig."""
+def kubeconfig(
+    *,
+    stack: Stack = DEFAULT_STACK,
+    user: Annotated[str | None, Parameter(show_default=False)] = None,
+    group: Annotated[tuple[str, ...], Parameter(show_default=False)] = (),
+    duration: Text = "",
+    cluster: Cluster = "",
+) -> int:
+    """Print a short-lived kubeconfig for one person, or without --user the administrator's kubeconfig.
+
+    Parameters
+    ----------
+    user
+        Name of the person, as RBAC and the audit log see it.
+    group
+        Group of the person. Repeat the option for several groups.
+    duration
+        Time until the access ends, from 10m to 7d. The default is 8h.
+    """
     from kube_ha.cli.kubeconfig import print_kubeconfig
 
-    return print_kubeconfig(open_cluster(stack, cluster))
+    if user is None:
+        if group or duration:
+            raise UsageError("--group and --duration need --user. Add --user NAME")
+        return print_kubeconfig(open_cluster(stack, cluster))
+    from kube_ha.cli import user_access
+
+    try:
+        user_access.validate_names(user, group)
+        lifetime = user_access.parse_duration(duration or user_access.DEFAULT_DURATION)
+    except ValueError as error:
+        raise UsageError(str(error)) from None
+    return user_access.print_kubeconfig(open_cluster(stack, cluster, kubectl=True), user, group, lifetime)
 
 
 @command(ACCESS)

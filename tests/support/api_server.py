@@ -107,6 +107,7 @@ def write_keys(folder: Path) -> None:
     """Write the certificates and the service account key."""
     issuer = parse_ca(ca_secret("kubernetes"), "kubernetes-ca")
     (folder / "ca.crt").write_bytes(issuer.certificate)
+    (folder / "ca.key").write_bytes(issuer.key)
     for name, request in {
         "api": Request("kube-apiserver", addresses=(HOST,), server=True),
         "admin": Request("admin", organization="system:masters", client=True),
