@@ -20,8 +20,9 @@ from kube_ha.node.agent.etcd import leader_check
 from kube_ha.node.agent.health import component_metrics
 from kube_ha.node.agent.machine import status
 from kube_ha.node.hosts.layout import STORE_FILES_PORT
+from kube_ha.node.hosts.store import file_client
 from kube_ha.node.hosts.store.file_server import FileServer
-from kube_ha.node.hosts.store.tls import Credentials
+from kube_ha.node.hosts.store.tls import CONNECT_SECONDS, Credentials
 from kube_ha.node.kubernetes.certificates import parse_ca
 from kube_ha.waiting import wait_until
 from tests.support.agent.cas import ca_secret
@@ -55,7 +56,7 @@ def store(tmp_path):
     with FileServer(address, tmp_path / "files", credentials) as server:
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         yield SimpleNamespace(
-            address=(address, STORE_FILES_PORT), login=lambda: credentials.connect(address, STORE_FILES_PORT, 30)
+            server=server, address=(address, STORE_FILES_PORT), login=lambda: file_client.connect(credentials, address)
         )
         server.shutdown()
 
@@ -88,6 +89,15 @@ def test_the_store_keeps_authenticated_connections_and_accepts_new_ones(store, c
                 connection.request("GET", "/time")
                 assert float(connection.getresponse().read()) > 0
     assert still_open(held) <= MAX_CONNECTIONS
+
+
+def test_a_host_waits_for_a_store_that_is_busy_with_earlier_connections(store, connect, monkeypatch):
+    delays, verify = [1.5 * CONNECT_SECONDS, 0], store.server.verify_request
+    monkeypatch.setattr(store.server, "verify_request", lambda *args: time.sleep(delays.pop(0)) or verify(*args))
+    connect(store.address)
+    with closing(store.login()) as connection:
+        connection.request("GET", "/time")
+        assert float(connection.getresponse().read()) > 0
 
 
 def test_a_slow_client_loses_its_connection(store, connect, monkeypatch):

@@ -36,7 +36,7 @@ def accept(listener: socket.socket) -> tuple[socket.socket, Any]:
 
 class LimitedServer(ThreadingTCPServer):
     allow_reuse_address = daemon_threads = True
-    request_queue_size = 1024
+    request_queue_size = 4096  # Linux's default maximum. A client that finds the queue full waits for a second.
 
     def __init__(self, address: tuple[str, int], handler: Any) -> None:
         self._lock, self._slots = threading.Lock(), threading.Semaphore(MAX_THREADS)

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import closing, contextmanager, suppress
 from typing import IO, Final
 
+from kube_ha.node.agent.base import limited_server
 from kube_ha.node.agent.base.parallel import parallel_map
 from kube_ha.node.agent.cloud import CloudError, NotFoundError
 from kube_ha.node.hosts.layout import STORE_FILES_PORT
@@ -20,6 +21,11 @@ from kube_ha.node.messages import describe_error
 CLOCK_SECONDS: Final = 30.0
 """Time after which the hosts' clocks are read again."""
 STEP_SECONDS: Final = 1.0
+
+
+def connect(credentials: Credentials, address: str, timeout: float = IDLE_SECONDS) -> http.client.HTTPSConnection:
+    """Connect to a host's file server, and allow the handshake as much time as that server does."""
+    return credentials.connect(address, STORE_FILES_PORT, timeout, min(timeout, limited_server.LIFETIME_SECONDS))
 
 
 class FileClient:
@@ -96,7 +102,7 @@ class FileClient:
         *, timeout: float = IDLE_SECONDS,
     ) -> Iterator[http.client.HTTPResponse]:  # fmt: skip
         try:
-            with closing(self._credentials.connect(address, STORE_FILES_PORT, timeout)) as connection:
+            with closing(connect(self._credentials, address, timeout)) as connection:
                 connection.request(method, path, body, {"Content-Length": str(size)})
                 with connection.getresponse() as response:
                     if response.status != http.client.OK:

@@ -1,6 +1,7 @@
 """A host's certificate for the store, and HTTPS connections that use it. The store has its own CA."""
 
 import http.client
+import socket
 import ssl
 from dataclasses import dataclass
 from functools import lru_cache
@@ -38,13 +39,21 @@ class Credentials:
     def context(self, purpose: ssl.Purpose) -> ssl.SSLContext:
         return _context(self, purpose, self.identity.stat().st_mtime_ns)
 
-    def connect(self, address: str, port: int, timeout: float) -> http.client.HTTPSConnection:
-        """Open a connection to another host. `timeout` applies to each later read or write."""
+    def connect(
+        self, address: str, port: int, timeout: float, handshake_seconds: float = CONNECT_SECONDS
+    ) -> http.client.HTTPSConnection:
+        """Open a connection to another host. `timeout` applies to each later read or write.
+
+        A host's kernel accepts the connection at once, but the handshake waits behind all earlier connections.
+        """
         context = self.context(ssl.Purpose.SERVER_AUTH)
         connection = http.client.HTTPSConnection(
             address, port, timeout=CONNECT_SECONDS, context=context, blocksize=2**20
         )
-        connection.connect()
+        with socket.create_connection((address, port), CONNECT_SECONDS) as plain:
+            plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            plain.settimeout(handshake_seconds)
+            connection.sock = context.wrap_socket(plain, server_hostname=address)
         connection.sock.settimeout(timeout)
         return connection
 
