@@ -53,6 +53,8 @@ class Platform:
     """Whether the agent can list the cloud's machines. If so, its cloud client implements `InstanceLister`."""
     routes_service_addresses: bool = False
     """Whether kube-ha assigns and routes the external IPs of LoadBalancer Services, because the cloud does not."""
+    has_virtual_address: bool = False
+    """Whether Keepalived may hold the API's address, so that pods must not send VRRP packets."""
     expires_audit_logs: bool = False
     """Whether a rule of the bucket deletes old audit logs. Otherwise the agents delete them."""
     has_ebs: bool = False

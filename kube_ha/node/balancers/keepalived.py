@@ -130,7 +130,7 @@ def _peers(machine: Machine, balancing: Balancing) -> str:
     if not others:
         return ""
     lines = "".join(f"    {address}\n" for address in others)
-    return f"  unicast_peer {{\n{lines}  }}\n"
+    return f"  check_unicast_src\n  unicast_peer {{\n{lines}  }}\n"
 
 
 def vrrp_sockets(raw_sockets: str) -> frozenset[str]:

@@ -252,7 +252,8 @@ def _unit(name: str) -> str:
 
 def pod_network(worker: Worker) -> dict[str, str]:
     """Return containerd's configuration, the nftables rules for pods and the CNI template, by path."""
-    rules = {cni.RULES: cni.rules(worker.pod_cidr, worker.service_cidr)}
+    has_address = platforms.get_platform(worker.cloud).has_virtual_address
+    rules = {cni.RULES: cni.rules(worker.pod_cidr, worker.service_cidr, has_virtual_address=has_address)}
     if worker.pod_cidr is None:
         return {containerd.CONFIGURATION: containerd.render(worker.host), **rules}
     return {

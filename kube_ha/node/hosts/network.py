@@ -16,7 +16,7 @@ from typing import Any, Final, NoReturn
 from kube_ha.node.hosts.commands import interface_with, run
 from kube_ha.node.hosts.release import HostRole, Overlay, Release, Roster
 from kube_ha.node.kubernetes import cni
-from kube_ha.node.kubernetes.cni import OVERLAY
+from kube_ha.node.kubernetes.cni import BRIDGE, OVERLAY
 from kube_ha.node.kubernetes.node_repair import Table
 
 TABLE: Final = "ip kube-ha-hosts"
@@ -29,6 +29,11 @@ SYSCTLS: Final = {f"net/ipv4/conf/{OVERLAY}/proxy_arp": 1, f"net/ipv4/neigh/{OVE
 NEIGHBOURS: Final = {"net/ipv4/neigh/default/gc_thresh2": 32768, "net/ipv4/neigh/default/gc_thresh3": 65536}
 """Minimum limits of the ARP table, which has an entry for each remote pod in use. The kernel's default is 1,024."""
 REVIEW_SECONDS: Final = 30.0
+TUNNELLED: Final = 0x1000
+"""Bit of the packet mark that tells the kernel's VXLAN packets from those that a user wrote. Both have the user's ID.
+
+kube-proxy and the portmap plugin use the next three bits.
+"""
 
 
 def mtu(address: str) -> int:
@@ -57,11 +62,14 @@ def node_range() -> IPv4Network | None:
 
 
 def rules(overlay: Overlay, interface: str, hosts: Collection[str]) -> str:
-    """Render nftables rules that accept VXLAN packets only from the cluster's hosts.
+    """Render nftables rules that accept VXLAN packets only from the kernels of the cluster's hosts.
 
-    The second rule does the same as `cni.rules` for an interface with any name, such as bond0.
+    Pods and unprivileged users must not send such packets, because theirs would leave with the host's address. The
+    chain `untranslated` does the same as `cni.rules` for an interface with any name, such as bond0.
     """
     strangers = f"ip saddr != {{ {', '.join(sorted(hosts))} }} " if hosts else ""
+    from_pods = f'iifname {{ "{BRIDGE}", "{OVERLAY}" }}'
+    to_a_host = f"udp dport {overlay.port} ip daddr != {overlay.pod_cidr}"
     return f"""\
 table {TABLE}
 delete table {TABLE}
@@ -69,6 +77,19 @@ table {TABLE} {{
   chain input {{
     type filter hook input priority filter; policy accept;
     udp dport {overlay.port} {strangers}drop
+    udp dport {overlay.port} {from_pods} drop
+  }}
+  chain forward {{
+    type filter hook forward priority filter; policy accept;
+    {to_a_host} {from_pods} drop
+  }}
+  chain output {{
+    type filter hook output priority filter; policy accept;
+    {to_a_host} meta skuid != 0 meta mark & {TUNNELLED} == 0 drop
+  }}
+  chain tunnelled {{
+    type filter hook postrouting priority filter; policy accept;
+    oifname "{OVERLAY}" meta skuid != 0 meta mark set meta mark | {TUNNELLED}
   }}
   chain untranslated {{
     type filter hook postrouting priority filter; policy accept;

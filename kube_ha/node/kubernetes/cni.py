@@ -94,7 +94,7 @@ def replaceable(path: str) -> bool:
     return path.startswith(f"{BINARIES}/")
 
 
-def rules(pod_cidr: str | None, service_cidr: str) -> str:
+def rules(pod_cidr: str | None, service_cidr: str, *, has_virtual_address: bool = False) -> str:
     """Render the nftables script for pod traffic, which is loaded atomically before containerd starts.
 
     Traffic that leaves `pod_cidr` is masqueraded. If `pod_cidr` is None, the user's network plugin does that.
@@ -103,7 +103,20 @@ def rules(pod_cidr: str | None, service_cidr: str) -> str:
     would send them out of the cluster. A dropped packet leaves no conntrack entry, so NAT applies to the client's next
     SYN. Packets are dropped only on the machine's own interfaces (eth0, ens5, enX0), because Calico's eBPF mode routes
     Services to its own device.
+
+    With `has_virtual_address`, pods cannot send VRRP packets to the load balancers. Those would arrive with a node's
+    address or a forged one, and could make every load balancer release the API's address.
     """
+    vrrp = f"""\
+  chain vrrp_forward {{
+    type filter hook forward priority filter; policy accept;
+    ip protocol 112 ip daddr != 224.0.0.0/4 drop
+  }}
+  chain vrrp_input {{
+    type filter hook input priority filter; policy accept;
+    ip protocol 112 iifname {{ "{BRIDGE}", "{OVERLAY}" }} drop
+  }}
+"""
     translation = f"""\
   chain postrouting {{
     type nat hook postrouting priority srcnat; policy accept;
@@ -123,5 +136,5 @@ table ip kube-ha {{
     type filter hook postrouting priority filter; policy accept;
     ip daddr {service_cidr} oifname "e*" drop
   }}
-{translation if pod_cidr else ""}}}
+{translation if pod_cidr else ""}{vrrp if has_virtual_address else ""}}}
 """

@@ -42,4 +42,5 @@ PROVIDER_ID=hosts:///$(uname -n)
     adapt_steps=adapt_steps,
     updates_in_place=True,
     routes_service_addresses=True,
+    has_virtual_address=True,
 )

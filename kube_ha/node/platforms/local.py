@@ -31,4 +31,5 @@ PROVIDER_ID={PROVIDER}/$ZONE/$(cloud-init query instance_id)
     replaces_workers=True,
     lists_machines=True,
     routes_service_addresses=True,
+    has_virtual_address=True,
 )

@@ -138,7 +138,11 @@ def start_containerd(context: Context, host_info: Host) -> None:
     kubernetes = context.machine.kubernetes
     files = {
         containerd.CONFIGURATION: containerd.render(host_info, images=images.bundled_images(context)),
-        cni.RULES: cni.rules(kubernetes.pod_cidr if kubernetes.pod_network else None, kubernetes.service_cidr),
+        cni.RULES: cni.rules(
+            kubernetes.pod_cidr if kubernetes.pod_network else None,
+            kubernetes.service_cidr,
+            has_virtual_address=context.machine.platform.has_virtual_address,
+        ),
     }
     written = [write(context.paths.root / path.lstrip("/"), text.encode(), mode=0o644) for path, text in files.items()]
     changed = any(written)
