@@ -13,6 +13,8 @@ UNIT: Final = "kube-ha-balancer.service"
 CONFIGURATION: Final = "/etc/kube-ha/balancer.cfg"
 SOCKET: Final = "/run/kube-ha-balancer/admin.sock"
 BACKEND: Final = "masters"
+CONNECTIONS_PER_CLIENT: Final = 4000
+"""Limit for one source address. The descriptor limit of the unit allows about 32,000 connections in all."""
 
 
 def defaults(timings: Haproxy) -> str:
@@ -74,6 +76,10 @@ global
 frontend api
   # Every address, not the virtual one alone: it is served the moment it arrives, and each balancer can be probed.
   bind :{machine.balancing.port}
+  # One client must not use up the connections of all others.
+  stick-table type ip size 100k expire 1m store conn_cur
+  tcp-request connection track-sc0 src
+  tcp-request connection reject if {{ sc0_conn_cur gt {CONNECTIONS_PER_CLIENT} }}
   default_backend {BACKEND}
 
 backend {BACKEND}

@@ -35,6 +35,8 @@ TIMEOUT_SECONDS: Final = 2.0
 RETRY_SECONDS: Final = 4.0
 LARGE_BYTES: Final = 32_768
 """Size of a request that needs several full-size packets, also with jumbo frames."""
+MAX_THREADS: Final = 100
+"""Limit of open connections, because any pod can connect."""
 ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 API_NAME: Final = "kubernetes.default.svc"
 
@@ -218,6 +220,9 @@ def serve(port: int, is_ready: Callable[[], bool] = lambda: True) -> None:
     class Server(ThreadingHTTPServer):
         address_family = socket.AF_INET6 if ":" in os.environ["POD_IP"] else socket.AF_INET
         request_queue_size = 128
+
+        def verify_request(self, *_: Any) -> bool:
+            return threading.active_count() < MAX_THREADS
 
         def server_bind(self) -> None:
             # The base class would look up the pod's name, which is slow while DNS is down.

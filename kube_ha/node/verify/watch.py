@@ -41,7 +41,7 @@ def daemon_set(architecture: str, dns_domain: str) -> Document:
     pod = probe_pod.specification("", architecture, "watch", f"{NAME}.{NAMESPACE}.svc.{dns_domain}.")
     pod["containers"][0] |= {
         "readinessProbe": {"httpGet": {"port": probe.PORT}, "periodSeconds": 5, "failureThreshold": 1},
-        "resources": {"requests": {"cpu": "1m", "memory": "24Mi"}},
+        "resources": {"requests": {"cpu": "1m", "memory": "24Mi"}, "limits": {"memory": "128Mi"}},
     }
     pod |= {
         "automountServiceAccountToken": False,

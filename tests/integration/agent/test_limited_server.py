@@ -1,32 +1,42 @@
-"""The agent's and the store's ports keep serving while a client holds more connections than they have descriptors."""
+"""kube-ha's ports keep serving while one client holds very many connections."""
 
 import errno
 import os
 import resource
 import select
 import socket
+import subprocess
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
+from pathlib import Path
 from types import SimpleNamespace
 from urllib.request import urlopen
 
 import pytest
 
+from kube_ha.node.agent.backup.throwaway import free_ports
 from kube_ha.node.agent.base import limited_server
 from kube_ha.node.agent.base.limited_server import MAX_CONNECTIONS, REQUEST_BYTES
 from kube_ha.node.agent.etcd import leader_check
 from kube_ha.node.agent.health import component_metrics
 from kube_ha.node.agent.machine import status
+from kube_ha.node.balancers import haproxy
+from kube_ha.node.boot.machine import Peer
+from kube_ha.node.health import API_PORT
 from kube_ha.node.hosts.layout import STORE_FILES_PORT
 from kube_ha.node.hosts.store import file_client
 from kube_ha.node.hosts.store.file_server import FileServer
 from kube_ha.node.hosts.store.tls import CONNECT_SECONDS, Credentials
 from kube_ha.node.kubernetes.certificates import parse_ca
+from kube_ha.node.verify import probe
 from kube_ha.waiting import wait_until
 from tests.support.agent.cas import ca_secret
+from tests.support.agent.front import Front
 from tests.support.agent.recorded import first_master
+from tests.support.agent.servers import Greeter
 
 MANY = 1500
 HOST = "127.0.0.1"
@@ -145,3 +155,34 @@ def test_the_leader_check_survives_a_lack_of_descriptors(connect):
     with Listener(fileno=socket.create_server((HOST, 0)).detach()) as listener:
         leader_check.listen(SimpleNamespace(state=lambda: b"up\n"), listener)
         assert connect(listener.getsockname()).recv(3) == b"up\n"
+
+
+def test_one_client_cannot_use_up_the_load_balancer(connect, tmp_path, open_things, monkeypatch):
+    monkeypatch.setattr(haproxy, "CONNECTIONS_PER_CLIENT", 20)
+    master, address = Peer(name="m1", zone="z", address="127.77.12.1"), ("127.77.12.9", API_PORT)
+    Greeter(master.address, API_PORT, open_things)
+    assert wait_until(Front([master], address[0], tmp_path, open_things).up, 30, 0.05)
+
+    def is_served(source):
+        with suppress(ConnectionResetError):
+            return bool(connect(address, source).recv(100))
+        return False
+
+    assert [is_served(HOST) for _ in range(25)] == [True] * 20 + [False] * 5
+    assert is_served("127.0.0.2")
+
+
+def test_a_probe_pod_limits_its_connections_and_recovers(connect, open_things):
+    address = (HOST, *free_ports(1))
+    script = (
+        f"{Path(probe.__file__).read_text().partition('if __name__')[0]}serve({address[1]}); print(); time.sleep(600)"
+    )
+    command = [sys.executable, "-uc", script.replace("timeout = 5", "timeout = 600")]
+    process = open_things.enter_context(subprocess.Popen(command, env={"POD_IP": HOST}, stdout=subprocess.PIPE))
+    open_things.callback(process.kill)
+    process.stdout.readline()
+    held = [connect(address) for _ in range(2 * probe.MAX_THREADS)]
+    assert wait_until(lambda: still_open(held) < probe.MAX_THREADS, 30, 0.05)
+    for connection in held:
+        connection.close()
+    assert probe.attempt(lambda: probe.request(*address, "/"), 30) == ""
