@@ -3,9 +3,9 @@
 import hashlib
 from enum import StrEnum
 from pathlib import Path
-from typing import Final, Self
+from typing import Any, Final, Self
 
-from pydantic import Field
+from pydantic import Field, field_serializer
 
 from kube_ha.node.boot.machine import Artifact, Machine
 from kube_ha.node.etcd.record import Stored
@@ -66,6 +66,11 @@ class Release(Stored):
     worker: WorkerSettings | None = None
     etcd_device: str = ""
     secrets: dict[str, str] = Field(default_factory=dict, repr=False)
+
+    @field_serializer("machine")
+    def _omit_defaults(self, machine: Machine | None) -> dict[str, Any] | None:
+        # An older agent reads the next release, and rejects the fields that it does not know.
+        return machine.model_dump(mode="json", exclude_defaults=True) if machine else None
 
     @property
     def id(self) -> str:

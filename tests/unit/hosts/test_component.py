@@ -92,6 +92,12 @@ def test_a_release_keeps_its_id_on_the_host(result):
         assert Release.model_validate_json(release(result, name).encode()).id == release(result, name).id
 
 
+def test_a_release_has_no_field_at_its_default_that_an_older_agent_would_reject(result):
+    kubernetes = json.loads(release(result, "a").encode())["machine"]["kubernetes"]
+    assert kubernetes["version"]
+    assert not {"network_probe", "first_pod_security"} & kubernetes.keys()
+
+
 def test_the_balancer_starts_before_kubernetes_and_leaves_first(result):
     names = [step.name for step in steps_of(release(result, "a").machine)]
     assert names.index("balancer") == names.index("kubernetes") - 1
