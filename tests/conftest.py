@@ -62,6 +62,15 @@ def api(api_server: Any) -> Any:
     return api_server
 
 
+@pytest.fixture(scope="module")
+def private_api(tmp_path_factory: pytest.TempPathFactory) -> Generator[Any]:
+    """Yield an API server that only the tests of one file use."""
+    from tests.support import api_server
+
+    with api_server.running(tmp_path_factory.mktemp("cluster")) as running:
+        yield running
+
+
 @pytest.fixture(scope="session")
 def emulator(tmp_path_factory: pytest.TempPathFactory) -> Generator[str]:
     """Run the AWS emulator in a separate process, and yield its URL."""

@@ -1,13 +1,17 @@
-"""Drain, uncordon and delete Kubernetes Nodes, with the kubectl of a control plane host."""
+"""Admit, drain, uncordon and delete Kubernetes Nodes, with the kubectl of a control plane host."""
 
 import json
+from collections.abc import Iterable
+from datetime import UTC, datetime
 from typing import Final
 
 from kube_ha.hosts.fleet import Fleet
 from kube_ha.hosts.ssh import HostError
 from kube_ha.hosts.waiting import Reporter
+from kube_ha.node.agent.base.kubectl import as_json_list
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.hosts.commands import drain_arguments
+from kube_ha.node.kubernetes import bootstrap_token
 
 DRAINED: Final = "kube-ha/drained-for-update"
 """Annotation on a Node that kube-ha has cordoned. A Node that the user has cordoned stays cordoned."""
@@ -20,11 +24,11 @@ class Nodes:
     def __init__(self, fleet: Fleet) -> None:
         self._fleet = fleet
 
-    def kubectl(self, *arguments: str, timeout: float = 30) -> str:
+    def kubectl(self, *arguments: str, timeout: float = 30, stdin: str = "") -> str:
         errors = []
         for host in self._fleet.control_plane:
             try:
-                return str(self._fleet[host].call("kubectl", arguments=arguments, timeout=timeout))
+                return str(self._fleet[host].call("kubectl", arguments=arguments, timeout=timeout, stdin=stdin))
             except HostError as error:
                 errors.append(str(error))
                 if arguments[0] == "drain":
@@ -33,6 +37,14 @@ class Nodes:
 
     def all(self) -> dict[str, nodes.Node]:
         return {nodes.name(node): node for node in json.loads(self.kubectl("get", "nodes", "--output=json"))["items"]}
+
+    def create_tokens(self, names: Iterable[str]) -> dict[str, str]:
+        """Return a new bootstrap token for each Node name. A token cannot join under another name."""
+        tokens = {name: bootstrap_token.generate() for name in names}
+        expires = datetime.now(UTC) + bootstrap_token.LIFETIME
+        secrets = [bootstrap_token.manifest(token, expires, name) for name, token in tokens.items()]
+        self.kubectl("apply", "--server-side", "--validate=false", "--filename=-", stdin=as_json_list(secrets))
+        return tokens
 
     def drain(self, node: nodes.Node, reporter: Reporter) -> None:
         """Evict the Node's pods. A failure is only a warning, so that one pod cannot block an update."""

@@ -43,10 +43,9 @@ class WorkerRollout:
         fleet = self._fleet
         if not hosts:
             return
-        self._reporter.wait(
-            lambda: {} if fleet.store.list(JOIN_TOKEN_KEY) else {"join token": "not issued yet"}, ADVICE
-        )
-        for key in (JOIN_TOKEN_KEY, host_configuration.DESIRED, host_configuration.WORKING):
+        tokens = self._nodes.create_tokens(host.name for host in hosts)
+        fleet.each(hosts, lambda host: give(fleet, [host], JOIN_TOKEN_KEY, tokens[host.name].encode()))
+        for key in (host_configuration.DESIRED, host_configuration.WORKING):
             with suppress(NotFoundError):
                 give(fleet, hosts, key, fleet.store.get(key)[0])
         fleet.each(hosts, lambda host: fleet[host].call("switch"))

@@ -24,7 +24,7 @@ The source address identifies the caller. A machine cannot reach this API during
 Only for control plane nodes:
 
     GET /v1/machines
-        Return [{"machine", "id"}] for the network's machines.
+        Return [{"machine", "id", "address", "role"}] for the network's machines.
     POST /v1/machines/<id>/replace
         Replace a worker from its group's template. Returns 202.
     GET, PUT, DELETE /v1/routes
@@ -211,9 +211,14 @@ class MachineApi:
         instance_ids = {
             label.partition("/"): instance.id for label, instance in list(self._cloud.state.incarnations.items())
         }
+        details = {
+            slot.machine: {"address": str(slot.address), "role": group.role}
+            for group in self._cloud.groups(self._name)
+            for slot in group.slots
+        }
         return Response(
             [
-                {"machine": name, "id": instance}
+                {"machine": name, "id": instance, **details.get(name, {})}
                 for (network_name, _, name), instance in instance_ids.items()
                 if network_name == self._name
             ]

@@ -58,6 +58,17 @@ class Instance:
 
 
 @dataclass(frozen=True)
+class KnownMachine:
+    """A machine as the cloud or the roster describes it. Unlike its Node, the machine cannot change this."""
+
+    id: str
+    """Instance ID, as in the Node's provider ID."""
+    addresses: frozenset[str]
+    """IP addresses and DNS names."""
+    is_worker: bool
+
+
+@dataclass(frozen=True)
 class StoredObject:
     key: str
     size: int
@@ -212,6 +223,18 @@ class InstanceLister(Protocol):
 
     def instances(self) -> set[str]:
         """Return the IDs of all instances in the network."""
+
+
+@runtime_checkable
+class MachineLookup(Protocol):
+    """Optional cloud interface for checking what machines say about themselves."""
+
+    def find_machines(self, names: Collection[str]) -> dict[str, KnownMachine]:
+        """Return the running machines that have these host names, by name."""
+
+
+def find_machines(cloud: object, names: Collection[str]) -> dict[str, KnownMachine]:
+    return cloud.find_machines(names) if names and isinstance(cloud, MachineLookup) else {}
 
 
 @runtime_checkable

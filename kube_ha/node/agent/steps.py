@@ -27,6 +27,7 @@ from kube_ha.node.agent.kubernetes.departed import Departed
 from kube_ha.node.agent.kubernetes.ended_workers import EndedWorkers
 from kube_ha.node.agent.kubernetes.failover import Failover
 from kube_ha.node.agent.kubernetes.installed_objects import InstalledObjects
+from kube_ha.node.agent.kubernetes.joining_workers import JoiningWorkers
 from kube_ha.node.agent.kubernetes.kubelet_certificates import KubeletCertificates
 from kube_ha.node.agent.kubernetes.leaders import Leaders
 from kube_ha.node.agent.kubernetes.master import Kubernetes
@@ -79,6 +80,7 @@ def all_steps() -> tuple[Step, ...]:
         Leaders(),  # Warn if no controller can become leader, for example because of a stale webhook.
         Addons(),  # Set up cluster-wide objects: configuration, DNS, kube-proxy, labels and routes.
         NodeWatch(),  # Keep a copy of all Nodes for the steps below.
+        JoiningWorkers(),  # Approve the first client certificate of each expected worker.
         KubeletCertificates(),  # Approve the kubelets' serving certificates.
         ClusterHealth(),  # Report broken or deleted add-ons, and recreate them if possible.
         InstalledObjects(),  # Restore the add-ons, roles, bindings and ConfigMaps of kube-ha and kubeadm.

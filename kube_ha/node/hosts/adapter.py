@@ -4,11 +4,11 @@ import shutil
 from collections.abc import Collection
 from contextlib import suppress
 
-from kube_ha.node.agent.cloud import CloudError, Instance, NotFoundError
+from kube_ha.node.agent.cloud import CloudError, Instance, KnownMachine, NotFoundError
 from kube_ha.node.agent.step import StepError
 from kube_ha.node.hosts import layout, sealing, switch
 from kube_ha.node.hosts.commands import interface_with, run
-from kube_ha.node.hosts.release import JOIN_TOKEN_KEY, WRAPPING_KEY, Release, Roster
+from kube_ha.node.hosts.release import JOIN_TOKEN_KEY, WRAPPING_KEY, HostRole, Release, Roster
 from kube_ha.node.hosts.store import objects
 from kube_ha.node.kubernetes import bootstrap_token
 from kube_ha.node.messages import describe_error
@@ -42,7 +42,7 @@ class Hosts:
         return self.release.secrets[name].encode()
 
     def keep_secret(self, name: str, content: bytes) -> None:
-        """Store the workers' join token. Pulumi passes it to a worker that must join."""
+        """Store a join token for all workers. kube-ha itself gives each worker its own token instead."""
         if name != bootstrap_token.SECRET:
             raise CloudError(f"the secret {name} cannot be changed on a host")
         self.put(JOIN_TOKEN_KEY, content)
@@ -66,6 +66,14 @@ class Hosts:
             template=self._release_id,
             desired_template=wanted,
         )
+
+    def find_machines(self, names: Collection[str]) -> dict[str, KnownMachine]:
+        roster = Roster.read()
+        return {
+            host.name: KnownMachine(host.name, frozenset([host.address]), host.role is HostRole.WORKER)
+            for host in (*roster.leaving, *roster.hosts)
+            if host.name in names
+        }
 
     def replace_me(self, reason: str) -> None:
         """Switch to the wanted release. If the host already runs it, this is a repair and ends in a reboot."""

@@ -82,9 +82,9 @@ class Control:
     def stop(self) -> None:
         units.stop_all()
 
-    def kubectl(self, arguments: Sequence[str], timeout: float) -> str:
+    def kubectl(self, arguments: Sequence[str], timeout: float, stdin: str = "") -> str:
         server = f"--server=https://{self._release.address}:{API_PORT}"
-        return run("kubectl", f"--kubeconfig=/{KUBECONFIG}", server, *arguments, timeout=timeout)
+        return run("kubectl", f"--kubeconfig=/{KUBECONFIG}", server, *arguments, stdin=stdin, timeout=timeout)
 
     def give_worker(self, key: str, content: str) -> None:
         """Store a worker's copy of a store object."""

@@ -13,6 +13,7 @@ from kube_ha.node.agent.base.kubectl import KUBECONFIG, KubectlError, local_kube
 from kube_ha.node.agent.etcd.member import Etcd
 from kube_ha.node.agent.kubernetes.master import Kubernetes, start_containerd
 from kube_ha.node.agent.kubernetes.routes import Routes
+from kube_ha.node.agent.kubernetes.worker_token import WorkerToken
 from kube_ha.node.agent.machine import images, volume
 from kube_ha.node.agent.machine.balancer import Balancer
 from kube_ha.node.agent.machine.host import detect
@@ -41,7 +42,7 @@ def adapt(common: Sequence[Step]) -> Iterator[Step]:
         elif isinstance(step, Kubernetes):
             # The kubelet and kubeadm use the virtual address, so it must exist before Kubernetes starts.
             yield from (HostBalancer(), step)
-        elif not isinstance(step, Routes):
+        elif not isinstance(step, Routes | WorkerToken):
             yield step
     yield from (BucketCopy(), InPlace())
 

@@ -18,6 +18,11 @@ RENEW_BEFORE: Final = timedelta(hours=12)
 SECRET: Final = "worker-token"  # noqa: S105 - a secret's name, not its value
 """Name under which the cloud's secret store holds the bootstrap token. The cluster's name is added as a prefix."""
 CLOUDS: Final = tuple(cloud for cloud, platform in platforms.PLATFORMS.items() if platform.worker_boot)
+GROUP: Final = "system:bootstrappers:kubeadm:default-node-token"
+SHARED: Final = "for the next worker, renewed by control plane nodes"
+"""Description of the token that all workers can read. It tells this token from those that an administrator created."""
+NODE_ANNOTATION: Final = "kube-ha/node"
+"""Annotation on a token's Secret that holds the only Node name under which the token can join."""
 
 _ALPHABET: Final = string.ascii_lowercase + string.digits
 
@@ -32,24 +37,34 @@ def name(token: str) -> str:
     return f"bootstrap-token-{token.partition('.')[0]}"
 
 
-def manifest(token: str, expires: datetime) -> dict[str, Any]:
-    """Return the token's Secret. Kubernetes deletes it when it expires."""
+def manifest(token: str, expires: datetime, node: str = "") -> dict[str, Any]:
+    """Return the Secret of the shared token, or of a token for one `node`. Kubernetes deletes it when it expires."""
     identity, _, secret = token.partition(".")
+    bound = {"annotations": {NODE_ANNOTATION: node}} if node else {}
     return {
         "apiVersion": "v1",
         "kind": "Secret",
-        "metadata": {"name": name(token), "namespace": NAMESPACE},
+        "metadata": {"name": name(token), "namespace": NAMESPACE, **bound},
         "type": "bootstrap.kubernetes.io/token",
         "stringData": {
-            "description": "for the next worker, renewed by control plane nodes",
+            "description": f"for the worker {node}" if node else SHARED,
             "token-id": identity,
             "token-secret": secret,
             "expiration": expires.isoformat(timespec="seconds"),
             "usage-bootstrap-authentication": "true",
             "usage-bootstrap-signing": "true",
-            "auth-extra-groups": "system:bootstrappers:kubeadm:default-node-token",
+            "auth-extra-groups": GROUP,
         },
     }
+
+
+def bound_node(secret: Mapping[str, Any]) -> str | None:
+    node: str | None = secret["metadata"].get("annotations", {}).get(NODE_ANNOTATION)
+    return node
+
+
+def is_shared(secret: Mapping[str, Any]) -> bool:
+    return base64.b64decode(secret.get("data", {}).get("description", "")) == SHARED.encode()
 
 
 def is_fresh(token: str, secret: Mapping[str, Any] | None, now: datetime) -> bool:

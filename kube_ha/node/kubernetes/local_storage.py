@@ -31,6 +31,8 @@ NAME: Final = "kube-ha-local-path"
 
 It differs from the name in the upstream manifests, so that kube-ha does not overwrite a user's own installation.
 """
+HELPER: Final = f"{NAME}-helper"
+"""Name of the helper pods and their ServiceAccount, which has no permissions. Root on a node can use its tokens."""
 PROVISIONER: Final = "kube-ha/local-path"
 STORAGE_CLASS: Final = "local-path"
 FOLDER: Final = "/var/lib/volumes"
@@ -67,6 +69,7 @@ def objects() -> list[Document]:
     data = {"config.json": json.dumps(CONFIGURATION), "helperPod.yaml": json.dumps(helper()), **SCRIPTS}
     return [
         service_account(NAME),
+        service_account(HELPER),
         rbac_object("ClusterRole", {"name": NAME}, rules=cluster_rules),
         role_binding({"name": NAME}, "ClusterRole", NAME, NAME),
         rbac_object("Role", metadata, rules=namespace_rules),
@@ -82,7 +85,7 @@ def helper() -> Document:
     return {
         "apiVersion": "v1",
         "kind": "Pod",
-        "metadata": {"name": f"{NAME}-helper", "labels": {"k8s-app": NAME}},
+        "metadata": {"name": HELPER, "labels": {"k8s-app": NAME}},
         "spec": {
             "priorityClassName": "system-node-critical",
             "tolerations": [{"operator": "Exists"}],
@@ -97,7 +100,7 @@ def deployment() -> Document:
         "provisioner-name": PROVISIONER,
         "namespace": NAMESPACE,
         "configmap-name": NAME,
-        "service-account-name": NAME,
+        "service-account-name": HELPER,
         "health-port": str(PORT),
     }
     container = {

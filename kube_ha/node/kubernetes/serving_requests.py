@@ -1,7 +1,8 @@
 """Validation of kubelet serving certificate requests (CSRs).
 
 Kubernetes signs approved requests but never approves these requests itself. A request is valid only if it contains the
-Node's own name and addresses. A kubelet reports these itself, so the names of the API and of Services never count.
+Node's own name and addresses. These come from the cloud or the roster. Only a machine that neither knows reports them
+itself, so the names of the API and of Services never count.
 """
 
 import base64
@@ -14,6 +15,7 @@ from typing import Any, Final
 from cryptography import x509
 from cryptography.x509.oid import NameOID
 
+from kube_ha.node.agent.cloud import KnownMachine
 from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
 
 SIGNER: Final = "kubernetes.io/kubelet-serving"
@@ -60,8 +62,16 @@ def pending(requests: Collection[Object]) -> list[Object]:
     for request in requests:
         user = request["spec"]["username"]
         newest[user] = max(newest.get(user, ""), creation_time(request))
-    undecided = (request for request in requests if not request.get("status", {}).get("conditions"))
+    undecided = filter(is_undecided, requests)
     return [request for request in undecided if creation_time(request) == newest[request["spec"]["username"]]]
+
+
+def is_undecided(request: Object) -> bool:
+    return not request.get("status", {}).get("conditions")
+
+
+def node_name(request: Object) -> str:
+    return str(request["spec"]["username"].removeprefix(USER))
 
 
 def creation_time(request: Object) -> str:
@@ -70,31 +80,22 @@ def creation_time(request: Object) -> str:
 
 
 def rejection_reason(
-    request: Object, nodes: Iterable[Object], reserved: Mapping[str, str], cluster: ClusterNames | None = None
-) -> str | None:
+    request: Object, nodes: Iterable[Object], reserved: Mapping[str, str], cluster: ClusterNames | None = None,
+    machine: KnownMachine | None = None,
+) -> str | None:  # fmt: skip
     """Return the reason to reject a kubelet's certificate request, or None if the request is valid.
 
     Args:
         request: A CertificateSigningRequest. The API server has set its user and groups.
         nodes: All Nodes.
         reserved: Maps the address of each control plane machine to the machine's name.
+        machine: The kubelet's machine, if the cloud or the roster knows it.
     """
-    user = request["spec"]["username"]
-    name = user.removeprefix(USER)
+    user, name = request["spec"]["username"], node_name(request)
     if name == user or GROUP not in request["spec"].get("groups", ()):
         return f"{user} is not a kubelet"
-    cluster, all_nodes = cluster or ClusterNames(), {node["metadata"]["name"]: node for node in nodes}
-    owners = defaultdict(set)
-    for node_name, node in all_nodes.items():
-        for address in (node_name, *addresses(node)):
-            owners[canonical(address)].add(node_name)
-    owners[name] = {name}
-    for address, machine in reserved.items():
-        owners[canonical(address)].add(machine)
-    # A kubelet cannot set this label. A control plane node's own name may be in the API server's certificate.
-    has_label = name in all_nodes and CONTROL_PLANE in all_nodes[name]["metadata"].get("labels", {})
-    for address in () if has_label or name in reserved.values() else cluster.api:
-        owners[canonical(address)].add("the API")
+    cluster = cluster or ClusterNames()
+    owners = _owners(name, {node["metadata"]["name"]: node for node in nodes}, reserved, cluster, machine)
     parsed = x509.load_pem_x509_csr(base64.b64decode(request["spec"]["request"]))
     expected_subject = {(NameOID.ORGANIZATION_NAME, GROUP), (NameOID.COMMON_NAME, user)}
     if {(part.oid, part.value) for part in parsed.subject} != expected_subject:
@@ -113,6 +114,28 @@ def rejection_reason(
         if foreign
         else None
     )
+
+
+def _owners(
+    name: str, nodes: Mapping[str, Object], reserved: Mapping[str, str], cluster: ClusterNames,
+    machine: KnownMachine | None,
+) -> dict[str, set[str]]:  # fmt: skip
+    """Map each `canonical` name and address to all who have a claim to it, for a request of the Node `name`."""
+    claims: Mapping[str, Collection[str]] = {other: (other, *addresses(node)) for other, node in nodes.items()}
+    if machine is not None and machine.is_worker:
+        claims = {name: machine.addresses}
+    owners = defaultdict(set)
+    for claimant, claimed in claims.items():
+        for address in claimed:
+            owners[canonical(address)].add(claimant)
+    owners[name] = {name}
+    for address, owner in reserved.items():
+        owners[canonical(address)].add(owner)
+    # A kubelet cannot set this label. A control plane node's own name may be in the API server's certificate.
+    has_label = name in nodes and CONTROL_PLANE in nodes[name]["metadata"].get("labels", {})
+    for address in () if has_label or name in reserved.values() else cluster.api:
+        owners[canonical(address)].add("the API")
+    return owners
 
 
 def addresses(node: Object) -> list[str]:

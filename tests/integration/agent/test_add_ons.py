@@ -1,6 +1,5 @@
 """The metrics-server and StorageClass add-ons follow their settings and never replace the user's own."""
 
-from collections.abc import Iterator
 from typing import Any
 
 import pytest
@@ -11,7 +10,6 @@ from kube_ha.node.agent.kubernetes.addons import apply_objects
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import api_endpoint, local_storage, metrics_server, storage_class
 from kube_ha.node.kubernetes.storage_class import DEFAULT_ANNOTATION, default_class_names
-from tests.support import api_server
 from tests.support.api_server import ApiServer
 from tests.support.rendering.fixtures import STACKS, with_kubernetes
 
@@ -22,10 +20,8 @@ WITHOUT_STORAGE = with_kubernetes(ON, storage=False)
 
 
 @pytest.fixture(scope="module")
-def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiServer]:
-    """An unused API server."""
-    with api_server.running(tmp_path_factory.mktemp("cluster")) as running:
-        yield running
+def api(private_api):
+    return private_api
 
 
 @pytest.fixture

@@ -25,7 +25,6 @@ from kube_ha.node.agent.kubernetes.service_endpoints import withdraw
 from kube_ha.node.agent.loop import TICK_SECONDS
 from kube_ha.node.agent.step import Context
 from kube_ha.node.kubernetes import api_failover, failover
-from tests.support import api_server
 from tests.support.agent.kubeadm import run_phase, with_kubeadm
 from tests.support.agent.processes import eventually
 from tests.support.agent.recorded import only_master
@@ -37,10 +36,8 @@ FORBIDDEN = 'pods "coredns-1" is forbidden: violates PodSecurity "restricted:lat
 
 
 @pytest.fixture(scope="module")
-def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiServer]:
-    """An unused API server."""
-    with api_server.running(tmp_path_factory.mktemp("cluster")) as running:
-        yield running
+def api(private_api):
+    return private_api
 
 
 @pytest.fixture

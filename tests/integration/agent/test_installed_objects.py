@@ -16,9 +16,9 @@ from kube_ha.node.agent.kubernetes.installed_objects import InstalledObjects
 from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.kubernetes import local_storage, metrics_server, network_policies, storage_class
 from kube_ha.node.kubernetes.addons import MARKER, marker
+from kube_ha.node.kubernetes.join_requests import AUTO_APPROVAL
 from kube_ha.node.kubernetes.object_repair import AUTOUPDATE
 from kube_ha.node.kubernetes.objects import full_title
-from tests.support import api_server
 from tests.support.agent.kubeadm import run_phase, with_kubeadm
 from tests.support.agent.processes import eventually
 from tests.support.agent.recorded import only_master
@@ -37,9 +37,8 @@ Look = Callable[[], list[str]]
 
 
 @pytest.fixture(scope="module")
-def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiServer]:
-    with api_server.running(tmp_path_factory.mktemp("cluster")) as running:
-        yield running
+def api(private_api):
+    return private_api
 
 
 @pytest.fixture(scope="module")
@@ -51,6 +50,7 @@ def installed(api: ApiServer, tmp_path_factory: pytest.TempPathFactory) -> Itera
         monkeypatch.setattr(installed_objects, "local_kubectl", lambda _: api.kubectl)
         for phase in (*addons.PHASES, ("addon", "all")):
             run_phase(context, api, *phase)
+        api.kubectl.delete([AUTO_APPROVAL])
         addons.apply_objects(api.kubectl, context.machine)
         api.kubectl.apply([installed_objects.admin_role_binding()])
         yield context

@@ -5,7 +5,6 @@ import pytest
 from kube_ha.node.agent.kubernetes import addons
 from kube_ha.node.agent.kubernetes.phases import KubeadmError
 from kube_ha.node.kubernetes.addons import MARKER
-from tests.support import api_server
 from tests.support.agent.kubeadm import run_phase, with_kubeadm
 from tests.support.agent.recorded import only_master
 from tests.support.rendering.fixtures import with_kubernetes
@@ -15,9 +14,8 @@ BOOTSTRAP = "abcdef.0123456789abcdef"
 
 
 @pytest.fixture(scope="module")
-def api(tmp_path_factory):
-    with api_server.running(tmp_path_factory.mktemp("cluster")) as running:
-        yield running
+def api(private_api):
+    return private_api
 
 
 @pytest.fixture

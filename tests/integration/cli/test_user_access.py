@@ -18,9 +18,8 @@ from tests.support.cli.engines import DeployedEngine
 
 
 @pytest.fixture(scope="module")
-def api(tmp_path_factory):
-    with api_server.running(tmp_path_factory.mktemp("cluster")) as server:
-        yield server
+def api(private_api):
+    return private_api
 
 
 @pytest.fixture

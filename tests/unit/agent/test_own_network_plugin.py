@@ -49,6 +49,7 @@ def test_upgrade_does_not_restore_a_kube_proxy_that_the_plugin_replaced(
     tmp_path: Path, pod_network: bool, there: set[str], installed: str
 ) -> None:
     kubectl, kubeadm = mock.Mock(get=lambda kind, name, *_: {"kind": kind} if name in there else None), mock.Mock()
-    with mock.patch.multiple(addons, kubeadm_init=kubeadm, dns_version=mock.DEFAULT, apply_objects=mock.DEFAULT):
+    unrelated = dict.fromkeys(("dns_version", "apply_objects", "kubeadm_objects"), mock.DEFAULT)
+    with mock.patch.multiple(addons, kubeadm_init=kubeadm, **unrelated):
         addons.install(machine(tmp_path, pod_network=pod_network), kubectl, "abcdef.0123456789abcdef", "fingerprint")
     assert [call.args[1] for call in kubeadm.call_args_list if "addon" in call.args[1]] == [("addon", installed)]

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from kube_ha.node.agent.cloud import KnownMachine
 from kube_ha.node.agent.kubernetes.service_addresses import ADDRESSES_ANNOTATION, outdated_services
 from tests.support.agent.nodes import node
 
@@ -30,6 +31,14 @@ def test_service_gets_the_address_of_each_ready_worker() -> None:
     assert changed(service("web", 80), nodes=(node("worker", address="10.0.3.41", ready=False),)) == {"web": WORKERS}
     assert changed(service("web", 80, has=tuple(WORKERS))) == {}
     assert changed(service("web", 80, has=("10.0.3.41",))) == {"web": WORKERS}, "its worker is gone"
+
+
+def test_a_workers_address_must_be_its_machines_or_at_least_not_the_control_planes() -> None:
+    claims = {"honest": "10.0.1.41", "liar": "192.0.2.9", "users": "10.0.9.9", "users-liar": "10.0.0.10"}
+    machines = {name: KnownMachine(name, frozenset(["10.0.1.41"]), is_worker=True) for name in ("honest", "liar")}
+    found = [node(name, address=address) for name, address in claims.items()]
+    ((_, addresses),) = outdated_services([service("web", 80)], found, machines, {"10.0.0.10"})
+    assert addresses == ["10.0.1.41", "10.0.9.9"]
 
 
 def test_older_service_wins_a_port_conflict() -> None:

@@ -6,9 +6,10 @@ from unittest import mock
 
 import pytest
 
-from kube_ha.node.agent.cloud import WorkerGroups
+from kube_ha.node.agent.cloud import KnownMachine, WorkerGroups
 from kube_ha.node.agent.kubernetes import node_watch, unready_workers
 from kube_ha.node.agent.kubernetes.unready_workers import UNREADY_TIMEOUT_SECONDS, next_to_replace, responsible_node
+from kube_ha.node.agent.step import StepError
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
 NOW = datetime(2026, 12, 24, 3, 0, tzinfo=UTC)
@@ -84,6 +85,20 @@ def test_worker_that_waits_for_a_custom_network_plugin_is_not_replaced(
     with mock.patch.object(node_watch, "list_nodes", return_value=[node("master-1"), worker]):
         unready_workers.UnreadyWorkers().look(context)
     assert context.cloud.replace_worker.call_args_list == ([] if stays else [mock.call("i-a")])
+
+
+def test_a_node_cannot_have_another_instance_terminated() -> None:
+    liar = node("a", unready=900, providerID="aws:///eu-west-1a/i-victim")
+    liar["status"]["conditions"][0]["lastTransitionTime"] = "2020-01-01T00:00:00Z"
+    context = mock.Mock(cloud=mock.Mock(spec=["replace_worker", "find_machines"]), watched_nodes=None)
+    context.machine.name = "master-1"
+    context.cloud.find_machines = lambda _: {"a": KnownMachine("i-a", frozenset(), is_worker=True)}
+    with (
+        mock.patch.object(node_watch, "list_nodes", return_value=[node("master-1"), liar]),
+        pytest.raises(StepError, match="names the instance i-victim instead of i-a"),
+    ):
+        unready_workers.UnreadyWorkers().look(context)
+    context.cloud.replace_worker.assert_not_called()
 
 
 def test_worker_is_not_replaced_if_only_the_outdated_watch_shows_it_as_unready() -> None:

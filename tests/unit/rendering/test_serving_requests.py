@@ -1,17 +1,13 @@
 """A kubelet gets a serving certificate only for the name and addresses of its own Node."""
 
-import base64
-import ipaddress
 from typing import Any
 
 import pytest
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.x509.oid import NameOID
 
+from kube_ha.node.agent.cloud import KnownMachine
 from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
 from kube_ha.node.kubernetes.serving_requests import GROUP, ClusterNames, pending, rejection_reason
+from tests.support import certificate_requests
 
 NODES = [
     {"metadata": {"name": name}, "status": {"addresses": [{"type": "InternalIP", "address": a} for a in addresses]}}
@@ -26,17 +22,7 @@ RESERVED = {"10.77.0.10": "the API", "10.77.1.21": "master-1"}
 
 def request(user: str, *names: str, subject: str = "", groups: tuple[str, ...] = (GROUP,)) -> dict[str, Any]:
     """Return a CertificateSigningRequest like a kubelet's."""
-    parts = [x509.NameAttribute(NameOID.ORGANIZATION_NAME, GROUP)]
-    parts.append(x509.NameAttribute(NameOID.COMMON_NAME, subject or user))
-    builder = x509.CertificateSigningRequestBuilder().subject_name(x509.Name(parts))
-    if names:
-        alternatives: list[x509.GeneralName] = [
-            x509.IPAddress(ipaddress.ip_address(name)) if name[0] in "0123456789:" else x509.DNSName(name)
-            for name in names
-        ]
-        builder = builder.add_extension(x509.SubjectAlternativeName(alternatives), critical=False)
-    csr = builder.sign(ec.generate_private_key(ec.SECP256R1()), hashes.SHA256())
-    content = base64.b64encode(csr.public_bytes(serialization.Encoding.PEM)).decode()
+    content = certificate_requests.encoded(subject or user, *names)
     metadata = {"name": "csr-1", "creationTimestamp": "2026-12-23T19:20:15Z"}
     return {"metadata": metadata, "spec": {"username": user, "groups": list(groups), "request": content}}
 
@@ -108,6 +94,16 @@ def test_a_worker_gets_no_name_of_the_api_or_a_service_by_claiming_it(claimed, a
 def test_ordinary_host_names_are_still_approved(node, name):
     own = node["metadata"]["name"]
     assert rejection_reason(request(f"system:node:{own}", own, name), [node], RESERVED, CLUSTER) is None
+
+
+@pytest.mark.parametrize(
+    ("name", "is_approved"), [("10.77.1.41", True), ("worker-1", True), ("192.0.2.9", False), ("a.example.com", False)]
+)
+def test_a_known_machine_gets_the_clouds_addresses_whatever_any_node_claims(name, is_approved):
+    machine = KnownMachine("i-1", frozenset(["10.77.1.41"]), is_worker=True)
+    nodes = [node_with("worker-1", name), NODES[2]]
+    reason = rejection_reason(request("system:node:worker-1", name), nodes, RESERVED, CLUSTER, machine)
+    assert (reason is None) == is_approved
 
 
 def test_decided_request_is_not_pending() -> None:

@@ -26,13 +26,14 @@ import boto3
 from botocore.config import Config
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from kube_ha.node.agent.cloud import OUTAGES, Cloud, CloudError, Instance
-from kube_ha.node.agent.clouds import aws_network, aws_slots
+from kube_ha.node.agent.cloud import OUTAGES, Cloud, CloudError, Instance, KnownMachine
+from kube_ha.node.agent.clouds import aws_machines, aws_network, aws_slots
 from kube_ha.node.agent.clouds.aws_circuit_breaker import CircuitBreaker
 from kube_ha.node.agent.clouds.aws_errors import translate_errors
 from kube_ha.node.agent.clouds.aws_lifecycle import (
     LEAVE_SECONDS,  # noqa: F401 - a released name
     NO_HOOK_YET,  # noqa: F401 - a released name
+    ROLE_TAG,
     TERMINATED_STATE,  # noqa: F401 - a released name
     Lifecycle,
 )
@@ -234,6 +235,10 @@ class Aws(Objects, Lifecycle):
             }
         return terminated_ids
 
+    def find_machines(self, names: Collection[str]) -> dict[str, KnownMachine]:
+        with translate_errors("instances"):
+            return aws_machines.find(self._ec2, self._metadata.interface("vpc-id"), names)
+
     def await_drained(self) -> None:
         with suppress(CloudError):
             if self._slot_key is not None:
@@ -250,7 +255,7 @@ class Aws(Objects, Lifecycle):
                 folder,
                 identity,
                 {instance for instance, state in states.items() if not state.startswith("Terminating")},
-                role=self._required_tag("kube-ha:role"),
+                role=self._required_tag(ROLE_TAG),
                 count=int(group["MaxSize"]),
                 draining={instance for instance, state in states.items() if state != "Terminating:Proceed"},
             )

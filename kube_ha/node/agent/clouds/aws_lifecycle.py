@@ -29,6 +29,7 @@ DRAINED_STATES: Final = ("Terminating:Wait", "Terminating:Proceed")
 POLL_SECONDS: Final = 2.0
 ROLE_TAG: Final = "kube-ha:role"
 """Tag of the groups of control plane nodes and etcd machines."""
+WORKER: Final = "worker"
 
 
 class Lifecycle(ABC):
@@ -44,7 +45,7 @@ class Lifecycle(ABC):
     def replace_worker(self, instance: str) -> None:
         # A Node reports its own instance ID, and this machine's role may also terminate control plane machines.
         group = self._group(instance)
-        if any(tag["Key"] == ROLE_TAG and tag["Value"] != "worker" for tag in group.get("Tags", ())):
+        if any(tag["Key"] == ROLE_TAG and tag["Value"] != WORKER for tag in group.get("Tags", ())):
             raise CloudError(
                 f"a worker's Node names the instance {instance}, which is in {group['AutoScalingGroupName']} and is no"
                 " worker. Delete that Node, and find out who registered it"

@@ -20,6 +20,7 @@ from kube_ha.node.agent.cloud import (
     CloudError,
     ConflictError,
     Instance,
+    KnownMachine,
     NotFoundError,
     StoredObject,
 )
@@ -79,6 +80,13 @@ class Local:
 
     def instances(self) -> set[str]:
         return {str(entry["id"]) for entry in json.loads(self._call("GET", "/v1/machines")[0])}
+
+    def find_machines(self, names: Collection[str]) -> dict[str, KnownMachine]:
+        return {
+            entry["machine"]: KnownMachine(entry["id"], frozenset([entry["address"]]), entry["role"] == "worker")
+            for entry in json.loads(self._call("GET", "/v1/machines")[0])
+            if entry["machine"] in names and "address" in entry
+        }
 
     def replace_worker(self, instance: str) -> None:
         self._call("POST", f"/v1/machines/{quote(instance, safe='')}/replace")

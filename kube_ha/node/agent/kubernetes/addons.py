@@ -11,7 +11,16 @@ from typing import Any, Final
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, local_kubectl
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.kubernetes import aws_addons, dns_version, metrics, nodes, proxy_endpoint, storage, taint
+from kube_ha.node.agent.kubernetes import (
+    aws_addons,
+    dns_version,
+    kubeadm_objects,
+    metrics,
+    nodes,
+    proxy_endpoint,
+    storage,
+    taint,
+)
 from kube_ha.node.agent.kubernetes.api_server import not_ready
 from kube_ha.node.agent.kubernetes.master_keys import secret
 from kube_ha.node.agent.kubernetes.phases import KubeadmError, kubeadm_init
@@ -26,6 +35,7 @@ from kube_ha.node.kubernetes import (
     autoscaler,
     cloud_controller,
     ebs,
+    external_addresses,
     kubeadm,
     kubelet,
     local_storage,
@@ -64,7 +74,7 @@ MANAGED_ADDONS: Final = (
     autoscaler.NAME,
 )
 """Add-ons whose images are preloaded on machines."""
-PHASES: Final = (("upload-config", "all"), ("bootstrap-token",))
+PHASES: Final = (("upload-config", "all"), kubeadm_objects.JOINING)
 
 
 class Addons(Step):
@@ -240,6 +250,7 @@ def manifests(machine: Machine) -> list[dict[str, Any]]:
     return [
         *addons.manifests(machine.kubernetes),
         *cloud_controller.manifests(machine),
+        *external_addresses.manifests(),
         *network_policies.manifests(machine),
         *monitoring.manifests(machine),
         *watch.manifests(machine),
@@ -271,15 +282,20 @@ def should_install(context: Context, kubectl: Kubectl, expected_fingerprint: str
 
 
 def install(context: Context, kubectl: Kubectl, token: str, expected_fingerprint: str) -> None:
+    """Install the add-ons. `token` is ignored: workers join with other tokens, so the cluster does not need it."""
     kubernetes = context.machine.kubernetes
     has_moved = proxy_endpoint.is_outdated(kubectl, kubernetes.endpoint)
-    # The file contains the bootstrap token, so it is kept in memory and deleted afterwards.
-    configuration = context.paths.run / "kubeadm-with-token.yaml"
-    write(configuration, kubeadm.render(context.machine, host.detect(context.paths.root), token).encode())
+    # Unlike this node's own file, this one lacks the user's settings.
+    configuration = context.paths.run / "kubeadm-cluster.yaml"
+    write(configuration, kubeadm.render(context.machine, host.detect(context.paths.root)).encode())
     try:
         dns_version.prepare_downgrade(context, kubectl, configuration)
         for phase in (*PHASES, ("addon", "coredns" if proxy_replaced(kubectl, context.machine) else "all")):
-            kubeadm_init(context, phase, configuration)
+            if phase == kubeadm_objects.JOINING:
+                # The phase itself would let any token get any Node's certificate, until an agent undoes that.
+                kubectl.apply(kubeadm_objects.of_phase(context, phase))
+            else:
+                kubeadm_init(context, phase, configuration)
     finally:
         configuration.unlink()
     if has_moved:

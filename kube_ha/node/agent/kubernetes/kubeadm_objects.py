@@ -17,10 +17,12 @@ from kube_ha.node.agent.kubernetes.phases import KubeadmError, run_program
 from kube_ha.node.agent.machine import host
 from kube_ha.node.agent.step import Context
 from kube_ha.node.kubernetes import kubeadm
-from kube_ha.node.kubernetes.objects import without
+from kube_ha.node.kubernetes.join_requests import AUTO_APPROVAL
+from kube_ha.node.kubernetes.objects import identity, without
 
 DNS: Final = ("addon", "coredns")
 PROXY: Final = ("addon", "kube-proxy")
+JOINING: Final = ("bootstrap-token",)
 
 CREATED: Final = re.compile(
     r'^\[dryrun\] Would perform action CREATE on resource "(?!secrets")[^\n]*\n[^\n]*\n(.*?)^(?=\[|\Z)',
@@ -33,11 +35,12 @@ NO_LOGIN: Final = {"apiVersion": "client.authentication.k8s.io/v1", "command": "
 
 
 def of_phase(context: Context, phase: tuple[str, ...]) -> list[dict[str, Any]]:
-    """Return the objects that a phase creates in an empty cluster. Raises `KubeadmError`."""
+    """Return the objects that a phase creates in an empty cluster, except `AUTO_APPROVAL`. Raises `KubeadmError`."""
     machine = context.machine
     configuration = kubeadm.render(machine, host.detect(context.paths.root))
     authority = context.paths.authority
-    return _dry_run(context.paths.binaries, phase, configuration, machine.kubernetes.endpoint, authority.read_text())
+    found = _dry_run(context.paths.binaries, phase, configuration, machine.kubernetes.endpoint, authority.read_text())
+    return [obj for obj in found if identity(obj) != identity(AUTO_APPROVAL)]
 
 
 @cache

@@ -10,6 +10,7 @@ from typing import Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
 from kube_ha.node.agent.base.kubectl import CACHED, ReadError, local_kubectl
+from kube_ha.node.agent.cloud import find_machines
 from kube_ha.node.agent.kubernetes import node_watch, verified_kubelets
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Machine
@@ -60,10 +61,11 @@ def approve(context: Context) -> None:
         if not pending:
             return
         nodes = node_watch.known_nodes(context)
+        machines = find_machines(context.cloud, list(map(serving_requests.node_name, pending)))
         refused, reserved, cluster = [], reserved_addresses(context.machine), cluster_names(context)
         for request in pending:
-            name = request["metadata"]["name"]
-            if (reason := serving_requests.rejection_reason(request, nodes, reserved, cluster)) is None:
+            name, machine = request["metadata"]["name"], machines.get(serving_requests.node_name(request))
+            if (reason := serving_requests.rejection_reason(request, nodes, reserved, cluster, machine)) is None:
                 kubectl("certificate", "approve", "--", name)
                 context.log(
                     KubeletCertificates.name, f"approved certificate request {name} of {request['spec']['username']}"

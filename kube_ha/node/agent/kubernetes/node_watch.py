@@ -32,7 +32,11 @@ def summary(node: nodes.Node) -> nodes.Node:
         if condition["type"] in CONDITIONS
     ]
     return {
-        "metadata": {"name": metadata["name"], "labels": metadata.get("labels", {})},
+        "metadata": {
+            "name": metadata["name"],
+            "labels": metadata.get("labels", {}),
+            "creationTimestamp": metadata.get("creationTimestamp"),
+        },
         "spec": node.get("spec", {}),
         "status": {"addresses": status.get("addresses", ()), "conditions": conditions},
     }

@@ -5,13 +5,15 @@ gets the port, and the other stays `<pending>`.
 """
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
 from kube_ha.node.agent.base.kubectl import CACHED, ReadError, local_kubectl
+from kube_ha.node.agent.cloud import KnownMachine, find_machines
 from kube_ha.node.agent.kubernetes import node_watch, nodes
+from kube_ha.node.agent.kubernetes.kubelet_certificates import reserved_addresses
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Machine
 
@@ -26,14 +28,21 @@ RESERVED_PORTS: Final = frozenset({("TCP", port) for port in (22, 10249, 10250, 
 
 
 def outdated_services(
-    services: Iterable[Service], all_nodes: Iterable[nodes.Node]
-) -> Iterator[tuple[Service, list[str]]]:
+    services: Iterable[Service], all_nodes: Iterable[nodes.Node], machines: Mapping[str, KnownMachine] | None = None,
+    reserved: Collection[str] = (),
+) -> Iterator[tuple[Service, list[str]]]:  # fmt: skip
     """Yield each LoadBalancer Service whose status lists the wrong IP addresses, together with the correct addresses.
 
-    The correct addresses are those of the Ready workers, or none if the Service's port is already in use.
+    The correct addresses are those of the Ready workers, or none if the Service's port is already in use. A Node's
+    address must belong to its machine in `machines`. If the machine is unknown, the address must not be `reserved`.
     """
+
+    def is_own(node: nodes.Node, address: str) -> bool:
+        machine = (machines or {}).get(nodes.name(node))
+        return address in machine.addresses if machine else address not in reserved
+
     workers = (node for node in all_nodes if nodes.ready(node) and not nodes.has_agent(node))
-    worker_addresses = sorted(address for node in workers if (address := nodes.address(node)))
+    worker_addresses = sorted(ip for node in workers if (ip := nodes.address(node)) and is_own(node, ip))
     taken = set(RESERVED_PORTS)
     for service in sorted(services, key=lambda item: (item["metadata"]["creationTimestamp"], item["metadata"]["uid"])):
         spec, metadata = service["spec"], service["metadata"]
@@ -67,7 +76,9 @@ class ServiceAddresses(PeriodicStep):
             services = kubectl.read_items("/api/v1/services", fieldSelector="spec.type=LoadBalancer", **CACHED)
             if not any(item["spec"]["type"] == "LoadBalancer" for item in services):
                 return
-            for service, addresses in outdated_services(services, node_watch.known_nodes(context)):
+            all_nodes, reserved = node_watch.known_nodes(context), reserved_addresses(context.machine)
+            machines = find_machines(context.cloud, set(map(nodes.name, all_nodes)))
+            for service, addresses in outdated_services(services, all_nodes, machines, reserved):
                 name, namespace = service["metadata"]["name"], service["metadata"]["namespace"]
                 patch = json.dumps(
                     {

@@ -12,9 +12,9 @@ from typing import Final
 
 from kube_ha.node.agent.base.background import PeriodicStep
 from kube_ha.node.agent.base.kubectl import ReadError
-from kube_ha.node.agent.cloud import WorkerGroups
+from kube_ha.node.agent.cloud import WorkerGroups, find_machines
 from kube_ha.node.agent.kubernetes import node_watch, nodes
-from kube_ha.node.agent.step import Context
+from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
@@ -85,9 +85,15 @@ class UnreadyWorkers(PeriodicStep):
             or (node := self._choose(context, node_watch.list_nodes(context))) is None
         ):
             return
+        name = nodes.name(node)
+        if (machine := find_machines(context.cloud, [name]).get(name)) and machine.id != nodes.instance(node):
+            raise StepError(
+                f"{name} was not replaced, because its Node names the instance {nodes.instance(node)} instead of"
+                f" {machine.id}. Delete that Node"
+            )
         context.cloud.replace_worker(nodes.instance(node))
         self._requested.add(nodes.instance(node))
-        context.log(self.name, f"replacing {nodes.name(node)}: {nodes.why_not_ready(node)}")
+        context.log(self.name, f"replacing {name}: {nodes.why_not_ready(node)}")
 
     def _choose(self, context: Context, all_nodes: Sequence[nodes.Node]) -> nodes.Node | None:
         if responsible_node(all_nodes) != context.machine.name:

@@ -126,3 +126,19 @@ def test_only_control_plane_nodes_write_a_secret_and_only_the_token(stack: str) 
         ]
         assert len(writing) == (role == f"{stack}-master"), role
         assert all(len(arns) == 1 and arns[0].endswith("worker-token") for arns in writing)
+
+
+def test_machines_are_found_by_their_host_names_while_they_run(machine: Machine, world: EmulatedAccount) -> None:
+    (worker,) = world.launch("found-workers", role="worker")
+    (member,) = world.launch("found-members", role="member")
+    (reservation,) = world.ask("ec2", "describe_instances", InstanceIds=[worker])["Reservations"]
+    address, dns_name = (reservation["Instances"][0][field] for field in ("PrivateIpAddress", "PrivateDnsName"))
+    short = f"ip-{address.replace('.', '-')}"
+    found = machine.cloud.find_machines([short, dns_name, worker, member, "ip-192-0-2-1", "ip-*", "i-*", "master-1"])
+    assert {name: (known.id, known.is_worker) for name, known in found.items()} == {
+        **dict.fromkeys((short, dns_name, worker), (worker, True)),
+        member: (member, False),
+    }
+    assert {address, dns_name} <= found[short].addresses
+    world.ask("ec2", "stop_instances", InstanceIds=[worker])
+    assert machine.cloud.find_machines([short]) == {}
