@@ -252,6 +252,20 @@ class AuthenticationSettings(TypedDict, total=False):
     """OpenID Connect provider."""
 
 
+class PodSecuritySettings(TypedDict, total=False):
+    """Default Pod Security level of all namespaces. A namespace's own label takes precedence."""
+
+    level: Literal["privileged", "baseline", "restricted"]
+    """Pod Security Standard to enforce. `baseline` keeps pods out of their nodes, and so away from the cluster's keys.
+    `restricted` also requires a user other than root. `privileged` allows every pod. Default: privileged."""
+    exempt_namespaces: Sequence[str]
+    """Namespaces in which every pod is allowed, besides kube-system."""
+    exempt_runtime_classes: Sequence[str]
+    """RuntimeClasses whose pods are always allowed."""
+    exempt_users: Sequence[str]
+    """Users who may create any pod. This does not cover the pods of their Deployments, which a controller creates."""
+
+
 class AuthoritySettings(TypedDict, total=False):
     """Progress of the rotation of one set of keys: the four CAs, or the keys for service accounts and Secrets."""
 
@@ -507,6 +521,8 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     """Instance types, image and IAM settings of the machines."""
     authentication: AuthenticationSettings
     """User authentication, in addition to the administrator's kubeconfig."""
+    pod_security: PodSecuritySettings
+    """Default Pod Security level, and its exemptions (docs/security.md)."""
     authorities: AuthoritySettings
     """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
     this setting (docs/security.md)."""
@@ -758,6 +774,8 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     """Access to the Kubernetes API."""
     authentication: AuthenticationSettings
     """User authentication, in addition to the administrator's kubeconfig."""
+    pod_security: PodSecuritySettings
+    """Default Pod Security level, and its exemptions (docs/security.md)."""
     authorities: AuthoritySettings
     """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
     this setting (docs/security.md)."""
@@ -835,6 +853,8 @@ class HostsControlPlaneArgs(TypedDict, total=False):
     """Access to the Kubernetes API."""
     authentication: AuthenticationSettings
     """User authentication, in addition to the administrator's kubeconfig."""
+    pod_security: PodSecuritySettings
+    """Default Pod Security level, and its exemptions (docs/security.md)."""
     authorities: AuthoritySettings
     """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
     this setting (docs/security.md)."""

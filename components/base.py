@@ -133,6 +133,8 @@ class ControlPlane(pulumi.ComponentResource):
         declared = declaration(settings, topology, args.workers_version)
         if args.configuration.summary:
             declared[SUMMARY] = dict(args.configuration.summary)
+        if args.configuration.pod_security:
+            declared["podSecurity"] = args.configuration.pod_security
         super().__init__(f"kube-ha:{settings.cloud}:ControlPlane", name, declared, opts)
         self.name, self.args = name, args
         self.settings, self.topology = settings, topology

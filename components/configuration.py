@@ -47,6 +47,10 @@ class Configuration(pulumi.ComponentResource):
 
     applied: pulumi.Output[str]
     """Name of the revision. It gets its value only after every machine has applied the revision."""
+    recorded: pulumi.Output[str]
+    """Like `applied`, but it also depends on the objects with which new machines boot. A protected resource that takes
+    this value stops a `pulumi destroy` before those objects are deleted.
+    """
 
     def __init__(self, name: str, args: ConfigurationArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(TYPE, name, None, opts)
@@ -62,7 +66,8 @@ class Configuration(pulumi.ComponentResource):
         started = pulumi.Output.all(revision_name, args.uid, args.bucket, desired.urn)
         self.applied = started.apply(lambda values: self._wait(*values[:3]))
         # If the wait fails, these objects keep the previous revision.
-        self._write(self.applied.apply(lambda _: revision), host_configuration.WORKING, configuration.WORKING)
+        working = self._write(self.applied.apply(lambda _: revision), host_configuration.WORKING, configuration.WORKING)
+        self.recorded = pulumi.Output.all(self.applied, working.urn).apply(lambda values: str(values[0]))
 
     def _write(self, revision: pulumi.Output[rollout.Revision], workers_key: str, key: str) -> pulumi.CustomResource:
         put = self._args.put

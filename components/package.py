@@ -31,6 +31,7 @@ TYPED: Final[tuple[type[TypedComponent], ...]] = (
 )
 
 ENUM_NAMES: Final = {
+    ("PodSecuritySettings", "level"): "pod_security_level",
     ("AccessGrant", "role"): "access_role",
     ("HostSettings", "role"): "host_role",
     ("MaintenanceSettings", "days"): "day",

@@ -11,7 +11,10 @@ from kube_ha.components.configuration import APPLIED, Configuration, Configurati
 from kube_ha.components.pki import Pki, PkiArgs
 from kube_ha.control_plane import downloads, machine_document, probe, verification
 from kube_ha.control_plane.configuration.build import SUMMARY, UserConfiguration, saved_summary
+from kube_ha.node.boot.machine import PodSecurity
+from kube_ha.node.kubernetes.pod_security import first_configuration
 from kube_ha.places import adapt_commands
+from kube_ha.settings import pod_security
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.artifacts import Artifact
 
@@ -21,6 +24,10 @@ class SelfManaged(ControlPlane):
 
     A subclass sets `member_addresses`, calls `create_pki()`, creates its other resources, and calls `finish()`.
     """
+
+    @property
+    def first_pod_security(self) -> PodSecurity | None:
+        return pod_security.first(self.settings.pod_security, self.args.saved)
 
     def create_pki(self) -> None:
         args = PkiArgs(authorities=self.settings.authorities, keys=self.settings.keys)
@@ -56,6 +63,7 @@ class SelfManaged(ControlPlane):
             member_addresses=self.member_addresses,
             settings=self.settings,
             topology=self.topology,
+            first_pod_security=self.first_pod_security,
         )
 
     def put_object(self, key: str, content: pulumi.Output[str], opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
@@ -69,10 +77,13 @@ class SelfManaged(ControlPlane):
     def apply_configuration(self, host: pulumi.Output[str]) -> pulumi.Output[str] | None:
         """Roll out the settings that machines apply in place. Return an Output that resolves after the rollout.
 
-        Return None if the stack has never used such settings.
+        Return None if the stack has only ever used the configuration with which its machines boot.
         """
         args, applied = self.args, self.args.saved.get(APPLIED, "")
-        if args.configuration == UserConfiguration() and not (applied or args.attempted_revision):
+        first = UserConfiguration(
+            first_configuration(self.first_pod_security), pod_security=args.configuration.pod_security
+        )
+        if args.configuration == first and not (applied or args.attempted_revision):
             return None
         rollout = Configuration(
             self.name,
@@ -89,7 +100,7 @@ class SelfManaged(ControlPlane):
             ),
             opts=self.child,
         )
-        self.to_save |= {APPLIED: rollout.applied, SUMMARY: saved_summary(args.configuration)}
+        self.to_save |= {APPLIED: rollout.recorded, SUMMARY: saved_summary(args.configuration)}
         return rollout.applied
 
     def finish(self, host: pulumi.Output[str], backups: pulumi.Output[str]) -> None:

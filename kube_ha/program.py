@@ -5,6 +5,7 @@ import json
 import os
 import sys
 from collections.abc import Callable, Mapping
+from datetime import datetime
 from pathlib import Path
 from typing import Any, Final
 
@@ -22,7 +23,9 @@ from kube_ha.load_balancers.front import Front
 from kube_ha.node.boot.machine import Peer
 from kube_ha.places import adapt_commands
 from kube_ha.settings import (
+    end_of_life,
     kubernetes_version,
+    pod_security,
     resolution,
     saved_settings,
     secret_settings,
@@ -30,6 +33,7 @@ from kube_ha.settings import (
     state_secrets,
 )
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, load
+from kube_ha.toolchain import debian_lock
 
 ERROR_SHOWN: Final = 32
 """Exit status that tells Pulumi's language host not to add a line about an unhandled error."""
@@ -65,6 +69,19 @@ def guard_upgrade(target: str, component: str = "") -> None:
         from kube_ha.cli import upgrade_guard  # noqa: PLC0415 - slow to import, and most runs do not need it
 
         upgrade_guard.guard(target, component)
+
+
+def preview_pod_security(settings: Settings, saved: Mapping[str, Any], component: str) -> None:
+    """In a preview, list the workloads that a stricter Pod Security level would refuse."""
+    is_preview = pulumi.runtime.is_dry_run() and not downloads.is_mocked()
+    if (
+        is_preview
+        and (default := settings.pod_security.enforced)
+        and pod_security.is_stricter(settings.pod_security, saved)
+    ):
+        from kube_ha.cli import pod_security_preview  # noqa: PLC0415 - slow to import, and most runs do not need it
+
+        pod_security_preview.warn(default, component)
 
 
 def external_balancer_configs(stack: str, component: base.ControlPlane) -> dict[str, str]:
@@ -127,6 +144,10 @@ def control_plane(
         raise pulumi.RunError(adapt_commands(f"stack {name}:\n{error}")) from None
     if guard and target:
         guard(target)
+    pinned = datetime.fromisoformat(debian_lock.date("amd64")).date()
+    if not downloads.is_mocked() and (warning := end_of_life.check_packages(settings, pinned)):
+        pulumi.warn(adapt_commands(warning))
+    preview_pod_security(settings, saved, name if inputs else "")
 
     settings, to_save = resolved.settings, dict(resolved.to_save)
     platform = PLATFORMS[settings.cloud, settings.control_plane]

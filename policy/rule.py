@@ -45,7 +45,8 @@ NOT_IN_DEVELOPMENT: Final[Levels] = {**ALWAYS, Scenario.DEVELOPMENT: Level.ADVIS
 Use them for availability rules that cost money to follow.
 """
 
-CRITICAL_ONLY: Final[Levels] = {**dict.fromkeys(Scenario, Level.ADVISORY), Scenario.CRITICAL: Level.MANDATORY}
+ADVISORY: Final[Levels] = dict.fromkeys(Scenario, Level.ADVISORY)
+CRITICAL_ONLY: Final[Levels] = {**ADVISORY, Scenario.CRITICAL: Level.MANDATORY}
 
 
 class Framework(StrEnum):

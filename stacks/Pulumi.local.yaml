@@ -1,6 +1,7 @@
 config:
   kube-ha:cloud: local
   kube-ha:scenario: production
+  kube-ha:podSecurity: {level: baseline}
   kube-ha:workers:
     - name: general
       count: 1

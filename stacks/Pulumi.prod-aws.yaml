@@ -2,3 +2,4 @@ config:
   kube-ha:cloud: aws
   kube-ha:region: eu-west-1
   kube-ha:scenario: critical
+  kube-ha:podSecurity: {level: baseline}

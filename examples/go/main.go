@@ -8,10 +8,11 @@ import (
 func main() {
 	pulumi.Run(func(ctx *pulumi.Context) error {
 		cluster, err := kubeha.NewAwsSelfManagedControlPlane(ctx, "shop", &kubeha.AwsSelfManagedControlPlaneArgs{
-			Scenario: kubeha.ScenarioProduction,
-			Region:   pulumi.StringRef("eu-west-1"),
-			Etcd:     &kubeha.EtcdSettingsArgs{ElectionMs: pulumi.IntRef(500)},
-			Workers:  []kubeha.WorkerGroupArgs{{Name: "general", Count: pulumi.IntRef(3)}},
+			Scenario:    kubeha.ScenarioProduction,
+			Region:      pulumi.StringRef("eu-west-1"),
+			Etcd:        &kubeha.EtcdSettingsArgs{ElectionMs: pulumi.IntRef(500)},
+			PodSecurity: &kubeha.PodSecuritySettingsArgs{Level: kubeha.PodSecurityLevelBaseline},
+			Workers:     []kubeha.WorkerGroupArgs{{Name: "general", Count: pulumi.IntRef(3)}},
 		})
 		if err != nil {
 			return err

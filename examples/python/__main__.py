@@ -12,6 +12,7 @@ vpc, subnet_ids = make_network("shop", production)
 cluster = SelfManagedControlPlane(
     "shop",
     scenario="critical",
+    pod_security={"level": "baseline"},
     vpc_id=vpc.id,
     private_subnet_ids=subnet_ids,
     workers=[{"name": "general", "min": 3, "max": 12}],

@@ -3,6 +3,7 @@ import { AwsSelfManagedControlPlane } from "@pulumi/kube-ha";
 const cluster = new AwsSelfManagedControlPlane("shop", {
     scenario: "production",
     region: "eu-west-1",
+    podSecurity: { level: "baseline" },
     etcd: { electionMs: 500 },
     workers: [{ name: "general", count: 3 }],
 });

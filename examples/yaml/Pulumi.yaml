@@ -9,6 +9,7 @@ resources:
     properties:
       scenario: production
       region: eu-west-1
+      podSecurity: { level: baseline }
       etcd: { electionMs: 500 }
       workers:
         - { name: general, count: 3 }

@@ -1,6 +1,7 @@
 """The changes that an update would make, read from the event log of `pulumi preview`. Does no I/O."""
 
 import json
+import re
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -10,6 +11,9 @@ from kube_ha.cli.stack_state import DATA_TYPES
 
 OPERATIONS: Final = ("create", "update", "replace", "delete")
 LISTED_CHANGES: Final = 30
+NEEDS_CONFIRMATION: Final = "the Pod Security level"
+"""Start of the program's warnings that the user must see before the update."""
+COLOUR: Final = re.compile(r"<\{%.*?%\}>|\x1b\[[\d;]*m")
 
 VALUABLE: Final = {
     **dict.fromkeys(("Cluster", "ManagedCluster"), "a cluster"),
@@ -42,8 +46,11 @@ class Change:
 
 
 class Plan(list[Change]):
-    def __init__(self, changes: Iterable[Change] = (), *, is_unchanged: bool = False) -> None:
+    def __init__(
+        self, changes: Iterable[Change] = (), *, is_unchanged: bool = False, warnings: Sequence[str] = ()
+    ) -> None:
         super().__init__(changes)
+        self.warnings = warnings
         self.is_unchanged = is_unchanged
         """Whether an update would change neither a resource nor anything else in the state."""
 
@@ -63,6 +70,12 @@ def read_changes(event_log: Iterable[str]) -> list[Change]:
             changes.append(Change(operation, kind, name, step.get("diffs") or (), bool(old.get("retainOnDelete"))))
     replaced = {(change.kind, change.name) for change in changes if change.operation == "replace"}
     return [change for change in changes if change.operation != "delete" or (change.kind, change.name) not in replaced]
+
+
+def read_warnings(event_log: Iterable[str]) -> list[str]:
+    events = (json.loads(line).get("diagnosticEvent", {}) for line in event_log)
+    messages = (COLOUR.sub("", event["message"]).strip() for event in events if event.get("severity") == "warning")
+    return [message for message in messages if message.startswith(NEEDS_CONFIRMATION)]
 
 
 def describe(changes: Sequence[Change]) -> str:

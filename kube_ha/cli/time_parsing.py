@@ -30,11 +30,17 @@ class InvalidTimeError(ValueError):
     """The text is not a valid time, or it is ambiguous."""
 
 
+def parse_age(text: str) -> timedelta | None:
+    """Return the age in a text such as "2 hours ago", or None if the text is something else."""
+    ago = AGO.fullmatch(text)
+    return timedelta(**{UNITS[ago[2][0]]: int(ago[1])}) if ago else None
+
+
 def parse_time(text: str, now: datetime) -> datetime:
     """Parse a time, by default in the local time zone. Raise `InvalidTimeError` if it is invalid or ambiguous."""
     normalized = " ".join(text.lower().split())
-    if ago := AGO.fullmatch(normalized):
-        return (now - timedelta(**{UNITS[ago[2][0]]: int(ago[1])})).astimezone()
+    if (age := parse_age(normalized)) is not None:
+        return (now - age).astimezone()
     matched = MOMENT.fullmatch(normalized)
     if matched is None:
         raise InvalidTimeError(f"expected a time such as {EXAMPLES}")

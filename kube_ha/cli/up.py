@@ -150,17 +150,23 @@ def check_policies(engine: Engine) -> plan.Plan:
         print_info(result.stdout + result.stderr)
         raise EngineError(f"stack {engine.stack} was not changed: fix the errors or policy violations above")
     return plan.Plan(
-        plan.read_changes(events), is_unchanged=unchanged.is_unchanged(saved_plan, events, engine.resources())
+        plan.read_changes(events),
+        is_unchanged=unchanged.is_unchanged(saved_plan, events, engine.resources()),
+        warnings=plan.read_warnings(events),
     )
 
 
 def review_plan(engine: Engine, changes: Sequence[plan.Change], *, yes: bool) -> None:
     """Print the plan, and ask before a destructive change. Like `kube-ha down`, do not ask for a local stack."""
     print_info(plan.describe(changes))
-    if not yes and any(change.is_destructive for change in changes) and not stack_state.is_local(engine.resources()):
+    warnings = changes.warnings if isinstance(changes, plan.Plan) else ()
+    for warning in warnings:
+        warn(warning)
+    is_destructive = any(change.is_destructive for change in changes)
+    if not yes and (is_destructive or warnings) and not stack_state.is_local(engine.resources()):
         confirm(
             engine.stack,
-            "replace or delete the marked resources",
+            "replace or delete the marked resources" if is_destructive else "raise the level anyway",
             f"To apply the plan without a prompt, run `kube-ha up --stack {engine.stack} --yes`",
         )
 

@@ -37,9 +37,8 @@ REQUESTS: Final = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
 
 def parse_duration(text: str) -> timedelta:
     """Raise `ValueError` if the text is not a permitted lifetime."""
-    if not (found := time_parsing.AGO.fullmatch(f"{text.strip().lower()} ago")):
+    if (duration := time_parsing.parse_age(f"{text.strip().lower()} ago")) is None:
         raise ValueError(f"--duration {text}: expected a whole number and a unit, such as 30m, 8h or 2d")
-    duration = timedelta(**{time_parsing.UNITS[found[2][0]]: int(found[1])})
     if not SHORTEST <= duration <= LONGEST:
         raise ValueError(
             f"--duration {text}: choose between 10m and 7d. A certificate cannot be revoked, so use"

@@ -14,6 +14,7 @@ from kube_ha.node.boot.machine import (
     Machine,
     Oidc,
     Peer,
+    PodSecurity,
     Retention,
     Role,
     Snapshots,
@@ -41,6 +42,7 @@ class Cluster:
     member_addresses: Mapping[str, str]
     settings: Settings
     topology: Topology
+    first_pod_security: PodSecurity | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -96,6 +98,7 @@ def document(
             load_balancers=settings.add_ons.load_balancers,
             autoscaler=settings.add_ons.autoscaler,
             oidc=oidc(settings),
+            first_pod_security=cluster.first_pod_security if identity.role is Role.MASTER else None,
         ),
         authorities=authorities(settings, identity),
         keys=keys(settings, identity),

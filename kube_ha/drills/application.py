@@ -84,6 +84,7 @@ def objects(image: str, pods: int) -> list[dict[str, Any]]:
     }
     pod = {
         "containers": [container],
+        "securityContext": {"runAsNonRoot": True, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}},
         "topologySpreadConstraints": [spread],
         "volumes": [{"name": "configuration", "configMap": {"name": NAME}}],
     }

@@ -52,9 +52,12 @@ def user_data_hash(user_data: Iterable[str]) -> str:
 
 def cluster_uids(user_data: str) -> list[str]:
     """Return the cluster UID of each machine document in the user data."""
-    config = yaml.safe_load(user_data)
-    documents = [file["content"] for file in config.get("write_files", ()) if file["path"] == str(MACHINE_FILE)]
-    return [str(json.loads(document)["uid"]) for document in documents]
+    return [str(document["uid"]) for document in machine_documents(user_data)]
+
+
+def machine_documents(user_data: str) -> list[dict[str, Any]]:
+    files = yaml.safe_load(user_data).get("write_files", ())
+    return [json.loads(file["content"]) for file in files if file["path"] == str(MACHINE_FILE)]
 
 
 def _without_uid(user_data: str) -> str:

@@ -7,7 +7,7 @@ import secrets
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Final
 
@@ -70,6 +70,8 @@ class Deployer:
     uid: str
     machines: Sequence[Machine]
     """The control plane nodes and the dedicated etcd machines."""
+    first: Configuration = field(default_factory=Configuration)
+    """The configuration that the machines use while the bucket has none."""
 
     def change_flag(self, *, broken: bool) -> None:
         """Write a revision, and wait until all machines run it, one has rejected it, or the time runs out."""
@@ -80,7 +82,7 @@ class Deployer:
                     "cannot change a flag, because the stack's last change of settings has not finished. Run"
                     " `kube-ha up` first."
                 )
-            self._roll_out(with_flags(_parse(working), 1 + int(time.time()) % 1000, broken=broken))
+            self._roll_out(with_flags(self._or_first(working), 1 + int(time.time()) % 1000, broken=broken))
 
     def problems(self, *, broken: bool) -> list[str]:
         """Return what went wrong in the rollout that `change_flag` started."""
@@ -94,7 +96,7 @@ class Deployer:
                 return
             # The stack's own revision cannot be awaited, because its progress already lists every machine.
             working = self._get(WORKING)
-            if problems := rollout_problems(self._roll_out(_parse(working)), self.machines, broken=False):
+            if problems := rollout_problems(self._roll_out(self._or_first(working)), self.machines, broken=False):
                 raise InjectionError(
                     f"cannot restore the stack's configuration: {'; '.join(problems)}. Check the cluster with"
                     " `kube-ha status`. The next drill tries again."
@@ -105,6 +107,9 @@ class Deployer:
                 self.bucket.put(DESIRED, working, {})
             for item in self.bucket.list(progress_key(self.uid, REVISION_PREFIX).removesuffix(".json")):
                 self.bucket.delete(item["key"])
+
+    def _or_first(self, working: bytes | None) -> Configuration:
+        return self.first if working is None else _parse(working)
 
     def _roll_out(self, configuration: Configuration) -> Progress:
         revision = REVISION_PREFIX + secrets.token_hex(6)

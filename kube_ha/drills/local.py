@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.drills import disk
-from kube_ha.drills.conditions import cluster_uids, user_data_hash
+from kube_ha.drills.conditions import cluster_uids, machine_documents, user_data_hash
 from kube_ha.drills.deployer import Deployer
 from kube_ha.drills.fault import Inject, Machine
 from kube_ha.drills.injector import InjectionError
@@ -24,6 +24,8 @@ from kube_ha.local.provider.specs import Kind
 from kube_ha.local.provider.view import MachineView
 from kube_ha.node.agent.step import Paths
 from kube_ha.node.balancers.keepalived import INTERFACE
+from kube_ha.node.boot.machine import PodSecurity
+from kube_ha.node.kubernetes.pod_security import first_configuration
 
 SLOW_LINK: Final = ("rate", "1mbit", "burst", "10kb", "latency", "200ms")
 """Arguments for tc-tbf(8) that limit a machine's outgoing traffic to 1 Mbit/s. Packets queued over 200 ms are dropped.
@@ -182,7 +184,10 @@ class LocalInjector:
         if not buckets:
             raise InjectionError(f"stack {self._stack} has no bucket. Run `kube-ha up --stack {self._stack}` first.")
         machines = [machine for machine in self.machines() if machine.role in {"master", "member"}]
-        return Deployer(BucketClient(self._client, self._stack, buckets[0]["name"]), uid, machines)
+        documents = (document for group in groups for document in machine_documents(group["userData"]))
+        level = next(filter(None, (document["kubernetes"].get("first_pod_security") for document in documents)), None)
+        first = first_configuration(PodSecurity.model_validate(level) if level else None)
+        return Deployer(BucketClient(self._client, self._stack, buckets[0]["name"]), uid, machines, first)
 
     def _specs(self, kind: Kind) -> list[dict[str, Any]]:
         with _as_injection_error():

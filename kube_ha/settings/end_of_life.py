@@ -1,4 +1,4 @@
-"""Check for Kubernetes versions that have reached, or will soon reach, their end of life."""
+"""Check for Kubernetes versions near or past their end of life, and for old copies of Debian's programs."""
 
 from __future__ import annotations
 
@@ -13,6 +13,8 @@ if TYPE_CHECKING:
     from kube_ha.settings.stack import Settings
 
 WARNING_PERIOD: Final = timedelta(days=90)
+PACKAGES_PERIOD: Final = timedelta(days=90)
+"""Age at which the pinned Debian packages probably lack security fixes."""
 ALLOWED: Final = "allowEndOfLife"
 OVERRIDE_HINT: Final = f"To use this version anyway, set {NAMESPACE}:{ALLOWED} to true."
 
@@ -54,3 +56,17 @@ def check(settings: Settings) -> str | None:
 
         raise SettingsError(f"{message} {OVERRIDE_HINT}")
     return message
+
+
+def check_packages(settings: Settings, pinned: date) -> str | None:
+    """Return a warning if the Debian programs that kube-ha brings to real machines were pinned long ago."""
+    if (
+        settings.control_plane is Management.MANAGED
+        or settings.cloud is Cloud.LOCAL
+        or today() - pinned <= PACKAGES_PERIOD
+    ):
+        return None
+    return (
+        f"this kube-ha release installs HAProxy and other Debian programs as of {pinned}, without any later security"
+        " fixes. Install a newer kube-ha, then run `kube-ha up`."
+    )

@@ -8,7 +8,7 @@ from kube_ha.components.registry import Management
 from kube_ha.control_plane.configuration import build
 from kube_ha.control_plane.topology import Topology
 from kube_ha.places import adapt_commands
-from kube_ha.settings import cluster_size, end_of_life, etcd_version, immutable, kubernetes_version
+from kube_ha.settings import cluster_size, end_of_life, etcd_version, immutable, kubernetes_version, pod_security
 from kube_ha.settings.stack import Settings
 
 
@@ -42,6 +42,7 @@ def resolve(settings: Settings, saved: Mapping[str, Any], warn: Callable[[str], 
         workers_version = versions.workers
         to_save |= kubernetes_version.versions_to_save(versions, saved)
         to_save[cluster_size.MOST_WORKERS] = cluster_size.most_workers(settings)
+        to_save |= pod_security.to_save(settings.pod_security, saved)
         configuration = build.build(settings, workers_version)
         build.reject_change_during_upgrade(settings, configuration, saved)
     return Resolution(

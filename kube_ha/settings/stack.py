@@ -47,6 +47,7 @@ from kube_ha.settings.load_balancer import LoadBalancerSettings
 from kube_ha.settings.managed import AccessGrant, CloudAddOn, DnsSettings, MaintenanceSettings, NodeSettings
 from kube_ha.settings.monitoring import MonitoringSettings
 from kube_ha.settings.network import NetworkSettings
+from kube_ha.settings.pod_security import PodSecuritySettings
 from kube_ha.settings.registries import ProxySettings, RegistrySettings
 from kube_ha.settings.self_managed import (
     AddOnSettings,
@@ -78,7 +79,7 @@ SELF_MANAGED_ONLY: Final = (
     "masters", "etcd", "authentication", "authorities", "keys", "network_plugin", "network_policies",
     "add_ons", "allow_end_of_life", "api_server", "controller_manager", "scheduler", "feature_gates", "files",
     "kubelet", "registries", "proxy", "trusted_certificates", "backups", "schedule_on_control_plane",
-    "expected_nodes", "skip_checks",
+    "expected_nodes", "skip_checks", "pod_security",
 )  # fmt: skip
 VERBATIM: Final = ("files", "registries", "backups")
 """Settings that hold passwords or file contents, whose characters must not change."""
@@ -194,6 +195,8 @@ class Settings(Group):
     """Instance types, image and IAM settings of the machines."""
     authentication: AuthenticationSettings = AuthenticationSettings()
     """User authentication, in addition to the administrator's kubeconfig."""
+    pod_security: PodSecuritySettings = PodSecuritySettings()
+    """Default Pod Security level, and its exemptions (docs/security.md)."""
     authorities: AuthoritySettings = AuthoritySettings()
     """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
     this setting (docs/security.md).

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kube_ha.node.defaults import LEADER_ELECTION
+from kube_ha.policy import declared
 from kube_ha.policy.hazards import (
     API_SERVER,
     CONTROLLER_MANAGER,
@@ -19,7 +20,7 @@ from kube_ha.policy.hazards import (
     seconds,
 )
 from kube_ha.policy.resources import CONTROL_PLANE, Resource
-from kube_ha.policy.rule import ALWAYS, Config, Severity, resource_rule
+from kube_ha.policy.rule import ADVISORY, ALWAYS, Config, Severity, resource_rule
 
 SCHEMA: Final = {
     "allow": {
@@ -207,3 +208,18 @@ def flags_keep_the_cluster_available(control_plane: Resource, config: Config) ->
 def flags_keep_the_cluster_secure(control_plane: Resource, config: Config) -> Iterator[str]:
     """Flags in `extraArgs` and fields in `kubelet` must not turn off the cluster's access controls or weaken TLS."""
     return findings(control_plane, SECURITY, config["allow"])
+
+
+@resource_rule(
+    types=(CONTROL_PLANE,),
+    severity=Severity.HIGH,
+    satisfy="Set `kube-ha:podSecurity` to `{level: baseline}`.",
+    levels=ADVISORY,
+)
+def pods_cannot_take_their_nodes(control_plane: Resource, config: Config) -> Iterator[str]:
+    """Without a default Pod Security level, anyone who may create a pod can read the cluster's keys from a node."""
+    if declared.self_managed(control_plane) and not control_plane.properties.text("podSecurity"):
+        yield (
+            "the cluster has no default Pod Security level, so anyone who may create a pod can mount the CA keys. Set"
+            " kube-ha:podSecurity to {level: baseline}. The preview then lists the workloads that it would refuse."
+        )

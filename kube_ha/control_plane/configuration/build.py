@@ -9,9 +9,11 @@ from typing import Any, Final
 from kube_ha.components.platform_spec import UNKNOWN
 from kube_ha.control_plane import machine_document
 from kube_ha.control_plane.configuration import cluster_rules, hosts, static_pods, user_files
+from kube_ha.control_plane.configuration.documents import configures_pod_security
 from kube_ha.control_plane.configuration.problems import Problems
 from kube_ha.control_plane.scenarios import SHAPES
-from kube_ha.node.configuration import Configuration, Part
+from kube_ha.node.configuration import Component, Configuration, Part, document_name
+from kube_ha.node.kubernetes import pod_security
 from kube_ha.node.kubernetes.user_additions import SECTIONS
 from kube_ha.settings import component_tables, etcd_version, kubernetes_version
 from kube_ha.settings.component_tables import rules
@@ -32,6 +34,8 @@ class UserConfiguration:
     """Maps the names of worker groups to the files that replace those in `worker_files`."""
     summary: Mapping[str, Any] = field(default_factory=dict)
     """Flags, feature gates and kubelet fields. It holds no secrets, so previews show it and policies check it."""
+    pod_security: str = ""
+    """The enforced Pod Security level, "custom" if the user's AdmissionConfiguration chooses it, or else empty."""
 
 
 def build(settings: Settings, workers_version: str = "") -> UserConfiguration:
@@ -91,7 +95,15 @@ def build(settings: Settings, workers_version: str = "") -> UserConfiguration:
         worker_files=host_files,
         group_files={name: hosts.kubelet_files(hosts.merge(kubelet, fields)) for name, fields in groups.items()},
         summary={key: value for key, value in summary.items() if value},
+        pod_security=pod_security_level(settings, components),
     )
+
+
+def pod_security_level(settings: Settings, components: Mapping[str, Component]) -> str:
+    if default := settings.pod_security.enforced:
+        return default.level
+    admission = components.get(Part.API_SERVER, Component()).files.get(document_name(pod_security.FLAG), "{}")
+    return "custom" if admission == UNKNOWN or configures_pod_security(json.loads(admission)) else ""
 
 
 def check_kubelet_values(

@@ -9,7 +9,7 @@ from kube_ha.components.platform_spec import UNKNOWN
 from kube_ha.control_plane import machine_document
 from kube_ha.control_plane.configuration import user_files
 from kube_ha.node.configuration import Part, document_name
-from kube_ha.node.kubernetes import authentication
+from kube_ha.node.kubernetes import authentication, pod_security
 from kube_ha.settings import component_tables
 from kube_ha.settings.component_tables import rules
 from kube_ha.settings.stack import Settings
@@ -43,6 +43,18 @@ def _with_authorizers(content: Content, settings: Settings) -> Content:
     if conflicts := [name for name in flags if name.startswith("authorization-")]:
         raise ValueError(f"the API server does not accept the flag {conflicts[0]} with this file. Remove the flag")
     return content
+
+
+def _with_pod_security(content: Content, settings: Settings) -> Content:
+    if (default := settings.pod_security.enforced) is None:
+        return content
+    if configures_pod_security(content):
+        raise ValueError("the setting `podSecurity` also configures the plugin PodSecurity. Remove one of the two")
+    return {**content, "plugins": [*(content.get("plugins") or ()), pod_security.plugin(default)]}
+
+
+def configures_pod_security(admission: Content) -> bool:
+    return any((plugin or {}).get("name") == pod_security.PLUGIN for plugin in admission.get("plugins") or ())
 
 
 def _with_rules(content: Content, settings: Settings) -> Content:
@@ -98,7 +110,7 @@ DOCUMENTS: Final = (
     Document("apiServer.auditWebhook", lambda s: s.api_server.audit_webhook, Part.API_SERVER,
         "audit-webhook-config-file", "", _with_clusters),
     Document("apiServer.admissionConfig", lambda s: s.api_server.admission_config, Part.API_SERVER,
-        "admission-control-config-file", "AdmissionConfiguration"),
+        pod_security.FLAG, "AdmissionConfiguration", _with_pod_security),
     Document("apiServer.authenticationConfig", lambda s: s.api_server.authentication_config, Part.API_SERVER,
         "authentication-config", "AuthenticationConfiguration", _with_health_checks),
     Document("apiServer.authorizationConfig", lambda s: s.api_server.authorization_config, Part.API_SERVER,

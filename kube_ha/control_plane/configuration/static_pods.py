@@ -9,7 +9,8 @@ from kube_ha.control_plane.configuration import managed, user_files
 from kube_ha.control_plane.configuration.documents import DOCUMENTS
 from kube_ha.control_plane.configuration.hosts import proxy_variables
 from kube_ha.control_plane.configuration.problems import Problems
-from kube_ha.node.configuration import FILES, Component, Part
+from kube_ha.node.configuration import FILES, Component, Part, document_name
+from kube_ha.node.kubernetes import pod_security
 from kube_ha.node.kubernetes.user_additions import ISSUER, SECTIONS
 from kube_ha.settings import component_tables
 from kube_ha.settings.component_tables.rules.api_server import MOUNTED
@@ -106,6 +107,12 @@ def _component(
                 files[document.file_name] = document.render(value, settings)
                 flags[document.flag] = (f"{FILES}/{document.file_name}",)
                 _add_referenced(files[document.file_name], available, files)
+    if part is Part.API_SERVER and (default := settings.pod_security.enforced):
+        if pod_security.PLUGIN in _items(flags.get("disable-admission-plugins", ())):
+            problems.add("podSecurity", "apiServer.extraArgs disables the plugin PodSecurity. Remove one of the two")
+        name = document_name(pod_security.FLAG)
+        files.setdefault(name, pod_security.render(default))
+        flags[pod_security.FLAG] = (f"{FILES}/{name}",)
     return Component(flags=dict(sorted(flags.items())), files=dict(sorted(files.items())))
 
 

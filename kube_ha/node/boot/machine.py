@@ -94,6 +94,17 @@ class Kubernetes(Document):
     autoscaler: bool = False
     """Whether the cluster autoscaler resizes worker groups on AWS."""
     oidc: "Oidc | None" = None
+    first_pod_security: "PodSecurity | None" = None
+    """Level with which the cluster was created. The cluster configuration replaces it."""
+
+
+class PodSecurity(Document):
+    """A default Pod Security level and its exemptions."""
+
+    level: str
+    namespaces: tuple[str, ...] = ()
+    runtime_classes: tuple[str, ...] = ()
+    users: tuple[str, ...] = ()
 
 
 class Oidc(Document):

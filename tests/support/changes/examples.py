@@ -230,6 +230,14 @@ def self_managed(settings, folder):
             authenticationConfig=document(api, "AuthenticationConfiguration", jwt=[issuer]),
             authorizationConfig=document(api, "AuthorizationConfiguration", **AUTHORIZERS),
         ),
+        **each(
+            "podSecurity",
+            {"level": "baseline"},
+            level="restricted",
+            exemptNamespaces=["monitoring"],
+            exemptRuntimeClasses=["gvisor"],
+            exemptUsers=["ada"],
+        ),
         **each("controllerManager", {}, extraArgs={"concurrent-deployment-syncs": 10}),
         **each(
             "scheduler",

@@ -71,6 +71,7 @@ TABLE = (
     with_property("elections-outlast-heartbeats", "local", PLANE, "etcd.electionMs", 160),
     with_property("flags-keep-the-cluster-available", "aws", PLANE, "configuration.scheduler.leader-elect", "false"),
     with_property("flags-keep-the-cluster-secure", "aws", PLANE, "configuration.kubelet.readOnlyPort", 10255),
+    with_property("pods-cannot-take-their-nodes", "aws", PLANE, "podSecurity", ""),
     with_property("member-volumes-are-fast", "aws", "Volume/master-1", "type", "gp2"),
     with_property("member-volumes-are-fast", "aws", "Volume/master-1", "iops", 1000),
     with_property("member-volumes-are-fast", "beside", "Disk/gcp-etcd-1", "type", "pd-standard"),

@@ -99,7 +99,11 @@ def declared(cloud: str, scenario: str, **settings: str) -> dict[str, Any]:
     """Return the declaration of a kube-ha control plane with these settings."""
     loaded = load({"kube-ha:cloud": cloud, "kube-ha:scenario": scenario, **settings})
     summary = build(loaded).summary
-    return {**declaration(loaded, loaded.topology), **({SUMMARY: summary} if summary else {})}
+    return {
+        **declaration(loaded, loaded.topology),
+        "podSecurity": "baseline",
+        **({SUMMARY: summary} if summary else {}),
+    }
 
 
 def local() -> Program:

@@ -42,8 +42,9 @@ def test_enforcement_level_depends_on_the_scenario_and_strict_mode(
     assert judgement.advice == [undecided if line == "undecided" else line for line in advice]
 
 
-def test_every_rule_is_mandatory_for_a_critical_control_plane() -> None:
-    assert {rule.levels[Scenario.CRITICAL] for rule in RULES.values()} == {Level.MANDATORY}
+def test_every_rule_is_mandatory_for_a_critical_control_plane_unless_released_programs_break_it() -> None:
+    advisory = {rule.name for rule in RULES.values() if rule.levels[Scenario.CRITICAL] is not Level.MANDATORY}
+    assert advisory == {"pods-cannot-take-their-nodes"}
 
 
 def test_no_rule_is_laxer_in_a_stricter_scenario() -> None:

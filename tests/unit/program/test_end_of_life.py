@@ -11,6 +11,7 @@ from kube_ha.policy.rules.versions import kubernetes_gets_security_fixes
 from kube_ha.releases import RELEASES
 from kube_ha.settings import end_of_life
 from kube_ha.settings.stack import SettingsError, load
+from tests.support.program.stacks import settings_of
 from tests.unit.program.test_settings import stack
 
 OLDEST = RELEASES[-1]
@@ -41,3 +42,11 @@ def test_version_causes_a_warning_before_end_of_life_and_an_error_after(
             end_of_life.check(settings)
     else:
         assert bool(end_of_life.check(settings)) is (verdict == "warned")
+
+
+@pytest.mark.parametrize(
+    ("stack", "days", "is_warned"),
+    [("hosts", 91, True), ("prod-aws", 91, True), ("hosts", 90, False), ("local", 91, False), ("prod-eks", 91, False)],
+)
+def test_old_debian_programs_on_real_machines_cause_a_warning(stack: str, days: int, is_warned: bool) -> None:
+    assert bool(end_of_life.check_packages(settings_of(stack), end_of_life.today() - timedelta(days))) == is_warned

@@ -13,7 +13,13 @@ from kube_ha.node.agent.base.kubectl import KubectlError, ReadError
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.configuration import leadership, parts, state, trial, workers
 from kube_ha.node.agent.configuration.readiness import reason_to_wait
-from kube_ha.node.agent.configuration.shared import note, read_configuration, read_progress, update_progress
+from kube_ha.node.agent.configuration.shared import (
+    note,
+    read_configuration,
+    read_progress,
+    update_progress,
+    working_configuration,
+)
 from kube_ha.node.agent.configuration.state import State
 from kube_ha.node.agent.configuration.worker_guard import WorkerGuard
 from kube_ha.node.agent.etcd.member import cluster
@@ -24,7 +30,7 @@ from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.agent.verify import guard
 from kube_ha.node.boot import size
 from kube_ha.node.boot.machine import Machine, Role
-from kube_ha.node.configuration import DESIRED, RECONFIGURING, WORKING, Configuration, Failure, Part, Progress
+from kube_ha.node.configuration import DESIRED, RECONFIGURING, Configuration, Failure, Part, Progress
 from kube_ha.node.etcd import etcd
 from kube_ha.node.etcd.lock import LockedError
 from kube_ha.node.kubernetes import containerd, host_configuration, kubelet
@@ -72,7 +78,7 @@ class Configure(Step):
 
     def restore(self, context: Context) -> None:
         """Use the working configuration, and undo a change that a crash or a power failure interrupted."""
-        saved = state.load(context) or State(working=read_configuration(context, WORKING) or Configuration())
+        saved = state.load(context) or State(working=working_configuration(context))
         trial.switch(context, saved.working)
         if context.machine.role is Role.MASTER:
             host_configuration.forget_old_policies(context.paths.root)
@@ -201,7 +207,7 @@ def target(context: Context, desired: Configuration, progress: Progress) -> Conf
     if progress.failure is not None:
         if saved.working.revision != desired.revision:
             return None
-        new = read_configuration(context, WORKING) or Configuration()
+        new = working_configuration(context)
     is_rejected = saved.failure is not None and saved.failure.revision == new.revision
     return None if is_rejected or new.revision == saved.working.revision else new
 

@@ -5,7 +5,8 @@ from typing import Any, Final
 
 from kube_ha.node.agent.cloud import CloudError, ConflictError, NotFoundError
 from kube_ha.node.agent.step import Context
-from kube_ha.node.configuration import Configuration, Progress, progress_key
+from kube_ha.node.configuration import WORKING, Configuration, Progress, progress_key
+from kube_ha.node.kubernetes.pod_security import first_configuration
 
 ATTEMPTS: Final = 10
 
@@ -15,6 +16,10 @@ def read_configuration(context: Context, key: str) -> Configuration | None:
         return Configuration.model_validate_json(context.cloud.get(key)[0])
     except NotFoundError:
         return None
+
+
+def working_configuration(context: Context) -> Configuration:
+    return read_configuration(context, WORKING) or first_configuration(context.machine.kubernetes.first_pod_security)
 
 
 def read_progress(context: Context, revision: str) -> Progress:
