@@ -1,0 +1,141 @@
+"""The threat model on your own servers. Each attempt succeeds on the previous release, and fails after the update."""
+
+import shlex
+from contextlib import suppress
+
+import pytest
+
+from kube_ha.local.provider.commands import CommandError
+from kube_ha.node.hosts.layout import WORKER_OBJECTS
+from kube_ha.node.hosts.release import JOIN_TOKEN_KEY
+from kube_ha.node.kubernetes.local_storage import FOLDER
+from kube_ha.waiting import wait_until
+from tests.support import releases
+from tests.support.hosts import application
+from tests.support.hosts.fixtures import add_three
+from tests.support.hosts.site import PREFIX, VIRTUAL
+from tests.support.machines.roles import Role
+
+pytestmark = pytest.mark.timeout(2400)
+
+NOBODY = "setpriv --reuid=65534 --regid=65534 --clear-groups"
+SEND = """
+import contextlib, socket, sys
+sender = socket.socket(socket.AF_INET, *{"udp": (socket.SOCK_DGRAM,), "vrrp": (socket.SOCK_RAW, 112)}[sys.argv[1]])
+for _ in range(3):
+    with contextlib.suppress(PermissionError):
+        sender.sendto(bytes(777), (sys.argv[2], 8472))
+"""
+COUNTER = """table ip test { chain count { type filter hook prerouting priority -300; \
+udp dport 8472 udp length 785 counter; ip protocol 112 ip length 797 counter; }; }"""
+ADVERTISE = """
+import socket, struct, sys, time
+router, source, virtual, *targets = sys.argv[1:]
+sender = socket.socket(socket.AF_INET, socket.SOCK_RAW, 112)
+for _ in range(100):
+    for target in targets:
+        head, address = struct.pack("!BBBBH", 0x31, int(router), 254, 1, 100), socket.inet_aton(virtual)
+        summed = socket.inet_aton(source) + socket.inet_aton(target) + struct.pack("!HH", 112, 12) + head + address
+        checksum = 0xFFFF - sum(struct.unpack("!11H", summed)) % 0xFFFF
+        sender.sendto(head + struct.pack("!H", checksum) + address, (target, 0))
+    time.sleep(0.02)
+"""
+
+
+@pytest.fixture(scope="module")
+def released(cluster):
+    add_three(cluster)
+    cluster.add("w", "10.210.1.21", role="worker")
+    cluster.settings |= {"addOns": {"metricsServer": False}, "networkPolicies": False}
+    with releases.own_cache():
+        releases.check_out(cluster.clone, releases.PREVIOUS)
+        cluster.up()
+        application.deploy(cluster)
+        application.assert_connected(cluster)
+        yield cluster
+
+
+def arrives(cluster, send):
+    """Return whether `send(address)` brings a test packet to the host a."""
+    cluster["a"].inside("nft", COUNTER)
+    try:
+        send(cluster["a"].address)
+        return wait_until(lambda: "packets 3" in cluster["a"].inside("nft", "list table ip test"), 3, 0.2)
+    finally:
+        cluster["a"].inside("nft", "delete table ip test")
+
+
+def from_a_pod(cluster, protocol):
+    pod = application.pods(cluster)["b"]["metadata"]["name"]
+    command = application.python("/userland", "-c", SEND, protocol)
+    return arrives(cluster, lambda address: cluster.kubectl("exec", pod, "--", *command, address))
+
+
+def from_a_user(cluster, user=NOBODY):
+    return arrives(cluster, lambda address: cluster["w"].shell(f"{user} python3 -c {shlex.quote(SEND)} udp {address}"))
+
+
+def a_worker_moves_the_address(cluster):
+    router = cluster["a"].shell("awk '/virtual_router_id/ { print $2 }' /etc/kube-ha/address.conf").strip()
+    before = {name: cluster[name].shell("journalctl -u kube-ha-address | grep -c Entering") for name in "abc"}
+    targets = " ".join(cluster[name].address for name in "abc")
+    cluster["w"].shell(f"python3 -c {shlex.quote(ADVERTISE)} {router} {cluster['w'].address} {VIRTUAL} {targets}")
+    assert wait_until(lambda: len(cluster.address_holders()) == 1, 60, 1)
+    return before != {name: cluster[name].shell("journalctl -u kube-ha-address | grep -c Entering") for name in "abc"}
+
+
+def a_user_lists_the_volumes(cluster):
+    cluster["w"].shell(f"mkdir -p {FOLDER}")
+    with suppress(CommandError):
+        return cluster["w"].shell(f"{NOBODY} ls {FOLDER}") is not None
+    return False
+
+
+def the_token_takes_another_name(cluster):
+    token = cluster["w"].shell(f"cat {WORKER_OBJECTS}/{JOIN_TOKEN_KEY}")
+    role = Role(cluster, {"token": token}, ("ip", "netns", "exec", PREFIX))
+    return role.gets_certificate(lambda: cluster["a"].shell("journalctl -u 'kube-ha-*' -n 300"), "a")
+
+
+def attempts(cluster):
+    return {
+        "VXLAN from a pod": from_a_pod(cluster, "udp"),
+        "VXLAN from a user": from_a_user(cluster),
+        "VRRP from a pod": from_a_pod(cluster, "vrrp"),
+        "volumes": a_user_lists_the_volumes(cluster),
+        "join token": the_token_takes_another_name(cluster),
+        "VRRP from a worker": a_worker_moves_the_address(cluster),
+    }
+
+
+def test_the_previous_release_allows_every_attempt(released):
+    assert [name for name, succeeded in attempts(released).items() if not succeeded] == []
+
+
+def test_the_update_keeps_applications_working(released):
+    releases.check_out(released.clone)
+    released.up()
+    assert released.nodes() == dict.fromkeys("abcw", "Ready")
+    application.assert_connected(released)
+    released.cli("verify")
+
+
+def test_every_attempt_now_fails(released):
+    assert [name for name, succeeded in attempts(released).items() if succeeded] == []
+    assert from_a_user(released, user=""), "the test would notice a packet"
+
+
+def test_a_user_still_reaches_pods_on_other_hosts(released):
+    address = application.pods(released)["a"]["status"]["podIP"]
+    assert released["w"].shell(f"{NOBODY} curl -sS --max-time 10 http://{address}:8080").split()[0] == "a"
+
+
+def test_a_user_cannot_read_keys_and_a_worker_cannot_read_the_store(released):
+    readable = (
+        f"{NOBODY} grep -rls 'PRIVATE KEY-----' /etc/kubernetes /etc/kube-ha /var/lib/kubelet /var/lib/kube-ha/store"
+    )
+    assert released["a"].shell(f"{readable.removeprefix(NOBODY)} || true")
+    assert released["a"].shell(f"{readable} /opt/kube-ha/current/release.json || true") == ""
+    for port, path in ((2389, "version"), (2391, "time")):
+        with pytest.raises(CommandError, match=r"curl: \((35|55|56|16)\)"):
+            released["w"].shell(f"curl -sSk --max-time 10 https://{released['a'].address}:{port}/{path}")
