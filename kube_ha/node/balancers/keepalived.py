@@ -11,6 +11,7 @@ from kube_ha.node.health import VRRP_ADVERTISEMENT_SECONDS
 
 UNIT: Final = "kube-ha-address.service"
 CONFIGURATION: Final = "/etc/kube-ha/address.conf"
+RULES: Final = "/etc/kube-ha/address.nft"
 INTERFACE: Final = Balancing.model_fields["interface"].default
 SYSCTLS: Final = {"net.ipv4.conf.all.arp_ignore": "1", "net.ipv4.conf.all.arp_announce": "2"}
 RUNTIME_FOLDER: Final = "kube-ha-balancer"
@@ -133,6 +134,25 @@ def _peers(machine: Machine, balancing: Balancing) -> str:
     return f"  check_unicast_src\n  unicast_peer {{\n{lines}  }}\n"
 
 
+def rules(balancing: Balancing) -> str:
+    """Render the nftables script that drops advertisements for this virtual router from other machines.
+
+    Keepalived ignores them too, but each one restarts its timer. The address's holder would then stop advertising, and
+    the other load balancers would also take the address.
+    """
+    addresses = ", ".join(balancer.address for balancer in balancing.balancers)
+    return f"""\
+table ip kube-ha-address
+delete table ip kube-ha-address
+table ip kube-ha-address {{
+  chain input {{
+    type filter hook input priority filter; policy accept;
+    ip protocol {PROTOCOL} @th,8,8 {balancing.router_id} ip saddr != {{ {addresses} }} drop
+  }}
+}}
+"""
+
+
 def vrrp_sockets(raw_sockets: str) -> frozenset[str]:
     """Return the inodes of Keepalived's VRRP sockets, given the content of /proc/net/raw.
 
@@ -217,8 +237,10 @@ Type=simple
 RuntimeDirectory=kube-ha-address
 ExecStartPre=/sbin/sysctl -q -w {" ".join(f"{name}={value}" for name, value in SYSCTLS.items())}
 ExecStartPre=/sbin/ip address flush dev lo to {address}
+ExecStartPre=-/usr/bin/env nft --file {RULES}
 ExecStart=/usr/bin/env keepalived --dont-fork --vrrp --use-file={CONFIGURATION} --log-console --no-syslog \\
   --pid=/run/kube-ha-address/keepalived.pid --vrrp_pid=/run/kube-ha-address/vrrp.pid
+ExecReload=-/usr/bin/env nft --file {RULES}
 ExecReload=/bin/kill -HUP $MAINPID
 ExecStop=/bin/sh -c '{_release_commands(str(address), machine.balancing.interface)}'
 # Keepalived itself would stay a second after the address has left, and HAProxy as long.

@@ -66,7 +66,7 @@ def arrives(cluster, send):
 
 
 def from_a_pod(cluster, protocol):
-    pod = application.pods(cluster)["b"]["metadata"]["name"]
+    pod = application.pods(cluster)["w"]["metadata"]["name"]
     command = application.python("/userland", "-c", SEND, protocol)
     return arrives(cluster, lambda address: cluster.kubectl("exec", pod, "--", *command, address))
 

@@ -117,6 +117,8 @@ class Balancer(Step):
     def _start_services(self, context: Context) -> None:
         machine = context.machine
         self._get_proxy(context).run()
+        if machine.balancing is not None:
+            write(context.paths.root / keepalived.RULES.lstrip("/"), keepalived.rules(machine.balancing).encode())
         changed = install(context, keepalived.CONFIGURATION, keepalived.render(machine), ("keepalived", "-t", "-f"))
         restart = context.services.install(keepalived.UNIT, keepalived.service(machine))
         start(context, keepalived.UNIT, changed=changed, restart=restart)
