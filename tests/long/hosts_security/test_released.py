@@ -28,6 +28,7 @@ for _ in range(3):
 """
 COUNTER = """table ip test { chain count { type filter hook prerouting priority -300; \
 udp dport 8472 udp length 785 counter; ip protocol 112 ip length 797 counter; }; }"""
+UNTRACKED = "table ip test { chain out { type filter hook output priority -300; ip protocol 112 notrack; }; }"
 ADVERTISE = """
 import socket, struct, sys, time
 router, source, virtual, *targets = sys.argv[1:]
@@ -55,31 +56,33 @@ def released(cluster):
         yield cluster
 
 
-def arrives(cluster, send):
-    """Return whether `send(address)` brings a test packet to the host a."""
-    cluster["a"].inside("nft", COUNTER)
+def arrives(target, send):
+    """Return whether `send()` brings test packets to the server `target`."""
+    target.inside("nft", COUNTER)
     try:
-        send(cluster["a"].address)
-        return wait_until(lambda: "packets 3" in cluster["a"].inside("nft", "list table ip test"), 3, 0.2)
+        send()
+        return wait_until(lambda: "packets 3" in target.inside("nft", "list table ip test"), 3, 0.2)
     finally:
-        cluster["a"].inside("nft", "delete table ip test")
+        target.inside("nft", "delete table ip test")
 
 
-def from_a_pod(cluster, protocol):
+def from_a_pod(cluster, target, protocol):
     pod = application.pods(cluster)["w"]["metadata"]["name"]
-    command = application.python("/userland", "-c", SEND, protocol)
-    return arrives(cluster, lambda address: cluster.kubectl("exec", pod, "--", *command, address))
+    command = application.python("/userland", "-c", SEND, protocol, target.address)
+    return arrives(target, lambda: cluster.kubectl("exec", pod, "--", *command))
 
 
-def from_a_user(cluster, user=NOBODY):
-    return arrives(cluster, lambda address: cluster["w"].shell(f"{user} python3 -c {shlex.quote(SEND)} udp {address}"))
+def from_a_user(cluster, target, user=NOBODY):
+    return arrives(target, lambda: cluster["w"].shell(f"{user} python3 -c {shlex.quote(SEND)} udp {target.address}"))
 
 
 def a_worker_moves_the_address(cluster):
     router = cluster["a"].shell("awk '/virtual_router_id/ { print $2 }' /etc/kube-ha/address.conf").strip()
     before = {name: cluster[name].shell("journalctl -u kube-ha-address | grep -c Entering") for name in "abc"}
     targets = " ".join(cluster[name].address for name in "abc")
+    cluster["w"].inside("nft", UNTRACKED)
     cluster["w"].shell(f"python3 -c {shlex.quote(ADVERTISE)} {router} {cluster['w'].address} {VIRTUAL} {targets}")
+    cluster["w"].inside("nft", "delete table ip test")
     assert wait_until(lambda: len(cluster.address_holders()) == 1, 60, 1)
     return before != {name: cluster[name].shell("journalctl -u kube-ha-address | grep -c Entering") for name in "abc"}
 
@@ -97,11 +100,12 @@ def the_token_takes_another_name(cluster):
     return role.gets_certificate(lambda: cluster["a"].shell("journalctl -u 'kube-ha-*' -n 300"), "a")
 
 
-def attempts(cluster):
+def attempts(cluster, target):
+    """Give each round its own target. VRRP has no ports, so conntrack admits only one flow between two addresses."""
     return {
-        "VXLAN from a pod": from_a_pod(cluster, "udp"),
-        "VXLAN from a user": from_a_user(cluster),
-        "VRRP from a pod": from_a_pod(cluster, "vrrp"),
+        "VXLAN from a pod": from_a_pod(cluster, target, "udp"),
+        "VXLAN from a user": from_a_user(cluster, target),
+        "VRRP from a pod": from_a_pod(cluster, target, "vrrp"),
         "volumes": a_user_lists_the_volumes(cluster),
         "join token": the_token_takes_another_name(cluster),
         "VRRP from a worker": a_worker_moves_the_address(cluster),
@@ -109,7 +113,7 @@ def attempts(cluster):
 
 
 def test_the_previous_release_allows_every_attempt(released):
-    assert [name for name, succeeded in attempts(released).items() if not succeeded] == []
+    assert [name for name, succeeded in attempts(released, released["a"]).items() if not succeeded] == []
 
 
 def test_the_update_keeps_applications_working(released):
@@ -121,8 +125,8 @@ def test_the_update_keeps_applications_working(released):
 
 
 def test_every_attempt_now_fails(released):
-    assert [name for name, succeeded in attempts(released).items() if succeeded] == []
-    assert from_a_user(released, user=""), "the test would notice a packet"
+    assert [name for name, succeeded in attempts(released, released["b"]).items() if succeeded] == []
+    assert from_a_user(released, released["b"], user=""), "the test would notice a packet"
 
 
 def test_a_user_still_reaches_pods_on_other_hosts(released):
