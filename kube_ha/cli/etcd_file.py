@@ -5,6 +5,7 @@ The file is a bbolt database (go.etcd.io/bbolt, internal/common): a B+ tree of b
 """
 
 import mmap
+import re
 import struct
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -60,15 +61,21 @@ class Summary:
     names: Mapping[str, list[str]] = field(default_factory=dict)
     api_address: str = ""
     """ClusterIP of the Service `kubernetes`, which is the first address of the Service range. Empty if unknown."""
+    kubernetes: str = ""
+    """Highest Kubernetes version of kubeadm's configuration and of the kubelets, such as 1.37.2. Empty if unknown."""
 
 
 SECRETS: Final = b"/registry/secrets/"
 API_SERVICE: Final = b"/registry/services/specs/default/kubernetes"
 RAW, SPEC, CLUSTER_IP = 2, 2, 3
 """Protobuf field numbers of `runtime.Unknown.raw`, `Service.spec` and `ServiceSpec.clusterIP`."""
+NODES: Final = b"/registry/minions/"
+KUBELET_VERSION: Final = (RAW, 3, 7, 7)
+"""Protobuf field numbers of `Node.status.nodeInfo.kubeletVersion`."""
+KUBEADM: Final = b"/registry/configmaps/kube-system/kubeadm-config"
 
 KINDS: Final[Mapping[bytes, str]] = {
-    b"/registry/minions/": "Nodes",
+    NODES: "Nodes",
     b"/registry/validatingwebhookconfigurations/": "webhooks",
     b"/registry/mutatingwebhookconfigurations/": "webhooks",
     b"/registry/persistentvolumes/": "PersistentVolumes",
@@ -82,19 +89,30 @@ These objects may cause problems after a restore into another cluster.
 
 def summarize(file: Path) -> Summary:
     secret, seen, names = None, set(), dict[str, list[str]]()
-    address = ""
+    address, versions = "", list[tuple[int, ...]]()
     for entry in newest_first(file):
         if entry.key == API_SERVICE:
             address = address or cluster_ip(entry.value)
         if secret is None and not entry.deleted and entry.key.startswith(SECRETS):
             secret = entry.value
         kind = next((prefix for prefix in KINDS if entry.key.startswith(prefix)), None)
-        if kind is None or entry.key in seen:
+        if (kind is None and entry.key != KUBEADM) or entry.key in seen:
             continue
         seen.add(entry.key)
-        if not entry.deleted:
+        versions += version_of(entry)
+        if kind is not None and not entry.deleted:
             names.setdefault(KINDS[kind], []).append(entry.key.removeprefix(kind).decode(errors="replace"))
-    return Summary(secret, {kind: sorted(kind_names) for kind, kind_names in names.items()}, address)
+    kubernetes = ".".join(map(str, max(versions, default=())))
+    return Summary(secret, {kind: sorted(kind_names) for kind, kind_names in names.items()}, address, kubernetes)
+
+
+def version_of(entry: Entry) -> Iterator[tuple[int, ...]]:
+    """Yield the Kubernetes version that a Node or kubeadm's ConfigMap names, if the value is readable."""
+    text = text_field(entry.value, KUBELET_VERSION).encode() if entry.key.startswith(NODES) else b""
+    if entry.key == KUBEADM:
+        text = entry.value.partition(b"kubernetesVersion: ")[2]
+    if match := re.match(rb"v(1)\.(\d{1,3})\.(\d{1,3})", text):
+        yield tuple(map(int, match.groups()))
 
 
 def cluster_ip(service: bytes) -> str:

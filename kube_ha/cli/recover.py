@@ -14,7 +14,7 @@ from kube_ha.cli.engine import Engine
 from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.cli.point_in_time import download_snapshot, install_etcd, replay_changes
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.restore_plan import parse_timestamp, require_compatible_etcd
+from kube_ha.cli.restore_plan import parse_timestamp, require_compatible_etcd, require_readable_kubernetes
 from kube_ha.cli.restore_source import source_from_store
 from kube_ha.components.registry import Management
 from kube_ha.control_plane import recovery
@@ -64,7 +64,7 @@ def recover(engine: Engine, options: RecoverOptions) -> int:
     require_compatible_etcd(f"in {options.bucket}", old.etcd, settings.etcd.version)
     install_etcd(old)
     with tempfile.TemporaryDirectory(prefix="kube-ha-recover-") as folder:
-        file = fetch_state(old, options, Path(folder))
+        file = fetch_state(old, options, Path(folder), settings.kubernetes_version)
         if options.dry_run:
             print_info(f"dry run: stack {engine.stack} can be created from these backups. Nothing was changed")
             return 0
@@ -92,8 +92,9 @@ def await_first_boot(engine: Engine) -> None:
             )
 
 
-def fetch_state(old: ClusterStorage, options: RecoverOptions, folder: Path) -> Path:
+def fetch_state(old: ClusterStorage, options: RecoverOptions, folder: Path, kubernetes: str = "") -> Path:
     source = source_from_store(old, options.snapshot, options.at)
+    require_readable_kubernetes(source.kubernetes, kubernetes)
     if options.snapshot is None:
         source = replay_changes(old, source, parse_timestamp(options.at) if options.at else None, folder)
     with step("downloading the snapshot"):

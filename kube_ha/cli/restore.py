@@ -34,6 +34,7 @@ from kube_ha.node.agent.base import common_objects
 from kube_ha.node.agent.cloud import ConflictError, NotFoundError
 from kube_ha.node.etcd.record import Keys, Record, RestoreOrder
 from kube_ha.node.etcd.restore import Progress, masters
+from kube_ha.settings.kubernetes_version import VERSION
 from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.progress import console, print_error, print_info, step
 
@@ -52,6 +53,8 @@ class RestoreOptions:
     supersede: bool = False
     source: Path | None = None
     """Snapshot file to restore instead of one of the stack's own snapshots."""
+    any_version: bool = False
+    """Whether to accept a snapshot of a Kubernetes version that is not next to the cluster's."""
 
     @property
     def is_newest(self) -> bool:
@@ -87,6 +90,8 @@ def run_restore(engine: Engine, options: RestoreOptions, folder: Path) -> int:
         # After this notice, the machines poll often. They then see the order at once.
         notify_machines(storage)
     source = select_source(engine, storage, options, folder)
+    running = "" if options.any_version else (declaration or {}).get(VERSION, "")
+    plan.require_readable_kubernetes(source.kubernetes, running, ". To try anyway, add --any-version")
     with step("comparing volumes, load balancers and Nodes"):
         if (options.at or options.snapshot) and ChangeStore(storage.store, storage.uid).segments():
             await_recorded_changes(storage, started)

@@ -10,6 +10,7 @@ from kube_ha.node.etcd.downgrade import minor
 from kube_ha.node.etcd.record import REVISIONS, Record, RestoreOrder
 from kube_ha.node.etcd.restore import Progress
 from kube_ha.node.etcd.snapshots import Metadata, Snapshot
+from kube_ha.releases import RELEASES
 
 MAX_CLOCK_SKEW_SECONDS: Final = 60.0
 """How far a snapshot's timestamp may be ahead of the workstation's clock.
@@ -118,6 +119,30 @@ def require_compatible_etcd(name: str, written_by: str, etcd: str) -> None:
             f"snapshot {name} was written by etcd {written_by}, but this stack runs etcd {etcd}. Restore it"
             f" into a stack with etcd {written_by} or newer"
         )
+
+
+def require_readable_kubernetes(written_by: str, running: str, alternative: str = "") -> None:
+    """Refuse a snapshot whose objects the cluster may be unable to read. An empty version means that it is unknown.
+
+    Kubernetes only promises that adjacent minor versions can read each other's stored objects.
+    """
+    written_by = written_by.removeprefix("v")
+    if not written_by or not running or abs(minor(written_by)[1] - minor(running)[1]) <= 1:
+        return
+    number = minor(written_by)[1]
+    fitting = [release.kubernetes for release in RELEASES if abs(minor(release.kubernetes)[1] - number) <= 1]
+    if fitting:
+        best = min(fitting, key=lambda version: abs(minor(version)[1] - number))
+        advice = f"Restore it into a stack with `kube-ha:kubernetesVersion: {best}`"
+    elif number > minor(running)[1]:
+        advice = f"Use a newer kube-ha that installs Kubernetes 1.{number}"
+    else:
+        oldest = minor(RELEASES[-1].kubernetes)[1]
+        advice = f"Upgrade the old cluster to Kubernetes 1.{oldest - 1} or 1.{oldest}, and take a new snapshot"
+    raise RefusedError(
+        f"the snapshot was written by Kubernetes {written_by}, but this stack runs {running}, which may be unable to"
+        f" read its objects. Nothing was changed. {advice}{alternative}"
+    )
 
 
 def loss(

@@ -51,6 +51,8 @@ class Source:
 
     Such a copy is made after etcd has lost quorum.
     """
+    kubernetes: str = ""
+    """Kubernetes version of the cluster from which the snapshot was taken. Empty if unknown."""
 
     def describe_expected_loss(self, newest: int | None, previous_order: RestoreOrder | None) -> str:
         """Describe the data that would be lost if this snapshot were restored now.
@@ -110,7 +112,15 @@ def source_from_store(storage: ClusterStorage, name: str | None, at: str | None)
     )
     survivor = metadata.member if metadata.reason is Reason.SURVIVOR else None
     key = store.keys.database(snapshot.name)
-    return Source(key, metadata.sha256, metadata.revision, details, metadata.time, survivor=survivor)
+    return Source(
+        key,
+        metadata.sha256,
+        metadata.revision,
+        details,
+        metadata.time,
+        survivor=survivor,
+        kubernetes=metadata.kubernetes,
+    )
 
 
 def source_from_file(storage: ClusterStorage, file: Path, service_cidr: str | None = None) -> Source:
@@ -147,7 +157,15 @@ def source_from_file(storage: ClusterStorage, file: Path, service_cidr: str | No
         f"keys      {check_encryption_key(storage, contents, file)}",
         *(f"includes  {kind}: {format_names(names)}" for kind, names in contents.names.items()),
     )
-    return Source(SnapshotKeys(storage.uid).brought(info.sha256), info.sha256, info.revision, details, None, file)
+    return Source(
+        SnapshotKeys(storage.uid).brought(info.sha256),
+        info.sha256,
+        info.revision,
+        details,
+        None,
+        file,
+        kubernetes=contents.kubernetes,
+    )
 
 
 def etcd_minor_version(storage: ClusterStorage) -> str:

@@ -134,6 +134,7 @@ def restore(
     dry_run: Flag = False,
     yes: Yes = False,
     supersede: Flag = False,
+    any_version: Flag = False,
     cluster: Cluster = "",
 ) -> int:
     """Restore etcd to a point in time or to a snapshot.
@@ -146,10 +147,12 @@ def restore(
         Only show what the restore would lose.
     supersede
         Replace a restore that is still in progress.
+    any_version
+        Accept a snapshot of a Kubernetes version that is more than one minor version away.
     """
     from kube_ha.cli.restore import RestoreOptions, restore
 
-    options = RestoreOptions(snapshot, parse_at(at), dry_run, yes, supersede, source)
+    options = RestoreOptions(snapshot, parse_at(at), dry_run, yes, supersede, source, any_version)
     return restore(open_cluster(stack, cluster, kubectl=True), options)
 
 

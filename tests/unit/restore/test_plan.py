@@ -6,12 +6,13 @@ from datetime import UTC, datetime
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kube_ha.cli import restore, restore_source
+from kube_ha.cli import etcd_file, restore, restore_source
 from kube_ha.cli import restore_plan as plan
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.etcd_file import Entry
@@ -123,6 +124,46 @@ def test_file_is_checked_against_the_configured_etcd_version(
     monkeypatch.setattr(restore_source, "binary", Path)
     with pytest.raises(RefusedError, match=rf"by etcd 3\.8\.0, but this stack runs etcd {re.escape(ETCD[runs])}\."):
         restore_source.source_from_file(ClusterStorage("u", store), tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("written_by", "running", "advice"),
+    [
+        ("v1.37.9", "1.36.4", None), ("v1.36.0", "1.37.2", None), ("", "1.37.2", None),
+        ("v1.35.1", "1.37.2", "kubernetesVersion: 1.36.4`"), ("1.38.0", "1.36.4", "kubernetesVersion: 1.37.2`"),
+        ("v1.40.0", "1.37.2", "newer kube-ha that installs Kubernetes 1.40"), ("v1.31.0", "1.37.2", "1.35 or 1.36"),
+    ],
+)  # fmt: skip
+def test_a_snapshot_of_a_distant_kubernetes_version_is_refused_with_the_version_to_use(written_by, running, advice):
+    with pytest.raises(RefusedError, match=advice) if advice else nullcontext():
+        plan.require_readable_kubernetes(written_by, running)
+
+
+def test_restore_refuses_a_distant_version_before_anything_else_unless_told_otherwise(monkeypatch, tmp_path):
+    source = restore_source.Source("key", "sha", 1, (), None, kubernetes="v1.31.0")
+    monkeypatch.setattr(restore, "open_storage", lambda _: None)
+    monkeypatch.setattr(restore, "control_plane_inputs", lambda _: {"cloud": "local", "kubernetesVersion": "1.37.2"})
+    monkeypatch.setattr(restore, "select_source", lambda *_: source)
+    monkeypatch.setattr(restore.external_resources, "compare", Mock(side_effect=RefusedError("went on")))
+    for any_version, message in ((False, "written by Kubernetes 1.31.0.*--any-version"), (True, "went on")):
+        with pytest.raises(RefusedError, match=message):
+            restore.run_restore(
+                DeployedEngine(), restore.RestoreOptions(dry_run=True, any_version=any_version), tmp_path
+            )
+
+
+def test_a_file_has_the_highest_version_of_its_current_nodes_and_kubeadm_configuration(tmp_path):
+    def node(name, version):
+        return Entry(etcd_file.NODES + name, PROTOBUF + field(2, field(3, field(7, field(7, version)))), deleted=False)
+
+    def version(*entries):
+        (tmp_path / "db").write_bytes(database([Entry(b"/other", b"v1.99.0", deleted=False), *entries]))
+        return etcd_file.summarize(tmp_path / "db").kubernetes
+
+    kubeadm = Entry(etcd_file.KUBEADM, b"kind: ClusterConfiguration\nkubernetesVersion: v1.35.2\n", deleted=False)
+    assert version(node(b"a", b"v1.9.0"), node(b"b", b"v1.34.1+k3s1")) == "1.34.1"
+    assert version(node(b"a", b"v1.36.0"), node(b"a", b"v1.34.0"), kubeadm) == "1.35.2"
+    assert version(node(b"a", b"unknown")) == ""
 
 
 @given(st.integers(0, 10**6), st.integers(-100, 10**6))
