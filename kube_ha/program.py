@@ -71,6 +71,12 @@ def guard_upgrade(target: str, component: str = "") -> None:
         upgrade_guard.guard(target, component)
 
 
+def warn_about_old_packages(settings: Settings) -> None:
+    pinned = datetime.fromisoformat(debian_lock.date("amd64")).date()
+    if not downloads.is_mocked() and (warning := end_of_life.check_packages(settings, pinned)):
+        pulumi.warn(adapt_commands(warning))
+
+
 def preview_pod_security(settings: Settings, saved: Mapping[str, Any], component: str) -> None:
     """In a preview, list the workloads that a stricter Pod Security level would refuse."""
     is_preview = pulumi.runtime.is_dry_run() and not downloads.is_mocked()
@@ -144,9 +150,7 @@ def control_plane(
         raise pulumi.RunError(adapt_commands(f"stack {name}:\n{error}")) from None
     if guard and target:
         guard(target)
-    pinned = datetime.fromisoformat(debian_lock.date("amd64")).date()
-    if not downloads.is_mocked() and (warning := end_of_life.check_packages(settings, pinned)):
-        pulumi.warn(adapt_commands(warning))
+    warn_about_old_packages(settings)
     preview_pod_security(settings, saved, name if inputs else "")
 
     settings, to_save = resolved.settings, dict(resolved.to_save)

@@ -4,6 +4,7 @@ from datetime import timedelta
 
 import pytest
 
+from kube_ha import program
 from kube_ha.control_plane.declaration import declaration
 from kube_ha.policy.properties import Properties
 from kube_ha.policy.resources import Resource
@@ -11,6 +12,7 @@ from kube_ha.policy.rules.versions import kubernetes_gets_security_fixes
 from kube_ha.releases import RELEASES
 from kube_ha.settings import end_of_life
 from kube_ha.settings.stack import SettingsError, load
+from kube_ha.toolchain import debian_lock
 from tests.support.program.stacks import settings_of
 from tests.unit.program.test_settings import stack
 
@@ -48,5 +50,11 @@ def test_version_causes_a_warning_before_end_of_life_and_an_error_after(
     ("stack", "days", "is_warned"),
     [("hosts", 91, True), ("prod-aws", 91, True), ("hosts", 90, False), ("local", 91, False), ("prod-eks", 91, False)],
 )
-def test_old_debian_programs_on_real_machines_cause_a_warning(stack: str, days: int, is_warned: bool) -> None:
-    assert bool(end_of_life.check_packages(settings_of(stack), end_of_life.today() - timedelta(days))) == is_warned
+def test_old_debian_programs_on_real_machines_cause_a_warning(stack, days, is_warned, monkeypatch, tmp_path):
+    warnings, lock = [], tmp_path / "lock"
+    lock.write_text(f"{debian_lock.HEAD}{end_of_life.today() - timedelta(days):%Y%m%d}T130307Z\n")
+    monkeypatch.setattr(debian_lock, "lock_file", lambda *_: lock)
+    monkeypatch.setattr(program.downloads, "is_mocked", lambda: False)
+    monkeypatch.setattr(program.pulumi, "warn", warnings.append)
+    program.warn_about_old_packages(settings_of(stack))
+    assert bool(warnings) == is_warned

@@ -1,10 +1,12 @@
 """The setting `podSecurity`: what it configures, and when a change needs a rollout or a warning."""
 
 import json
+from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.cli import plan
+from kube_ha.cli import plan, up
+from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane.configuration.build import build
 from kube_ha.node.kubernetes.pod_security import first_configuration
 from kube_ha.settings import pod_security
@@ -94,3 +96,12 @@ def test_up_repeats_only_this_warning_of_its_preview():
     messages = [f"<{{%reset%}}>{plan.NEEDS_CONFIRMATION} baseline would refuse\n<{{%reset%}}>\n", "another warning"]
     events = [json.dumps({"diagnosticEvent": {"severity": "warning", "message": text}}) for text in messages]
     assert plan.read_warnings([*events, "{}"]) == [f"{plan.NEEDS_CONFIRMATION} baseline would refuse"]
+
+
+def test_up_asks_before_a_level_refuses_workloads_of_a_real_cluster(monkeypatch, capsys):
+    monkeypatch.setattr(up.stack_state, "is_local", lambda _: False)
+    planned = plan.Plan(warnings=["CronJob shop/nightly"])
+    with pytest.raises(RefusedError, match="--yes"):
+        up.review_plan(Mock(), planned, yes=False)
+    assert "CronJob shop/nightly" in "".join(capsys.readouterr())
+    up.review_plan(Mock(), planned, yes=True)
