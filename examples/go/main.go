@@ -7,11 +7,12 @@ import (
 
 func main() {
 	pulumi.Run(func(ctx *pulumi.Context) error {
+		level := kubeha.PodSecurityLevelBaseline
 		cluster, err := kubeha.NewAwsSelfManagedControlPlane(ctx, "shop", &kubeha.AwsSelfManagedControlPlaneArgs{
 			Scenario:    kubeha.ScenarioProduction,
 			Region:      pulumi.StringRef("eu-west-1"),
 			Etcd:        &kubeha.EtcdSettingsArgs{ElectionMs: pulumi.IntRef(500)},
-			PodSecurity: &kubeha.PodSecuritySettingsArgs{Level: kubeha.PodSecurityLevelBaseline},
+			PodSecurity: &kubeha.PodSecuritySettingsArgs{Level: &level},
 			Workers:     []kubeha.WorkerGroupArgs{{Name: "general", Count: pulumi.IntRef(3)}},
 		})
 		if err != nil {
