@@ -33,12 +33,13 @@ def built(make: Any) -> dict[tuple[str, str], Registration]:
 
 def test_component_creates_the_same_resources_as_a_stack() -> None:
     def mine() -> list[pulumi.Output[Any]]:
-        plane = ControlPlane(
-            "local", {"cloud": "local", "scenario": "production", "podSecurity": {"level": "baseline"}}
-        )
+        plane = ControlPlane("local", {"cloud": "local", "scenario": "production"})
         return [plane.endpoint, plane.kubeconfig]
 
-    from_component, from_stack = built(mine), built(lambda: program("local", settings_of("local", workers=[])))
+    from_component, from_stack = (
+        built(mine),
+        built(lambda: program("local", settings_of("local", workers=[], podSecurity={}))),
+    )
     assert set(from_component) - set(from_stack) == {
         ("kube-ha:index:ControlPlane", "local"),
         ("pulumi:index:Stash", "local"),

@@ -27,7 +27,8 @@ OWN = Configuration(revision="1-abc", components={"kube-apiserver": Component(fl
 def bucket(monkeypatch: pytest.MonkeyPatch) -> FakeBucket:
     """Return the bucket of a fake local cloud, which every new `LocalInjector` uses."""
     bucket = FakeBucket(*MASTERS)
-    user_data = json.dumps({"write_files": [{"path": str(MACHINE_FILE), "content": json.dumps({"uid": UID})}]})
+    document = json.dumps({"uid": UID, "kubernetes": {}})
+    user_data = json.dumps({"write_files": [{"path": str(MACHINE_FILE), "content": document}]})
     resources = [
         {"owner": {"stack": "other"}, "kind": "Bucket", "spec": {"name": "theirs"}},
         {"owner": {"stack": "local"}, "kind": "Bucket", "spec": {"name": "ours"}},

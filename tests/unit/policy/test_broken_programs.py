@@ -18,7 +18,8 @@ def findings(stack: Stack, scenario: Scenario = Scenario.CRITICAL) -> dict[str, 
     violations: defaultdict[str, list[str]] = defaultdict(list)
     for rule in RULES.values():
         for resource in stack.of_type(*rule.types):
-            violations[rule.name] += judge(rule, check(rule, resource, stack), scenario, strict=True).violations
+            judgement = judge(rule, check(rule, resource, stack), scenario, strict=True)
+            violations[rule.name] += [*judgement.violations, *judgement.advice]
     return {rule: lines for rule, lines in violations.items() if lines}
 
 
