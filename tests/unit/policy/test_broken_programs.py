@@ -8,6 +8,7 @@ from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.policy.catalogue import RULES
 from kube_ha.policy.judgement import judge
 from kube_ha.policy.resources import Stack
+from kube_ha.policy.rule import ADVISORY
 from tests.support.policy.broken import TABLE, Broken
 from tests.support.policy.good import GOOD
 from tests.support.policy.programs import as_stack, check
@@ -19,7 +20,7 @@ def findings(stack: Stack, scenario: Scenario = Scenario.CRITICAL) -> dict[str, 
     for rule in RULES.values():
         for resource in stack.of_type(*rule.types):
             judgement = judge(rule, check(rule, resource, stack), scenario, strict=True)
-            violations[rule.name] += [*judgement.violations, *judgement.advice]
+            violations[rule.name] += judgement.advice if rule.levels == ADVISORY else judgement.violations
     return {rule: lines for rule, lines in violations.items() if lines}
 
 
