@@ -133,8 +133,9 @@ class ControlPlane(pulumi.ComponentResource):
         declared = declaration(settings, topology, args.workers_version)
         if args.configuration.summary:
             declared[SUMMARY] = dict(args.configuration.summary)
-        if args.configuration.pod_security:
-            declared["podSecurity"] = args.configuration.pod_security
+        default = settings.pod_security.enforced
+        if level := default.level if default else args.configuration.pod_security:
+            declared["podSecurity"] = level
         super().__init__(f"kube-ha:{settings.cloud}:ControlPlane", name, declared, opts)
         self.name, self.args = name, args
         self.settings, self.topology = settings, topology

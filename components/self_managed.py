@@ -83,7 +83,13 @@ class SelfManaged(ControlPlane):
         first = UserConfiguration(
             first_configuration(self.first_pod_security), pod_security=args.configuration.pod_security
         )
-        if args.configuration == first and not (applied or args.attempted_revision):
+        # A caller that builds this class from settings alone passes an empty configuration, and keeps its level.
+        has_first_level = self.settings.pod_security.enforced == self.first_pod_security
+        if (
+            has_first_level
+            and args.configuration in (first, UserConfiguration())
+            and not (applied or args.attempted_revision)
+        ):
             return None
         rollout = Configuration(
             self.name,
