@@ -20,7 +20,7 @@ COMMANDS := check preview up status logs upgrade patch drift cis down \
 	rotate-cas rotate-keys recovery-keys adopt-keys \
 	machines console kill cut heal purge \
 	faults drill drill-reference drill-controls bench emulate acceptance-test \
-	env tools cloud-tools outdated \
+	env tools cloud-tools archive outdated \
 	prove rotate-authorities rehearse
 
 # Container images often turn off the bytecode cache. Without it, importing a cloud SDK takes seconds each time.
@@ -42,7 +42,7 @@ endif
 export UV_SYSTEM_CERTS ?= true
 
 .DEFAULT_GOAL := help
-.PHONY: help environment dev-environment docs $(COMMANDS) test test-unit test-integration test-e2e test-long test-fast test-machines machines-alone campaign lint format
+.PHONY: help environment dev-environment docs pins $(COMMANDS) test test-unit test-integration test-e2e test-long test-fast test-machines machines-alone campaign lint format
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-20s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -110,6 +110,9 @@ lint: $(DEVELOP) ## ruff and mypy
 	@$(PY) -m ruff check .
 	@$(PY) -m ruff format --check .
 	@echo 'types …' >&2 && $(PY) -m mypy .
+
+pins: $(DEVELOP) ## move the defaults to the newest patches. For options, see make pins ARGS=--help
+	@$(PY) -m kube_ha.offline.pins $(ARGS)
 
 docs: $(DEVELOP) ## regenerate the reference pages
 	@$(PY) -m kube_ha.components.generate

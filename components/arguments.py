@@ -10,8 +10,9 @@ class EtcdSettings(TypedDict, total=False):
     """Version, size and timing of etcd."""
 
     version: str
-    """Minor version of etcd. A running cluster keeps its version unless this is set. Each kube-ha release determines
-    the patch version (docs/upgrades.md). Default: 3.7."""
+    """Minor version of etcd, or a patch such as 3.7.3. A running cluster keeps its minor version unless this is set.
+    Without a patch, it gets the patch that comes with kube-ha, or keeps a newer one (docs/upgrades.md). Default:
+    3.7."""
     members: int
     """Number of etcd members: an odd number up to 7. With stacked etcd it must equal `masters`. Default: depends on the
     scenario."""
@@ -461,9 +462,22 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
-    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
-    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default."""
+    """Any patch of a supported Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in
+    quotes, such as "1.36". `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps
+    its minor version. A new self-managed cluster gets the newest tested version, and a new managed cluster gets the
+    cloud's default."""
+    allow_untested_version: bool
+    """Allow a pre-release of Kubernetes, or the minor version after the newest that kube-ha has tested. Default:
+    false."""
+    containerd_version: str
+    """Any patch of a supported containerd version, such as 2.4.2. Default: the patch that comes with kube-ha, unless
+    the cluster runs a newer one."""
+    runc_version: str
+    """Any patch of a supported runc version, such as 1.5.2. Default: the patch that comes with kube-ha, unless the
+    cluster runs a newer one."""
+    debian_snapshot: str
+    """Time whose versions of HAProxy and Debian's other programs the machines get, such as 20261231T060000Z. `kube-ha
+    upgrade` writes this setting. Default: the versions that come with kube-ha, unless the cluster runs newer ones."""
     allow_end_of_life: bool
     """Allow a Kubernetes version that no longer gets security fixes. Default: false."""
     allow_substitutes: bool
@@ -556,9 +570,10 @@ class EksControlPlaneArgs(TypedDict, total=False):
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
-    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
-    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default."""
+    """Any patch of a supported Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in
+    quotes, such as "1.36". `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps
+    its minor version. A new self-managed cluster gets the newest tested version, and a new managed cluster gets the
+    cloud's default."""
     allow_substitutes: bool
     """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
     stacks always allow them (docs/installation.md). Default: false."""
@@ -610,9 +625,10 @@ class AksControlPlaneArgs(TypedDict, total=False):
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
-    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
-    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default."""
+    """Any patch of a supported Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in
+    quotes, such as "1.36". `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps
+    its minor version. A new self-managed cluster gets the newest tested version, and a new managed cluster gets the
+    cloud's default."""
     allow_substitutes: bool
     """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
     stacks always allow them (docs/installation.md). Default: false."""
@@ -664,9 +680,10 @@ class GkeControlPlaneArgs(TypedDict, total=False):
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
-    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
-    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default."""
+    """Any patch of a supported Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in
+    quotes, such as "1.36". `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps
+    its minor version. A new self-managed cluster gets the newest tested version, and a new managed cluster gets the
+    cloud's default."""
     allow_substitutes: bool
     """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
     stacks always allow them (docs/installation.md). Default: false."""
@@ -719,9 +736,19 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
-    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
-    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default."""
+    """Any patch of a supported Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in
+    quotes, such as "1.36". `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps
+    its minor version. A new self-managed cluster gets the newest tested version, and a new managed cluster gets the
+    cloud's default."""
+    allow_untested_version: bool
+    """Allow a pre-release of Kubernetes, or the minor version after the newest that kube-ha has tested. Default:
+    false."""
+    containerd_version: str
+    """Any patch of a supported containerd version, such as 2.4.2. Default: the patch that comes with kube-ha, unless
+    the cluster runs a newer one."""
+    runc_version: str
+    """Any patch of a supported runc version, such as 1.5.2. Default: the patch that comes with kube-ha, unless the
+    cluster runs a newer one."""
     allow_end_of_life: bool
     """Allow a Kubernetes version that no longer gets security fixes. Default: false."""
     deletion_protection: bool
@@ -797,9 +824,22 @@ class HostsControlPlaneArgs(TypedDict, total=False):
     ssh: SshSettings
     """How kube-ha connects to your own servers."""
     kubernetes_version: str
-    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
-    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
-    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default."""
+    """Any patch of a supported Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in
+    quotes, such as "1.36". `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps
+    its minor version. A new self-managed cluster gets the newest tested version, and a new managed cluster gets the
+    cloud's default."""
+    allow_untested_version: bool
+    """Allow a pre-release of Kubernetes, or the minor version after the newest that kube-ha has tested. Default:
+    false."""
+    containerd_version: str
+    """Any patch of a supported containerd version, such as 2.4.2. Default: the patch that comes with kube-ha, unless
+    the cluster runs a newer one."""
+    runc_version: str
+    """Any patch of a supported runc version, such as 1.5.2. Default: the patch that comes with kube-ha, unless the
+    cluster runs a newer one."""
+    debian_snapshot: str
+    """Time whose versions of HAProxy and Debian's other programs the machines get, such as 20261231T060000Z. `kube-ha
+    upgrade` writes this setting. Default: the versions that come with kube-ha, unless the cluster runs newer ones."""
     allow_end_of_life: bool
     """Allow a Kubernetes version that no longer gets security fixes. Default: false."""
     allow_substitutes: bool

@@ -17,6 +17,7 @@ from kube_ha.components.registry import CLOUDS
 from kube_ha.control_plane import downloads
 from kube_ha.control_plane.configuration.build import SUMMARY, UserConfiguration
 from kube_ha.control_plane.declaration import declaration
+from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.control_plane.topology import Topology
 from kube_ha.settings.stack import Settings, SettingsError
 
@@ -39,6 +40,8 @@ class ControlPlaneArgs:
     """Kubernetes version of the workers, or empty if it equals the control plane's version."""
     saved: Mapping[str, Any] = field(default_factory=dict)
     """Values that the last successful Pulumi update saved in the stack's state."""
+    versions: StackVersions | None = None
+    """Versions and checksums of a self-managed control plane. Default: those of `settings` and `saved`."""
     deployed: Deployed = field(default_factory=Deployed)
     configuration: UserConfiguration = field(default_factory=UserConfiguration)
     """The settings that the machines of a self-managed control plane apply in place."""

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Sequence
+from functools import cached_property
 from pathlib import Path
 
 import pulumi
@@ -11,6 +12,7 @@ from kube_ha.components.configuration import APPLIED, Configuration, Configurati
 from kube_ha.components.pki import Pki, PkiArgs
 from kube_ha.control_plane import downloads, machine_document, probe, verification
 from kube_ha.control_plane.configuration.build import SUMMARY, UserConfiguration, saved_summary
+from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.node.boot.machine import PodSecurity
 from kube_ha.node.kubernetes.pod_security import first_configuration
 from kube_ha.places import adapt_commands
@@ -24,6 +26,11 @@ class SelfManaged(ControlPlane):
 
     A subclass sets `member_addresses`, calls `create_pki()`, creates its other resources, and calls `finish()`.
     """
+
+    @cached_property
+    def versions(self) -> StackVersions:
+        """The versions to select while the machines' files are looked up or downloaded."""
+        return self.args.versions or StackVersions(self.settings, self.args.saved)
 
     @property
     def first_pod_security(self) -> PodSecurity | None:
@@ -117,6 +124,7 @@ class SelfManaged(ControlPlane):
         self.endpoint = pulumi.Output.concat("https://", host)
         self.kubeconfig = self.pki.kubeconfig(self.name, host)
         self.backups = backups
+        self.to_save |= self.versions.to_save()
         # The state gets these outputs even if the new settings are rejected, because commands need them then.
         self.complete()
         if (applied := self.apply_configuration(host)) is not None:

@@ -16,8 +16,9 @@ from kube_ha.components import base, providers
 from kube_ha.components.configuration import attempted_revision
 from kube_ha.components.deployed import Deployed
 from kube_ha.components.inputs import NetworkSource, Resolved, without_secrets
-from kube_ha.components.registry import PLATFORMS
+from kube_ha.components.registry import PLATFORMS, Management
 from kube_ha.control_plane import downloads
+from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.load_balancers import citrix, f5
 from kube_ha.load_balancers.front import Front
 from kube_ha.node.boot.machine import Peer
@@ -26,6 +27,7 @@ from kube_ha.settings import (
     end_of_life,
     kubernetes_version,
     pod_security,
+    program_versions,
     resolution,
     saved_settings,
     secret_settings,
@@ -71,8 +73,19 @@ def guard_upgrade(target: str, component: str = "") -> None:
         upgrade_guard.guard(target, component)
 
 
+def verified_versions(resolved: resolution.Resolution, saved: Mapping[str, Any]) -> StackVersions | None:
+    """Return the versions and checksums of a self-managed control plane. Raise RunError if a version does not exist."""
+    if (settings := resolved.settings).control_plane is Management.MANAGED:
+        return None
+    versions = StackVersions(settings, saved)
+    if not downloads.is_mocked():
+        with downloads.show_progress():
+            versions.verify(resolved.workers_version, substitutes=downloads.substitutes_allowed(settings))
+    return versions
+
+
 def warn_about_old_packages(settings: Settings) -> None:
-    pinned = datetime.fromisoformat(debian_lock.date("amd64")).date()
+    pinned = datetime.fromisoformat(max(debian_lock.built_in_date(), settings.debian_snapshot or "")).date()
     if not downloads.is_mocked() and (warning := end_of_life.check_packages(settings, pinned)):
         pulumi.warn(adapt_commands(warning))
 
@@ -146,11 +159,14 @@ def control_plane(
         saved = saved_settings.load(name, state)
         target = kubernetes_version.requested_change(settings, saved)
         resolved = resolution.resolve(settings, saved, pulumi.warn)
+        if not target and program_versions.has_named_upgrade(settings, saved):
+            target = resolved.settings.kubernetes_version
     except ValueError as error:
         raise pulumi.RunError(adapt_commands(f"stack {name}:\n{error}")) from None
+    versions = verified_versions(resolved, saved)
     if guard and target:
         guard(target)
-    warn_about_old_packages(settings)
+    warn_about_old_packages(resolved.settings)
     preview_pod_security(settings, saved, name if inputs else "")
 
     settings, to_save = resolved.settings, dict(resolved.to_save)
@@ -161,6 +177,7 @@ def control_plane(
         topology=resolved.topology,
         workers_version=resolved.workers_version,
         saved=saved,
+        versions=versions,
         deployed=Deployed.from_state(state, name),
         configuration=resolved.configuration,
         attempted_revision=attempted_revision(state, name),

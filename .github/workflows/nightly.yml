@@ -18,20 +18,6 @@ jobs:
         with:
           arguments: test-e2e
 
-  outdated:
-    name: Look for fixes of the Debian programs that machines get
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v5
-      - shell: bash
-        run: |
-          bin/kube-ha outdated | tee outdated.txt
-          if grep --quiet '(Debian ' outdated.txt; then
-            echo "::error::Debian has newer packages. Run python -m kube_ha.toolchain.debian_lock, and make a release."
-            exit 1
-          fi
-
   groups:
     name: List the groups of long tests
     runs-on: ubuntu-24.04

@@ -1,13 +1,14 @@
 """Reads a stack's configuration as the Pulumi engine would pass it to the program. The stack need not exist yet."""
 
 import json
+from collections.abc import Mapping
 from typing import Any
 
 from kube_ha.cli.component_engine import ComponentEngine
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.components.registry import CLOUDS, Cloud
 from kube_ha.settings import state_secrets
-from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, load
+from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, decode_value, load
 
 
 def read_namespace(engine: Engine, namespace: str) -> dict[str, str]:
@@ -46,6 +47,20 @@ def encode_value(engine: Engine, key: str, value: Any) -> str:
 def has_secret(value: Any) -> bool:
     """Return whether a value of a stack file is encrypted, or has an encrypted part."""
     return '"secure":' in json.dumps(value)
+
+
+def load_with(engine: Engine, changes: Mapping[str, str]) -> Settings:
+    """Return the stack's settings with some values replaced. A name has at most one dot, as in `etcd.version`.
+
+    Raises:
+        SettingsError: The settings are invalid.
+    """
+    config = dict(read_namespace(engine, NAMESPACE))
+    for setting, value in changes.items():
+        name, _, nested = setting.partition(".")
+        group = decode_value(config.get(name, "{}"))
+        config[name] = json.dumps({**(group if isinstance(group, dict) else {}), nested: value}) if nested else value
+    return load({f"{NAMESPACE}:{key}": value for key, value in config.items()})
 
 
 def load_settings(engine: Engine) -> Settings:

@@ -61,7 +61,7 @@ def recover(engine: Engine, options: RecoverOptions) -> int:
         require_unfinished_recovery(engine, keys[1])
     if problems := list(mismatches(read_old_settings(old), settings)):
         raise RefusedError(f"stack {engine.stack} does not fit the backups. In its stack file, {'; '.join(problems)}")
-    require_compatible_etcd(f"in {options.bucket}", old.etcd, settings.etcd.version)
+    require_compatible_etcd(f"in {options.bucket}", old.etcd, settings.etcd.minor)
     install_etcd(old)
     with tempfile.TemporaryDirectory(prefix="kube-ha-recover-") as folder:
         file = fetch_state(old, options, Path(folder), settings.kubernetes_version)

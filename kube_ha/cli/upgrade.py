@@ -4,7 +4,15 @@ import json
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from kube_ha.cli import check, cloud_commands, configuration, snapshots, upgrade_checks, upgrade_settings
+from kube_ha.cli import (
+    check,
+    cloud_commands,
+    configuration,
+    snapshots,
+    upgrade_checks,
+    upgrade_settings,
+    upgrade_versions,
+)
 from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
@@ -22,9 +30,8 @@ from kube_ha.cli.upgrade_state import (
     previous_version,
 )
 from kube_ha.node.etcd.snapshots import RequestKind
-from kube_ha.releases import RELEASES
 from kube_ha.settings.kubernetes_version import SKIP_CHECKS_HINT, VERSION, minor, version_change_error
-from kube_ha.settings.stack import NAMESPACE, SettingsError, load
+from kube_ha.settings.stack import NAMESPACE, SettingsError
 from kube_ha.toolchain.progress import console, print_info
 
 
@@ -91,11 +98,7 @@ def print_versions(engine: Engine, desired: DesiredVersions, actual: NodeVersion
         f"control plane nodes: {len(actual.control_plane)}, workers: {len(actual.grouped) + len(actual.ungrouped)}"
     )
     print_info(f"stack {engine.stack} runs Kubernetes {desired.control_plane} ({machines}). Available versions:")
-    for release in RELEASES:
-        if release.kubernetes != desired.control_plane and not version_change_error(
-            release.kubernetes, desired.saved, managed=False
-        ):
-            print_info(f"  {release.kubernetes}: kube-ha upgrade --stack {engine.stack} --to {release.kubernetes}")
+    upgrade_versions.print_available(engine.stack, desired.control_plane, desired.saved)
 
 
 def configured_version(engine: Engine, desired: DesiredVersions) -> str:
@@ -116,9 +119,8 @@ def validate_version(engine: Engine, to: str) -> str:
     Raises:
         RefusedError: The version is invalid.
     """
-    config = {f"{NAMESPACE}:{key}": value for key, value in configuration.read_namespace(engine, NAMESPACE).items()}
     try:
-        return load({**config, f"{NAMESPACE}:{VERSION}": to}).kubernetes_version
+        return configuration.load_with(engine, {VERSION: to}).kubernetes_version
     except SettingsError as error:
         raise RefusedError(f"--to {to}: {error}") from None
 

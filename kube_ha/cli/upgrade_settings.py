@@ -1,8 +1,8 @@
-"""Checks that the target version of an upgrade accepts the user's flags, feature gates and kubelet fields."""
+"""Checks that an upgrade's target version exists, and accepts the user's flags, feature gates and kubelet fields."""
 
 from contextlib import chdir
 
-from kube_ha.cli import configuration
+from kube_ha.cli import configuration, upgrade_versions
 from kube_ha.cli.component_engine import ComponentEngine
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
@@ -28,6 +28,7 @@ def check(engine: Engine, desired: DesiredVersions, target: str) -> None:
         )
         advice = f"Correct the settings, deploy them with `{deploy}`, and then run this command again"
         raise RefusedError("\n".join((summary, *lines, advice)))
+    upgrade_versions.require_published(settings.model_copy(update={"kubernetes_version": target}), desired.saved)
 
 
 def errors(settings: Settings, desired: DesiredVersions, version: str) -> list[str]:

@@ -185,19 +185,44 @@ def logs(
 
 
 @command(CLUSTERS, tools=True)
-def upgrade(*, stack: Stack = DEFAULT_STACK, to: Text = "", cluster: Cluster = "") -> int:
-    """Upgrade or roll back Kubernetes, after checks and a tested snapshot.
+def upgrade(
+    *,
+    stack: Stack = DEFAULT_STACK,
+    to: Text = "",
+    etcd: Text = "",
+    containerd: Text = "",
+    runc: Text = "",
+    debian_snapshot: Text = "",
+    cluster: Cluster = "",
+) -> int:
+    """Upgrade or roll back Kubernetes or another program on the machines, after checks and a tested snapshot.
+
+    Without a version, lists the published versions.
 
     Parameters
     ----------
     to
-        Kubernetes version, such as 1.37.2. Without it, the available versions are listed.
+        Any patch of a supported Kubernetes version, such as 1.37.3.
+    etcd
+        etcd version, such as 3.7.5.
+    containerd
+        containerd version, such as 2.4.3.
+    runc
+        runc version, such as 1.5.4.
+    debian_snapshot
+        Use `now` to get the current versions of HAProxy and Debian's other programs. To go back, use an earlier time.
     """
-    from kube_ha.cli import component_upgrade
+    from kube_ha.cli import component_upgrade, program_upgrade
     from kube_ha.cli.component_engine import ComponentEngine
     from kube_ha.cli.upgrade import upgrade
 
+    given = {"etcd": etcd, "containerd": containerd, "runc": runc, "debian": debian_snapshot}
+    programs = {program: version for program, version in given.items() if version}
+    if to and programs:
+        raise UsageError(f"--to cannot be combined with {program_upgrade.options(programs)}. Run two upgrades")
     engine = open_cluster(stack, cluster, kubectl=True)
+    if programs:
+        return program_upgrade.run(engine, programs)
     return component_upgrade.run(engine, to) if isinstance(engine, ComponentEngine) else upgrade(engine, to)
 
 

@@ -4,7 +4,23 @@ from typing import Annotated, Literal
 
 from cyclopts import Parameter
 
-from kube_ha.commands.base import TOOLS, Flag, app, command, exec_module
+from kube_ha.commands.base import (
+    DEFAULT_STACK,
+    TOOLS,
+    Cluster,
+    File,
+    Flag,
+    Json,
+    Stack,
+    UsageError,
+    app,
+    command,
+    exec_module,
+    open_cluster,
+    writable,
+)
+
+Workstation = Literal["linux-amd64", "linux-arm64", "darwin-amd64", "darwin-arm64"]
 
 
 @command(TOOLS)
@@ -57,6 +73,54 @@ def cloud_tools(*, cloud: str = "aws", architecture: str | None = None) -> int:
 
 
 @command(TOOLS)
-def outdated() -> int:
-    """List pinned tools, libraries and packages that have newer versions."""
-    exec_module("kube_ha.toolchain.outdated")
+def archive(
+    *,
+    file: File,
+    stack: Stack = DEFAULT_STACK,
+    architecture: Annotated[tuple[Literal["amd64", "arm64"], ...], Parameter(show_default=False)] = (),
+    workstation: Annotated[tuple[Workstation, ...], Parameter(show_default=False)] = (),
+    cluster: Cluster = "",
+) -> int:
+    """Write every official file that a stack needs into one archive, for workstations without internet access.
+
+    To use the archive, set the environment variable KUBE_HA_ARCHIVE to its path.
+
+    Parameters
+    ----------
+    file
+        ZIP file to write.
+    architecture
+        CPU architecture of the machines. Default: both.
+    workstation
+        System of the workstations that use the archive. You can repeat the option. Default: that of this computer.
+    """
+    from kube_ha.cli.archive import run
+
+    if file.is_dir():
+        raise UsageError(f"--file {file}: this is a directory. Add a file name, such as {file / 'kube-ha.zip'}")
+    return run(open_cluster(stack, cluster), writable(file), architecture, workstation)
+
+
+@command(TOOLS)
+def outdated(
+    *,
+    stack: Annotated[str | None, Parameter(name=("--stack", "-s"), show_default=False)] = None,
+    as_json: Json = False,
+    cluster: Cluster = "",
+) -> int:
+    """List the programs on a stack's machines that have newer versions, and the commands that install them.
+
+    The exit code is 3 if you can install a fix, and 2 if a lookup failed. `kube-ha status` repeats the result.
+
+    Parameters
+    ----------
+    stack
+        Name of the Pulumi stack. Without it, lists kube-ha's own pins that have newer versions, which needs a clone.
+    """
+    if stack is None:
+        if as_json or cluster:
+            raise UsageError("--json and --cluster need --stack")
+        exec_module("kube_ha.toolchain.outdated")
+    from kube_ha.cli.outdated.command import run
+
+    return run(open_cluster(stack, cluster), as_json=as_json)

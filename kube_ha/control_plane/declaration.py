@@ -13,6 +13,7 @@ from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.scenarios import SnapshotPlan
 from kube_ha.control_plane.topology import Master, Member, Topology
 from kube_ha.node.health import AGENT_PORT, LOAD_BALANCER, READINESS_PATH, grace_period_seconds, shutdown_delay_seconds
+from kube_ha.settings import program_versions
 from kube_ha.settings.end_of_life import ALLOWED
 from kube_ha.settings.kubernetes_version import WORKERS
 from kube_ha.settings.stack import Settings
@@ -52,12 +53,13 @@ def managed(settings: Settings) -> dict[str, Any]:
 def self_managed(settings: Settings, topology: Topology) -> dict[str, Any]:
     return {
         "kubernetesVersion": settings.kubernetes_version,
+        program_versions.SAVED: program_versions.patches(program_versions.fill_in(settings, {})),
         "networkPlugin": str(settings.network_plugin),
         "externalEtcd": topology.external_etcd,
         "authorities": {"signing": settings.authorities.signing, "trusted": list(settings.authorities.trusted)},
         "keys": {"signing": settings.keys.signing, "trusted": list(settings.keys.trusted)},
         "etcd": {
-            "version": settings.etcd.version,
+            "version": settings.etcd.minor,
             "heartbeatMs": settings.etcd.heartbeat_ms,
             "electionMs": settings.etcd.election_ms,
         },

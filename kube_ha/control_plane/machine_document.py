@@ -20,7 +20,8 @@ from kube_ha.node.boot.machine import (
     Snapshots,
 )
 from kube_ha.node.boot.size import Size
-from kube_ha.releases import NEWEST
+from kube_ha.node.kubernetes.cloud_controller import REPOSITORIES
+from kube_ha.releases import NEWEST, release
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.self_managed import NetworkPlugin
 from kube_ha.settings.stack import Settings
@@ -97,6 +98,7 @@ def document(
             pod_identity=settings.add_ons.pod_identity,
             load_balancers=settings.add_ons.load_balancers,
             autoscaler=settings.add_ons.autoscaler,
+            cloud_controller=cloud_controller(settings, identity),
             oidc=oidc(settings),
             first_pod_security=cluster.first_pod_security if identity.role is Role.MASTER else None,
         ),
@@ -121,6 +123,11 @@ def version(settings: Settings, identity: Identity) -> str:
     return NEWEST.kubernetes if identity.role is Role.BALANCER else settings.kubernetes_version
 
 
+def cloud_controller(settings: Settings, identity: Identity) -> str:
+    is_needed = settings.cloud in REPOSITORIES and identity.role is Role.MASTER
+    return release(settings.kubernetes_version).aws_cloud_controller_manager if is_needed else ""
+
+
 def size(settings: Settings, topology: Topology, addresses: Mapping[str, str]) -> Size:
     """Return the desired size of the control plane, which the node agents read from the bucket.
 
@@ -130,7 +137,7 @@ def size(settings: Settings, topology: Topology, addresses: Mapping[str, str]) -
     return Size(
         masters=len(topology.masters),
         members={member.name: addresses[member.name] for member in topology.members},
-        etcd=settings.etcd.version,
+        etcd=settings.etcd.minor,
         schedulable=settings.runs_applications_on_control_plane,
     )
 

@@ -30,7 +30,7 @@ def end_of_life_message(version: str, by: date) -> str | None:
         return None
     remedy = (
         "install a newer kube-ha, then run `kube-ha upgrade`"
-        if version_release.minor == NEWEST.minor
+        if version_release.end_of_life >= NEWEST.end_of_life
         else "run `kube-ha upgrade`"
     )
     return f"{version}, which gets no security fixes after {version_release.end_of_life}. To upgrade, {remedy}."
@@ -67,6 +67,6 @@ def check_packages(settings: Settings, pinned: date) -> str | None:
     ):
         return None
     return (
-        f"this kube-ha release installs HAProxy and other Debian programs as of {pinned}, without any later security"
-        " fixes. Install a newer kube-ha, then run `kube-ha up`."
+        f"the machines get HAProxy and other Debian programs as of {pinned}, without any later security fixes. To"
+        " refresh them, run `kube-ha upgrade --debian-snapshot now`."
     )

@@ -108,7 +108,7 @@ def network_placement(settings: Settings) -> dict[str, str]:
 
 def etcd_settings(settings: Settings) -> dict[str, str]:
     is_self_managed = settings.control_plane is Management.SELF_MANAGED
-    return {etcd_version.VERSION: settings.etcd.version} if is_self_managed else {}
+    return {etcd_version.VERSION: settings.etcd.minor} if is_self_managed else {}
 
 
 def managed_settings(settings: Settings) -> dict[str, Any]:

@@ -115,10 +115,5 @@ def minor(version: str) -> tuple[int, int]:
 
 
 def supported_patch(running: str) -> str | None:
-    """Return the supported patch release to use for the Kubernetes version `running`.
-
-    This is `running` itself if kube-ha still supports it, and otherwise the newest patch of the same minor version.
-    Return None if kube-ha no longer supports that minor version.
-    """
-    known = [release.kubernetes for release in releases.RELEASES if minor(release.kubernetes) == minor(running)]
-    return running if running in known else next(iter(known), None)
+    """Return the Kubernetes version `running`, or None if kube-ha no longer supports its minor version."""
+    return running if releases.minor_of(running) in (releases.NEXT_MINOR, *releases.KUBERNETES) else None

@@ -12,12 +12,12 @@ from typing import Annotated, Any, Final, Literal, NamedTuple, Union, get_args, 
 from pydantic.fields import FieldInfo
 
 from kube_ha.components.registry import PLATFORMS, Cloud, Management
-from kube_ha.releases import ETCD
+from kube_ha.releases import CONTAINERD, ETCD, RELEASES, RUNC
 from kube_ha.settings.arguments import NO_ARGUMENTS, docstrings, platform_arguments
 from kube_ha.settings.change_effects import RULES, Effect
 from kube_ha.settings.errors import group_at
 from kube_ha.settings.group import Group
-from kube_ha.settings.stack import KUBERNETES_VERSIONS, NAMESPACE, Settings
+from kube_ha.settings.stack import NAMESPACE, Settings
 
 SERVICES: Final = {Cloud.AWS: "EKS", Cloud.AZURE: "AKS", Cloud.GCP: "GKE"}
 PLATFORM_NAMES: Final = {
@@ -78,8 +78,14 @@ INTRODUCTION: Final = f"""# Settings reference
 [Settings](settings.md) explains stack files. A dot in a name is one level of nesting, and `[N]` is an item of a list.
 A required setting inside a group is required only if you set that group.
 
-The platforms `local`, `aws` and `hosts` are self-managed. They run Kubernetes {" or ".join(KUBERNETES_VERSIONS)}, \
-and etcd {" or ".join(ETCD)}. EKS, AKS and GKE are managed.
+The platforms `local`, `aws` and `hosts` are self-managed. EKS, AKS and GKE are managed.
+
+A self-managed stack can name any patch of these minor versions. The patches shown are the defaults.
+
+- Kubernetes {" and ".join(f"{one.kubernetes} (security fixes until {one.end_of_life})" for one in RELEASES)}
+- etcd {" and ".join(ETCD.values())}
+- containerd {" and ".join(CONTAINERD.values())}
+- runc {" and ".join(RUNC.values())}
 
 ## Changes to a running stack
 
@@ -90,7 +96,7 @@ Each setting shows what a change does to a running cloud stack:
 - **{Effect.NEW_POOL.capitalize()}:** a new node pool starts. Then the old pool is drained and deleted.
 - **{Effect.REFUSED.capitalize()}:** the preview fails, and names an alternative.
 
-Removing `kubernetesVersion`, `etcd.version`, an AWS machine type or an image keeps the running value.
+Removing an AWS machine type or an image keeps the running value. Removing a version never downgrades.
 """
 
 

@@ -8,8 +8,16 @@ from kube_ha.components.registry import Management
 from kube_ha.control_plane.configuration import build
 from kube_ha.control_plane.topology import Topology
 from kube_ha.places import adapt_commands
-from kube_ha.settings import cluster_size, end_of_life, etcd_version, immutable, kubernetes_version, pod_security
-from kube_ha.settings.stack import Settings
+from kube_ha.settings import (
+    cluster_size,
+    end_of_life,
+    etcd_version,
+    immutable,
+    kubernetes_version,
+    pod_security,
+    program_versions,
+)
+from kube_ha.settings.stack import NAMESPACE, Settings
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -29,6 +37,8 @@ def resolve(settings: Settings, saved: Mapping[str, Any], warn: Callable[[str], 
         ValueError: A flag or file is invalid, or the settings cannot be applied to the running control plane.
     """
     settings = etcd_version.keep_running_version(kubernetes_version.keep_running_version(settings, saved), saved)
+    if settings.control_plane is Management.SELF_MANAGED:
+        settings = program_versions.fill_in(settings, saved)
     settings = cluster_size.apply(settings, saved, warn)
     topology = settings.topology
     to_save = immutable.settings_to_save(settings, topology)
@@ -39,6 +49,8 @@ def resolve(settings: Settings, saved: Mapping[str, Any], warn: Callable[[str], 
     if settings.control_plane is Management.SELF_MANAGED:
         versions = kubernetes_version.versions_to_deploy(settings, saved)
         settings = settings.model_copy(update={"kubernetes_version": versions.control_plane})
+        if reason := program_versions.untested(versions.control_plane):
+            warn(f"{NAMESPACE}:kubernetesVersion: {reason}. Try it on a development stack first.")
         workers_version = versions.workers
         to_save |= kubernetes_version.versions_to_save(versions, saved)
         to_save[cluster_size.MOST_WORKERS] = cluster_size.most_workers(settings)

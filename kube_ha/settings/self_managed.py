@@ -8,7 +8,8 @@ from typing import Annotated, Any, Final, Self
 from pydantic import AfterValidator, Field, field_validator, model_validator
 
 from kube_ha.components.registry import Cloud
-from kube_ha.releases import ETCD, NEWEST_ETCD
+from kube_ha.releases import NEWEST_ETCD, minor_of
+from kube_ha.settings import program_versions
 from kube_ha.settings.extra_args import ExtraArgs
 from kube_ha.settings.group import Group, require_unique
 from kube_ha.settings.issuer_url import issuer_url_problem
@@ -39,8 +40,8 @@ class EtcdSettings(Group):
     """Version, size and timing of etcd."""
 
     version: str = NEWEST_ETCD
-    """Minor version of etcd. A running cluster keeps its version unless this is set. Each kube-ha release determines
-    the patch version (docs/upgrades.md).
+    """Minor version of etcd, or a patch such as 3.7.3. A running cluster keeps its minor version unless this is set.
+    Without a patch, it gets the patch that comes with kube-ha, or keeps a newer one (docs/upgrades.md).
     """
     members: int | None = None
     """Number of etcd members: an odd number up to 7. With stacked etcd it must equal `masters`. Default: depends on the
@@ -68,10 +69,11 @@ class EtcdSettings(Group):
     @field_validator("version", mode="before")
     @classmethod
     def validate_version(cls, value: Any) -> str:
-        """Require a supported version. Accept a number too, because YAML reads an unquoted version as a number."""
-        if str(value) not in ETCD:
-            raise ValueError(f"accepted: {', '.join(ETCD)}")
-        return str(value)
+        return program_versions.validate("etcd", value)
+
+    @property
+    def minor(self) -> str:
+        return minor_of(self.version)
 
     @model_validator(mode="after")
     def validate_election_timeout(self) -> Self:

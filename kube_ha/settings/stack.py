@@ -30,7 +30,7 @@ from kube_ha.control_plane.topology import Topology, managed, plan
 from kube_ha.node.verify.results import Check
 from kube_ha.releases import RELEASES
 from kube_ha.settings import errors as setting_errors
-from kube_ha.settings import existing_network, host_rules, load_balancer, managed_checks, node_pools
+from kube_ha.settings import existing_network, host_rules, load_balancer, managed_checks, node_pools, program_versions
 from kube_ha.settings import keys as setting_keys
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.backups import BackupSettings
@@ -61,7 +61,7 @@ from kube_ha.settings.workers import WorkerGroup, worker_group_error
 NAMESPACE: Final = setting_keys.NAMESPACE
 
 KUBERNETES_VERSIONS: Final = tuple(release.kubernetes for release in RELEASES)
-"""Kubernetes versions that kube-ha can install, newest first."""
+"""Default patch of each supported Kubernetes minor version, newest first."""
 
 
 TRUNCATED_VERSION: Final = re.compile(r"1\.[1-9]")
@@ -79,7 +79,8 @@ SELF_MANAGED_ONLY: Final = (
     "masters", "etcd", "authentication", "authorities", "keys", "network_plugin", "network_policies",
     "add_ons", "allow_end_of_life", "api_server", "controller_manager", "scheduler", "feature_gates", "files",
     "kubelet", "registries", "proxy", "trusted_certificates", "backups", "schedule_on_control_plane",
-    "expected_nodes", "skip_checks", "pod_security",
+    "expected_nodes", "skip_checks", "pod_security", "allow_untested_version", "containerd_version", "runc_version",
+    "debian_snapshot",
 )  # fmt: skip
 VERBATIM: Final = ("files", "registries", "backups")
 """Settings that hold passwords or file contents, whose characters must not change."""
@@ -101,7 +102,7 @@ def not_applicable(cloud: Cloud, management: Management) -> tuple[str, tuple[str
     if cloud is Cloud.HOSTS:
         return "a stack on your own hosts", (*host_rules.INAPPLICABLE, *MANAGED_ONLY)
     if cloud is Cloud.LOCAL:
-        return "a local stack", ("machines", "monitoring", "tags", *MANAGED_ONLY, *HOSTS_ONLY)
+        return "a local stack", ("machines", "monitoring", "tags", "debian_snapshot", *MANAGED_ONLY, *HOSTS_ONLY)
     if management is Management.MANAGED:
         others = ("maintenance",) if cloud is Cloud.AWS else ("dns", "machines")
         return f"a managed control plane on {cloud}", (*SELF_MANAGED_ONLY, *others, *HOSTS_ONLY)
@@ -132,9 +133,24 @@ class Settings(Group):
     ssh: SshSettings = SshSettings()
     """How kube-ha connects to your own servers."""
     kubernetes_version: str = KUBERNETES_VERSIONS[0]
-    """Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in quotes, such as "1.36".
-    `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps its minor version. A new
-    self-managed cluster gets the newest version, and a new managed cluster gets the cloud's default.
+    """Any patch of a supported Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in
+    quotes, such as "1.36". `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps
+    its minor version. A new self-managed cluster gets the newest tested version, and a new managed cluster gets the
+    cloud's default.
+    """
+    allow_untested_version: bool = False
+    """Allow a pre-release of Kubernetes, or the minor version after the newest that kube-ha has tested."""
+    containerd_version: str | None = None
+    """Any patch of a supported containerd version, such as 2.4.2. Default: the patch that comes with kube-ha, unless
+    the cluster runs a newer one.
+    """
+    runc_version: str | None = None
+    """Any patch of a supported runc version, such as 1.5.2. Default: the patch that comes with kube-ha, unless the
+    cluster runs a newer one.
+    """
+    debian_snapshot: str | None = None
+    """Time whose versions of HAProxy and Debian's other programs the machines get, such as 20261231T060000Z. `kube-ha
+    upgrade` writes this setting. Default: the versions that come with kube-ha, unless the cluster runs newer ones.
     """
     allow_end_of_life: bool = False
     """Allow a Kubernetes version that no longer gets security fixes."""
@@ -249,8 +265,7 @@ class Settings(Group):
     @field_validator("kubernetes_version")
     @classmethod
     def validate_kubernetes_version(cls, value: str, info: ValidationInfo) -> str:
-        """Accept only tested Kubernetes versions."""
-        version = value.removeprefix("v")
+        version = value.strip().removeprefix("v")
         if TRUNCATED_VERSION.fullmatch(version):
             raise ValueError(
                 f"without quotes, YAML reads {version}0 as the number {version}. Put the version in quotes:"
@@ -258,9 +273,24 @@ class Settings(Group):
             )
         if info.data.get("control_plane") is Management.MANAGED:
             return check_minor_format(version)
-        if version not in KUBERNETES_VERSIONS:
-            raise ValueError(f"accepted: {', '.join(KUBERNETES_VERSIONS)}")
-        return version
+        return program_versions.validate_kubernetes(version)
+
+    @field_validator("containerd_version", "runc_version", mode="before")
+    @classmethod
+    def validate_program_version(cls, value: Any, info: ValidationInfo) -> str | None:
+        return None if value is None else program_versions.validate(str(info.field_name).partition("_")[0], value)
+
+    @field_validator("debian_snapshot")
+    @classmethod
+    def validate_debian_snapshot(cls, value: str | None) -> str | None:
+        return None if value is None else program_versions.validate_snapshot(value)
+
+    @model_validator(mode="after")
+    def require_untested_allowed(self) -> Self:
+        is_checked = self.control_plane is Management.SELF_MANAGED and not self.allow_untested_version
+        if is_checked and (reason := program_versions.untested(self.kubernetes_version)):
+            raise ValueError(f"kubernetesVersion: {reason}. {program_versions.OPT_IN_HINT}")
+        return self
 
     @model_validator(mode="after")
     def validate_region_and_zones(self) -> Self:

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Sequence
 
 from kube_ha.local.host_check import report
-from kube_ha.toolchain import environment, workstation
+from kube_ha.toolchain import environment, plugins, sources, workstation
 from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.image import __main__ as image
 from kube_ha.toolchain.image import build
@@ -98,6 +98,10 @@ def prepare_stack(stack: str, *, emulated: bool = False) -> int:
             install_tools(
                 workstation.tools(stack), quiet=True, substitutes=emulated or workstation.allows_substitutes(stack)
             )
+            # Pulumi would download the plugins from the official hosts.
+            if sources.is_replaced() and not emulated:
+                for plugin in plugins.stack_versions(str(workstation.setting(stack, "cloud")).strip()).items():
+                    plugins.install(*plugin)
         return 0
     if not report.check_host(stack):
         return 1

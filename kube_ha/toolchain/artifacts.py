@@ -19,6 +19,8 @@ misread the file.
 """
 
 AGENT_LIBRARIES: Final = "agent-libraries"
+KEPT_MANIFESTS: Final = 3
+"""Number of other releases whose machine image stays. An upgrade needs two images, and a rollback needs a third."""
 
 
 NOT_DOWNLOADED: Final = Path("not downloaded")
@@ -124,6 +126,11 @@ def load() -> Artifacts:
     return loaded
 
 
+def has_selected_versions(built: Artifacts) -> bool:
+    wanted = {name: versions.tool(name).version for name in ("kubelet", "etcd", "containerd", "runc")}
+    return all(wanted.get(file.name, file.version) == file.version for file in built.artifacts)
+
+
 def save(artifacts: Artifacts) -> None:
     write(manifest_path(), artifacts.artifacts, format=FORMAT, image=str(artifacts.image))
 
@@ -135,11 +142,14 @@ def write(path: Path, entries: Iterable[Artifact], **extra_fields: object) -> No
 
 
 def prune_manifests() -> None:
-    """Delete the cached `artifacts-<release>.json` files of unsupported Kubernetes and etcd versions."""
+    """Delete the cached `artifacts-<release>.json` files of all but the default and the most recently built releases.
+
+    The next build deletes their machine images too, unless a stack uses them.
+    """
     kept = {f"artifacts-{release(supported.kubernetes, etcd).label}.json" for supported in RELEASES for etcd in ETCD}
-    for old in cache.root().glob("artifacts-*.json"):
-        if old.name not in kept:
-            old.unlink()
+    others = [file for file in cache.root().glob("artifacts-*.json") if file.name not in kept]
+    for old in sorted(others, key=lambda file: file.stat().st_mtime_ns)[:-KEPT_MANIFESTS]:
+        old.unlink()
 
 
 def missing_files(artifacts: Artifacts) -> list[Path]:

@@ -20,6 +20,7 @@ from kube_ha.toolchain import (
     cloud_libraries,
     debian_lock,
     debian_packages,
+    pins,
     store,
     versions,
 )
@@ -167,6 +168,11 @@ def manifest_path(cloud: str, architecture: str) -> Path:
     return cache.root() / "machines" / f"{cloud}-{architecture}{suffix}.json"
 
 
+def debian_suites(cloud: str) -> Sequence[str]:
+    """Return the Debian releases whose packages a platform gets. Only a cloud's machines boot from either release."""
+    return debian_lock.SUITES if cloud in cloud_controller.TOOLS else (debian_lock.SUITE,)
+
+
 def inputs_hash(cloud: str, architecture: str) -> str:
     # A platform without a cloud controller manager has no cloud disks either.
     own_tool = cloud_controller.TOOLS.get(cloud, "local-path-provisioner")
@@ -175,11 +181,11 @@ def inputs_hash(cloud: str, architecture: str) -> str:
         FORMAT,
         [(tool.name, tool.version, tool.revision) for tool in tools],
         sorted(
-            (reference, cloud_images.DIGESTS[reference])
+            (reference, pins.known(reference, cloud_images.DIGESTS))
             for reference in cloud_images.release_images(versions.selected_release.get())
         ),
         cloud_images.NEVER_BUILT,
-        [debian_lock.lock_file(architecture, suite).read_text() for suite in debian_lock.SUITES],
+        [debian_lock.text(architecture, suite) for suite in debian_suites(cloud)],
         cloud_libraries.requirements(cloud),
         cloud_libraries.PYTHONS,
     )

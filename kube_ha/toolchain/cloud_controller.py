@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.kubernetes.cloud_controller import REPOSITORIES
 from kube_ha.toolchain import cloud_images, offline_package
 from kube_ha.toolchain.artifacts import Artifact
 from kube_ha.toolchain.fetcher import UnreachableError
@@ -19,9 +20,6 @@ from kube_ha.toolchain.versions import tool
 
 TOOLS: Final = {"aws": "aws-cloud-controller-manager"}
 """Maps each cloud to the name of its cloud controller manager in the table of tools (versions.py)."""
-
-REPOSITORIES: Final = {"aws": "registry.k8s.io/provider-aws/cloud-controller-manager"}
-"""Maps each cloud to the official image repository of its cloud controller manager."""
 
 
 def build(cloud: str, architecture: str = "", installer: Installer | None = None) -> Artifact:

@@ -1,11 +1,11 @@
 """Read and update the lock files that pin the Debian packages of cloud machines by SHA-256.
 
 Each file in `kube_ha/toolchain/debian/` is a package index for one Debian release and architecture. It lists the needed
-packages and their dependencies, so every workstation gets the same packages. To update the files, run `python -m
-kube_ha.toolchain.debian_lock` on a host with apt. Do this after Debian fixes a package and before every kube-ha
-release.
+packages and their dependencies, so every workstation gets the same packages. `python -m kube_ha.offline.pins`
+updates the files on a host with apt. A stack's `debianSnapshot` replaces entries with newer ones.
 """
 
+import hashlib
 import re
 import sys
 import tempfile
@@ -16,6 +16,8 @@ from itertools import product
 from pathlib import Path
 from typing import Final
 
+from kube_ha.toolchain import cache, pins
+from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.install_method import InstallMethodError, run
 
 FOLDER: Final = Path(__file__).parent / "debian"
@@ -100,14 +102,55 @@ def lock_file(architecture: str, suite: str = SUITE) -> Path:
     return FOLDER / (architecture if suite == SUITE else f"{suite}-{architecture}")
 
 
+def built_in(architecture: str, suite: str = SUITE) -> list[Package]:
+    return list(parse_index(lock_file(architecture, suite).read_text()))
+
+
 def locked(architecture: str, purpose: str, suite: str = SUITE) -> list[Package]:
-    all_packages = parse_index(lock_file(architecture, suite).read_text())
-    return [package for package in all_packages if purpose in package.fields[PURPOSE].split()]
+    return [package for package in parse_index(text(architecture, suite)) if purpose in package.fields[PURPOSE].split()]
+
+
+def text(architecture: str, suite: str = SUITE) -> str:
+    """Return the lock file, with the newer packages of the selected stack's snapshot.
+
+    Raises:
+        InstallMethodError: The stack has not stored its snapshot's packages yet, and Debian's index cannot be read.
+    """
+    stack, own = pins.selected(), lock_file(architecture, suite).read_text()
+    if stack.debian_snapshot <= built_in_date():
+        return own
+    if (key := f"{stack.debian_snapshot} {suite} {architecture}") not in stack.debian:
+        # The cache gives a preview and the following update the same packages.
+        file = cache.root() / "packages" / f"snapshot-{hashlib.sha256(f'{key}{own}'.encode()).hexdigest()[:16]}"
+        if not file.exists():
+            from kube_ha.toolchain import debian_index  # noqa: PLC0415 - it imports this module
+
+            with cache.atomic_write(file) as temp_file:
+                temp_file.write_text(debian_index.changes_at(stack.debian_snapshot, suite, architecture, Fetcher()))
+        stack.debian[key] = file.read_text()
+    by_name = {package.fields["Package"]: package for package in parse_index(own)}
+    for package in parse_index(stack.debian[key]):
+        # A later kube-ha release may need a package for more purposes.
+        earlier = by_name.get(name := package.fields["Package"], package)
+        purposes = dict.fromkeys(f"{earlier.fields[PURPOSE]} {package.fields[PURPOSE]}".split())
+        by_name[name] = Package({**package.fields, PURPOSE: " ".join(purposes)})
+    return "\n".join(str(by_name[name]) for name in sorted(by_name))
+
+
+def file_date(file: Path) -> str:
+    with file.open() as opened:
+        return opened.readline().strip().removeprefix(HEAD)
+
+
+def built_in_date() -> str:
+    """Return the time of the newest lock file. Only a later snapshot changes any package."""
+    return max(file_date(file) for file in FOLDER.glob("*64"))
 
 
 def date(architecture: str, suite: str = SUITE) -> str:
-    """Return the lock file's creation time, in the format of snapshot.debian.org."""
-    return lock_file(architecture, suite).read_text().partition("\n")[0].removeprefix(HEAD)
+    """Return the time of the packages in `text`, in the format of snapshot.debian.org."""
+    snapshot = pins.selected().debian_snapshot
+    return snapshot if snapshot > built_in_date() else file_date(lock_file(architecture, suite))
 
 
 def parse_index(index: str) -> Iterator[Package]:
@@ -177,13 +220,18 @@ def resolve_latest(architecture: str, suite: str = SUITE) -> list[Package]:
     ]
 
 
-def main() -> int:
+def update() -> None:
+    """Write the lock files with Debian's current packages and the current time."""
     now = datetime.now(UTC).strftime("%Y%m%dT%H%M%SZ")
+    resolved = {pair: resolve_latest(*pair) for pair in product(("amd64", "arm64"), SUITES)}
+    for (architecture, suite), entries in resolved.items():
+        lock_file(architecture, suite).write_text("\n".join([f"{HEAD}{now}\n", *map(str, entries)]))
+        print(f"Pinned {len(entries)} packages in {lock_file(architecture, suite)}")
+
+
+def main() -> int:
     try:
-        for architecture, suite in product(("amd64", "arm64"), SUITES):
-            entries, file = resolve_latest(architecture, suite), lock_file(architecture, suite)
-            file.write_text("\n".join([f"{HEAD}{now}\n", *map(str, entries)]))
-            print(f"Pinned {len(entries)} packages in {file}")
+        update()
     except InstallMethodError as error:
         print(f"error: {error}", file=sys.stderr)
         return 1

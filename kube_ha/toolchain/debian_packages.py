@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Final
 
-from kube_ha.toolchain import cache, deb, debian_lock
+from kube_ha.toolchain import cache, deb, debian_index, debian_lock, sources
 from kube_ha.toolchain.artifacts import Artifact
 from kube_ha.toolchain.debian_lock import (
     PURPOSE,
@@ -35,7 +35,7 @@ from kube_ha.toolchain.substitutes import Substitutes
 
 PACKAGES: Final = PURPOSES["machines"]
 
-OFFICIAL: Final = ("https://deb.debian.org/{archive}", "https://snapshot.debian.org/archive/{archive}/{date}")
+OFFICIAL: Final = (debian_index.CURRENT, debian_index.SNAPSHOT)
 """URL templates of Debian's official archives: the current archive, and the snapshot archive with all earlier versions.
 """
 
@@ -118,7 +118,7 @@ def fetch(
     Raises:
         InstallMethodError: A package could not be downloaded.
     """
-    mirrors = [*host_mirrors(), *OFFICIAL]
+    mirrors = [*(() if sources.archives() else host_mirrors()), *OFFICIAL]
     date = debian_lock.date(architecture, suite)
     with step(f"Debian packages for {suite} on {architecture}"):
         try:
@@ -150,8 +150,7 @@ def download(
     """
 
     def download_package(package: Package) -> Path:
-        archive = "debian-security" if package.fields["Filename"].startswith(SECURITY) else "debian"
-        urls = [f"{mirror.format(archive=archive, date=date)}/{package.fields['Filename']}" for mirror in mirrors]
+        urls = [package_url(package, mirror, date) for mirror in mirrors]
         return from_first_mirror(package, urls, into / package.name, fetcher)
 
     files = []
@@ -161,6 +160,11 @@ def download(
             files.append(file)
             update_progress(f"{len(files)} of {len(packages)}")
     return files
+
+
+def package_url(package: Package, mirror: str, date: str = "") -> str:
+    archive = "debian-security" if package.fields["Filename"].startswith(SECURITY) else "debian"
+    return f"{mirror.format(archive=archive, date=date)}/{package.fields['Filename']}"
 
 
 def from_first_mirror(package: Package, urls: Sequence[str], path: Path, fetcher: Fetcher) -> Path:

@@ -2,16 +2,23 @@
 
 import fnmatch
 import hashlib
+import re
 import shutil
 import tarfile
 from pathlib import Path, PurePosixPath
 
-from kube_ha.toolchain import checksums
+from kube_ha.toolchain import cache, checksums, pins
 from kube_ha.toolchain.fetcher import ChecksumError, Fetcher, host_of
 from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.tool import Download, Tool
 
 ARCHIVES = (".tar.gz", ".tgz")
+RECORD = "download.sha256"
+"""File in a cached tool's directory with the checksum of the download that the tool came from."""
+
+
+class NotListedError(InstallMethodError):
+    """A file of checksums lists only other downloads."""
 
 
 def obtain(way: Download, tool: Tool, into: Path, fetcher: Fetcher) -> str:
@@ -22,7 +29,7 @@ def obtain(way: Download, tool: Tool, into: Path, fetcher: Fetcher) -> str:
     """
     url = expand_url(way.url, tool)
     name = url.rsplit("/", 1)[-1]
-    expected, saved = pinned_sha256(url), into / name
+    expected, saved = expected_sha256(way, tool, fetcher), into / name
     if (actual := fetcher.save(url, saved)) != expected:
         raise ChecksumError(url, actual, expected)
     if name.endswith(ARCHIVES):
@@ -35,14 +42,50 @@ def obtain(way: Download, tool: Tool, into: Path, fetcher: Fetcher) -> str:
         if not (into / path).is_file():
             raise InstallMethodError(f"{url} does not contain {path}")
         (into / path).chmod(0o755)
-    return f"downloaded from {host_of(url)}, sha256 as pinned"
+    (into / RECORD).write_text(expected)
+    return f"downloaded from {host_of(url)}, sha256 as {'pinned' if url in checksums.PINNED else 'published'}"
+
+
+def expected_sha256(way: Download, tool: Tool, fetcher: Fetcher) -> str:
+    """Return the SHA-256 that kube-ha or the stack has for a download. At first use, ask the publisher."""
+    url = expand_url(way.url, tool)
+    if not way.checksums:
+        return pinned_sha256(url)
+    return pins.require(url, checksums.PINNED, lambda: published_sha256(way, url, fetcher))
+
+
+def checksums_url(way: Download, url: str) -> str:
+    folder, _, name = url.rpartition("/")
+    return f"{folder}/{way.checksums.format(file=name)}"
+
+
+def published_sha256(way: Download, url: str, fetcher: Fetcher) -> str:
+    """Return a download's checksum from the publisher's file, which has a bare checksum or the output of sha256sum."""
+    name, source = url.rpartition("/")[2], checksums_url(way, url)
+    text = fetcher.read(source).decode(errors="replace").strip()
+    listed = re.search(rf"^([0-9a-fA-F]{{64}}) +\*?(?:\S*/)?{re.escape(name)}\s*$", text, re.MULTILINE)
+    if match := listed or re.fullmatch("([0-9a-fA-F]{64})", text):
+        return match[1].lower()
+    if re.search("^[0-9a-fA-F]{64} ", text, re.MULTILINE):
+        raise NotListedError(f"{source} does not list {name}")
+    raise InstallMethodError(f"{source} has no checksum for {name}. Check whether a proxy answers in its place")
+
+
+def verify_cached(tool: Tool) -> None:
+    """Raise `InstallMethodError` if the cached tool came from a download other than the one that the stack pins."""
+    record, url = cache.folder(tool) / RECORD, expand_url(tool.official_url, tool)
+    if record.exists() and (expected := pins.known(url, checksums.PINNED)) not in ("", actual := record.read_text()):
+        raise InstallMethodError(
+            f"the cached download {url} was rejected: its sha256 is {actual}, but the stack expects {expected}. Check"
+            f" whether a proxy or mirror changes downloads. Then delete {record.parent}"
+        )
 
 
 def pinned_sha256(url: str) -> str:
     """Return the pinned SHA-256 of a download. Raise `InstallMethodError` if the URL has no pinned checksum."""
     if url not in checksums.PINNED:
         raise InstallMethodError(
-            f"cannot verify {url}, because kube_ha/toolchain/checksums.py has no sha256 for it. Add the checksum"
+            f"cannot verify {url}, because kube_ha/toolchain/checksums.json has no sha256 for it. Add the checksum"
             " to that file"
         )
     return checksums.PINNED[url]

@@ -13,13 +13,15 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+import zipfile
+import zlib
 from collections.abc import Callable, Mapping
 from http import HTTPStatus
 from http.client import HTTPException
 from pathlib import Path
-from typing import BinaryIO, Final, TypeVar
+from typing import IO, Final, TypeVar
 
-from kube_ha.toolchain import progress
+from kube_ha.toolchain import progress, sources
 from kube_ha.toolchain.install_method import InstallMethodError
 
 T = TypeVar("T")
@@ -73,6 +75,20 @@ class RefusedError(InstallMethodError):
         self.status = error.code
         self.challenge = error.headers.get("WWW-Authenticate", "") if error.headers else ""
 
+    @property
+    def is_not_found(self) -> bool:
+        return self.status in (HTTPStatus.NOT_FOUND, HTTPStatus.GONE)
+
+
+class NotInArchiveError(RefusedError):
+    def __init__(self, url: str) -> None:
+        InstallMethodError.__init__(
+            self,
+            f"the archive in {sources.ARCHIVE} has no {url}. With the same kube-ha version and stack file, write a new"
+            " archive: `kube-ha archive`",
+        )
+        self.url, self.status, self.challenge = url, HTTPStatus.NOT_FOUND, ""
+
 
 class Fetcher:
     """Downloads files with retries. It checks once whether each host is reachable, and remembers the result."""
@@ -83,10 +99,10 @@ class Fetcher:
         self._quick_probes: dict[str, bool] = {}
         self._probing = threading.Lock()
 
-    def read(self, url: str) -> bytes:
+    def read(self, url: str, headers: Mapping[str, str] | None = None) -> bytes:
 
         def attempt() -> bytes:
-            with self.open(url) as response:
+            with self.open(url, headers) as response:
                 return response.read()
 
         return self._with_retries(url, attempt)
@@ -101,23 +117,33 @@ class Fetcher:
         """
         return self._with_retries(url, lambda: self._transfer(url, path, headers))
 
-    def open(self, url: str, headers: Mapping[str, str] | None = None) -> BinaryIO:
+    def open(self, url: str, headers: Mapping[str, str] | None = None) -> IO[bytes]:
         """Start one request. The `Authorization` header is not forwarded on a redirect."""
+        if sources.archives():
+            if (entry := sources.open_entry(url)) is None:
+                raise NotInArchiveError(url)
+            return entry
         self.reach(url)
+        url = sources.mirrored(url)
         request = urllib.request.Request(url, headers={"User-Agent": USER_AGENT})  # noqa: S310 - pinned http(s) URLs
-        for name, value in (headers or {}).items():
+        for name, value in {**sources.mirror_login(url), **(headers or {})}.items():
             add = request.add_unredirected_header if name == "Authorization" else request.add_header
             add(name, value)
         try:
             # A new opener reads the current proxy variables.
-            response: BinaryIO = urllib.request.build_opener().open(request, timeout=READ_SECONDS)
+            response: IO[bytes] = urllib.request.build_opener().open(request, timeout=READ_SECONDS)
         except urllib.error.HTTPError as error:
             raise RefusedError(error) from error
         return response
 
     def reach(self, url: str) -> None:
-        """Raise `UnreachableError` if the host of `url` does not respond after several attempts."""
-        origin = origin_of(url)
+        """Raise `UnreachableError` if the host of `url` does not respond after several attempts.
+
+        An unreachable mirror raises `InstallMethodError` instead, so that it never starts a source build.
+        """
+        if sources.open_archives():
+            return
+        origin = origin_of(sources.mirrored(url))
         with self._probing:
             if origin not in self._probed:
                 for number, seconds in enumerate(PROBE_SECONDS):
@@ -125,16 +151,20 @@ class Fetcher:
                     self._probed[origin] = probe(origin, seconds)
                     if not self._probed[origin]:
                         break
+        if self._probed[origin] and origin != origin_of(url):
+            raise InstallMethodError(
+                f"{sources.MIRROR}={sources.mirror()} is unreachable: {self._probed[origin]}. Correct or unset it"
+            )
         if self._probed[origin]:
             raise UnreachableError(url, self._probed[origin])
 
     def reach_official(self, url: str) -> None:
         """Raise `UnreachableError` if a tool's official download host does not respond.
 
-        With `KUBE_HA_OFFLINE` set, always raise the error. For a package mirror, use `reach`, which ignores this
-        variable.
+        With `KUBE_HA_OFFLINE` set, raise the error unless an archive or a mirror replaces the host. For a package
+        mirror, use `reach`, which ignores this variable.
         """
-        if declared_offline():
+        if declared_offline() and not sources.is_replaced():
             raise UnreachableError(url, f"{OFFLINE} is set")
         self.reach(url)
 
@@ -143,6 +173,8 @@ class Fetcher:
 
         There are no retries, so runs without internet access stay fast.
         """
+        if sources.is_replaced():
+            return True
         origin = origin_of(url)
         if origin not in self._quick_probes:
             self._quick_probes[origin] = not declared_offline() and not probe(origin, PROBE_SECONDS[0])
@@ -171,6 +203,10 @@ class Fetcher:
                 if error.status < HTTPStatus.INTERNAL_SERVER_ERROR and error.status not in RETRIED:
                     raise
                 failure: Exception = error
+            except (zipfile.BadZipFile, zlib.error) as error:
+                raise InstallMethodError(
+                    f"{url} is damaged in the archive in {sources.ARCHIVE}: {error}. Copy or write the archive again"
+                ) from error
             except (TransferError, OSError, HTTPException) as error:
                 failure = error
             reason = getattr(failure, "reason", failure)

@@ -10,7 +10,7 @@ from typing import Final
 
 from kube_ha.node.hosts import layout
 from kube_ha.node.kubernetes import local_storage
-from kube_ha.releases import NEWEST_ETCD
+from kube_ha.releases import NEWEST_ETCD, Release
 from kube_ha.toolchain import (
     artifacts,
     cache,
@@ -98,9 +98,13 @@ def fetch_all(architecture: str, installer: Installer) -> tuple[Artifact, ...]:
     return files
 
 
+def store_release(release: Release) -> Release:
+    return release if release.etcd == NEWEST_ETCD else replace(release, etcd=NEWEST_ETCD, etcd_patch="")
+
+
 def store_binaries(architecture: str, installer: Installer) -> list[Artifact]:
-    """Return the embedded store's etcd. It is always the newest version, so it is never downgraded with the cluster."""
-    with versions.use_release(versions.selected_release.get().kubernetes, NEWEST_ETCD):
+    """Return the embedded store's etcd. It has the newest minor version, so it is not downgraded with the cluster."""
+    with versions.select(store_release(versions.selected_release.get())):
         binary, version = installer.for_machines(architecture), versions.tool("etcd").version
         return [
             catalogue.binary_artifact(path.name, version, str(path), binary(name), catalogue.ETCD)

@@ -31,10 +31,10 @@ generated together.
 
 UPGRADE_HELP: Final = """\
 To upgrade:
-- A tool: change its version in kube_ha/toolchain/versions.py (Kubernetes and etcd: kube_ha/releases.py), its module
-  under kube_ha/offline/tools/go and its checksums in kube_ha/toolchain/checksums.py. The tests list what is missing.
+- Kubernetes, etcd, containerd, runc and Debian's packages: run `.venv/bin/python -m kube_ha.offline.pins`.
+- Another tool: change its version in kube_ha/toolchain/versions.py, its module under kube_ha/offline/tools/go and its
+  checksums in kube_ha/toolchain/checksums.json. The tests list what is missing.
 - A library: run the command at the top of requirements.lock.
-- Debian packages: run `.venv/bin/python -m kube_ha.toolchain.debian_lock`.
 Then run `kube-ha up`, which updates the machines one at a time."""
 
 
@@ -155,7 +155,7 @@ def main() -> int:
     The status is 1 if a package registry could not be queried, and 2 if kube-ha does not run from a git clone.
     """
     if is_installed():
-        print_error("`kube-ha outdated` needs kube-ha's source tree. Run it in a git clone of kube-ha")
+        print_error("name the stack with `kube-ha outdated --stack NAME`. Without it, the command needs a git clone")
         return 2
     upgrades: list[Upgrade] = []
     status = 0

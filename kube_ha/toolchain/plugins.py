@@ -10,13 +10,15 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
 from kube_ha.places import PACKAGE
-from kube_ha.toolchain import cache, offline_package
+from kube_ha.toolchain import cache, offline_package, sources
 from kube_ha.toolchain.fetcher import Fetcher, UnreachableError, host_of
 from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.platforms import Platform, host_platform
 from kube_ha.toolchain.plugin_homes import NAMES, SHEBANG, has_mocks, is_mock, mock_home, shared_home
 from kube_ha.toolchain.progress import step, warn
 from kube_ha.toolchain.substitutes import Substitutes
@@ -27,6 +29,7 @@ SOURCES = PACKAGE / "offline" / "plugins"
 PLUGIN_HOST = "https://get.pulumi.com/"
 """A host that `pulumi plugin install` downloads from."""
 INSTALL_SECONDS = 900
+CLOUD_PROVIDERS = {"aws": "aws", "azure": "azure-native", "gcp": "gcp"}
 
 
 @dataclass(frozen=True)
@@ -38,6 +41,21 @@ class Plugin:
 
 def versions() -> dict[str, str]:
     return {name: importlib.metadata.version(f"pulumi-{name}") for name in NAMES}
+
+
+def stack_versions(cloud: str) -> dict[str, str]:
+    """Return the versions of all provider plugins that a stack on `cloud` needs."""
+    if (name := CLOUD_PROVIDERS.get(cloud)) is None:
+        return versions()
+    try:
+        return {**versions(), name: importlib.metadata.version(f"pulumi-{name}")}
+    except importlib.metadata.PackageNotFoundError:
+        raise InstallMethodError(f"pulumi-{name} is not installed. Run: pip install 'kube-ha[{cloud}]'") from None
+
+
+def release_url(name: str, version: str, platform: Platform) -> str:
+    file = f"pulumi-resource-{name}-v{version}-{platform.system}-{platform.architecture}.tar.gz"
+    return f"https://github.com/pulumi/pulumi-{name}/releases/download/v{version}/{file}"
 
 
 def home(repository: Path) -> Path:
@@ -108,7 +126,10 @@ def install(name: str, version: str) -> None:
     command = [str(cache.binary("pulumi")), "plugin", "install", "resource", name, version]
     env = {**os.environ, "PULUMI_HOME": str(shared_home()), "PULUMI_SKIP_UPDATE_CHECK": "true"}
     label = f"provider plugin {name} {version}: official download"
-    with step(label):
+    with step(label), tempfile.TemporaryDirectory() as temporary:
+        if sources.is_replaced():
+            Fetcher().save(release_url(name, version, host_platform()), file := Path(temporary, "plugin.tar.gz"))
+            command += ["--file", str(file)]
         try:
             subprocess.run(command, env=env, capture_output=True, text=True, check=True, timeout=INSTALL_SECONDS)
         except subprocess.CalledProcessError as error:

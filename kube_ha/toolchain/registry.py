@@ -33,6 +33,10 @@ Descriptor = Mapping[str, Any]
 """An OCI descriptor: the media type, digest and size of a blob."""
 
 
+def repository_of(reference: str) -> str:
+    return reference.partition("/")[2].rpartition(":")[0]
+
+
 class Registry:
     """Client for a container registry that allows anonymous pulls, such as registry.k8s.io. It follows redirects."""
 
@@ -49,7 +53,7 @@ class Registry:
             InstallMethodError: The image is not found, or its content does not match the digest.
         """
         self.fetcher.reach_official(self.address)
-        repository = reference.partition("/")[2].rpartition(":")[0]
+        repository = repository_of(reference)
         with tempfile.TemporaryDirectory(dir=archive.parent) as folder:
             manifest_descriptor = self.fetch_manifest(repository, {"digest": digest}, architecture, Path(folder))
             content = (Path(folder) / "manifest").read_bytes()
@@ -67,6 +71,16 @@ class Registry:
                     entry.size = path.stat().st_size
                     with path.open("rb") as file:
                         tar.addfile(entry, file)
+
+    def digest_of(self, reference: str) -> str:
+        """Return the SHA-256 of the index that the reference's tag points to now."""
+        self.fetcher.reach_official(self.address)
+        with tempfile.TemporaryDirectory() as folder:
+            tag = {"digest": reference.rpartition(":")[2]}
+            content = self.fetch(repository_of(reference), "manifests", tag, Path(folder, "index")).read_bytes()
+        if b'"schemaVersion"' not in content:
+            raise InstallMethodError(f"{self.address} sent no image index for {reference}. Check your proxy or mirror")
+        return oci.digest(content).removeprefix("sha256:")
 
     def fetch_manifest(self, repository: str, descriptor: Descriptor, architecture: str, folder: Path) -> Descriptor:
         """Download an image's manifest for `architecture`, and return the manifest's OCI descriptor.

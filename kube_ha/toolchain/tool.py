@@ -27,7 +27,7 @@ class Match(StrEnum):
 
 @dataclass(frozen=True, kw_only=True)
 class Download:
-    """Installation method that downloads a tool's official release and verifies it against checksums.py.
+    """Installation method that downloads a tool's official release and verifies its checksum.
 
     `url` and `members` can contain these placeholders:
 
@@ -43,6 +43,11 @@ class Download:
     """Glob patterns of the archive members to extract. Empty if the download is the executable itself."""
     strip: int = 0
     """Number of leading directories to remove from each extracted path, like `tar --strip-components`."""
+    checksums: str = ""
+    """Name of the publisher's checksum file next to the download, for versions that kube-ha does not pin.
+
+    `{file}` stands for the name of the download.
+    """
 
     label = "official download"
 
@@ -80,6 +85,11 @@ class GoModules:
     module: str
     packages: Mapping[str, str]
     """Maps each binary's name to the import path of the Go package that it is built from."""
+    source_version: tuple[str, str] | None = None
+    """Path and version of the program's own Go module, if stacks can choose that version.
+
+    If go.mod pins another version, the build uses an updated copy of the module.
+    """
     ldflags: str = "-s -w"
     tags: str = ""
     cgo: bool = False

@@ -1,12 +1,13 @@
 """The table of all tools: pinned versions, acceptable versions on PATH, and installation methods.
 
 To update a tool, change its version here. The Go modules in kube_ha/offline/tools/go pin the same versions by hash, and
-a test checks that both agree.
+a test checks that both agree. The tools whose version a stack can choose are in release_tools.py.
 """
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
+from dataclasses import replace
 from typing import Final
 
 from kube_ha import releases
@@ -29,10 +30,9 @@ from kube_ha.toolchain.tool import (
 )
 
 KUBERNETES: Final = NEWEST.kubernetes
-"""Newest supported Kubernetes version. It is the version of the workstation's kubectl and the default for new stacks.
-"""
-CONTAINERD: Final = "2.4.2"
-RUNC: Final = "1.5.2"
+"""Default Kubernetes version of new stacks."""
+CONTAINERD: Final = NEWEST.containerd
+RUNC: Final = NEWEST.runc
 CNI_PLUGINS: Final = "1.9.1"
 ENVOY: Final = "1.40.2"
 KWOK: Final = "0.8.0"
@@ -48,13 +48,18 @@ ENVOY_RELEASE: Final = Download(
 )
 
 selected_release: Final[ContextVar[Release]] = ContextVar("release", default=NEWEST)
-"""The Kubernetes and etcd versions whose tools and images are used. `use_release` changes them temporarily."""
+"""The versions whose tools and images are used. `use_release` and `select` change them temporarily."""
+
+
+def use_release(kubernetes: str, etcd: str = NEWEST_ETCD) -> AbstractContextManager[None]:
+    """Select the tools and images for these versions while the block runs. containerd and runc stay as selected."""
+    current = selected_release.get()
+    return select(replace(releases.release(kubernetes, etcd), containerd=current.containerd, runc=current.runc))
 
 
 @contextmanager
-def use_release(kubernetes: str, etcd: str = NEWEST_ETCD) -> Iterator[None]:
-    """Select the tools and images for this Kubernetes version and etcd minor version while the block runs."""
-    token = selected_release.set(releases.release(kubernetes, etcd))
+def select(release: Release) -> Iterator[None]:
+    token = selected_release.set(release)
     try:
         yield
     finally:
@@ -146,7 +151,7 @@ TOOLS: Final[tuple[Tool, ...]] = (
     ),
     Tool(
         name="kubectl",
-        version=KUBERNETES,
+        version=releases.KUBECTL,
         binaries=top_level_binaries("kubectl"),
         match=Match.AT_LEAST,
         version_args=("version", "--client"),
@@ -163,50 +168,6 @@ TOOLS: Final[tuple[Tool, ...]] = (
         ),
     ),
     *tools_for_release(NEWEST),
-    Tool(
-        name="containerd",
-        version=CONTAINERD,
-        binaries=top_level_binaries("containerd", "ctr", "containerd-shim-runc-v2"),
-        match=Match.NEVER,
-        install_methods=(
-            Download(
-                # Use the static build, because the machines may have a different C library than this host.
-                url=GITHUB + "/containerd/containerd/releases/download/v{version}"
-                "/containerd-static-{version}-linux-{arch}.tar.gz",
-                members=("bin/containerd", "bin/ctr", "bin/containerd-shim-runc-v2"),
-                strip=1,
-            ),
-            GoModules(
-                module="containerd",
-                packages={
-                    name: f"github.com/containerd/containerd/v2/cmd/{name}"
-                    for name in ("containerd", "ctr", "containerd-shim-runc-v2")
-                },
-                ldflags=f"-s -w -X github.com/containerd/containerd/v2/version.Version={CONTAINERD}",
-            ),
-        ),
-    ),
-    Tool(
-        name="runc",
-        version=RUNC,
-        revision=2,
-        binaries=top_level_binaries("runc"),
-        match=Match.NEVER,
-        install_methods=(
-            Download(
-                url=GITHUB + "/opencontainers/runc/releases/download/v{version}/runc.{arch}",
-            ),
-            # runc needs cgo, because it enters namespaces in C before the Go runtime starts. It needs seccomp, because
-            # kubeadm's pods request the runtime's default profile.
-            GoModules(
-                module="runc",
-                packages={"runc": "github.com/opencontainers/runc"},
-                tags="seccomp",
-                cgo=True,
-                headers="libseccomp-dev",
-            ),
-        ),
-    ),
     Tool(
         name="cni-plugins",
         version=CNI_PLUGINS,

@@ -44,8 +44,12 @@ def allows_substitutes(stack: str) -> bool:
 
 def tools(stack: str) -> list[Tool]:
     if is_local(stack):
-        return [candidate for candidate in all_tools() if candidate.name not in TEST_ONLY_TOOLS]
+        return local_tools()
     return [tool(name) for name in CLOUD_TOOLS]
+
+
+def local_tools() -> list[Tool]:
+    return [candidate for candidate in all_tools() if candidate.name not in TEST_ONLY_TOOLS]
 
 
 def lacks_cloud_tools(stack: str) -> bool:

@@ -4,16 +4,15 @@ These rules cannot detect a skipped version, because a policy does not see the p
 program checks that instead.
 """
 
-import re
 from collections.abc import Iterator
 
+from kube_ha import releases
 from kube_ha.components.registry import Cloud
 from kube_ha.policy import declared
 from kube_ha.policy.resources import CONTROL_PLANE, Resource
 from kube_ha.policy.rule import ALWAYS, Config, Severity, resource_rule
-from kube_ha.releases import RELEASES
 from kube_ha.settings import end_of_life
-from kube_ha.settings.kubernetes_version import SKEW, VERSION, WORKERS, minor
+from kube_ha.settings.kubernetes_version import SKEW, VERSION, WORKERS, minor, supported_patch
 
 
 @resource_rule(
@@ -32,11 +31,11 @@ def kubernetes_gets_security_fixes(control_plane: Resource, config: Config) -> I
         or properties.flag(end_of_life.ALLOWED)
     ):
         return
-    supported = [release.kubernetes for release in RELEASES]
-    if (version := properties.text(VERSION)) not in supported:
+    version = properties.text(VERSION) or ""
+    if not releases.VERSION.fullmatch(version) or not supported_patch(version):
         yield (
-            f"the cluster has Kubernetes {version or '(no version)'}, which is not supported; use one of:"
-            f" {', '.join(supported)}."
+            f"the cluster has Kubernetes {version or '(no version)'}, which is not supported; use a patch of"
+            f" {' or '.join(releases.KUBERNETES)}."
         )
     elif message := end_of_life.end_of_life_message(version, end_of_life.today()):
         yield f"the cluster has Kubernetes {message} {end_of_life.OVERRIDE_HINT}"
@@ -51,7 +50,7 @@ def kubernetes_gets_security_fixes(control_plane: Resource, config: Config) -> I
 def workers_keep_the_version_skew(control_plane: Resource, config: Config) -> Iterator[str]:
     """A kubelet must not be newer than an API server, or more than three minor versions older."""
     servers, workers = versions = [control_plane.properties.text(key) for key in (VERSION, WORKERS)]
-    both_known = all(re.fullmatch(r"\d+\.\d+\.\d+", version) for version in versions)
+    both_known = all(releases.VERSION.fullmatch(version) for version in versions)
     if both_known and not 0 <= minor(servers)[1] - minor(workers)[1] <= SKEW:
         yield (
             f"workers run Kubernetes {workers}, which is not compatible with the API servers' version {servers}."

@@ -50,7 +50,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         self.image = self.select_image()
         self.existing = self.look_up_existing_network()
         self.member_addresses = self.member_ip_addresses()
-        self.provide_files()
+        with self.versions.selected():
+            self.provide_files()
 
         self.create_pki()
         self.create_storage()

@@ -25,7 +25,6 @@ from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.boot import bundle
 from kube_ha.node.hosts import layout
 from kube_ha.node.hosts.release import STORE_CA, WRAPPING_KEY, Bucket, HostRole
-from kube_ha.releases import NEWEST_ETCD
 from kube_ha.settings import host_rules
 from kube_ha.settings.hosts import HostSettings, runs_member
 from kube_ha.settings.self_managed import NetworkPlugin
@@ -98,7 +97,8 @@ class ControlPlane(SelfManaged):
         return []
 
     def create_host(self, host: HostSettings) -> HostsResource:
-        files = self.files_of(host)
+        with self.versions.selected():
+            files = self.files_of(host)
         # A host's release lists the addresses of other hosts, so one unknown address makes all releases unknown.
         is_known = files is not None and not any(
             UNKNOWN in text for text in (*self.member_addresses.values(), self.host)
@@ -128,7 +128,7 @@ class ControlPlane(SelfManaged):
             return None
         if host.role is HostRole.WORKER:
             version = self.args.workers_version or settings.kubernetes_version
-            return self.files.get(self.architectures[host.name], version, NEWEST_ETCD)
+            return self.files.get(self.architectures[host.name], version, settings.etcd.version)
         files = self.files.get(self.architectures[host.name], settings.kubernetes_version, settings.etcd.version)
         return None if files is None else [*files, *self.probe_files()]
 

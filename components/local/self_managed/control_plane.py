@@ -24,7 +24,7 @@ from kube_ha.node.agent.base.files import sha256_of
 from kube_ha.node.boot import bundle, cloud_init, size
 from kube_ha.node.boot.machine import Balancing, Peer, Proxy, Role
 from kube_ha.node.health import API_PORT
-from kube_ha.releases import NEWEST, NEWEST_ETCD
+from kube_ha.releases import NEWEST, NEWEST_ETCD, release
 from kube_ha.toolchain import artifacts, cache, debian_nginx, envoy, versions
 from kube_ha.toolchain.image import build, catalogue
 
@@ -55,13 +55,15 @@ class ControlPlane(SelfManaged):
         self.member_addresses = self.addresses.machines
         self.host = self.settings.load_balancer.endpoint or f"{self.addresses.endpoint_address}:{API_PORT}"
         version, etcd = self.settings.kubernetes_version, self.settings.etcd.version
-        node = image_artifacts(version, etcd)
-        self.image = node.image
         # Workers do not run etcd, so a change of the etcd version must not change their image.
         worker_versions = args.workers_version or version, NEWEST_ETCD
-        self.workers_image = (
-            node.image if worker_versions == (version, etcd) else image_artifacts(*worker_versions).image
-        )
+        with self.versions.selected():
+            node = image_artifacts(version, etcd)
+            is_shared = release(*worker_versions) == release(version, etcd)
+            self.image, self.workers_image = (
+                node.image,
+                (node if is_shared else image_artifacts(*worker_versions)).image,
+            )
         self.libraries = node.named("agent-libraries")
         self.agent = bundle.build(cache.root() / "agent")
         self.balancer_files = load_balancer_files(self.settings.load_balancer.kind)
@@ -232,7 +234,9 @@ def image_artifacts(kubernetes: str, etcd: str = NEWEST_ETCD) -> artifacts.Artif
     with downloads.show_progress(), versions.use_release(kubernetes, etcd):
         if versions.selected_release.get() == NEWEST:
             with suppress(artifacts.MissingArtifactsError):
-                return artifacts.load()
+                # The file may be from a kube-ha release with other defaults.
+                if artifacts.has_selected_versions(built := artifacts.load()):
+                    return built
         if downloads.needs_files():
             return build.install_and_build()
         libraries = artifacts.planned(artifacts.AGENT_LIBRARIES, catalogue.LIBRARIES, catalogue.ALL_ROLES)

@@ -10,7 +10,7 @@ from kube_ha.cli.kubeadm_import.plan import Plan, require_literal
 from kube_ha.cli.kubeadm_import.reading import KINDS, Document
 from kube_ha.node.configuration import Part
 from kube_ha.node.kubernetes.user_additions import SECTIONS
-from kube_ha.releases import RELEASES
+from kube_ha.releases import RELEASES, VERSION, is_pre_release
 
 COMPONENTS: Final = {"etcd.local": Part.ETCD, **{key: part for part, key in SECTIONS.items()}}
 RANGES: Final = {"networking.podSubnet": "podCidr", "networking.serviceSubnet": "serviceCidr"}
@@ -112,9 +112,9 @@ def _version(plan: Plan, field: str, value: str) -> None:
     release = next((release for release in RELEASES if f"{version}.".startswith(f"{release.minor}.")), None)
     if release is None:
         raise ValueError(
-            f"kube-ha installs {' or '.join(release.kubernetes for release in RELEASES)}. The other fields are checked"
+            f"kube-ha installs {' or '.join(release.minor for release in RELEASES)}. The other fields are checked"
             f" for {plan.version}. Check that your applications support that version"
         )
-    plan.version = release.kubernetes
+    plan.version = version if VERSION.fullmatch(version) and not is_pre_release(version) else release.kubernetes
     remark = "" if version == plan.version else f"kube-ha installs the patch release {plan.version}"
     plan.carry(field, ("kubernetesVersion",), plan.version, remark)

@@ -72,6 +72,8 @@ def assess(observed: Observations) -> Report:
         managed_parts=observed.parts,
         etcd_members=0 if managed else len(observed.declaration["members"]),
         workers=len(workers),
+        patches_checked=observed.patches_checked,
+        missing_fixes=[f"{entry.name} {entry.fix}" for entry in observed.missing_fixes],
         ready_workers=sum(map(nodes.ready, workers)),
         worker_versions=sorted(version.removeprefix("v") for version in nodes.versions(workers)),
         snapshot=observed.snapshot,
@@ -225,6 +227,8 @@ def other_warnings(observed: Observations, heartbeats: Mapping[str, Heartbeat]) 
                 f"the machines' image is outdated: {image.describe(observed.time)}",
                 f"Run `kube-ha patch --stack {stack}`",
             )
+    if fixes := [f"{entry.name} {entry.fix}" for entry in observed.missing_fixes if entry.is_installable]:
+        yield Issue(f"newer patches are published: {shorten(fixes)}", f"Run `kube-ha outdated --stack {stack}`")
     managed = is_managed(observed.declaration)
     unready = [
         nodes.name(node)

@@ -16,14 +16,16 @@ from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.object_store import ClusterStorage, open_storage
+from kube_ha.cli.outdated import report as outdated
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.stack_state import control_plane_inputs, is_managed
+from kube_ha.cli.stack_state import control_plane_inputs, is_managed, saved_settings
 from kube_ha.cli.status.assess import WORKER, declared_machines
 from kube_ha.cli.status.model import Observations
 from kube_ha.node import heartbeat
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.node.agent.cloud import CloudError, NotFoundError
 from kube_ha.node.etcd.record import Keys
+from kube_ha.settings import program_versions
 
 
 class Collector:
@@ -43,6 +45,10 @@ class Collector:
     def collect(self) -> Observations:
         """Read the API and the cloud at the same time, because an API that is down takes long to time out."""
         observed = Observations(self._engine.stack, time.time(), self._declaration)
+        engine = self._engine
+        if last_look := outdated.load(outdated.path(engine.repository, engine.stack, engine.cluster)):
+            observed.patches_checked = last_look.time
+            observed.missing_fixes = last_look.fixes(program_versions.running(saved_settings(engine.resources())))
         try:
             # Open the tunnel first, because a cloud SDK's session must not be shared between threads.
             kubectl = self.kubectl

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from kube_ha.cli.machine_images import Image
+from kube_ha.cli.outdated.report import Behind
 from kube_ha.node.etcd.snapshots import Proof, Snapshot
 from kube_ha.node.heartbeat import Heartbeat
 
@@ -62,6 +63,9 @@ class Observations:
     held_drains: Sequence[str] = ()
     """A message for each PodDisruptionBudget that keeps a cordoned Node from being drained."""
     images: Sequence[Image] = ()
+    patches_checked: float | None = None
+    """Time of the last `kube-ha outdated` for this stack on this workstation."""
+    missing_fixes: Sequence[Behind] = ()
 
 
 @dataclass(frozen=True)
@@ -106,3 +110,5 @@ class Report:
     problems: Sequence[Issue]
     """Reasons why the cluster is not healthy."""
     warnings: Sequence[Issue]
+    patches_checked: float | None = None
+    missing_fixes: Sequence[str] = ()

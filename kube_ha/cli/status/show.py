@@ -99,4 +99,9 @@ def summary_lines(report: Report) -> Iterator[tuple[str, str]]:
     if expiry := report.certificate_expiry:
         left = expiry - report.time
         yield "certificates", f"the next certificate expires in {format_duration(left)}" if left > 0 else "EXPIRED"
+    if report.patches_checked is not None:
+        age = format_duration(report.time - report.patches_checked)
+        yield "patches", f"{len(report.missing_fixes) or 'none'} missing, as of {age} ago"
+    elif report.etcd_members:
+        yield "patches", f"not checked. Run `kube-ha outdated --stack {report.stack}`"
     yield "update", f"in progress, remaining: {shorten(report.updating)}" if report.updating else "none in progress"

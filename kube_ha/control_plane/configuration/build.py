@@ -46,7 +46,7 @@ def build(settings: Settings, workers_version: str = "") -> UserConfiguration:
     """
     problems, version = Problems(), settings.kubernetes_version
     flags = static_pods.user_flags(settings, problems)
-    etcd_flags = static_pods.checked_flags("etcd", Part.ETCD, settings.etcd.version, settings.etcd.extra_args, problems)
+    etcd_flags = static_pods.checked_flags("etcd", Part.ETCD, settings.etcd.minor, settings.etcd.extra_args, problems)
     gates = feature_gates(settings, version, problems)
     trusted = trusted_certificates(settings, problems)
     components = static_pods.components(settings, flags, gates, trusted, problems)
@@ -155,7 +155,7 @@ def reject_change_during_upgrade(settings: Settings, new: UserConfiguration, sav
     """
     running = str(saved.get(kubernetes_version.VERSION) or settings.kubernetes_version)
     same_kubernetes = minor(running) == minor(settings.kubernetes_version)
-    same_etcd = saved.get(etcd_version.VERSION, settings.etcd.version) == settings.etcd.version
+    same_etcd = saved.get(etcd_version.VERSION, settings.etcd.minor) == settings.etcd.minor
     summary = saved_summary(new)
     if not (same_kubernetes and same_etcd) and UNKNOWN not in summary and summary != saved.get(SUMMARY, "{}"):
         raise SettingsError(

@@ -93,6 +93,8 @@ class Kubernetes(Document):
     """Whether Services of type LoadBalancer get an AWS load balancer."""
     autoscaler: bool = False
     """Whether the cluster autoscaler resizes worker groups on AWS."""
+    cloud_controller: str = ""
+    """Version of the cloud controller manager that the machine preloads."""
     oidc: "Oidc | None" = None
     first_pod_security: "PodSecurity | None" = None
     """Level with which the cluster was created. The cluster configuration replaces it."""

@@ -219,4 +219,4 @@ def must_drain(context: Context) -> bool:
     if instance.template == instance.desired_template:
         return True
     following = Release.read(layout.RELEASES / instance.desired_template).machine or context.machine
-    return len({machine.kubernetes.version.rpartition(".")[0] for machine in (context.machine, following)}) > 1
+    return len({machine.kubernetes.version.split(".")[1] for machine in (context.machine, following)}) > 1

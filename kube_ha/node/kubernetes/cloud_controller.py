@@ -22,16 +22,10 @@ from kube_ha.node.kubernetes.workloads import (
     workload,
 )
 
-IMAGES: Final = {
-    "aws": {
-        minor: f"registry.k8s.io/provider-aws/cloud-controller-manager:v{version}"
-        for minor, version in {"v1.37": "1.37.0", "v1.36": "1.36.1"}.items()
-    }
-}
-"""Image of the cloud controller manager for each cloud and Kubernetes minor version. Machines preload the image.
-
-Clouds that are not listed run no cloud controller manager.
-"""
+REPOSITORIES: Final = {"aws": "registry.k8s.io/provider-aws/cloud-controller-manager"}
+"""Image repository of each cloud's cloud controller manager. Clouds that are not listed run none."""
+IMAGES: Final = {"aws": {"v1.37": f"{REPOSITORIES['aws']}:v1.37.0", "v1.36": f"{REPOSITORIES['aws']}:v1.36.1"}}
+"""Image for each cloud and Kubernetes minor version, if the machine's configuration names no version."""
 
 NAME: Final = "cloud-controller-manager"
 CONFIGURATION: Final = "/etc/kube-ha/cloud.conf"
@@ -117,12 +111,18 @@ def configuration(machine: Machine) -> Document:
     }
 
 
+def image(machine: Machine) -> str:
+    if version := machine.kubernetes.cloud_controller:
+        return f"{REPOSITORIES[machine.cloud]}:v{version}"
+    return IMAGES[machine.cloud][machine.kubernetes.version.rpartition(".")[0]]
+
+
 def daemon_set(machine: Machine) -> Document:
     """Return the DaemonSet. It runs on control plane nodes before Nodes are initialized or a pod network exists."""
     folder = CONFIGURATION.rpartition("/")[0]
     container = {
         "name": NAME,
-        "image": IMAGES[machine.cloud][machine.kubernetes.version.rpartition(".")[0]],
+        "image": image(machine),
         "args": [f"--{name}={value}" for name, value in flags(machine).items()],
         # Use the local API server without kube-proxy, as the other controllers do.
         "env": [

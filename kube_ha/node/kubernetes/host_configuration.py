@@ -15,6 +15,7 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
@@ -62,6 +63,7 @@ START_SECONDS: Final = 240.0
 STABLE_SECONDS: Final = 5.0
 """Time for which a restarted program must stay healthy. The kubelet passes its health check before it has started."""
 WATCH_SECONDS: Final = 60
+IMAGES_SECONDS: Final = 3.0
 
 
 def write(path: Path, text: str, mode: int = 0o600) -> None:
@@ -311,8 +313,38 @@ def call(endpoint: str, method: str, path: str, body: Any = None) -> Iterator[An
         connection.close()
 
 
+def substitute_images(endpoint: str, root: Path = Path("/")) -> None:
+    """Start a kube-proxy or CoreDNS pod with this worker's own version of the image, if the pull has failed.
+
+    During an upgrade, these pods name the version of other machines, and the registry may be unreachable.
+    """
+    ctr = ("ctr", "--namespace=k8s.io", "images")
+    # The kubelet creates a container's log folder after the pull, so a healthy worker sends no request.
+    for folder in (root / "var/log/pods").glob("kube-system_*"):
+        if not (pod := folder.name.split("_")[1]).startswith(("kube-proxy-", "coredns-")) or any(folder.iterdir()):
+            continue
+        for item in call(endpoint, "GET", f"/api/v1/namespaces/kube-system/pods/{pod}"):
+            for status in item["status"].get("containerStatuses", ()):
+                wanted, reason = status["image"], status["state"].get("waiting", {}).get("reason")
+                if reason in ("ErrImagePull", "ImagePullBackOff") and wanted.startswith("registry.k8s.io/"):
+                    repository = wanted.rpartition(":")[0]
+                    present = [name for name in run(*ctr, "ls", "--quiet").stdout.split() if "@" not in name]
+                    own = next((name for name in present if name.rpartition(":")[0] == repository), None)
+                    if own and wanted not in present and run(*ctr, "tag", own, wanted).returncode == 0:
+                        print(f"cannot pull {wanted}, so this worker uses {own} until it is upgraded")
+
+
+def keep_images(endpoint: str) -> None:
+    while True:
+        # The watch reports an unreachable API.
+        with suppress(OSError, ValueError, http.client.HTTPException):
+            substitute_images(endpoint)
+        time.sleep(IMAGES_SECONDS)
+
+
 def watch(worker: Worker) -> None:
     worker.roll_back()
+    threading.Thread(target=keep_images, args=(worker.settings["endpoint"],), daemon=True).start()
     endpoint, node, logged = worker.settings["endpoint"], socket.gethostname().lower(), ""
     query = f"watch=1&fieldSelector=metadata.name={node}&timeoutSeconds={WATCH_SECONDS}"
     while True:

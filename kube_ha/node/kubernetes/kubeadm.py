@@ -53,15 +53,21 @@ Document = dict[str, Any]
 
 
 def render(
-    machine: Machine, host: Host, bootstrap_token: str | None = None, configuration: Configuration | None = None
+    machine: Machine,
+    host: Host,
+    bootstrap_token: str | None = None,
+    configuration: Configuration | None = None,
+    dns_tag: str = "",
 ) -> str:
     """Render all kubeadm documents for a control plane node as a YAML stream of JSON documents.
 
     Pass `bootstrap_token` only for the phase that uploads it. Without the token, the file contains no secret.
+    `dns_tag` replaces kubeadm's choice of the CoreDNS image, which can change with any Kubernetes patch.
     """
+    dns = {"dns": {"imageTag": dns_tag}} if dns_tag else {}
     documents = (
         init_configuration(machine, bootstrap_token),
-        user_additions.add(cluster(machine), configuration or Configuration()),
+        user_additions.add({**cluster(machine), **dns}, configuration or Configuration()),
         kubelet.render(machine, host),
         proxy(machine, host),
     )

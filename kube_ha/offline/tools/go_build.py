@@ -1,11 +1,13 @@
 """Builds a tool from the Go modules pinned under kube_ha/offline/tools/go."""
 
+import hashlib
 import os
 import shutil
 import tempfile
 from pathlib import Path
 from typing import Final
 
+from kube_ha.offline.tools import go_modules
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.install_method import InstallMethodError, run
 from kube_ha.toolchain.platforms import Platform, host_platform
@@ -41,12 +43,29 @@ def environment() -> dict[str, str]:
     # -mod=readonly: a build that would change go.sum uses unpinned sources.
     # -buildvcs=false: the modules are inside an unrelated git checkout.
     # -modcacherw: `rm -rf` can delete the module cache.
+    # GOTOOLCHAIN: a newer version of a program may need a newer compiler, which Go gets from the module proxy.
     return {
+        "GOTOOLCHAIN": "auto",
         "GOFLAGS": "-mod=readonly -buildvcs=false -modcacherw",
         "GOCACHE": str(caches() / "build"),
         "GOMODCACHE": str(caches() / "modules"),
         "GOWORK": "off",
     }
+
+
+def module_folder(way: GoModules, go: Path) -> Path:
+    """Return the folder of the Go module to build in. Create it in the cache if the repository pins another version."""
+    pinned = MODULES / way.module
+    if (
+        way.source_version is None
+        or go_modules.required_version(pinned, way.source_version[0]) == way.source_version[1]
+    ):
+        return pinned
+    template = hashlib.sha256((pinned / "go.mod").read_bytes()).hexdigest()[:8]
+    folder = caches() / "derived" / f"{way.module}-{template}-v{way.source_version[1]}"
+    if not folder.exists():
+        go_modules.derive(pinned, folder, way.source_version, go, environment())
+    return folder
 
 
 def command(way: GoModules, go: Path, binary: str, into: Path, *extra_flags: str) -> list[str]:
@@ -79,6 +98,8 @@ def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
             f"the Go module {way.module} contains C code, so it cannot be cross-compiled. Build the tool on a"
             f" {target} machine, or use the tool's official download"
         )
+    module = module_folder(way, go)
+    is_pinned = module == MODULES / way.module
     env = {
         **environment(),
         **COMPILER_MEMORY,
@@ -89,21 +110,20 @@ def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
     with tempfile.TemporaryDirectory() as folder:
         flags = [f"-modfile={patched_go_mod(way, go, Path(folder))}"] if way.patched else []
         for binary in way.packages:
-            run(command(way, go, binary, into, *flags), cwd=MODULES / way.module, env=env)
+            run(command(way, go, binary, into, *flags), cwd=module, env=env)
     if missing := [binary for binary in way.packages if not (into / binary).is_file()]:
         raise InstallMethodError(f"the Go build did not produce these binaries: {', '.join(missing)}")
-    for module, path in way.files:
-        shutil.copyfile(source_folder(way, go, module) / path, into / Path(path).name)
-    return f"{SOURCE} (kube_ha/offline/tools/go/{way.module})"
+    for dependency, path in way.files:
+        shutil.copyfile(source_folder(way, go, dependency) / path, into / Path(path).name)
+    origin = f"kube_ha/offline/tools/go/{way.module}" if is_pinned else "verified by Go's checksum database"
+    return f"{SOURCE} ({origin})"
 
 
 def source_folder(way: GoModules, go: Path, module: str) -> Path:
     """Return the folder with the source of a module, in the version that the build pins."""
-    module_folder = MODULES / way.module
-    run([go, "mod", "download", module], cwd=module_folder, env=environment())
-    return Path(
-        run([go, "list", "-m", "-f", "{{.Dir}}", module], cwd=module_folder, env=environment()).splitlines()[-1]
-    )
+    pinned = MODULES / way.module
+    run([go, "mod", "download", module], cwd=pinned, env=environment())
+    return Path(run([go, "list", "-m", "-f", "{{.Dir}}", module], cwd=pinned, env=environment()).splitlines()[-1])
 
 
 def patched_go_mod(way: GoModules, go: Path, folder: Path) -> Path:
@@ -111,10 +131,10 @@ def patched_go_mod(way: GoModules, go: Path, folder: Path) -> Path:
 
     The patch consists of the files in the tool's `_patch` directory. Return the path of a go.mod that uses the copy.
     """
-    module_folder, copy = MODULES / way.module, folder / "module"
+    pinned, copy = MODULES / way.module, folder / "module"
     shutil.copytree(source_folder(way, go, way.patched), copy, copy_function=shutil.copyfile)
-    shutil.copytree(module_folder / "_patch", copy, dirs_exist_ok=True)
+    shutil.copytree(pinned / "_patch", copy, dirs_exist_ok=True)
     for name in ("go.mod", "go.sum"):
-        shutil.copyfile(module_folder / name, folder / name)
+        shutil.copyfile(pinned / name, folder / name)
     run([go, "mod", "edit", f"-replace={way.patched}={copy}", folder / "go.mod"], env=environment())
     return folder / "go.mod"

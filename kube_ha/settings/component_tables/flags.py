@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from kube_ha.settings.component_tables import names, scalars
 from kube_ha.settings.component_tables.gates import check_gate
-from kube_ha.settings.component_tables.tables import FLAG_COMPONENTS, MINOR_VERSIONS, load, minor
+from kube_ha.settings.component_tables.tables import FLAG_COMPONENTS, MINOR_VERSIONS, load, tested_minor
 
 EXITING_FLAGS: Final = frozenset({"help", "h", "version", "write-config-to"})
 """Flags with which a component prints or writes something and then exits."""
@@ -87,7 +87,7 @@ def describe_unknown(component: str, version: str, name: str) -> str:
     ]
     if owners:
         return f"this is a flag of {' and '.join(owners)}, not of {component}"
-    return f"{component} {minor(version)} has no such flag{names.suggestion(name, known)}"
+    return f"{component} {tested_minor(version)} has no such flag{names.suggestion(name, known)}"
 
 
 def check_scalar(flag_type: str, value: str) -> str:

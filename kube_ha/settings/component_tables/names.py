@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
-from kube_ha.settings.component_tables.tables import MINOR_VERSIONS, load, minor
+from kube_ha.settings.component_tables.tables import MINOR_VERSIONS, load, tested_minor
 
 Names = Callable[[Mapping[str, Any]], Collection[str]]
 """Function that returns the valid names in a table."""
@@ -28,7 +28,7 @@ def other_version(product: str, version: str, name: str, names: Names) -> str:
     having = [index for index, other in enumerate(versions) if name in names(load(product, other))]
     if not having:
         return ""
-    if having[-1] < versions.index(minor(version)):
+    if having[-1] < versions.index(tested_minor(version)):
         return f"needs {product} {versions[having[-1]]} or newer"
     return f"was removed in {product} {versions[having[0] - 1]}"
 
@@ -40,4 +40,4 @@ def require(product: str, version: str, noun: str, name: str, names: Names) -> N
         return
     if reason := other_version(product, version, name, names):
         raise ValueError(f"the {noun} {name} {reason}")
-    raise ValueError(f"there is no {noun} {name} in {product} {minor(version)}{suggestion(name, known)}")
+    raise ValueError(f"there is no {noun} {name} in {product} {tested_minor(version)}{suggestion(name, known)}")

@@ -5,7 +5,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.releases import ETCD, RELEASES
+from kube_ha.releases import ETCD, NEWEST, NEXT_MINOR, RELEASES
 
 DATA: Final = Path(__file__).parent / "data"
 
@@ -19,9 +19,14 @@ def minor(version: str) -> str:
     return ".".join(version.split(".")[:2])
 
 
+def tested_minor(version: str) -> str:
+    """Return the minor version whose table applies. The untested next version is checked like the newest tested one."""
+    return NEWEST.minor if minor(version) == NEXT_MINOR else minor(version)
+
+
 @cache
 def load(product: str, version: str) -> dict[str, Any]:
     """Return the table of "Kubernetes" or "etcd". Callers share the result, so they must not change it."""
-    if minor(version) not in MINOR_VERSIONS[product]:
+    if tested_minor(version) not in MINOR_VERSIONS[product]:
         raise ValueError(f"kube-ha does not support {product} {version}. Use {' or '.join(MINOR_VERSIONS[product])}")
-    return dict(json.loads((DATA / f"{product.lower()}-{minor(version)}.json").read_text()))
+    return dict(json.loads((DATA / f"{product.lower()}-{tested_minor(version)}.json").read_text()))

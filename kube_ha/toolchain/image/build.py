@@ -9,6 +9,7 @@ from types import ModuleType
 from typing import Final
 
 from kube_ha.node.boot.bare_source import bare
+from kube_ha.node.kubernetes.containerd import SANDBOX_IMAGE
 from kube_ha.places import shipped_path
 from kube_ha.releases import RELEASES
 from kube_ha.toolchain import artifacts, cache, store, versions
@@ -158,7 +159,8 @@ def image_archives(debian_root: Path) -> Path:
 
 
 def image_components(debian_root: Path) -> list[Component]:
-    references = [*container_images.kubeadm_images(), *container_images.ADD_ONS]
+    # containerd's configuration names the sandbox image, whichever tag kubeadm expects.
+    references = [SANDBOX_IMAGE, *container_images.kubeadm_images(), *container_images.ADD_ONS]
     built = container_images.components(debian_root, references, netfilter.content(debian_root), architecture())
     return [*built, local_path.component(debian_root, architecture())]
 

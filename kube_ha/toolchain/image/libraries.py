@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
+from kube_ha.toolchain import sources
 from kube_ha.toolchain.install_method import run
 
 REQUIRED: Final = ("cryptography", "h2", "pydantic")
@@ -59,7 +60,7 @@ def write(requirements: str, archive: Path, wheel_platform: str = PLATFORM, pyth
     Raises:
         InstallMethodError: uv failed.
     """
-    with tempfile.TemporaryDirectory(dir=archive.parent) as folder:
+    with tempfile.TemporaryDirectory(dir=archive.parent) as folder, sources.wheel_options() as options:
         requirements_file = Path(folder) / "requirements.txt"
         requirements_file.write_text(requirements)
         merged = Path(folder) / "libraries"
@@ -71,7 +72,7 @@ def write(requirements: str, archive: Path, wheel_platform: str = PLATFORM, pyth
                 "--target", target, "--python-version", python, "--python-platform", wheel_platform,
                 "--only-binary", ":all:", "--link-mode", "copy", "--requirements", requirements_file,
             ]  # fmt: skip
-            run(install)
+            run([*install, *options])
             shutil.copytree(target, merged, dirs_exist_ok=True)
         pack(merged, archive)
 

@@ -1,9 +1,9 @@
 """Three computers share the smallest AWS stack. tests/long/team has the complete test."""
 
 from tests.support.team.interfaces import KubeHa
-from tests.support.team.team import new_team, published
+from tests.support.team.team import files, new_team, published
 
-__all__ = ["published"]
+__all__ = ["files", "published"]
 
 
 def test_a_runner_creates_a_laptop_previews_and_another_runner_destroys(published, tmp_path):

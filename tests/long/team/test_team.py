@@ -2,10 +2,12 @@
 
 import pytest
 
+from kube_ha.settings.stack import decode_value
 from tests.support.team.interfaces import KubeHa, Pulumi, Workflows
-from tests.support.team.team import FLAG, VALUE, new_team, published
+from tests.support.team.team import FLAG, VALUE, files, new_team, published
+from tests.support.toolchain.publishers import PATCHES, publish
 
-__all__ = ["published"]
+__all__ = ["files", "published"]
 
 pytestmark = pytest.mark.timeout(2400)
 
@@ -46,3 +48,23 @@ def test_a_runner_creates_a_laptop_changes_and_another_runner_destroys(interface
         with team.runner("second-runner") as runner:
             commands.destroy(runner)
         team.check_destroyed()
+
+
+def test_a_laptop_uses_the_checksums_that_a_runner_stored_for_an_unpinned_patch(published, files, tmp_path):
+    publish(files)
+    with new_team(tmp_path, "prod-aws", published) as team:
+        commands = KubeHa(team)
+        with team.laptop() as laptop:
+            team.change(laptop, {key: decode_value(value) for key, value in PATCHES.items()})
+            laptop.push()
+        with team.runner("runner") as runner:
+            commands.create(runner)
+        with team.laptop() as laptop:
+            commands.set_up(laptop)
+            laptop.run(".venv/bin/kube-ha outdated --stack prod-aws", status=2)
+            team.check_no_changes(commands.preview(laptop))
+        publish(files, "replaced")
+        with team.laptop() as laptop:
+            commands.set_up(laptop)
+            refused = laptop.run(f".venv/bin/kube-ha preview --stack {team.stack}", status=1)
+            assert "was rejected: its sha256 is" in refused.stdout + refused.stderr

@@ -190,6 +190,10 @@ def self_managed(settings, folder):
         **top(
             kubernetesVersion=KUBERNETES_VERSIONS[-1],
             allowEndOfLife=True,
+            allowUntestedVersion=True,
+            containerdVersion="2.4.1",
+            runcVersion="1.5.1",
+            debianSnapshot="20260101T000000Z",
             masters=3 if is_development else 5,
             expectedNodes=200,
             featureGates={"MutatingAdmissionPolicy": True},

@@ -14,6 +14,7 @@ from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.releases import RELEASES
 from kube_ha.settings import kubernetes_version as versions
 from kube_ha.settings.stack import load
+from kube_ha.toolchain import fetcher, published
 
 NEWEST: Final = RELEASES[0].kubernetes
 OLDER: Final = next(one.kubernetes for one in RELEASES if one.minor != RELEASES[0].minor)
@@ -94,6 +95,8 @@ def no_machines(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(upgrade_rollout, "up", lambda engine: engine.up())
     monkeypatch.setattr(upgrade_rollout, "application_results", lambda _: ())
     monkeypatch.setattr(configuration, "read_namespace", lambda engine, _: engine.config)
+    monkeypatch.setenv(fetcher.OFFLINE, "1")
+    monkeypatch.setattr(published, "go_versions", lambda module, _: [])
     clock = SimpleNamespace(now=0.0)
 
     def sleep(seconds: float) -> None:

@@ -31,18 +31,30 @@ CLIENT: Final = "pod-client"
 @pytest.fixture(scope="module")
 def stack(clone: Path) -> Iterator[Stack]:
     """Yield a production stack of the older version, with a client on its worker."""
-    new_stack = Stack(replace(clones.PRODUCTION, workers=1), clone)
-    clones.declare(clone, new_stack.declaration)
+    with production_stack(clone, OLDER) as running:
+        yield running
+
+
+@contextmanager
+def production_stack(clone: Path, release: Release) -> Iterator[Stack]:
+    with running_stack(clone, replace(clones.PRODUCTION, workers=1), release) as running:
+        running.wait_for_redundancy()
+        deploy_client(running)
+        yield running
+
+
+@contextmanager
+def running_stack(clone: Path, declaration: clones.StackDeclaration, release: Release) -> Iterator[Stack]:
+    new_stack = Stack(declaration, clone)
+    clones.declare(clone, declaration)
     try:
         new_stack.pulumi("stack", "select", "--create")
-        new_stack.pulumi("config", "set", "kube-ha:kubernetesVersion", OLDER.kubernetes)
+        new_stack.pulumi("config", "set", "kube-ha:kubernetesVersion", release.kubernetes)
         new_stack.make("up", timeout=UP_SECONDS)
-        new_stack.wait_for_redundancy()
-        deploy_client(new_stack)
         yield new_stack
     finally:
         new_stack.down()
-        clones.declare(clone, clones.PRODUCTION)
+        clones.declare(clone, next(one for one in clones.ALL if one.name == declaration.name))
 
 
 def deploy_client(stack: Stack) -> None:
@@ -62,7 +74,7 @@ def pod_write_counts(stack: Stack) -> Counter[str]:
 
 
 @contextmanager
-def under_load(stack: Stack, what: str) -> Iterator[None]:
+def under_load(stack: Stack, what: str, *, may_pull: bool = False) -> Iterator[None]:
     """Write from outside and from a pod until the cluster has full redundancy, and print both clients' results."""
     # `make upgrade` is refused while a PodDisruptionBudget allows no disruption.
     budgets = ("get", "poddisruptionbudgets", "--all-namespaces", "--output=jsonpath={..disruptionsAllowed}")
@@ -87,7 +99,7 @@ def under_load(stack: Stack, what: str) -> Iterator[None]:
     written = pod_write_counts(stack)["written"]
     eventually(lambda: pod_write_counts(stack)["written"] > written, lambda: pod_write_counts(stack), ADDONS_SECONDS)
     events = stack.kubectl("get", "events", "--namespace=kube-system", "--field-selector=reason=Pulling")
-    assert "Pulling" not in events, "a machine lacked the image of an add-on"
+    assert may_pull or "Pulling" not in events, "a machine lacked the image of an add-on"
 
 
 def running_versions(stack: Stack) -> set[str]:

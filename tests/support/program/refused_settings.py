@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from kube_ha.releases import KUBERNETES
 from kube_ha.settings.stack import KUBERNETES_VERSIONS
 from tests.support.program.refused_networks import AWS, AZURE, GCP, MANAGED, NETWORKS
 from tests.support.program.refused_workers import WORKERS
@@ -32,7 +33,8 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"cloud": "locl"}, "kube-ha:cloud: got 'locl'; input should be 'local', 'aws', 'azure', 'gcp' or 'hosts'."),
     (
         {"kubernetesVersion": "1.20.1"},
-        f"kube-ha:kubernetesVersion: got '1.20.1'; accepted: {', '.join(KUBERNETES_VERSIONS)}.",
+        f"kube-ha:kubernetesVersion: got '1.20.1'; expected a patch of {' or '.join(KUBERNETES)}, such as"
+        f" {KUBERNETES_VERSIONS[0]}.",
     ),
     (
         {"etcd": {"member": 3}},

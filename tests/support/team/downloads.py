@@ -48,12 +48,18 @@ class Files:
             folder = Path(*Path(method.members[0].replace("*", "release")).parts[: method.strip])
             content = layer({str(folder / path): content + path.encode() for path in tool.binaries.values()})
         self.content[url], self.checksums[url] = content, sha256(content)
+        if method.checksums:
+            # dl.k8s.io publishes a bare checksum. The others publish the output of sha256sum.
+            line = sha256(content) if "dl.k8s.io" in url else f"{sha256(content)}  {url.rpartition('/')[2]}\n"
+            listing = download.checksums_url(method, url)
+            others = b"" if "{file}" in method.checksums else self.content.get(listing, b"")
+            self.content[listing] = line.encode() + others
 
-    def add_image(self, reference):
+    def add_image(self, reference, variant=""):
         host, _, name = reference.partition("/")
         repository, _, tag = name.rpartition(":")
-        base, blob = f"https://{host}/v2/{repository}", reference.encode()
-        manifest = json.dumps({"config": {"digest": digest(blob)}, "layers": []}).encode()
+        base, blob = f"https://{host}/v2/{repository}", f"{reference}{variant}".encode()
+        manifest = json.dumps({"schemaVersion": 2, "config": {"digest": digest(blob)}, "layers": []}).encode()
         self.content[f"{base}/blobs/{digest(blob)}"] = blob
         self.content |= {f"{base}/manifests/{name}": manifest for name in (tag, digest(manifest))}
         self.digests[reference] = sha256(manifest)

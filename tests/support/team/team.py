@@ -22,13 +22,18 @@ FLAG, VALUE = "max-requests-inflight", "817"
 
 
 @pytest.fixture(scope="module")
-def published(tmp_path_factory):
-    """Publish a release of kube-ha and its downloads. Yield the variables that lead to them, and the download log."""
+def files():
     try:
         binary("pulumi")
     except MissingToolError as error:
         pytest.skip(str(error))
-    folder, files = tmp_path_factory.mktemp("published"), downloads.files_for_aws()
+    return downloads.files_for_aws()
+
+
+@pytest.fixture(scope="module")
+def published(tmp_path_factory, files):
+    """Publish a release of kube-ha and its downloads. Yield the variables that lead to them, and the download log."""
+    folder = tmp_path_factory.mktemp("published")
     package_indexes = release.build(files, folder)
     with downloads.serving(files, folder) as hosts:
         yield {**package_indexes, **hosts.environment}, hosts.downloaded
@@ -116,9 +121,12 @@ class Team:
         return {template["LaunchTemplateId"]: template["LatestVersionNumber"] for template in templates}
 
     def change_flag(self, computer):
+        self.change(computer, {"apiServer": {"extraArgs": {FLAG: VALUE}}})
+
+    def change(self, computer, settings):
         file = computer.project / f"stacks/Pulumi.{self.stack}.yaml"
         content = yaml.safe_load(file.read_text())
-        content["config"]["kube-ha:apiServer"] = {"extraArgs": {FLAG: VALUE}}
+        content["config"] |= {f"kube-ha:{key}": value for key, value in settings.items()}
         file.write_text(yaml.safe_dump(content))
 
     def check_no_changes(self, preview):

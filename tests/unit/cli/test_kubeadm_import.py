@@ -214,9 +214,12 @@ def test_a_worker_without_taints_does_not_open_the_control_plane(imported):
     assert imported("kind: JoinConfiguration\nnodeRegistration: {taints: []}") == ({}, {})
 
 
-def test_the_version_is_that_of_the_same_minor_release(imported):
+def test_any_patch_is_carried_over_and_a_minor_version_gets_the_default_patch(imported):
     oldest = KUBERNETES_VERSIONS[-1]
-    assert imported(f"{CLUSTER}kubernetesVersion: v{oldest.rpartition('.')[0]}.0")[0] == {"kubernetesVersion": oldest}
+    minor = oldest.rpartition(".")[0]
+    assert imported(f"{CLUSTER}kubernetesVersion: v{minor}.99")[0] == {"kubernetesVersion": f"{minor}.99"}
+    for loose in (f"stable-{minor}", f"v{minor}.1-eks-1"):
+        assert imported(f"{CLUSTER}kubernetesVersion: {loose}")[0] == {"kubernetesVersion": oldest}
     assert imported(f"{CLUSTER}kubernetesVersion: v1.20.0")[1].keys() == {"kubernetesVersion"}
 
 

@@ -69,6 +69,7 @@ def test_a_healthy_cluster_fits_on_one_screen(observed, capsys):
         f"snapshot {observed.snapshot.name}, 4 min old",
         "restore test passed 3 h ago",
         "certificates the next certificate expires in 300 d",
+        "patches not checked. Run `kube-ha outdated --stack prod`",
         "update none in progress",
     ]
 

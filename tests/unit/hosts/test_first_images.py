@@ -18,6 +18,7 @@ class Containerd:
     def __init__(self):
         self.starts, self.imported, self.released = 0, [], threading.Event()
         self.importing = threading.Barrier(3, timeout=30)
+        self.others = ""
 
     def start(self, *_):
         self.starts += 1
@@ -27,7 +28,7 @@ class Containerd:
             self.importing.wait()
             assert self.released.wait(30)
             self.imported.append(arguments[-1])
-        return " ".join(self.imported)
+        return "".join(f"{name} manifest sha256:{name} 1MiB\n" for name in self.imported) + self.others
 
 
 @pytest.fixture
@@ -38,7 +39,7 @@ def runtime(monkeypatch):
     monkeypatch.setattr(images.os, "cpu_count", lambda: 2)
     monkeypatch.setattr(images, "_ctr", result.ctr)
     monkeypatch.setattr(images, "archives", lambda context: [Path("a"), Path("b")])
-    monkeypatch.setattr(images, "names", lambda archive: {archive.name})
+    monkeypatch.setattr(images, "digests", lambda archive: {archive.name: f"sha256:{archive.name}"})
     return result
 
 
@@ -49,6 +50,14 @@ def test_images_are_imported_once_in_the_background_and_kubernetes_waits_for_the
     threading.Timer(0.1, runtime.released.set).start()
     images.import_missing(context)
     assert sorted(runtime.imported) == ["a", "b"]
+
+
+def test_an_image_is_imported_if_its_name_belongs_to_a_substitute(runtime, tmp_path):
+    runtime.others = "a manifest sha256:older 1MiB\nb manifest sha256:b 1MiB\n"
+    runtime.importing = threading.Barrier(1)
+    runtime.released.set()
+    images.import_missing(idle_member(tmp_path))
+    assert runtime.imported == ["a"]
 
 
 def test_a_host_that_has_run_before_starts_etcd_first(runtime, tmp_path):

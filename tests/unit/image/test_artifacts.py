@@ -1,6 +1,7 @@
 """Tests of the manifest of built artifacts."""
 
 import json
+import os
 from pathlib import Path
 
 import pytest
@@ -70,9 +71,11 @@ def test_manifest_and_image_of_each_release_are_kept(built: Artifacts, other: tu
             "a build for one version must not remove the other's image"
         )
         artifacts.save(built)
-    obsolete = artifacts.manifest_path().with_name("artifacts-1.1.1.json")
-    obsolete.write_text("{}")
+    patches = [artifacts.manifest_path().with_name(f"artifacts-1.1.{patch}.json") for patch in range(4)]
+    for age, file in enumerate(patches):
+        file.write_text("{}")
+        os.utime(file, (100 - age, 100 - age))
     artifacts.prune_manifests()
-    assert not obsolete.exists()
+    assert [file.exists() for file in patches] == [True, True, True, False]
     with versions.use_release(*other):
         assert artifacts.load() == built

@@ -9,7 +9,7 @@ from kube_ha.control_plane.declaration import declaration
 from kube_ha.policy.properties import Properties
 from kube_ha.policy.resources import Resource
 from kube_ha.policy.rules.versions import kubernetes_gets_security_fixes
-from kube_ha.releases import RELEASES
+from kube_ha.releases import NEXT_MINOR, RELEASES
 from kube_ha.settings import end_of_life
 from kube_ha.settings.stack import SettingsError, load
 from kube_ha.toolchain import debian_lock
@@ -51,10 +51,22 @@ def test_version_causes_a_warning_before_end_of_life_and_an_error_after(
     [("hosts", 91, True), ("prod-aws", 91, True), ("hosts", 90, False), ("local", 91, False), ("prod-eks", 91, False)],
 )
 def test_old_debian_programs_on_real_machines_cause_a_warning(stack, days, is_warned, monkeypatch, tmp_path):
-    warnings, lock = [], tmp_path / "lock"
+    warnings, lock = [], tmp_path / "amd64"
     lock.write_text(f"{debian_lock.HEAD}{end_of_life.today() - timedelta(days):%Y%m%d}T130307Z\n")
-    monkeypatch.setattr(debian_lock, "lock_file", lambda *_: lock)
+    monkeypatch.setattr(debian_lock, "FOLDER", tmp_path)
     monkeypatch.setattr(program.downloads, "is_mocked", lambda: False)
     monkeypatch.setattr(program.pulumi, "warn", warnings.append)
     program.warn_about_old_packages(settings_of(stack))
     assert bool(warnings) == is_warned
+
+
+@pytest.mark.parametrize(
+    ("version", "is_accepted"),
+    [(f"{OLDEST.minor}.99", True), (f"{NEXT_MINOR}.0-rc.0", True), ("1.99.0", False), (OLDEST.minor, False)],
+)
+def test_the_policy_accepts_any_patch_and_the_next_minor_version(version, is_accepted, monkeypatch):
+    monkeypatch.setattr(end_of_life, "today", lambda: OLDEST.end_of_life)
+    settings = load(stack(scenario="production", **AWS))
+    declared = {**declaration(settings, settings.topology), "kubernetesVersion": version}
+    plane = Resource(type="", name="", urn="", properties=Properties(declared))
+    assert any(kubernetes_gets_security_fixes.check(plane, {})) is not is_accepted

@@ -87,7 +87,9 @@ def test_host_detection_finds_container_cgroup_version_and_swap(tmp_path: Path) 
 
 def test_image_names_are_read_from_an_oci_archive_only(tmp_path: Path) -> None:
     file = tmp_path / "pause.tar"
-    index = json.dumps({"manifests": [{"annotations": {"io.containerd.image.name": "registry.k8s.io/pause:3"}}]})
+    index = json.dumps(
+        {"manifests": [{"digest": "sha256:00", "annotations": {"io.containerd.image.name": "registry.k8s.io/pause:3"}}]}
+    )
     file.write_bytes(archive("index.json", index, "w"))
     assert images.names(file) == {"registry.k8s.io/pause:3"}
     file.write_text("no archive")

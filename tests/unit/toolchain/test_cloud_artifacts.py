@@ -55,7 +55,7 @@ def test_missing_or_changed_file_is_downloaded_again(got: Callable[[], int]) -> 
 
 def test_new_version_is_downloaded(got: Callable[[], int]) -> None:
     cloud_artifacts.provide("aws", "amd64")
-    with mock.patch.dict(cloud_images.DIGESTS, {"registry.k8s.io/pause:3.11": "0" * 64}):
+    with mock.patch.dict(cloud_images.DIGESTS, {f"registry.k8s.io/pause:{container_images.PAUSE}": "0" * 64}):
         cloud_artifacts.provide("aws", "amd64")
     assert got() == 2
 

@@ -60,7 +60,7 @@ def test_download_with_the_pinned_checksum_is_unpacked_and_executable(
     assert "example.org" in download.obtain(METHOD, TOOL, tmp_path, site(content))
     assert (tmp_path / "t").read_bytes() == b"program"
     assert (tmp_path / "t").stat().st_mode & 0o111
-    assert [path.name for path in tmp_path.iterdir()] == ["t"]
+    assert {path.name for path in tmp_path.iterdir()} == {"t", download.RECORD}
 
 
 def test_a_wrong_checksum_is_refused_before_anything_is_unpacked(tmp_path: Path, site: Callable[..., Site]) -> None:
@@ -71,7 +71,7 @@ def test_a_wrong_checksum_is_refused_before_anything_is_unpacked(tmp_path: Path,
 
 def test_url_without_a_pinned_checksum_is_not_fetched(tmp_path: Path) -> None:
     with pytest.raises(
-        InstallMethodError, match=r"https://example\.org/1\.0\.0/t.*toolchain/checksums\.py has no sha256 for it"
+        InstallMethodError, match=r"https://example\.org/1\.0\.0/t.*toolchain/checksums\.json has no sha256 for it"
     ):
         download.obtain(METHOD, TOOL, tmp_path, Site({}))
 

@@ -287,7 +287,8 @@ def install(context: Context, kubectl: Kubectl, token: str, expected_fingerprint
     has_moved = proxy_endpoint.is_outdated(kubectl, kubernetes.endpoint)
     # Unlike this node's own file, this one lacks the user's settings.
     configuration = context.paths.run / "kubeadm-cluster.yaml"
-    write(configuration, kubeadm.render(context.machine, host.detect(context.paths.root)).encode())
+    dns_tag = images.bundled_tag(context, dns_version.NAME)
+    write(configuration, kubeadm.render(context.machine, host.detect(context.paths.root), dns_tag=dns_tag).encode())
     try:
         dns_version.prepare_downgrade(context, kubectl, configuration)
         for phase in (*PHASES, ("addon", "coredns" if proxy_replaced(kubectl, context.machine) else "all")):

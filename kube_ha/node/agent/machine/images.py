@@ -31,12 +31,22 @@ def bundled_images(context: Context) -> set[str]:
     return {name for archive in archives(context) for name in names(archive)}
 
 
+def bundled_tag(context: Context, name: str) -> str:
+    """Return the tag of the image `name` among the machine's archives, or an empty string if there is none."""
+    references = (image for archive in archives(context) if archive.stem == name for image in names(archive))
+    return next(references, "").rpartition(":")[2]
+
+
 def names(archive: Path) -> set[str]:
-    """Return the image names in an OCI archive's index, or raise `StepError` if the index is missing or invalid."""
+    return set(digests(archive))
+
+
+def digests(archive: Path) -> dict[str, str]:
+    """Return the digest of each image in an OCI archive, or raise `StepError` if its index is missing or invalid."""
     try:
         with tarfile.open(archive) as tar:
             index = json.load(tar.extractfile("index.json"))  # type: ignore[arg-type]
-        return {entry["annotations"][_NAME] for entry in index["manifests"]}
+        return {entry["annotations"][_NAME]: entry["digest"] for entry in index["manifests"]}
     except (KeyError, TypeError, ValueError, tarfile.TarError) as error:
         raise StepError(f"{archive} is not an OCI archive with named images ({error})") from None
 
@@ -53,8 +63,11 @@ def import_missing(context: Context) -> None:
         context.log("images", f"imported {archive.name}")
 
     with _importing, ThreadPoolExecutor(min(os.cpu_count() or 1, MAX_PARALLEL_IMPORTS)) as pool:
-        present = set(_ctr(context, "images", "ls", "--quiet").split())
-        list(pool.map(import_archive, [archive for archive in paths if not names(archive) <= present]))
+        # After an update in place, a name may still belong to a substitute. The columns are name, type and digest.
+        present = {tuple(line.split()[:3:2]) for line in _ctr(context, "images", "ls").splitlines()}
+        list(
+            pool.map(import_archive, [archive for archive in paths if not present.issuperset(digests(archive).items())])
+        )
 
 
 def substitute_missing(context: Context, required: Iterable[str]) -> None:

@@ -1,7 +1,7 @@
 """Generates the tables in kube_ha/settings/component_tables from the pinned Go modules.
 
-Run `python -m kube_ha.offline.tools.component_tables [TABLE ...]` after a change of kube_ha/releases.py. TABLE is a
-name such as kubernetes-1.37 or etcd-3.7. Without Go's build cache, each Kubernetes version takes about 15 minutes.
+`python -m kube_ha.offline.pins` runs this module with the name of each outdated table, such as kubernetes-1.37 or
+etcd-3.7. Without Go's build cache, each Kubernetes version takes about 15 minutes.
 """
 
 import json
@@ -14,6 +14,7 @@ from typing import Any, Final
 from kube_ha.offline.tools import go_build
 from kube_ha.releases import ETCD, NEWEST, RELEASES, Release
 from kube_ha.settings.component_tables.tables import DATA, GATE_COMPONENTS
+from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.install_method import run
 from kube_ha.toolchain.release_tools import etcd_tool, kubernetes_tool
 from kube_ha.toolchain.tool import GoModules, Tool
@@ -26,7 +27,7 @@ def run_program(tool: Tool, *files: str) -> dict[str, Any]:
     build = next(method for method in tool.install_methods if isinstance(method, GoModules))
     first, *others = (str(SOURCES / name) for name in files)
     with tempfile.TemporaryDirectory() as folder:
-        command = go_build.command(replace(build, packages={"table": first}), Path("go"), "table", Path(folder))
+        command = go_build.command(replace(build, packages={"table": first}), Installer().go(), "table", Path(folder))
         environment = {**go_build.environment(), **go_build.COMPILER_MEMORY, "CGO_ENABLED": "0"}
         run([*command, *others], cwd=go_build.MODULES / build.module, env=environment)
         return dict(json.loads(run([Path(folder) / "table"]).splitlines()[-1]))

@@ -1,0 +1,46 @@
+"""The versions and checksums with which a self-managed stack downloads its files, and saves them in its state."""
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import Any
+
+from kube_ha import releases
+from kube_ha.components.registry import Cloud
+from kube_ha.settings import program_versions
+from kube_ha.settings.stack import Settings
+from kube_ha.toolchain import debian_lock, first_use, inventory, pins, versions
+from kube_ha.toolchain.fetcher import Fetcher
+
+
+class StackVersions:
+    def __init__(self, settings: Settings, saved: Mapping[str, Any]) -> None:
+        self.cloud = settings.cloud
+        self.release = program_versions.release_of(settings)
+        self.pins = pins.Pins.from_saved(saved, settings.debian_snapshot or "")
+
+    @contextmanager
+    def selected(self) -> Iterator[None]:
+        with versions.select(self.release), pins.select(self.pins):
+            yield
+
+    def verify(self, workers: str = "", *, substitutes: bool) -> None:
+        """Get the checksums that the stack lacks. `workers` is the workers' Kubernetes version, if it differs.
+
+        Raises:
+            InstallMethodError: A version does not exist or cannot be verified.
+        """
+        own, fetcher = self.release, Fetcher()
+        others = releases.release(workers or own.kubernetes, own.etcd_version)
+        with self.selected():
+            for release in dict.fromkeys((own, replace(others, containerd=own.containerd, runc=own.runc))):
+                first_use.pin(release, self.cloud, fetcher, substitutes=substitutes)
+
+    def programs(self) -> dict[str, str]:
+        # Local machines get Debian's programs from the host's mirror when their image is built.
+        date = max(debian_lock.built_in_date(), self.pins.debian_snapshot)
+        debian = {} if self.cloud is Cloud.LOCAL else {program_versions.DEBIAN: date}
+        return {**inventory.programs(self.release, self.cloud), **debian}
+
+    def to_save(self) -> dict[str, Any]:
+        return {program_versions.SAVED: self.programs(), **self.pins.to_save()}
