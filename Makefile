@@ -14,7 +14,7 @@ SILENT  := $(PY) -c 'import runpy, signal, sys; signal.signal(signal.SIGINT, sig
 WITH    := eval "$$($(PY) -m kube_ha.toolchain env)" &&
 ROOT    := $(filter 0,$(shell id -u))
 
-COMMANDS := check preview up status logs upgrade patch drift cis down \
+COMMANDS := check preview up status verify logs upgrade patch drift cis down \
 	kubeconfig connect worker balancer add-ons monitor monitoring \
 	snapshot snapshots verify-snapshot fetch-snapshot restore recover changes undelete \
 	rotate-cas rotate-keys recovery-keys adopt-keys \

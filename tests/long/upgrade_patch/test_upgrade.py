@@ -83,6 +83,6 @@ def test_etcd_containerd_and_runc_go_to_unpinned_patches_and_back(stack):
         runtimes = {node["status"]["nodeInfo"]["containerRuntimeVersion"] for node in nodes}
         assert runtimes == {f"containerd://{versions['containerd']}"}
         _, report = read_json(stack, "status")
-        assert {machine["etcd_version"] for machine in report["machines"]} == {versions["etcd"]}
+        assert {machine["etcd_version"] for machine in report["machines"] if machine["etcd_role"]} == {versions["etcd"]}
         for name in (node["metadata"]["name"] for node in nodes):
             assert f"version {versions['runc']}" in stack.injector.run(name, "/opt/kube-ha/bin/runc", "--version")
