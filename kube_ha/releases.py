@@ -1,7 +1,8 @@
 """The versions of Kubernetes, etcd, containerd and runc that a self-managed control plane supports.
 
 releases.json lists each supported minor version with its default patch, newest first. A stack may name any other patch.
-`python -m kube_ha.offline.pins` writes that file.
+`python -m kube_ha.offline.pins` writes that file. `awaiting_checksums` lists the defaults that it set without access to
+their publishers.
 """
 
 import json

@@ -82,6 +82,7 @@ def update(options: argparse.Namespace) -> None:
     listing = new_listing(options, fetcher, go)
     if not options.without_checksums:
         add_checksums(listing, fetcher)
+    listing["awaiting_checksums"] = steps.unpinned_versions(listing) if options.without_checksums else []
     steps.move_modules(listing, go)
     releases.FILE.write_text(json.dumps(listing, indent=2) + "\n")
     debian_lock.update()

@@ -10,7 +10,7 @@ from typing import Final
 from kube_ha.offline.pins.plan import Listing
 from kube_ha.offline.tools import go_build, go_modules
 from kube_ha.releases import Release, minor_of
-from kube_ha.toolchain import cloud_images, download, first_use, pins, versions
+from kube_ha.toolchain import checksums, cloud_images, download, first_use, pins, versions
 from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.install_method import run
 from kube_ha.toolchain.platforms import Platform
@@ -52,6 +52,10 @@ def missing_checksums(listing: Listing, fetcher: Fetcher) -> dict[str, str]:
             for image in cloud_images.release_images(release):
                 cloud_images.expected_digest(image, fetcher)
     return found.checksums
+
+
+def unpinned_versions(listing: Listing) -> list[str]:
+    return sorted({tool.version for tool in downloads(listing) if first_use.official_url(tool) not in checksums.PINNED})
 
 
 def kubeadm_constants(version: str, go: Path) -> str:

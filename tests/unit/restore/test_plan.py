@@ -134,7 +134,10 @@ def test_file_is_checked_against_the_configured_etcd_version(
         ("v1.40.0", "1.37.2", "newer kube-ha that installs Kubernetes 1.40"), ("v1.31.0", "1.37.2", "1.35 or 1.36"),
     ],
 )  # fmt: skip
-def test_a_snapshot_of_a_distant_kubernetes_version_is_refused_with_the_version_to_use(written_by, running, advice):
+def test_a_snapshot_of_a_distant_kubernetes_version_is_refused_with_the_version_to_use(
+    written_by, running, advice, monkeypatch
+):
+    monkeypatch.setattr(plan, "RELEASES", [SimpleNamespace(kubernetes=version) for version in ("1.37.2", "1.36.4")])
     with pytest.raises(RefusedError, match=advice) if advice else nullcontext():
         plan.require_readable_kubernetes(written_by, running)
 

@@ -12,10 +12,10 @@ SETTINGS = load({"kube-ha:cloud": "local", "kube-ha:scenario": "development", "k
 
 
 def test_each_setting_that_must_change_is_named():
-    old = {"service_cidr": "10.96.0.0/24", "pod_cidr": str(SETTINGS.network.pod_cidr), "version": "v1.37.2"}
+    old = {"service_cidr": "10.96.0.0/24", "pod_cidr": str(SETTINGS.network.pod_cidr), "version": "v1.37.99"}
     assert list(recover.mismatches(old, SETTINGS)) == [
         "set kube-ha:network.serviceCidr to 10.96.0.0/24",
-        "set kube-ha:kubernetesVersion to 1.37.2",
+        "set kube-ha:kubernetesVersion to 1.37.99",
     ]
     assert not list(recover.mismatches({}, SETTINGS))
 

@@ -72,6 +72,12 @@ def test_every_locally_built_image_has_an_official_counterpart(release: Release)
     }
 
 
+@pytest.fixture
+def published_digests(monkeypatch) -> None:
+    monkeypatch.setattr(Registry, "digest_of", lambda *_: "0" * 64)
+
+
+@pytest.mark.usefixtures("published_digests")
 def test_add_on_images_are_pulled_for_the_machine_architecture() -> None:
     def pull(registry: Registry, reference: str, digest: str, architecture: str, archive: Path) -> None:
         archive.write_text(f"{registry.address} {digest} {architecture}")
@@ -91,6 +97,7 @@ def test_add_on_images_are_skipped_offline(monkeypatch) -> None:
     assert not {autoscaler.IMAGE, ebs.DRIVER_IMAGE} & set(build.call_args.args[0])
 
 
+@pytest.mark.usefixtures("published_digests")
 @pytest.mark.parametrize("image", ["kube-apiserver", "aws-ebs-csi-driver"])
 def test_a_failed_pull_stops_the_run_even_where_substitutes_are_allowed(image) -> None:
     def pull(registry: Registry, reference: str, digest: str, architecture: str, archive: Path) -> None:

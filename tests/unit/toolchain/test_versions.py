@@ -1,12 +1,13 @@
 """Tests that the tool table is complete and agrees with the files that pin the sources."""
 
+import json
 import re
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from kube_ha.releases import ETCD, NEWEST, NEWEST_ETCD, RELEASES, release
+from kube_ha.releases import ETCD, FILE, NEWEST, NEWEST_ETCD, RELEASES, release
 from kube_ha.toolchain import checksums, download, versions, workstation
 from kube_ha.toolchain.platforms import Platform
 from kube_ha.toolchain.release_tools import tools_for_release
@@ -17,6 +18,8 @@ REPOSITORY = Path(__file__).parents[3]
 OTHERS = [*RELEASES[1:], *(release(NEWEST.kubernetes, etcd) for etcd in ETCD if etcd != NEWEST_ETCD)]
 ALL_TOOLS = [*TOOLS, *(tool for one in OTHERS for tool in tools_for_release(one) if tool not in TOOLS)]
 EVERY_TOOL = pytest.mark.parametrize("each", ALL_TOOLS, ids=lambda tool: f"{tool.name}-{tool.version}")
+AWAITING = json.loads(FILE.read_text())["awaiting_checksums"]
+"""Defaults whose checksums come from the publisher at first use, until `make pins` runs with internet access."""
 NEEDED = {
     *("pulumi", "kubectl", "kubeadm", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler"),
     *("kube-proxy", "etcd", "etcdctl", "etcdutl", "containerd", "ctr", "containerd-shim-runc-v2", "runc", "coredns"),
@@ -56,7 +59,8 @@ def test_every_download_is_over_https_and_pinned_by_hash(each: Tool, system: str
         if isinstance(method, Download) and (system == "linux" or each.name in {"go", *workstation.CLOUD_TOOLS}):
             url = download.expand_url(method.url, replace(each, machines=Platform(system, architecture)))
             assert url.startswith("https://")
-            assert url in checksums.PINNED, f"kube_ha/toolchain/checksums.py lacks {url}"
+            is_awaited = each.version in AWAITING and method.checksums and each.name not in workstation.CLOUD_TOOLS
+            assert (url in checksums.PINNED) != bool(is_awaited), f"checksums.json and releases.json disagree on {url}"
 
 
 @EVERY_TOOL
