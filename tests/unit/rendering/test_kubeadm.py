@@ -1,10 +1,12 @@
 """Rendered configuration of kubeadm and the control plane components."""
 
 import json
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
+from kube_ha.node.agent.machine import images
 from kube_ha.node.boot.machine import Machine, Oidc
 from kube_ha.node.health import (
     DRAIN_SECONDS,
@@ -15,6 +17,7 @@ from kube_ha.node.health import (
 )
 from kube_ha.node.kubernetes import addons, audit, authentication, encryption, kubeadm, kubelet
 from kube_ha.node.remedies import GRACE_SECONDS, Part
+from kube_ha.toolchain.image import oci
 from tests.support.rendering.fixtures import CLOUD, LOCAL, STACKS
 
 KEY = "QUJDREVGR0hJSktMTU5PUFFSU1RVVldYWVphYmNkZWY="
@@ -199,3 +202,18 @@ def test_rendering_is_deterministic_json(master: Machine) -> None:
         "KubeletConfiguration",
         "KubeProxyConfiguration",
     ]
+
+
+def test_coredns_gets_the_tag_of_the_image_that_the_machine_has(tmp_path) -> None:
+    def dns(*archives):
+        files = [SimpleNamespace(path=f"{images.FOLDER}{name}.tar") for name in archives]
+        context = SimpleNamespace(paths=SimpleNamespace(root=tmp_path), machine=SimpleNamespace(artifacts=files))
+        rendered = kubeadm.render(STACKS["production"], CLOUD, dns_tag=images.bundled_tag(context, "coredns"))
+        return json.loads(rendered.split("---\n")[1]).get("dns")
+
+    (folder := tmp_path / images.FOLDER.lstrip("/")).mkdir(parents=True)
+    for name, tag in (("pause", "3"), ("coredns", "v1.2.3")):
+        image = oci.Image(reference=f"registry.k8s.io/{name}:{tag}", architecture="amd64", entrypoint=(), content=())
+        oci.write(image, folder / f"{name}.tar")
+    assert dns("pause", "coredns") == {"imageTag": "v1.2.3"}
+    assert dns() is None
