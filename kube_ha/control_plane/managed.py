@@ -12,6 +12,7 @@ from typing import Final
 
 from kube_ha.components.registry import CLOUDS, Cloud
 from kube_ha.control_plane.scenarios import Scenario
+from kube_ha.releases import NEWEST, order
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -102,7 +103,7 @@ The values apply from December 2026, and come from the clouds' release calendars
 Only the cloud's API can tell which newer versions are available.
 """
 
-NEWEST_MINOR: Final = 37
+NEWEST_MINOR: Final = order(NEWEST.kubernetes)[1]
 """Newest Kubernetes minor version (the x in 1.x) that kube-ha accepts for a new managed cluster.
 
 It matches the newest version that kube-ha supports for self-managed clusters. A cloud may not offer a version until

@@ -84,7 +84,7 @@ def test_every_kind_of_program_is_listed_with_its_next_step(stack, offers, capsy
 
 
 def test_the_running_versions_count_and_not_those_of_the_installed_kube_ha(stack, offers, capsys):
-    stack.before["programs"] |= {"coredns": f"{minor_of(NEWEST.coredns)}.0", "debian": "20200101T000000Z"}
+    stack.before["programs"] |= {"coredns": "1.0.0", "debian": "20200101T000000Z"}
     offers[MODULES["coredns"]] = [NEWEST.coredns]
     assert command.run(stack) == command.BEHIND
     assert "coredns, Debian's programs:\n  kube-ha up --stack s" in capsys.readouterr().out

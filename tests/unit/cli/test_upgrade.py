@@ -212,7 +212,7 @@ def test_failed_check_leaves_the_stack_unchanged(monkeypatch: pytest.MonkeyPatch
     assert "kubernetesVersion" not in stack.config
 
 
-@pytest.mark.parametrize("to", ["1.5.0", "latest", "1.37.2; reboot"])
+@pytest.mark.parametrize("to", ["1.5.0", "latest", f"{NEWEST}; reboot"])
 def test_unknown_version_is_refused_with_the_supported_versions(to: str) -> None:
     with pytest.raises(RefusedError) as refused:
         run(FakeStack(OLDER), to)

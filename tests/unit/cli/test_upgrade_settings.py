@@ -11,12 +11,15 @@ from kube_ha.cli import component_upgrade, upgrade, upgrade_settings
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.inputs import without_secrets
 from kube_ha.control_plane.configuration import build
+from kube_ha.releases import KUBERNETES
 from kube_ha.settings.stack import load
-from tests.support.cli.upgrade_stacks import NEWEST, OLDER, FakeStack, no_machines
+from tests.support.cli.upgrade_stacks import FakeStack, no_machines
 
 __all__ = ["no_machines"]
 pytestmark = pytest.mark.usefixtures("no_machines")
 
+# The flags and gates below changed between these two versions.
+OLDER, NEWEST = KUBERNETES["1.36"], KUBERNETES["1.37"]
 REMOVED_FLAG = {"controllerManager": {"extraArgs": {"concurrent-service-syncs": 2}}}
 TRACING = {"extraArgs": {"tracing-config-file": "/etc/kubernetes/files/tracing.yaml"}}
 WITH_FILE = {"apiServer": TRACING, "files": [{"name": "tracing.yaml", "path": "tracing.yaml"}]}

@@ -4,10 +4,12 @@ from typing import Any
 
 import pytest
 
+from kube_ha.control_plane import machine_document
 from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.kubernetes import cloud_controller, kubeadm
-from kube_ha.releases import RELEASES, Release
-from kube_ha.toolchain.cloud_controller import REPOSITORIES
+from kube_ha.releases import RELEASES, Release, order
+from kube_ha.settings.stack import load
+from kube_ha.toolchain.cloud_images import release_images
 from tests.support.rendering.fixtures import CLOUD, MASTERS, STACKS, document
 
 MASTER = document(Role.MASTER, MASTERS[0]).model_copy(
@@ -34,9 +36,15 @@ def test_local_stacks_have_no_cloud_controller_manager(machine: Machine) -> None
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.kubernetes)
 def test_image_matches_the_toolchain_and_the_kubernetes_version(release: Release) -> None:
-    version = release.aws_cloud_controller_manager
-    assert cloud_controller.IMAGES["aws"][f"v{release.minor}"] == f"{REPOSITORIES['aws']}:v{version}"
-    assert version.startswith(f"{release.minor}.")
+    config = {"cloud": "aws", "region": "eu-west-1", "scenario": "production", "kubernetesVersion": release.kubernetes}
+    settings = load({f"kube-ha:{key}": value for key, value in config.items()})
+    identity = machine_document.Identity(role=Role.MASTER, name="master-1", zone="a", address="10.0.0.1")
+    version = machine_document.cloud_controller(settings, identity)
+    machine = MASTER.model_copy(
+        update={"kubernetes": MASTER.kubernetes.model_copy(update={"cloud_controller": version})}
+    )
+    assert cloud_controller.image(machine) in release_images(release)
+    assert order(version)[:2] <= order(release.kubernetes)[:2]
 
 
 def test_only_node_controllers_are_enabled() -> None:
