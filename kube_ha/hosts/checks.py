@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from ipaddress import IPv4Interface, IPv4Network
 from typing import Final
 
+from kube_ha.hosts import conditions
 from kube_ha.hosts.facts import ARCHITECTURES, Facts
 from kube_ha.hosts.ports import listening_ports
 from kube_ha.node.hosts import layout
@@ -25,12 +26,13 @@ def problems(settings: Settings, uid: str, facts: Mapping[str, Facts]) -> Iterat
     """Yield each problem with its fix. `facts` has the hosts that responded, and `uid` is empty for a new cluster."""
     for host in settings.hosts:
         if found := facts.get(host.name):
-            is_ours = bool(uid) and found.owner.split()[:2] == [uid, host.name]
+            is_ours = is_installed(host, found, uid)
             messages = (
                 *system_problems(host, found),
                 *address_problems(settings, host, found, is_new=not uid),
                 *device_problems(host, found, uid),
                 *(() if is_ours else occupation_problems(settings, host, found)),
+                *(() if is_ours else conditions.problems(settings, host, found)),
             )
             yield from (f"{host.name}: {message}" for message in messages)
     by_id = defaultdict(list)
@@ -38,9 +40,19 @@ def problems(settings: Settings, uid: str, facts: Mapping[str, Facts]) -> Iterat
         by_id[found.machine_id].append(name)
     for names in (names for machine_id, names in by_id.items() if machine_id and len(names) > 1):
         yield (
-            f"{', '.join(names)}: these hosts have the same /etc/machine-id. If they are clones, run `rm"
-            " /etc/machine-id && systemd-machine-id-setup` on each, and reboot"
+            f"{', '.join(names)}: these hosts have the same /etc/machine-id. If they are clones, run `tr -d - <"
+            " /proc/sys/kernel/random/uuid > /etc/machine-id && rm -f /var/lib/dbus/machine-id` on each, and reboot"
         )
+
+
+def is_installed(host: HostSettings, facts: Facts, uid: str) -> bool:
+    return bool(uid) and facts.owner.split()[:2] == [uid, host.name]
+
+
+def running_host_warnings(settings: Settings, uid: str, facts: Mapping[str, Facts]) -> Iterator[str]:
+    for host in settings.hosts:
+        if (found := facts.get(host.name)) and is_installed(host, found, uid):
+            yield from (f"{host.name}: {message}" for message in conditions.problems(settings, host, found))
 
 
 def warnings(facts: Mapping[str, Facts]) -> Iterator[str]:
@@ -62,8 +74,8 @@ def system_problems(host: HostSettings, facts: Facts) -> Iterator[str]:
         yield f"the kernel is {facts.kernel}, but kube-proxy needs 5.13 or newer. Upgrade the operating system"
     if facts.missing_programs:
         yield (
-            f"these programs are missing: {', '.join(facts.missing_programs)}. On Debian, run `apt-get install iproute2"
-            " kmod procps gzip e2fsprogs`"
+            f"these programs are missing: {', '.join(facts.missing_programs)}. Run"
+            f" `{conditions.install_command(facts, facts.missing_programs)}`"
         )
     if facts.selinux == "1":
         yield "SELinux is enforcing. Run `setenforce 0`, and set SELINUX=permissive in /etc/selinux/config"

@@ -24,6 +24,8 @@ class Facts(BaseModel):
     hostname: str
     architecture: str
     kernel: str
+    distribution: str = ""
+    """ID and ID_LIKE from /etc/os-release."""
     machine_id: str = ""
     owner: str = ""
     """Content of `layout.OWNER`, or empty if kube-ha is not installed."""
@@ -37,6 +39,16 @@ class Facts(BaseModel):
     """Whether cloud-init is still setting up the host."""
     device_content: str | None = None
     """Types and labels of the signatures on the etcd device. None if there is no such block device."""
+    has_default_route: bool = False
+    fapolicyd_blocks: bool = False
+    resolver_file: str = ""
+    """The file from which pods get `name_servers`."""
+    name_servers: list[str] = []
+    noexec_mounts: list[str] = []
+    disabled_modules: list[str] = []
+    missing_modules: list[str] = []
+    interfaces: list[str] = []
+    """Each address with the name of its interface."""
     missing_programs: list[str] = []
     free_kib: list[str] = []
     addresses: list[str] = []

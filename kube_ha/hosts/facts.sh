@@ -7,6 +7,7 @@ echo
 echo "hostname $(uname -n)"
 echo "architecture $(uname -m)"
 echo "kernel $(uname -r)"
+echo "distribution $(sed -n 's/^ID\(_LIKE\)\?=//p' /etc/os-release 2>/dev/null | tr -d "\"'" | tr '\n' ' ')"
 echo "machine_id $(cat /etc/machine-id 2>/dev/null)"
 echo "owner $(cat /opt/kube-ha/owner 2>/dev/null)"
 echo "time $(date +%s)"
@@ -18,13 +19,49 @@ done
 for folder in /opt /var/lib; do
   df -Pk "$folder" | { read -r _; read -r _ _ _ free _; echo "free_kib $folder $free"; }
 done
-ip -o -4 address show 2>/dev/null | while read -r _ _ _ address _; do echo "addresses $address"; done
+ip -o -4 address show 2>/dev/null | while read -r _ interface _ address _; do
+  echo "addresses $address"
+  echo "interfaces ${address%/*} $interface"
+done
+if ip -o -4 route show table all 2>/dev/null | grep -q '^default '; then echo "has_default_route true"; fi
 ip -o -4 route show 2>/dev/null | while read -r range _; do echo "routes $range"; done
 ss -Hlntu 2>/dev/null | while read -r protocol _ _ _ socket _; do echo "used_ports $protocol/${socket##*:}"; done
 for path; do
   if [ -f "$path" ] || ls -A "$path" 2>/dev/null | grep -qvx 'lost+found'; then echo "used_paths $path"; fi
 done
+for folder in /opt/kube-ha /opt/cni; do
+  [ -d "$folder" ] || folder=/opt
+  point=$(df -P "$folder" 2>/dev/null | { read -r _; read -r _ _ _ _ _ point; echo "$point"; })
+  # The last mount on a folder hides the earlier mounts.
+  if grep -F " $point " /proc/self/mounts | tail -n 1 | grep -qE '[ ,]noexec[ ,]'; then echo "noexec_mounts $point"; fi
+done
+for module in overlay br_netfilter nf_conntrack nf_tables vxlan; do
+  # /sys/module lacks some modules that are built into the kernel.
+  case $module in
+    overlay) grep -qw overlay /proc/filesystems && continue ;;
+    br_netfilter) [ -e /proc/sys/net/bridge/bridge-nf-call-iptables ] && continue ;;
+    nf_conntrack) [ -e /proc/sys/net/netfilter/nf_conntrack_count ] && continue ;;
+    *) [ -d "/sys/module/$module" ] && continue ;;
+  esac
+  if modprobe --showconfig 2>/dev/null | grep -qE "^install $module +(/usr)?(/bin/)?(false|true) *$"; then
+    echo "disabled_modules $module"
+  elif ! modprobe --dry-run --quiet "$module" 2>/dev/null; then
+    # A container has no list of the built-in modules, and the last two have no other sign.
+    case $module in nf_tables | vxlan) systemd-detect-virt --quiet --container 2>/dev/null && continue ;; esac
+    echo "missing_modules $module"
+  fi
+done
+# kubeadm gives pods the name servers behind systemd-resolved.
+resolver=/etc/resolv.conf
+if systemctl is-active --quiet systemd-resolved 2>/dev/null; then resolver=/run/systemd/resolve/resolv.conf; fi
+echo "resolver_file $resolver"
+sed -n 's/^[[:space:]]*nameserver[[:space:]]\+\([^[:space:]#;]\+\).*/name_servers \1/p' "$resolver" 2>/dev/null
+echo
 if [ -d /run/systemd/system ]; then
+  if systemctl is-active --quiet fapolicyd && ! grep -qsE '^permissive *= *1' /etc/fapolicyd/fapolicyd.conf &&
+    ! grep -qs 'dir=/opt/kube-ha' /etc/fapolicyd/compiled.rules /etc/fapolicyd/fapolicyd.rules; then
+    echo "fapolicyd_blocks true"
+  fi
   echo "systemd true"
   echo "clock_synchronized $(timedatectl show --property=NTPSynchronized --value 2>/dev/null)"
   for unit in containerd crio docker k0scontroller k0sworker k3s k3s-agent kubelet rke2-agent rke2-server; do

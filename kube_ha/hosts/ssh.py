@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import tempfile
 import threading
+import time
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -20,6 +21,21 @@ SSH_FAILED: Final = 255
 CONNECT_SECONDS: Final = 60
 AS_ROOT: Final = 'PATH=$PATH:/usr/sbin:/sbin; if [ "$(id -u)" = 0 ]; then exec "$@"; fi; exec sudo -n "$@"'
 CONNECTED: Final = "kube-ha connected"
+
+LOGINS: Final = threading.BoundedSemaphore(8)
+"""Limits the concurrent logins. From 10 on, a bastion with sshd's default `MaxStartups` drops some at random."""
+DROPPED: Final = re.compile(r"MaxStartups|(kex|ssh)_exchange_identification: (read: )?Connection (closed|reset)")
+DROPPED_PAUSES: Final = (0.5, 1.5)
+"""Seconds before each new attempt after an SSH server has dropped the connection, before any authentication."""
+SUDO_FIXES: Final = {
+    "must have a tty": "sudo requires a terminal ({output}). Add `Defaults:<user> !requiretty` with visudo",
+    "sudo(-rs)?: .*(password|authentication) is required|is not (in the sudoers file|allowed to (execute|run sudo))": (
+        "the SSH user cannot run sudo without a password ({output}). Log in as root, or add"
+        " `<user> ALL=(ALL) NOPASSWD: ALL` with visudo"
+    ),
+    "sudo: (command )?not found": "sudo is not installed. Log in as root, or install sudo",
+}
+SUDO_WARNING: Final = re.compile(r"^sudo: unable to resolve host .*\n?", re.MULTILINE)
 
 OPTIONS: Final = """\
 BatchMode yes
@@ -44,6 +60,10 @@ class UnreachableError(HostError):
 
 class HostKeyError(UnreachableError):
     """The host's key is unknown or has changed."""
+
+
+class TooManyKeysError(UnreachableError):
+    """The server ended the login before SSH offered the right key. More attempts could get this address banned."""
 
 
 class Target(Stored):
@@ -98,6 +118,12 @@ def connection_error(target: Target, output: str) -> UnreachableError:
             f"{target.name}: the SSH host key of {target.destination}, or of its bastion, is unknown. Connect once with"
             " ssh and compare the fingerprint, or set the host's `hostKey`, or set kube-ha:ssh.acceptNewHostKeys"
         )
+    if "Too many authentication failures" in output:
+        return TooManyKeysError(
+            f"{target.name}: {target.destination}, or its bastion, allows fewer login attempts than ssh-agent has keys."
+            " In your SSH configuration, set `IdentitiesOnly yes` and `IdentityFile` for it, or set"
+            " kube-ha:ssh.privateKey"
+        )
     fix = (
         "Load your key into ssh-agent, and check kube-ha:ssh.user. kube-ha cannot type passwords"
         if "Permission denied" in output
@@ -105,6 +131,14 @@ def connection_error(target: Target, output: str) -> UnreachableError:
     )
     reason = "; ".join(lines[-3:]).rstrip(".") or "no response"
     return UnreachableError(f"{target.name}: `ssh {target.destination}` failed ({reason}). {fix}")
+
+
+def command_error(name: str, status: int, output: str) -> HostError:
+    output = SUDO_WARNING.sub("", output).strip()
+    for pattern, fix in SUDO_FIXES.items():
+        if re.search(pattern, output.partition("\n")[0]):
+            return HostError(f"{name}: {fix.format(output=output)}")
+    return HostError(f"{name}: {output or f'a command failed with exit code {status}'}")
 
 
 class Ssh:
@@ -124,15 +158,30 @@ class Ssh:
         (folder / "known_hosts").write_text(f"{target.name} {target.host_key}\n")
         (folder / "key").touch(mode=0o600)
         (folder / "key").write_text(f"{target.private_key.strip()}\n")
-        with (folder / "errors").open("wb") as errors:
-            command = self.command("-M", "-oClearAllForwardings=yes", remote=f"echo; echo {CONNECTED}; exec cat")
-            self._master = start(command, stderr=errors)
-        connected = await_line(self._master, CONNECTED, CONNECT_SECONDS)
+        # ssh offers the agent's keys first, and a hardened server allows only four attempts.
+        output = self._log_in("-oIdentitiesOnly=yes") if target.private_key else self._log_in()
+        if target.private_key and "Permission denied" in (output or ""):
+            output = self._log_in()  # The key may be only for the bastion.
         (folder / "key").unlink()
-        if not connected:
-            output = (folder / "errors").read_text(errors="replace")
-            self.close()
+        if output is not None:
+            self._temporary.cleanup()
             raise connection_error(target, output)
+
+    def _log_in(self, *options: str) -> str | None:
+        """Start the shared connection. Return None on success, and otherwise ssh's error output."""
+        command = self.command("-M", "-oClearAllForwardings=yes", *options, remote=f"echo; echo {CONNECTED}; exec cat")
+        pauses = iter(DROPPED_PAUSES)
+        while True:
+            with LOGINS, (self._folder / "errors").open("wb") as errors:
+                self._master = start(command, stderr=errors)
+                if await_line(self._master, CONNECTED, CONNECT_SECONDS):
+                    return None
+            stop(self._master)
+            output = (self._folder / "errors").read_text(errors="replace")
+            # A bastion that cannot reach the host also closes the connection.
+            if not DROPPED.search(output) or "open failed" in output or (pause := next(pauses, None)) is None:
+                return output
+            time.sleep(pause)
 
     def __enter__(self) -> Self:
         return self
@@ -167,13 +216,8 @@ class Ssh:
         name, output = self.target.name, result.stderr.decode(errors="replace").strip()
         if result.returncode == SSH_FAILED:
             raise connection_error(self.target, output)
-        if result.returncode != 0 and "sudo" in output.partition("\n")[0]:
-            raise HostError(
-                f"{name}: the SSH user cannot run sudo without a password ({output}). Log in as root, or add"
-                " `<user> ALL=(ALL) NOPASSWD: ALL` with visudo"
-            )
         if result.returncode != 0:
-            raise HostError(f"{name}: {output or f'a command failed with exit code {result.returncode}'}")
+            raise command_error(name, result.returncode, output)
         return result.stdout.decode(errors="replace")
 
     def script(self, text: str, *words: object) -> str:

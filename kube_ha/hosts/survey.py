@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from kube_ha.components.platform_spec import UNKNOWN
 from kube_ha.hosts import checks, facts
 from kube_ha.hosts.facts import Facts
-from kube_ha.hosts.ssh import HostError, HostKeyError, Ssh, Target, UnreachableError
+from kube_ha.hosts.ssh import HostError, HostKeyError, Ssh, Target, TooManyKeysError, UnreachableError
 from kube_ha.node.agent.base.parallel import parallel_map
 from kube_ha.settings.hosts import HostSettings
 from kube_ha.settings.stack import Settings
@@ -36,7 +36,7 @@ def survey(settings: Settings, uid: str, *, wait_seconds: float = 0) -> Survey:
     return Survey(
         facts=found,
         problems=[*errors, *checks.problems(settings, uid, found)],
-        warnings=list(checks.warnings(found)),
+        warnings=[*checks.warnings(found), *checks.running_host_warnings(settings, uid, found)],
         skipped=[host.name for host in settings.hosts if host not in known],
     )
 
@@ -52,6 +52,10 @@ def read_facts(settings: Settings, host: HostSettings, deadline: float) -> Facts
             if is_last_attempt or (has_address and not found.booting):
                 return found
         except HostError as error:
-            if is_last_attempt or isinstance(error, HostKeyError) or not isinstance(error, UnreachableError):
+            if (
+                is_last_attempt
+                or isinstance(error, HostKeyError | TooManyKeysError)
+                or not isinstance(error, UnreachableError)
+            ):
                 return error
         time.sleep(3)

@@ -14,6 +14,9 @@ GOOD = {
     "systemd": True,
     "addresses": ["127.0.0.1/8", "192.0.2.97/24"],
     "routes": ["default", "192.0.2.0/24", "10.0.0.0/8"],
+    "resolver_file": "/etc/resolv.conf",
+    "name_servers": ["192.0.2.53"],
+    "has_default_route": True,
     "free_kib": ["/opt 20000000", "/var/lib 20000000"],
     "used_ports": ["tcp/22", "udp/6443"],
 }
@@ -37,6 +40,12 @@ def test_a_fresh_server_has_no_problem():
         ({"architecture": "armv7l"}, "x86_64 or aarch64"),
         ({"kernel": "4.18.0-553.el8"}, "5.13 or newer"),
         ({"missing_programs": ["ip"]}, "apt-get install iproute2"),
+        ({"missing_programs": ["tar", "sysctl"], "distribution": "rocky rhel"}, "`dnf install procps-ng tar`"),
+        ({"missing_modules": ["br_netfilter"], "distribution": "almalinux rhel"}, "dnf install kernel-modules-extra-"),
+        ({"missing_modules": ["vxlan"], "distribution": "ubuntu debian"}, "apt-get install linux-modules-extra-"),
+        ({"disabled_modules": ["overlay"]}, "grep -rs overlay /etc/modprobe.d"),
+        ({"fapolicyd_blocks": True}, "fagenrules --load"),
+        ({"name_servers": ["192.0.2.53", "::1"]}, "own resolver ::1"),
         ({"selinux": "1"}, "setenforce 0"),
         ({"memory_kib": 2_000_000}, "needs 3500 MiB"),
         ({"clock_offset": -400}, "by 400 s"),
@@ -65,6 +74,18 @@ def test_what_the_cluster_itself_has_installed_is_no_problem():
     own = {"owner": f"{UID} a 192.0.2.97 control-plane", "device_content": "ext4 kha-0123456789ab"}
     running = {"rival_units": ["kubelet"], "used_ports": ["tcp/6443"], "routes": ["10.244.0.0/16"]}
     assert problems(UID, "/dev/sdb", **own, **running) == []
+
+
+def test_a_condition_that_refuses_a_new_host_only_warns_about_a_running_host():
+    facts = {"owner": f"{UID} a 192.0.2.97 control-plane", "name_servers": []}
+    assert problems(UID, **facts) == []
+    (warning,) = checks.running_host_warnings(settings(), UID, {"a": Facts(**{**GOOD, **facts})})
+    assert warning.startswith("a: /etc/resolv.conf has no name server")
+
+
+def test_a_route_that_covers_the_services_replaces_the_default_route():
+    assert problems(has_default_route=False) == []
+    assert "no route to the Service range" in problems(has_default_route=False, routes=["192.0.2.0/24"])[0]
 
 
 def test_clones_are_refused():

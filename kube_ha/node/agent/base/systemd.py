@@ -85,13 +85,14 @@ class Systemd:
         self._systemctl("stop", unit)
 
     def kill(self, unit: str) -> None:
-        self._systemctl("kill", "--kill-whom=main", "--signal=SIGKILL", unit)
+        # systemd 252 renamed the option to --kill-whom, and still accepts this name as an abbreviation.
+        self._systemctl("kill", "--kill-who=main", "--signal=SIGKILL", unit)
         # Stop the unit, or systemd would restart it.
         self._systemctl("stop", unit)
 
     def pause(self, unit: str, seconds: float) -> None:
         # Use a transient unit, because the agent may restart during the pause. ExecStopPost always sends SIGCONT.
-        signal = f"systemctl kill --kill-whom=main --signal={{}} {unit}"
+        signal = f"systemctl kill --kill-who=main --signal={{}} {unit}"
         command = (
             "systemd-run", "--quiet", "--wait", "--collect", f"--unit=pause-{unit}", "--property=Type=oneshot",
             f"--property=ExecStopPost={signal.format('SIGCONT')}",

@@ -1,0 +1,3 @@
+from tests.support.hosts.fixtures import site
+
+__all__ = ["site"]
