@@ -11,7 +11,7 @@ from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane.stack_versions import StackVersions
-from kube_ha.toolchain import archive, first_use, sources
+from kube_ha.toolchain import archive, cloud_artifacts, sources
 from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.platforms import Platform, host_platform
@@ -30,7 +30,9 @@ def run(engine: Engine, file: Path, architectures: Sequence[str], workstations: 
     needs = archive.Needs(
         cloud=settings.cloud,
         is_managed=is_managed,
-        architectures=[one.architecture for one in platforms] if is_local else architectures or first_use.ARCHITECTURES,
+        architectures=[one.architecture for one in platforms]
+        if is_local
+        else architectures or cloud_artifacts.ARCHITECTURES,
         workstations=platforms,
         balancer=str(settings.load_balancer.kind),
     )

@@ -11,6 +11,7 @@ from typing import Any
 from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.scenarios import SnapshotPlan
+from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.control_plane.topology import Master, Member, Topology
 from kube_ha.node.health import AGENT_PORT, LOAD_BALANCER, READINESS_PATH, grace_period_seconds, shutdown_delay_seconds
 from kube_ha.settings import program_versions
@@ -53,7 +54,7 @@ def managed(settings: Settings) -> dict[str, Any]:
 def self_managed(settings: Settings, topology: Topology) -> dict[str, Any]:
     return {
         "kubernetesVersion": settings.kubernetes_version,
-        program_versions.SAVED: program_versions.patches(program_versions.fill_in(settings, {})),
+        program_versions.SAVED: StackVersions(settings, {}).chosen(),
         "networkPlugin": str(settings.network_plugin),
         "externalEtcd": topology.external_etcd,
         "authorities": {"signing": settings.authorities.signing, "trusted": list(settings.authorities.trusted)},

@@ -36,11 +36,16 @@ class StackVersions:
             for release in dict.fromkeys((own, replace(others, containerd=own.containerd, runc=own.runc))):
                 first_use.pin(release, self.cloud, fetcher, substitutes=substitutes)
 
-    def programs(self) -> dict[str, str]:
+    def chosen(self) -> dict[str, str]:
+        """Return the versions besides Kubernetes that the settings can change."""
+        release = self.release
         # Local machines get Debian's programs from the host's mirror when their image is built.
         date = max(debian_lock.built_in_date(), self.pins.debian_snapshot)
         debian = {} if self.cloud is Cloud.LOCAL else {program_versions.DEBIAN: date}
-        return {**inventory.programs(self.release, self.cloud), **debian}
+        return {"etcd": release.etcd_version, "containerd": release.containerd, "runc": release.runc, **debian}
+
+    def programs(self) -> dict[str, str]:
+        return {**inventory.programs(self.release, self.cloud), **self.chosen()}
 
     def to_save(self) -> dict[str, Any]:
         return {program_versions.SAVED: self.programs(), **self.pins.to_save()}

@@ -99,7 +99,8 @@ def module_problems(facts: Facts, *, has_vxlan: bool) -> Iterator[str]:
 def resolver_problems(settings: Settings, host: HostSettings, facts: Facts) -> Iterator[str]:
     """Refuse name servers that make CoreDNS exit. In its pod, a loopback address is CoreDNS itself."""
     groups = (group for group in settings.workers if host.role is HostRole.WORKER and group.name == host.worker_group)
-    if not facts.resolver_file or any("resolvConf" in one.kubelet for one in (settings, *groups)):
+    kubelets = (settings.kubelet, *(group.kubelet for group in groups))
+    if not facts.resolver_file or any("resolvConf" in fields for fields in kubelets):
         return
     local = [server for server in facts.name_servers if is_local(server)]
     if local or not facts.name_servers:

@@ -11,6 +11,7 @@ from typing import Final
 from kube_ha import releases
 from kube_ha.releases import Release
 from kube_ha.toolchain import checksums, cloud_images, download, pins, published, store
+from kube_ha.toolchain.cloud_artifacts import ARCHITECTURES
 from kube_ha.toolchain.fetcher import Fetcher, RefusedError
 from kube_ha.toolchain.image.catalogue import ROLES
 from kube_ha.toolchain.install_method import InstallMethodError
@@ -18,7 +19,6 @@ from kube_ha.toolchain.platforms import Platform, host_platform
 from kube_ha.toolchain.release_tools import KUBERNETES_BINARIES, MODULES, tools_for_release
 from kube_ha.toolchain.tool import Download, Tool
 
-ARCHITECTURES: Final = ("amd64", "arm64")
 PARALLEL_REQUESTS: Final = 8
 
 
@@ -30,7 +30,8 @@ class Lookup:
     host_url: str
     attempts: tuple[Callable[[], str], ...]
     """Functions that each get and pin one checksum. A mirror may lack an architecture, so one success is enough."""
-    is_cached: bool = False
+    needs_source: bool = False
+    """Whether the program would have to be built if its publisher is unreachable."""
 
 
 def machine_tools(release: Release, *, local: bool) -> list[Tool]:
@@ -78,7 +79,7 @@ def missing_lookups(release: Release, cloud: str, fetcher: Fetcher) -> Iterator[
                 tool.version,
                 tool.official_url,
                 tuple(partial(download.expected_sha256, way, variant, fetcher) for variant in variants),
-                is_cached=store.read_receipt(replace(tool, machines=host_platform())) is not None,
+                needs_source=store.read_receipt(replace(tool, machines=host_platform())) is None,
             )
     for image in cloud_images.stack_images(release, cloud):
         if not pins.known(image, cloud_images.DIGESTS):
@@ -87,8 +88,7 @@ def missing_lookups(release: Release, cloud: str, fetcher: Fetcher) -> Iterator[
                 name, "kubernetes"
             )
             attempt = partial(cloud_images.expected_digest, image, fetcher)
-            # A binary of the same version has its own lookup, which does not need the registry.
-            yield Lookup(program, cloud_images.image_version(image), cloud_images.address(image), (attempt,), True)
+            yield Lookup(program, cloud_images.image_version(image), cloud_images.address(image), (attempt,))
 
 
 def look_up(lookup: Lookup, fetcher: Fetcher, *, substitutes: bool) -> None:
@@ -96,7 +96,7 @@ def look_up(lookup: Lookup, fetcher: Fetcher, *, substitutes: bool) -> None:
         if is_default(lookup):
             return  # The version exists. The download reports an unreachable host, and a preview may need none.
         if substitutes:
-            if not lookup.is_cached:
+            if lookup.needs_source:
                 require_source(lookup, fetcher)
             return
         try:

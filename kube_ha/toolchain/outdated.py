@@ -155,7 +155,7 @@ def main() -> int:
     The status is 1 if a package registry could not be queried, and 2 if kube-ha does not run from a git clone.
     """
     if is_installed():
-        print_error("name the stack with `kube-ha outdated --stack NAME`. Without it, the command needs a git clone")
+        print_error("`kube-ha outdated` needs --stack NAME, or kube-ha's source tree. Run it in a git clone of kube-ha")
         return 2
     upgrades: list[Upgrade] = []
     status = 0

@@ -11,6 +11,7 @@ from kube_ha.offline.pins.plan import Listing
 from kube_ha.offline.tools import go_build, go_modules
 from kube_ha.releases import Release, minor_of
 from kube_ha.toolchain import checksums, cloud_images, download, first_use, pins, versions
+from kube_ha.toolchain.cloud_artifacts import ARCHITECTURES
 from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.install_method import run
 from kube_ha.toolchain.platforms import Platform
@@ -18,7 +19,7 @@ from kube_ha.toolchain.progress import step
 from kube_ha.toolchain.release_tools import MODULES, tools_for_release
 from kube_ha.toolchain.tool import Download, GoModules, Tool
 
-WORKSTATIONS: Final = tuple(Platform(system, cpu) for system in ("linux", "darwin") for cpu in first_use.ARCHITECTURES)
+WORKSTATIONS: Final = tuple(Platform(system, cpu) for system in ("linux", "darwin") for cpu in ARCHITECTURES)
 CONTROLLER: Final = "aws-cloud-controller-manager"
 TEMPLATES: Final = {"kubernetes": "kubernetes-1.36", CONTROLLER: f"{CONTROLLER}-1.36"}
 """Go modules that the modules of a new minor version are copied from. Unlike `kubernetes`, they have no add-ons."""

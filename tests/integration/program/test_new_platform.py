@@ -17,7 +17,8 @@ ENTRY = {
 
 def test_new_platform_changes_no_shared_file_except_the_registry(tmp_path):
     shutil.copytree(ROOT / "kube_ha", tmp_path / "kube_ha", ignore=shutil.ignore_patterns("go", "*.pyc.*"))
-    (tmp_path / "tests").symlink_to(ROOT / "tests")
+    for name in ("tests", "requirements.lock"):
+        (tmp_path / name).symlink_to(ROOT / name)
     shutil.copytree(TOY / "components/toy", tmp_path / "kube_ha/components/toy")
     shutil.copy(TOY / "kube_ha/node/platforms/toy.py", tmp_path / "kube_ha/node/platforms")
     registry = tmp_path / "kube_ha/components/registry.py"

@@ -8,28 +8,42 @@ import threading
 import zipfile
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from types import SimpleNamespace
+from unittest import mock
 
 import pytest
 
 from kube_ha import releases
+from kube_ha.cli import archive as command
+from kube_ha.cli import configuration
 from kube_ha.toolchain import archive, cache, cloud_libraries, fetcher, inventory, plugins, sources, versions
 from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.on_path import UnsuitableToolError
 from kube_ha.toolchain.platforms import host_platform
-from tests.support.toolchain.publishers import PATCH, another_computer, no_libraries, provide, publishers, stack
+from tests.support.toolchain.publishers import (
+    AWS,
+    PATCH,
+    PATCHES,
+    another_computer,
+    no_libraries,
+    provide,
+    publishers,
+    stack,
+)
 from tests.support.toolchain.servers import layer
 
 __all__ = ["another_computer", "no_libraries", "publishers"]
 
-NEEDS = archive.Needs(cloud="aws", architectures=["amd64"], workstations=[host_platform()])
 KUBELET = f"dl.k8s.io/release/v{PATCH}/bin/linux/amd64/kubelet"
 
 
 def write(file):
-    with stack().selected():
-        archive.write(file, NEEDS, Fetcher())
+    """Run `kube-ha archive` for a stack that is not deployed."""
+    engine = SimpleNamespace(stack="s", resources=list)
+    with mock.patch.object(configuration, "read_namespace", lambda *_: {**AWS, **PATCHES}):
+        assert command.run(engine, file, ["amd64"], []) == 0
     return file
 
 

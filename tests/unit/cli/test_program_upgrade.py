@@ -46,7 +46,7 @@ class Stack(FakeStack):
 
     def up(self):
         self.steps.append("up")
-        self.named = program_versions.patches(self.settings())
+        self.named = self.versions().chosen()
         if self.fails:
             raise EngineError("master-1 did not become ready")
         self.before["programs"] = self.versions().programs()

@@ -3,6 +3,7 @@
 import pytest
 
 from kube_ha import releases
+from kube_ha.control_plane.declaration import declaration
 from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.releases import NEWEST, NEXT_MINOR, minor_of
 from kube_ha.settings import program_versions, resolution
@@ -82,6 +83,14 @@ def test_removing_the_versions_from_the_settings_downgrades_nothing():
     assert saved["etcd.version"] == NEWEST.etcd, "earlier releases read a minor version here"
     assert update(saved) == saved
     assert update(saved, etcd={"version": NEWEST.etcd}) == saved
+
+
+def test_the_second_update_declares_the_same_control_plane_as_the_first():
+    def declared(saved):
+        resolved = resolution.resolve(load(stack(**AWS, scenario="production")), saved, print)
+        return declaration(resolved.settings, resolved.topology)
+
+    assert declared(update()) == declared({})
 
 
 def test_a_named_patch_stays_and_an_unnamed_one_follows_kube_ha():
