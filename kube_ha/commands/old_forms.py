@@ -94,10 +94,10 @@ def from_words(words: Sequence[str]) -> list[str]:
         argument.field_info.is_positional and not any(argument is entry for entry in given)
         for argument in options.values()
     )
-    if name in IGNORE_STACK:
-        bare_words = bare_words[1:]
-    elif bare_words and "--stack" in options and not needs_word:
+    if bare_words and "--stack" in options and not needs_word:
         translated.append(f"--stack={bare_words.pop(0)}")
+    elif name in IGNORE_STACK:
+        bare_words = bare_words[1:]
     return [name, *bare_words, *translated]
 
 
