@@ -85,7 +85,7 @@ def verified_versions(resolved: resolution.Resolution, saved: Mapping[str, Any])
 
 
 def warn_about_old_packages(settings: Settings) -> None:
-    pinned = datetime.fromisoformat(max(debian_lock.built_in_date(), settings.debian_snapshot or "")).date()
+    pinned = datetime.fromisoformat(debian_lock.date_with(settings.debian_snapshot or "")).date()
     if not downloads.is_mocked() and (warning := end_of_life.check_packages(settings, pinned)):
         pulumi.warn(adapt_commands(warning))
 

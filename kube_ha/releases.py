@@ -99,6 +99,12 @@ NEWEST: Final = RELEASES[0]
 KUBERNETES: Final = {tested.minor: tested.kubernetes for tested in RELEASES}
 NEXT_MINOR: Final = f"1.{order(NEWEST.kubernetes)[1] + 1}"
 """The only untested minor version that a stack can opt in to."""
+DEFAULTS: Final = {"kubernetes": KUBERNETES, "etcd": ETCD, "containerd": CONTAINERD, "runc": RUNC}
+"""Default patch of each minor version, for each program whose version a stack can name."""
+
+
+def has_supported_minor(kubernetes: str) -> bool:
+    return minor_of(kubernetes) in (NEXT_MINOR, *KUBERNETES)
 
 
 def release(kubernetes: str, etcd: str = NEWEST_ETCD) -> Release:
@@ -124,7 +130,7 @@ def default_version(running: str) -> str:
     The result is the default patch of the same minor version, unless the cluster runs a newer patch. If kube-ha no
     longer supports that minor version, the result is the newest supported release.
     """
-    if minor_of(running) not in (NEXT_MINOR, *KUBERNETES):
+    if not has_supported_minor(running):
         return NEWEST.kubernetes
     candidates = filter(VERSION.fullmatch, (running, KUBERNETES.get(minor_of(running), "")))
     return max(candidates, key=order, default=NEWEST.kubernetes)

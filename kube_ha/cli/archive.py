@@ -6,11 +6,12 @@ from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
-from kube_ha.cli import configuration, stack_state, upgrade_versions
+from kube_ha.cli import configuration, stack_state
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane.stack_versions import StackVersions
+from kube_ha.settings import resolution
 from kube_ha.toolchain import archive, cloud_artifacts, sources
 from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.fetcher import Fetcher
@@ -36,7 +37,7 @@ def run(engine: Engine, file: Path, architectures: Sequence[str], workstations: 
         workstations=platforms,
         balancer=str(settings.load_balancer.kind),
     )
-    stack = None if is_managed else StackVersions(upgrade_versions.resolved(settings, saved), saved)
+    stack = None if is_managed else StackVersions(resolution.with_versions(settings, saved), saved)
     if stack:
         stack.verify(substitutes=False)
     try:

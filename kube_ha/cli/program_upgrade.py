@@ -1,7 +1,7 @@
 """`kube-ha upgrade` for etcd, containerd, runc and Debian's programs."""
 
-from collections.abc import Mapping, Sequence
-from contextlib import ExitStack, suppress
+from collections.abc import Mapping
+from contextlib import ExitStack
 from datetime import UTC, datetime
 from typing import Final
 
@@ -16,9 +16,8 @@ from kube_ha.cli.status.collect import Collector
 from kube_ha.cli.status.show import wait_until_settled
 from kube_ha.cli.up import up
 from kube_ha.cli.upgrade_state import DesiredVersions, is_unfinished
-from kube_ha.node.verify.results import Result
 from kube_ha.releases import minor_of
-from kube_ha.settings import etcd_version, program_versions
+from kube_ha.settings import etcd_version, program_versions, resolution
 from kube_ha.settings.kubernetes_version import CHECKS
 from kube_ha.settings.program_versions import DEBIAN, SETTINGS
 from kube_ha.settings.stack import NAMESPACE, SettingsError
@@ -78,7 +77,7 @@ def validate(engine: Engine, desired: DesiredVersions, requested: Mapping[str, s
         settings = configuration.load_with(engine, {SETTINGS[program]: value for program, value in requested.items()})
     except SettingsError as error:
         raise RefusedError(f"{options(requested)}: {error}") from None
-    settings = upgrade_versions.resolved(settings, desired.saved)
+    settings = resolution.with_versions(settings, desired.saved)
     if reason := etcd_version.version_change_error(settings.etcd.minor, desired.saved):
         raise RefusedError(f"{options(requested)}: got {reason}")
     require_same_kubernetes(engine, desired)
@@ -112,10 +111,7 @@ def is_attempted(desired: DesiredVersions, targets: Mapping[str, str]) -> bool:
 
 
 def roll_out(engine: Engine, targets: Mapping[str, str], previous: Mapping[str, str]) -> None:
-    before: Sequence[Result] = ()
-    # If the API is down, this update may be the repair.
-    with suppress(RefusedError):
-        before = upgrade_rollout.application_results(engine)
+    before = upgrade_rollout.results_before(engine)
     command = f"kube-ha upgrade --stack {engine.stack}"
     hint = f"To resume, run `{command} {options(targets)}`"
     hint += f". To roll back, run `{command} {options(previous)}`" if previous else ""

@@ -48,10 +48,7 @@ def roll_out(engine: Engine, target: str, previous: str) -> int:
         EngineError: An update failed or a machine did not become ready. The message explains how to resume or roll
             back.
     """
-    before: Sequence[Result] = ()
-    # If the API is down, this update may be the repair.
-    with suppress(RefusedError):
-        before = application_results(engine)
+    before = results_before(engine)
     set_version(engine, target)
     try:
         await_first_step(engine, DesiredVersions.from_state(engine), target)
@@ -85,6 +82,13 @@ def roll_out(engine: Engine, target: str, previous: str) -> int:
 def application_results(engine: Engine) -> Sequence[Result]:
     with verify.open_kubectl(engine) as kubectl:
         return verify.test(kubectl, verify.stack_target(engine), waits=False).results
+
+
+def results_before(engine: Engine) -> Sequence[Result]:
+    """Return the results of the application checks, or none if the API is down. The update may be the repair."""
+    with suppress(RefusedError):
+        return application_results(engine)
+    return ()
 
 
 def require_no_regression(engine: Engine, before: Sequence[Result]) -> None:

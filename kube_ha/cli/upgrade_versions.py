@@ -8,7 +8,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane import downloads
 from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.releases import minor_of, order
-from kube_ha.settings import etcd_version, kubernetes_version, program_versions
+from kube_ha.settings import kubernetes_version, program_versions, resolution
 from kube_ha.settings.stack import NAMESPACE, Settings
 from kube_ha.toolchain import published
 from kube_ha.toolchain.fetcher import Fetcher
@@ -23,16 +23,12 @@ def title(program: str) -> str:
     return TITLES.get(program, program)
 
 
-def resolved(settings: Settings, saved: Mapping[str, Any]) -> Settings:
-    """Return the settings with the versions that an update would deploy."""
-    settings = etcd_version.keep_running_version(kubernetes_version.keep_running_version(settings, saved), saved)
-    return program_versions.fill_in(settings, saved)
-
-
 def require_published(settings: Settings, saved: Mapping[str, Any]) -> None:
     """Raise `RefusedError` if a version in the settings does not exist, or its checksums cannot be read."""
     try:
-        StackVersions(resolved(settings, saved), saved).verify(substitutes=downloads.substitutes_allowed(settings))
+        StackVersions(resolution.with_versions(settings, saved), saved).verify(
+            substitutes=downloads.substitutes_allowed(settings)
+        )
     except InstallMethodError as error:
         raise RefusedError(f"{error}. Nothing was changed") from None
 
@@ -61,8 +57,7 @@ def kubernetes_choices(running: str, saved: Mapping[str, Any], versions: Sequenc
 
 def read_published() -> dict[str, list[str]]:
     """Return each program's published versions. Without internet access, return the defaults."""
-    defaults = {"kubernetes": releases.KUBERNETES, **program_versions.DEFAULTS}
-    found, fetcher = {program: list(versions.values()) for program, versions in defaults.items()}, Fetcher()
+    found, fetcher = {program: list(versions.values()) for program, versions in releases.DEFAULTS.items()}, Fetcher()
     try:
         for program, versions in found.items():
             versions.extend(published.go_versions(MODULES[program], fetcher))

@@ -40,7 +40,7 @@ class StackVersions:
         """Return the versions besides Kubernetes that the settings can change."""
         release = self.release
         # Local machines get Debian's programs from the host's mirror when their image is built.
-        date = max(debian_lock.built_in_date(), self.pins.debian_snapshot)
+        date = debian_lock.date_with(self.pins.debian_snapshot)
         debian = {} if self.cloud is Cloud.LOCAL else {program_versions.DEBIAN: date}
         return {"etcd": release.etcd_version, "containerd": release.containerd, "runc": release.runc, **debian}
 

@@ -116,4 +116,4 @@ def minor(version: str) -> tuple[int, int]:
 
 def supported_patch(running: str) -> str | None:
     """Return the Kubernetes version `running`, or None if kube-ha no longer supports its minor version."""
-    return running if releases.minor_of(running) in (releases.NEXT_MINOR, *releases.KUBERNETES) else None
+    return running if releases.has_supported_minor(running) else None

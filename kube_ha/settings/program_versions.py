@@ -29,7 +29,7 @@ SETTINGS: Final = {
     "runc": "runcVersion",
     DEBIAN: "debianSnapshot",
 }
-DEFAULTS: Final = {"etcd": releases.ETCD, "containerd": releases.CONTAINERD, "runc": releases.RUNC}
+DEFAULTS: Final = {program: patches for program, patches in releases.DEFAULTS.items() if program in SETTINGS}
 UNSAVED: Final = {"containerd": "2.4.2", "runc": "1.5.2"}
 """Versions of kube-ha 0.3.0 and earlier, which did not save them."""
 UNSAVED_ETCD: Final = {"3.7": "3.7.3", "3.6": "3.6.16"}
@@ -39,7 +39,7 @@ OPT_IN_HINT: Final = f"To use it anyway, set {NAMESPACE}:allowUntestedVersion to
 
 
 def validate_kubernetes(version: str) -> str:
-    if not releases.VERSION.fullmatch(version) or minor_of(version) not in (releases.NEXT_MINOR, *releases.KUBERNETES):
+    if not releases.VERSION.fullmatch(version) or not releases.has_supported_minor(version):
         example = releases.KUBERNETES.get(minor_of(version), releases.NEWEST.kubernetes)
         raise ValueError(f"expected a patch of {' or '.join(releases.KUBERNETES)}, such as {example}")
     return version

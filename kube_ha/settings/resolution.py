@@ -30,16 +30,19 @@ class Resolution:
     to_save: Mapping[str, Any]
 
 
+def with_versions(settings: Settings, saved: Mapping[str, Any]) -> Settings:
+    """Return the settings with the versions that an update would deploy."""
+    settings = etcd_version.keep_running_version(kubernetes_version.keep_running_version(settings, saved), saved)
+    return settings if settings.control_plane is Management.MANAGED else program_versions.fill_in(settings, saved)
+
+
 def resolve(settings: Settings, saved: Mapping[str, Any], warn: Callable[[str], object]) -> Resolution:
     """Return what an update deploys.
 
     Raises:
         ValueError: A flag or file is invalid, or the settings cannot be applied to the running control plane.
     """
-    settings = etcd_version.keep_running_version(kubernetes_version.keep_running_version(settings, saved), saved)
-    if settings.control_plane is Management.SELF_MANAGED:
-        settings = program_versions.fill_in(settings, saved)
-    settings = cluster_size.apply(settings, saved, warn)
+    settings = cluster_size.apply(with_versions(settings, saved), saved, warn)
     topology = settings.topology
     to_save = immutable.settings_to_save(settings, topology)
     immutable.validate_changes(to_save, saved)

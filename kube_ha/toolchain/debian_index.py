@@ -21,6 +21,7 @@ from kube_ha.toolchain.debian_lock import (
     REQUIRED_PRIORITY,
     STANDALONE_PURPOSE,
     Package,
+    archives,
     built_in,
     parse_index,
 )
@@ -113,11 +114,7 @@ def read(architecture: str, suite: str, fetcher: Fetcher, snapshot: str = "") ->
     is_recent = not snapshot or datetime.now(UTC) - datetime.fromisoformat(snapshot) < RECENT
     packages: list[Package] = []
     with step(f"Debian's package index for {suite} on {architecture}"):
-        for name, archive in (
-            (suite, "debian"),
-            (f"{suite}-updates", "debian"),
-            (f"{suite}-security", "debian-security"),
-        ):
+        for name, archive in archives(suite).items():
             base = (CURRENT if is_recent else SNAPSHOT).format(archive=archive, date=snapshot)
             url = f"{base}/dists/{name}/main/binary-{architecture}/Packages.xz"
             try:

@@ -76,10 +76,14 @@ the usrmerge converter and all of Perl as dependencies.
 HEAD: Final = "# As Debian had them at "
 
 
+def archives(suite: str) -> dict[str, str]:
+    """Return the archive that has each part of a Debian release: the release, its updates and its security fixes."""
+    return {suite: "debian", f"{suite}-updates": "debian", f"{suite}-security": "debian-security"}
+
+
 def sources(suite: str) -> str:
     """Return a sources.list for a Debian release, with its updates and security fixes."""
-    archives = {suite: "debian", f"{suite}-updates": "debian", f"{suite}-security": "debian-security"}
-    return "".join(f"deb https://deb.debian.org/{archive} {name} main\n" for name, archive in archives.items())
+    return "".join(f"deb https://deb.debian.org/{archive} {name} main\n" for name, archive in archives(suite).items())
 
 
 SOURCES: Final = sources(SUITE)
@@ -145,6 +149,11 @@ def file_date(file: Path) -> str:
 def built_in_date() -> str:
     """Return the time of the newest lock file. Only a later snapshot changes any package."""
     return max(file_date(file) for file in FOLDER.glob("*64"))
+
+
+def date_with(snapshot: str) -> str:
+    """Return the time of the packages that a stack with this snapshot gets. The snapshot may be empty."""
+    return max(built_in_date(), snapshot)
 
 
 def date(architecture: str, suite: str = SUITE) -> str:

@@ -128,13 +128,7 @@ def require_source(lookup: Lookup, fetcher: Fetcher) -> None:
 
 
 def is_default(lookup: Lookup) -> bool:
-    defaults = {
-        "kubernetes": releases.KUBERNETES,
-        "etcd": releases.ETCD,
-        "containerd": releases.CONTAINERD,
-        "runc": releases.RUNC,
-    }
-    return lookup.program not in defaults or lookup.version in defaults[lookup.program].values()
+    return lookup.program not in releases.DEFAULTS or lookup.version in releases.DEFAULTS[lookup.program].values()
 
 
 def describe(lookup: Lookup) -> str:

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Final
 
 from kube_ha import releases
-from kube_ha.cli import configuration, upgrade_versions
+from kube_ha.cli import configuration
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.outdated import report as reports
 from kube_ha.cli.outdated.report import NEWER_KUBE_HA, Behind, Report
@@ -14,7 +14,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.upgrade_state import DesiredVersions
 from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.releases import minor_of, order
-from kube_ha.settings import program_versions
+from kube_ha.settings import program_versions, resolution
 from kube_ha.settings.program_versions import DEBIAN
 from kube_ha.toolchain import cloud_artifacts, debian_index, debian_lock, inventory, pins, published
 from kube_ha.toolchain.fetcher import Fetcher
@@ -34,9 +34,7 @@ def run(engine: Engine, *, as_json: bool = False) -> int:
             f"the cloud chooses the patches of stack {engine.stack}. To see its next minor version, run `kube-ha"
             f" upgrade --stack {engine.stack}`"
         )
-    planned = StackVersions(
-        upgrade_versions.resolved(configuration.load_settings(engine), desired.saved), desired.saved
-    )
+    planned = StackVersions(resolution.with_versions(configuration.load_settings(engine), desired.saved), desired.saved)
     report = look(engine.stack, planned, desired.saved, Fetcher())
     is_complete = report.not_checked.keys() <= set(inventory.UNLISTED)
     # A look that failed must not hide the fixes that an earlier look found.

@@ -5,7 +5,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.releases import ETCD, NEWEST, NEXT_MINOR, RELEASES
+from kube_ha.releases import ETCD, NEWEST, NEXT_MINOR, RELEASES, minor_of
 
 DATA: Final = Path(__file__).parent / "data"
 
@@ -16,7 +16,7 @@ MINOR_VERSIONS: Final = {"Kubernetes": tuple(release.minor for release in RELEAS
 
 
 def minor(version: str) -> str:
-    return ".".join(version.split(".")[:2])
+    return minor_of(version)
 
 
 def tested_minor(version: str) -> str:
