@@ -115,7 +115,9 @@ RULES: Final[Mapping[str, Rule]] = {
     **rule("nodes.diskGb", ROLL, "On AKS it is refused in the development scenario.", AKS=NEW_POOL + REFUSED),
     **rule("nodes.perZone", IN_PLACE),
     **rule("workers[N].name workers[N].gpu.type workers[N].gpu.count", NEW_POOL, hosts=ROLL),
-    **rule(within("workers[N]", "types zones spot diskGb"), NEW_POOL, aws=ROLL),
+    **rule(within("workers[N]", "types zones diskGb"), NEW_POOL, aws=ROLL),
+    # An instance refresh skips the instances that have the group's launch template and types.
+    **rule("workers[N].spot", NEW_POOL, "On AWS it affects only new instances.", aws=IN_PLACE),
     **rule(within("workers[N]", "count min max"), IN_PLACE),
     **rule(within("workers[N]", "labels taints"), IN_PLACE, aws=ROLL, hosts=ROLL),
     **rule("workers[N].securityGroupIds", ROLL),

@@ -28,7 +28,7 @@ DISPOSABLE = {
 ROLLS = re.compile(
     r"LaunchTemplate (?!tags)|NodeGroup version|ManagedCluster kubernetesVersion|Cluster minMasterVersion"
     r"|NodePool nodeConfig\.(machineType|disk|resourceLabels)"
-    r"|Group (mixedInstancesPolicy|vpcZoneIdentifiers)"
+    r"|Group (mixedInstancesPolicy\.launchTemplate|vpcZoneIdentifiers)"
 )
 """Changes for which the cloud, or kube-ha's agent, replaces machines one at a time."""
 CLOUD_REJECTS = re.compile(
