@@ -104,6 +104,11 @@ def digest(content):
     return f"sha256:{hashlib.sha256(content).hexdigest()}"
 
 
+def compressed(content):
+    """Compress quickly and without a timestamp, so that images share their equal layers."""
+    return gzip.compress(content, 1, mtime=0)
+
+
 class DockerRegistry:
     def __init__(self, url, storage):
         self.url, self.storage = url, storage
@@ -113,7 +118,7 @@ class DockerRegistry:
         with urllib.request.urlopen(request) as answer:  # noqa: S310
             return answer.headers
 
-    def push(self, repository, tag, layers_by_architecture):
+    def push(self, repository, tag, layers_by_architecture, process=None):
         """Push an index with Docker's media types and compressed layers; return the sha256 of the index."""
         base = f"{self.url}/v2/{repository}"
 
@@ -132,25 +137,26 @@ class DockerRegistry:
         for architecture, layers in layers_by_architecture.items():
             platform = {"os": "linux", "architecture": architecture}
             config = {**platform, "rootfs": {"type": "layers", "diff_ids": [digest(data) for data in layers]}}
+            config["config"] = process or {}
             described = manifest(
                 f"{DOCKER_MANIFEST}.v2+json",
                 config=blob(json.dumps(config).encode(), "application/vnd.docker.container.image.v1+json"),
-                layers=[
-                    blob(gzip.compress(data), "application/vnd.docker.image.rootfs.diff.tar.gzip") for data in layers
-                ],
+                layers=[blob(compressed(data), "application/vnd.docker.image.rootfs.diff.tar.gzip") for data in layers],
             )
             entries.append({**described, "platform": platform})
         return manifest(f"{DOCKER_MANIFEST}.list.v2+json", tag, manifests=entries)["digest"].removeprefix("sha256:")
 
 
 @contextmanager
-def docker_registry(folder):
+def docker_registry(folder, upstream=None):
+    """Yield an empty registry, or a pull-through cache of the registry at the URL `upstream`."""
     program = Installer().install(versions.tool("docker-registry")).binaries["docker-registry"]
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
     storage = {"filesystem": {"rootdirectory": str(folder / "storage")}}
     config = folder / "config.yml"
-    config.write_text(json.dumps({"version": "0.1", "storage": storage, "http": {"addr": f"127.0.0.1:{port}"}}))
+    settings = {"version": "0.1", "storage": storage, "http": {"addr": f"127.0.0.1:{port}"}}
+    config.write_text(json.dumps(settings | ({"proxy": {"remoteurl": upstream}} if upstream else {})))
 
     def listens():
         with socket.socket() as probe:

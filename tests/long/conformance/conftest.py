@@ -1,0 +1,3 @@
+from tests.support.conformance.suite import suite
+
+__all__ = ["suite"]
