@@ -64,6 +64,8 @@ PYTEST  := $(PY) -m pytest $(if $(CI),--durations=15 --durations-min=5) $(PYTEST
 INSTALL := $(PY) -m kube_ha.cli.toolchain tools --quiet
 LONG    := $(notdir $(patsubst %/__init__.py,%,$(wildcard tests/long/*/__init__.py)))
 GROUP   ?= $(LONG)
+# `resizing` is a released name.
+FOLDERS := $(patsubst resizing,membership,$(GROUP))
 # Programs that only tests run.
 TEST_TOOLS := aws-cloud-controller-manager docker-registry nginx promtool pulumi-language-yaml
 
@@ -86,9 +88,9 @@ test-e2e: $(DEVELOP) ## one production stack on machines, through five faults (r
 	@$(WITH) $(PYTEST) tests/e2e
 
 test-long: $(DEVELOP) ## long tests; GROUP="failover upgrade" selects folders of tests/long (root)
-	@$(if $(filter-out $(LONG),$(GROUP)),$(error GROUP=$(filter-out $(LONG),$(GROUP)): no such group; accepted: $(LONG)))
+	@$(if $(filter-out $(LONG),$(FOLDERS)),$(error GROUP=$(filter-out $(LONG),$(FOLDERS)): no such group; accepted: $(LONG)))
 	@$(PY) -m kube_ha.cli.toolchain ready local && $(INSTALL) && $(INSTALL) $(TEST_TOOLS)
-	@$(WITH) failed=; for group in $(GROUP); do $(PYTEST) tests/long/$$group || failed="$$failed $$group"; done; \
+	@$(WITH) failed=; for group in $(FOLDERS); do $(PYTEST) tests/long/$$group || failed="$$failed $$group"; done; \
 		test -z "$$failed" || { echo "failed groups:$$failed" >&2; exit 1; }
 
 # Released names.

@@ -1,5 +1,6 @@
 """Put an earlier release into a clone, and later the working tree, as `git checkout` would."""
 
+import json
 import shutil
 import subprocess
 import tempfile
@@ -10,11 +11,16 @@ import pytest
 
 from kube_ha.bench.checkout import copy_cache
 from kube_ha.toolchain import cache
+from tests.support.machines import clone as clones
 from tests.support.machines.clone import NOT_CLONED, REPOSITORY
+from tests.support.machines.roles import Role
+from tests.support.machines.stack import Stack
 
-PREVIOUS = "41d7be7a"
-"""Commit of release 0.3.0."""
+COMMITS = {"0.1.0": "64b13f2", "0.2.0": "da19e69", "0.3.0": "41d7be7a"}
+PREVIOUS = COMMITS["0.3.0"]
 KEPT = (".state", ".venv", "stacks")
+BUILD_SECONDS = 3000
+"""Timeout for a release's first `up`, which may build its programs from source."""
 
 
 @contextmanager
@@ -25,7 +31,51 @@ def own_cache():
         copy_cache(shared, Path(folder, shared.name))
         patch.setenv("UV_CACHE_DIR", str(shared.parent / "uv"))
         patch.setenv("XDG_CACHE_HOME", folder)
-        yield
+        try:
+            yield
+        finally:
+            # Keep the programs that a release has installed. Their folders are named for their versions.
+            for tool in cache.root().glob("tools/[!.]*"):
+                if not tool.name.startswith("pulumi") and not (kept := shared / "tools" / tool.name).exists():
+                    tool.rename(kept)
+
+
+@contextmanager
+def running(clone, declaration, commit):
+    """Yield a local stack that a release has created, in a clone next to `clone`."""
+    own = clone.with_name(commit)
+    clones.make(own)
+    clones.declare(own, declaration)
+    stack = Stack(declaration, own)
+    with own_cache():
+        check_out(own, commit)
+        try:
+            stack.make("up", timeout=BUILD_SECONDS)
+            yield stack
+        finally:
+            stack.down()
+
+
+def create_data(cluster):
+    """Create an encrypted object and an object of a custom type, and return a token that the cluster has signed."""
+    cluster.kubectl("create", "secret", "generic", "kept", "--from-literal=word=open")
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    definition = {
+        "group": "example.com", "scope": "Namespaced", "names": {"kind": "Order", "plural": "orders"},
+        "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}],
+    }  # fmt: skip
+    kind = {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition"}
+    cluster.apply({**kind, "metadata": {"name": "orders.example.com"}, "spec": definition})
+    cluster.kubectl("wait", "--for=condition=Established", "crd/orders.example.com")
+    cluster.apply({"apiVersion": "example.com/v1", "kind": "Order", "metadata": {"name": "kept"}, "data": {"items": 3}})
+    return cluster.kubectl("create", "token", "default", "--duration=24h").strip()
+
+
+def assert_data(cluster, token, prefix=()):
+    """Assert that the objects of `create_data` exist, and that its token still authenticates."""
+    listed = json.loads(cluster.kubectl("get", "secret/kept", "order/kept", "--output=json"))["items"]
+    assert [item["data"] for item in listed] == [{"word": "b3Blbg=="}, {"items": 3}]
+    assert Role(cluster, {"token": token}, prefix).refusal("auth", "whoami") == ""
 
 
 def check_out(clone, commit=None):

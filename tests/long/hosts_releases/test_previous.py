@@ -1,4 +1,7 @@
-"""The threat model on your own servers. Each attempt succeeds on the previous release, and fails after the update."""
+"""Three of your own servers and a worker are updated from the previous release under load, and go back.
+
+Each attempt of the threat model succeeds on the previous release, and fails after the update. The tests run in order.
+"""
 
 import shlex
 from contextlib import suppress
@@ -11,13 +14,14 @@ from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.hosts.layout import WORKER_OBJECTS
 from kube_ha.node.hosts.release import JOIN_TOKEN_KEY
 from tests.support import releases
-from tests.support.hosts import application
+from tests.support.hosts import application, clients
 from tests.support.hosts.fixtures import add_three
 from tests.support.hosts.site import PREFIX, VIRTUAL
 from tests.support.machines.roles import Role
 
 pytestmark = pytest.mark.timeout(2400)
 
+ON_SITE = ("ip", "netns", "exec", PREFIX)
 NOBODY = "setpriv --reuid=65534 --regid=65534 --clear-groups"
 SEND = """
 import contextlib, socket, sys
@@ -54,6 +58,23 @@ def released(cluster):
         application.deploy(cluster)
         application.assert_connected(cluster)
         yield cluster
+
+
+@pytest.fixture(scope="module")
+def token(released):
+    return releases.create_data(released)
+
+
+def switch(cluster, token, commit=None):
+    """Check out a release or the working tree, and update the hosts while a client writes."""
+    before = {name: cluster[name].shell("readlink /opt/kube-ha/current") for name in "abcw"}
+    releases.check_out(cluster.clone, commit)
+    with clients.writing(cluster):
+        cluster.up()
+    assert all(cluster[name].shell("readlink /opt/kube-ha/current") != old for name, old in before.items())
+    assert cluster.nodes() == dict.fromkeys("abcw", "Ready")
+    releases.assert_data(cluster, token, ON_SITE)
+    application.assert_connected(cluster)
 
 
 def arrives(target, send):
@@ -96,7 +117,7 @@ def a_user_lists_the_volumes(cluster):
 
 def the_token_takes_another_name(cluster):
     token = cluster["w"].shell(f"cat {WORKER_OBJECTS}/{JOIN_TOKEN_KEY}")
-    role = Role(cluster, {"token": token}, ("ip", "netns", "exec", PREFIX))
+    role = Role(cluster, {"token": token}, ON_SITE)
     return role.gets_certificate(lambda: cluster["a"].shell("journalctl -u 'kube-ha-*' -n 300"), "a")
 
 
@@ -116,11 +137,8 @@ def test_the_previous_release_allows_every_attempt(released):
     assert [name for name, succeeded in attempts(released, released["a"]).items() if not succeeded] == []
 
 
-def test_the_update_keeps_applications_working(released):
-    releases.check_out(released.clone)
-    released.up()
-    assert released.nodes() == dict.fromkeys("abcw", "Ready")
-    application.assert_connected(released)
+def test_the_update_keeps_the_data_and_the_applications(released, token):
+    switch(released, token)
     released.cli("verify")
 
 
@@ -143,3 +161,7 @@ def test_a_user_cannot_read_keys_and_a_worker_cannot_read_the_store(released):
     for port, path in ((2389, "version"), (2391, "time")):
         with pytest.raises(CommandError, match=r"curl: \((35|55|56|16)\)"):
             released["w"].shell(f"curl -sSk --max-time 10 https://{released['a'].address}:{port}/{path}")
+
+
+def test_the_previous_release_takes_the_cluster_back(released, token):
+    switch(released, token, releases.PREVIOUS)
