@@ -6,7 +6,7 @@ from typing import Final
 from kube_ha.node.balancers.haproxy import CONFIGURATION as HAPROXY_CONFIGURATION
 from kube_ha.node.balancers.haproxy import UNIT as HAPROXY_UNIT
 from kube_ha.node.balancers.haproxy import unit
-from kube_ha.node.base.machine import Balancing, Machine
+from kube_ha.node.base.machine import Balancing, Machine, Role
 from kube_ha.node.base.timeouts import VRRP_ADVERTISEMENT_SECONDS
 
 UNIT: Final = "kube-ha-address.service"
@@ -49,6 +49,19 @@ intervals plus the skew time.
 If the other load balancer stops earlier, no machine holds the virtual IP for 0.7 s (measured).
 """
 
+REFRESH_SECONDS: Final = 60
+"""Interval at which a load balancer machine announces the virtual IP again.
+
+It is long, because a machine that was cut off keeps the address for up to 0.7 s after its return. An announcement in
+that time would draw the clients to it.
+"""
+HOST_REFRESH_SECONDS: Final = 3
+"""The same interval on the user's own servers.
+
+A removed host that returns takes the address until it notices its removal, and routers then keep its MAC address. A
+short interval is safe there, because a host that is cut off releases the address.
+"""
+
 STANDS_BY: Final = "balancer_stands_by"
 """Name of the agent metric that is 1 once this load balancer can take over the virtual IP. The common metric prefix is
 omitted.
@@ -72,12 +85,10 @@ def render(machine: Machine) -> str:
 global_defs {{
   router_id {machine.name}
   vrrp_version 3
-  # Routers must learn of a move at once, and again in case the first announcement was lost. The refresh is for what
-  # nobody foresaw, and rare: a balancer that was cut off hears of the other up to 0.7 s after its return (ARP asks
-  # once a second), and drew clients to itself when a refresh every 5 s fell into that time (measured).
+  # Routers must learn of a move at once, and again in case the first announcement was lost.
   vrrp_garp_master_repeat 3
   vrrp_garp_master_delay 1
-  vrrp_garp_master_refresh 60
+  vrrp_garp_master_refresh {REFRESH_SECONDS if machine.role is Role.BALANCER else HOST_REFRESH_SECONDS}
   # After a silent cut both have the address. The one that gives it up tells the other, which announces itself anew:
   # without, routers that know the wrong one keep it (measured: the address was dead for 1.8 to 2.8 s).
   vrrp_higher_prio_send_advert true

@@ -152,3 +152,9 @@ def test_every_proxy_reports_its_state_to_keepalived_like_haproxy(balancer: Mach
     assert len(state_lines) == 2
     for unit in (nginx.service(), envoy.service(balancer)):
         assert [line for line in unit.splitlines() if keepalived.STATE in line] == state_lines
+
+
+def test_only_the_users_own_servers_announce_the_address_often():
+    balancer = document(Role.BALANCER, BALANCERS[0])
+    texts = map(keepalived.render, (balancer, balancer.model_copy(update={"role": Role.MASTER})))
+    assert [options(text, "vrrp_garp_master_refresh")[0][1] for text in texts] == ["60", "3"]
