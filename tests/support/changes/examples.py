@@ -65,7 +65,7 @@ def common(settings):
     cloud, zones = settings.cloud, list(settings.used_zones)
     spare = [zone for zone in REGIONS[cloud][settings.region] if zone not in zones][:1]
     group = {"workers": [{"name": "general"}]}
-    managed_aws = {"cloud": "aws", "region": "eu-west-1", "controlPlane": "managed"}
+    managed_aws = {"cloud": "aws", "region": "eu-west-1", "controlPlane": "managed", "podSecurity": None}
     other_cloud = managed_aws if cloud is not Cloud.AWS else {**managed_aws, "cloud": "gcp", "region": "europe-west1"}
     other_kind = "self-managed" if settings.control_plane == "managed" else "managed"
     existing = NETWORKS[cloud]
@@ -87,7 +87,7 @@ def common(settings):
         **top(region=OTHER_REGIONS[cloud], allowSubstitutes=True, deletionProtection=False),
         "tags": [(group, {**group, "tags": {"team": "shop"}})],
         "cloud": [({}, other_cloud)],
-        "controlPlane": [({}, {"controlPlane": other_kind})] * (cloud is Cloud.AWS),
+        "controlPlane": [({}, {"controlPlane": other_kind, "podSecurity": None})] * (cloud is Cloud.AWS),
         "scenario": [({}, {"scenario": str(other)}) for other in Scenario if other is not settings.scenario],
         "zones": zone_changes,
         **each("monitoring", {}, emails=["oncall@example.com"]),

@@ -124,7 +124,9 @@ def artifacts_of_release(*_, **__):
 
 
 def config_with(stack, changes):
-    return as_engine_config({**config_of(stack), **{f"kube-ha:{name}": value for name, value in changes.items()}})
+    """Return the stack's configuration with these changes. None removes a setting."""
+    config = {**config_of(stack), **{f"kube-ha:{name}": value for name, value in changes.items()}}
+    return as_engine_config({name: value for name, value in config.items() if value is not None})
 
 
 def update(stack, changes=None, after=None, answers=None):
