@@ -12,6 +12,7 @@ import pytest
 from kube_ha.bench.checkout import copy_cache
 from kube_ha.toolchain import cache
 from tests.support.machines import clone as clones
+from tests.support.machines import configuring
 from tests.support.machines.clone import NOT_CLONED, REPOSITORY
 from tests.support.machines.roles import Role
 from tests.support.machines.stack import Stack
@@ -47,6 +48,9 @@ def running(clone, declaration, commit):
     clones.make(own)
     clones.declare(own, declaration)
     stack = Stack(declaration, own)
+    if not declaration.workers:
+        # 0.1.0 has no such setting.
+        configuring.edit(stack, workers=None)
     with own_cache():
         check_out(own, commit)
         try:
