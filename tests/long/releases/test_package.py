@@ -27,7 +27,7 @@ def test_the_installed_package_creates_verifies_and_destroys_a_cluster(clone, tm
 
     git = ("git", f"--git-dir={repository}", f"--work-tree={clone}", "-c", "user.name=test", "-c", "user.email=a@test")
     run("git", "init", "--bare", repository)
-    run(*git, "add", "--all", ":!.venv")
+    run(*git, "add", "--all")
     run(*git, "commit", "--message=release")
     url = f"git+file://{repository}"
     run(sys.executable, "-m", "venv", ".venv")
