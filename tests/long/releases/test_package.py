@@ -29,7 +29,8 @@ def test_the_installed_package_creates_verifies_and_destroys_a_cluster(clone, tm
     run("git", "init", "--bare", repository)
     run(*git, "add", "--all")
     run(*git, "commit", "--message=release")
-    url = f"git+file://{repository}"
+    # The pip of Debian 12 refuses a URL without a host.
+    url = f"git+file://localhost{repository}"
     run(sys.executable, "-m", "venv", ".venv")
     run("pip", "install", f"kube-ha @ {url}", f"kube-ha-offline @ {url}#subdirectory={SUBDIRECTORY}")
     assert run("kube-ha", "--version").split() == ["kube-ha", __version__]
