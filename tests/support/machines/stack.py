@@ -46,6 +46,8 @@ class Stack:
     clone: Path
     ups: list[CommandResult] = field(default_factory=list)
     """The result of each `make up`, in order."""
+    joined_by_hand: set[str] = field(default_factory=set)
+    """Workers outside groups, which do not report their readiness to the local cloud."""
 
     @property
     def name(self) -> str:
@@ -132,9 +134,8 @@ class Stack:
 
     def problems(self) -> list[str]:
         """Return the machines that are not ready, and the other problems that prevent full redundancy."""
-        unready = [
-            f"{view.machine}: {view.phase} {view.message}" for view in self.machines().values() if not view.ready
-        ]
+        reporting = (view for name, view in self.machines().items() if name not in self.joined_by_hand)
+        unready = [f"{view.machine}: {view.phase} {view.message}" for view in reporting if not view.ready]
         return [*unready, *self.cluster.redundancy_problems()]
 
     def wait_for_redundancy(self, seconds: float = REDUNDANCY_SECONDS) -> None:

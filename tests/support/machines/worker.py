@@ -19,9 +19,11 @@ def joined(stack: Stack, user_data: str) -> Iterator[str]:
     client, identity = Client(), f"{stack.name}-{NAME}"
     owner = {"stack": stack.name, "urn": f"urn:pulumi:{stack.name}::kube-ha::local:index:MachineGroup::{NAME}"}
     client.put(identity, {"kind": "MachineGroup", "owner": owner, "spec": group(stack, user_data)})
+    stack.joined_by_hand.add(NAME)
     try:
         yield NAME
     finally:
+        stack.joined_by_hand.remove(NAME)
         client.remove(identity)
         stack.kubectl("delete", "node", NAME, "--ignore-not-found")
 
