@@ -97,6 +97,7 @@ def test_the_level_rises_in_place_after_a_preview_of_its_effect_and_falls_again(
 
 
 def test_the_previous_release_takes_the_cluster_back(stack, token):
+    """The previous release replaces the worker, so a new machine must be able to join."""
     switch(stack, releases.PREVIOUS)
     await_ready(stack)
     releases.assert_data(stack, token)

@@ -1,6 +1,7 @@
 """The approval of joining workers, and the protection of the control plane's ports, in a real API server."""
 
 import json
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from unittest.mock import Mock
 
@@ -39,6 +40,13 @@ def test_installing_the_add_ons_never_creates_kubeadms_approval(context, private
     assert private_api.kubectl.get(*BINDING) is None
     assert private_api.kubectl.get("clusterrolebinding", "kubeadm:node-autoapprove-certificate-rotation")
     assert private_api.kubectl.get("configmap", "cluster-info", "--namespace=kube-public")["data"]["kubeconfig"]
+
+
+def test_an_outdated_agent_leaves_kubeadms_approval_for_an_earlier_release(context, private_api):
+    run_phase(context, private_api, "bootstrap-token")
+    context.instance = replace(context.instance, desired_template="of an earlier release")
+    JoiningWorkers().look(context)
+    assert private_api.kubectl.get(*BINDING)
 
 
 def test_the_agent_removes_kubeadms_approval_and_approves_only_an_expected_machine(context, private_api):
