@@ -7,6 +7,7 @@ import pytest
 
 from kube_ha.node.platforms.local import MACHINE_API
 from kube_ha.node.workers.specification import CERTIFICATE
+from kube_ha.releases import NEWEST
 from tests.support import releases
 from tests.support.machines import clone as clones
 from tests.support.machines import configuring, pods, upgrading, worker
@@ -16,6 +17,7 @@ from tests.support.machines.stack import eventually
 pytestmark = pytest.mark.timeout(3600)
 
 WORKER, MASTERS = "worker-general-1", ("master-1", "master-2", "master-3")
+CTR = ("/opt/kube-ha/bin/ctr", "--namespace=k8s.io")
 
 
 @pytest.fixture(scope="module")
@@ -60,6 +62,10 @@ def test_the_update_keeps_the_data_and_the_workers_and_closes_a_gap(stack, token
     with worker.joined(stack, worker.printed_user_data(stack)):
         await_ready(stack, worker.NAME)
         assert token_takes_the_control_planes_name(stack)
+        # A worker outside the groups would pull the next kube-proxy, but the tests have no registry.
+        installed = stack.kubectl("get", "daemonset/kube-proxy", "--namespace=kube-system", "-o=jsonpath={..image}")
+        following = f"{installed.rpartition(':')[0]}:v{NEWEST.kubernetes}"
+        stack.injector.run(worker.NAME, *CTR, "images", "tag", "--force", installed, following)
         switch(stack)
         await_ready(stack, worker.NAME)
         releases.assert_data(stack, token)
