@@ -1,5 +1,7 @@
 """Example changes of each setting, as pairs of settings before and after. A scenario that lacks it has none."""
 
+from datetime import UTC, datetime
+
 import yaml
 
 from kube_ha.platforms.registry import REGIONS, Cloud
@@ -194,7 +196,7 @@ def self_managed(settings, folder):
             allowUntestedVersion=True,
             containerdVersion="2.4.1",
             runcVersion="1.5.1",
-            debianSnapshot="20260101T000000Z",
+            debianSnapshot=f"{datetime.now(UTC):%Y%m%dT%H%M%SZ}",
             masters=3 if is_development else 5,
             expectedNodes=200,
             featureGates={"MutatingAdmissionPolicy": True},

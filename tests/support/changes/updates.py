@@ -12,6 +12,8 @@ from kube_ha import program
 from kube_ha.components import base
 from kube_ha.settings.state import saved_settings
 from kube_ha.testing.aws import instance_type
+from kube_ha.toolchain.debian import debian_lock
+from kube_ha.toolchain.downloads import pins
 from kube_ha.toolchain.machines import cloud_artifacts
 from kube_ha.toolchain.tools import versions
 from tests.support.aws.existing_network import AwsWithExistingVpc
@@ -118,8 +120,9 @@ class Update:
 
 
 def artifacts_of_release(*_, **__):
-    """Return fake files that differ between versions of etcd, as the real files do."""
-    checksum = sha256(versions.tool("etcd").version.encode()).hexdigest()
+    """Return fake files that differ between versions of the programs and of Debian, as the real files do."""
+    programs = [versions.tool(name).version for name in ("etcd", "containerd", "runc")]
+    checksum = sha256(f"{programs} {debian_lock.date_with(pins.selected().debian_snapshot)}".encode()).hexdigest()
     return (*(replace(file, sha256=checksum) if file.name == "etcd" else file for file in ARTIFACTS), LIBRARIES)
 
 
