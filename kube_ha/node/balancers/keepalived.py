@@ -56,7 +56,7 @@ It is long, because a machine that was cut off keeps the address for up to 0.7 s
 that time would draw the clients to it.
 """
 HOST_REFRESH_SECONDS: Final = 3
-"""The same interval on the user's own servers.
+"""Interval at which one of the user's own servers announces the virtual IP again.
 
 A removed host that returns takes the address until it notices its removal, and routers then keep its MAC address. A
 short interval is safe there, because a host that is cut off releases the address.
