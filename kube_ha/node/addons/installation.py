@@ -105,7 +105,7 @@ def should_install(context: Context, kubectl: Kubectl, expected_fingerprint: str
     installed = (marker or {}).get("data", {})
     if installed.get("fingerprint") == expected_fingerprint:
         return False
-    if marker is not None and context.instance.template != context.instance.desired_template:
+    if marker is not None and context.instance.is_outdated:
         # A node that is about to be replaced must not revert the add-ons that newer nodes installed.
         return False
     versions = nodes.versions(kubectl.items("nodes", f"--selector={nodes.CONTROL_PLANE}"))

@@ -43,7 +43,7 @@ class InstalledObjects(PeriodicStep):
             wanted = [admin_role_binding(), *of_kubeadm(context, kubectl)]
             damaged = find_damaged(kubectl, wanted)
             # A machine with an outdated template must not recreate an add-on that the new template removes.
-            if context.instance.template == context.instance.desired_template:
+            if not context.instance.is_outdated:
                 required, optional = of_kube_ha(context)
                 wanted += [*required, *optional]
                 damaged += [*find_damaged(kubectl, required), *self._damaged_optional(context, kubectl, optional)]

@@ -56,6 +56,10 @@ class Instance:
     provider_id: str = ""
     """The Node's provider ID, if the cloud has a cloud controller manager."""
 
+    @property
+    def is_outdated(self) -> bool:
+        return self.template != self.desired_template
+
 
 @dataclass(frozen=True)
 class KnownMachine:

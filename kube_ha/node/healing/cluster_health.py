@@ -224,6 +224,5 @@ def recreate_deleted(context: Context, kubectl: Kubectl, current_problems: Mappi
         wanted += installed_objects.of_kubeadm(context, kubectl, phases)
     installed_objects.restore(context, kubectl, installed_objects.find_damaged(kubectl, wanted), wanted)
     # A machine with an outdated template must not recreate an add-on that the new template removes.
-    up_to_date = context.instance.template == context.instance.desired_template
-    if up_to_date and (message := metrics.reconcile(context.machine, kubectl)):
+    if not context.instance.is_outdated and (message := metrics.reconcile(context.machine, kubectl)):
         context.log(ClusterHealth.name, message)

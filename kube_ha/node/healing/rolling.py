@@ -107,7 +107,7 @@ class Rolling:
 
     def _reason(self) -> str | None:
         instance = self._context.instance
-        return TEMPLATE_CHANGED if instance.template != instance.desired_template else self._context.replacement_reason
+        return TEMPLATE_CHANGED if instance.is_outdated else self._context.replacement_reason
 
     def _register(self) -> None:
         """Register this machine's address in the object store, so that other agents can check its status."""

@@ -254,7 +254,7 @@ def cordon_marker(context: Context) -> Path:
 
 def must_drain(context: Context) -> bool:
     instance = context.instance
-    if instance.template == instance.desired_template:
+    if not instance.is_outdated:
         return True
     following = Release.read(layout.RELEASES / instance.desired_template).machine or context.machine
     return len({machine.kubernetes.version.split(".")[1] for machine in (context.machine, following)}) > 1

@@ -31,8 +31,7 @@ class JoiningWorkers(PeriodicStep):
             kubectl = local_kubectl(context)
             # Clusters and snapshots of earlier releases have this binding. An outdated node leaves it, because the
             # update may go back to such a release, which creates the binding only once and needs it for its workers.
-            is_current = context.instance.template == context.instance.desired_template
-            if is_current and kubectl.read(api_path(AUTO_APPROVAL), **CACHED):
+            if not context.instance.is_outdated and kubectl.read(api_path(AUTO_APPROVAL), **CACHED):
                 kubectl.delete([AUTO_APPROVAL])
                 context.log(self.name, f"deleted the ClusterRoleBinding {AUTO_APPROVAL['metadata']['name']}")
             approve(context, kubectl)
