@@ -4,7 +4,6 @@ Debian's programs replace Alpine's. The shell and the basic commands are BusyBox
 """
 
 import io
-import shutil
 import tarfile
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -16,6 +15,7 @@ from kube_ha.toolchain.image.oci import File, Link
 from kube_ha.toolchain.platforms import host_platform
 from kube_ha.toolchain.tools import install_method
 from tests.support.conformance.programs import REGISTRY
+from tests.support.toolchain.cached import built_once
 
 PACKAGES = ("busybox", "bind9-dnsutils", "curl", "netcat-openbsd", "iproute2", "socat", "nginx")
 NETWORK_PROGRAMS = {
@@ -56,13 +56,8 @@ def layer(*content, texts=(), folders=(), modes=()):
 
 
 def debian_root():
-    root = cache.root() / "tests" / f"conformance-debian-{stage.fingerprint({'packages': PACKAGES})}"
-    if not root.exists():
-        partial = root.with_suffix(".partial")
-        shutil.rmtree(partial, ignore_errors=True)
-        debian.bootstrap(partial, PACKAGES)
-        partial.rename(root)
-    return root
+    name = f"tests/conformance-debian-{stage.fingerprint({'packages': PACKAGES})}"
+    return built_once(name, lambda root: debian.bootstrap(root, PACKAGES))
 
 
 def recipes(built):

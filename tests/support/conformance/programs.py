@@ -4,12 +4,12 @@ import shutil
 from dataclasses import replace
 
 from kube_ha.offline.tools import go_build
-from kube_ha.toolchain import cache
 from kube_ha.toolchain.downloads.fetcher import Fetcher
 from kube_ha.toolchain.tools import versions
 from kube_ha.toolchain.tools.install import Installer
 from kube_ha.toolchain.tools.install_method import run
 from kube_ha.toolchain.tools.tool import Download, Match, Tool, top_level_binaries
+from tests.support.toolchain.cached import built_once
 
 REGISTRY = "registry.k8s.io"
 OFFICIAL = Tool(
@@ -48,21 +48,20 @@ def download():
 
 def build():
     """Return a folder with `PACKAGES`, and with the sources of the suite's images in `images`."""
-    folder = cache.root() / "tests" / f"conformance-{versions.KUBERNETES}"
-    if folder.exists():
-        return folder
+    return built_once(f"tests/conformance-{versions.KUBERNETES}", compile_into)
+
+
+def compile_into(folder):
     # The flags of the API server's build let Go reuse its compiled packages.
     way = replace(versions.tool("kube-apiserver").install_methods[-1], packages=PACKAGES)
-    go, partial = Installer().go(), folder.with_name(f".{folder.name}.partial")
-    shutil.rmtree(partial, ignore_errors=True)
-    module = shutil.copytree(go_build.module_folder(way, go), partial / "module")
+    go = Installer().go()
+    module = shutil.copytree(go_build.module_folder(way, go), folder / "module")
     # Kubernetes' own go.mod selects the further dependencies, and Go's checksum database verifies them.
     env = {**go_build.environment(), **go_build.COMPILER_MEMORY, "CGO_ENABLED": "0"}
     env["GOFLAGS"] = env["GOFLAGS"].replace("readonly", "mod")
     for name in PACKAGES:
-        _, _, *arguments = go_build.command(way, go, name, partial)
+        _, _, *arguments = go_build.command(way, go, name, folder)
         verb = ("test", "-c", "-vet=off") if name.endswith(".test") else ("build",)
         run([go, *verb, *arguments], cwd=module, env=env)
     source = run([go, "list", "-m", "-f", "{{.Dir}}", "k8s.io/kubernetes"], cwd=module, env=env).splitlines()[-1]
-    shutil.copytree(f"{source}/test/images", partial / "images")
-    return partial.rename(folder)
+    shutil.copytree(f"{source}/test/images", folder / "images")

@@ -53,7 +53,7 @@ class Suite:
         folder = Path(tempfile.mkdtemp(prefix="kha-conformance-"))
         print(f"log and reports: {folder}")
 
-        def ginkgo(name, *options):
+        def ginkgo(name, labels, *options):
             command = [
                 *enter, self.programs / "ginkgo", *options, f"--label-filter=Conformance && ({labels})",
                 f"--focus={FOCUS}", "--timeout=4h", "--no-color", "--silence-skips", f"--json-report={name}.json",
@@ -64,10 +64,13 @@ class Suite:
                 status = subprocess.run(command, cwd=folder, stdout=log, stderr=log, check=False).returncode
             return status, outcomes(json.loads((folder / f"{name}.json").read_text()))
 
-        _, planned = ginkgo("plan", "--dry-run")
-        selected = [name for name, outcome in planned.items() if outcome == "passed"]
-        assert selected or FOCUS, f"no test matches {labels}"
-        status, results = ginkgo("run", f"--procs={PROCESSES}")
+        def plan(labels):
+            return [name for name, outcome in ginkgo("plan", labels, "--dry-run")[1].items() if outcome == "passed"]
+
+        selected = plan(labels)
+        # A focus may select nothing in this part of the suite, but it must select something in another part.
+        assert selected or (FOCUS and plan("Conformance")), f"no test matches {labels} and FOCUS={FOCUS}"
+        status, results = ginkgo("run", labels, f"--procs={PROCESSES}")
         others = {name: results.get(name, "not run") for name in selected if results.get(name) != "passed"}
         print(f"{labels}: {len(selected) - len(others)} of {len(selected)} tests passed")
         assert not others, "\n".join(f"{name}\n    {outcome}" for name, outcome in others.items())

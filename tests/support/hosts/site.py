@@ -22,9 +22,9 @@ from kube_ha.local.linux import cgroups, disks, host_kernel, netns, volumes
 from kube_ha.local.linux.commands import run
 from kube_ha.local.linux.processes import arguments, children
 from kube_ha.node.base.waiting import wait_until
-from kube_ha.toolchain import cache
 from kube_ha.toolchain.image import debian, stage
 from kube_ha.toolchain.image.command import chroot_command
+from tests.support.toolchain.cached import built_once
 
 PREFIX = "kha-site"
 ROOT = Path("/var/lib/kube-ha/site")
@@ -59,18 +59,15 @@ INCIDENTAL = re.compile(
 
 def system(suite, packages=PACKAGES):
     """Return the root file system of a freshly installed server, which is built once and kept in the cache."""
-    root = cache.root() / "servers" / f"{suite}-{stage.fingerprint({'packages': packages})}"
-    if not root.exists():
-        partial = root.with_suffix(".partial")
-        shutil.rmtree(partial, ignore_errors=True)
-        partial.parent.mkdir(parents=True, exist_ok=True)
-        debian.bootstrap(partial, packages, suite=suite)
-        run(*map(str, chroot_command(partial, "useradd", "--create-home", "--password=*", USER)))
-        (partial / "etc/sudoers.d/admin").write_text(f"{USER} ALL=(ALL) NOPASSWD: ALL\n")
-        (partial / "etc/resolv.conf").unlink(missing_ok=True)
-        (partial / "etc/resolv.conf").write_text("nameserver 192.0.2.53\n")
-        partial.rename(root)
-    return root
+
+    def build(root):
+        debian.bootstrap(root, packages, suite=suite)
+        run(*map(str, chroot_command(root, "useradd", "--create-home", "--password=*", USER)))
+        (root / "etc/sudoers.d/admin").write_text(f"{USER} ALL=(ALL) NOPASSWD: ALL\n")
+        (root / "etc/resolv.conf").unlink(missing_ok=True)
+        (root / "etc/resolv.conf").write_text("nameserver 192.0.2.53\n")
+
+    return built_once(f"servers/{suite}-{stage.fingerprint({'packages': packages})}", build)
 
 
 def new_key(path):

@@ -13,6 +13,7 @@ from kube_ha.toolchain.platforms import host_platform
 from kube_ha.toolchain.tools import versions
 from kube_ha.toolchain.tools.tool import DebianPackage
 from tests.support.machines.clone import NOT_CLONED, REPOSITORY
+from tests.support.toolchain.cached import built_once
 
 USER = "user"
 CHECKOUT = Path(f"/home/{USER}/kube-ha")
@@ -34,19 +35,18 @@ PACKAGES = (
 
 def system():
     """Return the guest's root file system, which is built once and kept in the cache."""
-    root = cache.root() / "guest" / stage.fingerprint({"packages": PACKAGES})
-    if not root.exists():
-        shutil.rmtree(root.parent, ignore_errors=True)
-        partial = root.with_suffix(".partial")
-        partial.parent.mkdir(parents=True)
-        debian.bootstrap(partial, PACKAGES)
-        run(*chroot_command(partial, "useradd", "--create-home", "--uid=1000", USER))
-        (partial / "etc/sudoers.d/user").write_text(f"{USER} ALL=(ALL) NOPASSWD: ALL\n")
-        (partial / "etc/hostname").write_text("laptop\n")
-        (partial / "etc/hosts").write_text("127.0.0.1 localhost laptop\n")
-        (partial / "etc/resolv.conf").write_text("")
-        partial.rename(root)
-    return root
+
+    def build(root):
+        for outdated in root.parent.iterdir():
+            shutil.rmtree(outdated)
+        debian.bootstrap(root, PACKAGES)
+        run(*chroot_command(root, "useradd", "--create-home", "--uid=1000", USER))
+        (root / "etc/sudoers.d/user").write_text(f"{USER} ALL=(ALL) NOPASSWD: ALL\n")
+        (root / "etc/hostname").write_text("laptop\n")
+        (root / "etc/hosts").write_text("127.0.0.1 localhost laptop\n")
+        (root / "etc/resolv.conf").write_text("")
+
+    return built_once(f"guest/{stage.fingerprint({'packages': PACKAGES})}", build)
 
 
 def write(disk):
