@@ -1,6 +1,7 @@
 """Substitutes for the suite's container images, after the Dockerfiles in Kubernetes' `test/images`.
 
-Debian's programs replace Alpine's. The shell and the basic commands are BusyBox's, as in the official images.
+Debian's programs replace Alpine's. The basic commands are BusyBox's, as in the official images. The shell is Bash,
+because Debian's build of BusyBox's shell drops environment variables with names such as `data-1`.
 """
 
 import io
@@ -19,12 +20,14 @@ from tests.support.toolchain.cached import built_once
 
 PACKAGES = ("busybox", "bind9-dnsutils", "curl", "netcat-openbsd", "iproute2", "socat", "nginx")
 NETWORK_PROGRAMS = {
-    **{name: f"usr/bin/{name}" for name in ("bash", "curl", "dig", "getent", "ip", "socat", "ss")},
+    **{name: f"usr/bin/{name}" for name in ("curl", "dig", "getent", "ip", "socat", "ss")},
     "nc": "usr/bin/nc.openbsd",
 }
 PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 USERS = "root:x:0:0::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n"
 GROUPS = "root:x:0:\nnogroup:x:65534:\n"
+OS_RELEASE = 'NAME="Substitute for Alpine Linux"\n'
+"""The test of image volumes reads this file from the lowest layer, and looks for Alpine's name in it."""
 NGINX = "daemon off; pid /tmp/pid; error_log stderr; events {} http { access_log off; server { return 200 ok; } }"
 
 
@@ -67,11 +70,12 @@ def recipes(built):
     def copy(source, path=None):
         return File(path=path or source.name, source=source)
 
-    applets = set(run(*chroot_command(root, "busybox", "--list")).split()) - {"busybox"}
+    applets = set(run(*chroot_command(root, "busybox", "--list")).split()) - {"busybox", "sh"}
     busybox = layer(
-        *debian_programs.content(root, ["usr/bin/busybox"]),
+        *debian_programs.content(root, ["usr/bin/busybox", "usr/bin/bash"]),
+        Link(path="usr/bin/sh", target="bash"),
         *(Link(path=f"usr/bin/{name}", target="busybox") for name in applets),
-        texts={"etc/passwd": USERS, "etc/group": GROUPS},
+        texts={"etc/passwd": USERS, "etc/group": GROUPS, "etc/os-release": OS_RELEASE},
         folders=("root", "home", "tmp", "var", "usr/sbin"),
         modes={"tmp": 0o1777},
     )
