@@ -16,6 +16,7 @@ def test_the_network_and_storage_tests_pass(suite, cluster):
     cluster.add("v", "10.210.1.21", role="worker")
     cluster.add("w", "10.210.2.21", DEBIAN_13, role="worker")
     cluster.settings |= {"scenario": "development", "registries": mirror_setting(BASTION)}
+    del cluster.settings["loadBalancer"]
     cluster.up()
     with suite.mirror(PREFIX, BASTION):
         suite.assert_passes(cluster.kubeconfig, "sig-network || sig-storage", namespace=PREFIX)
