@@ -1,7 +1,8 @@
 """Substitutes for the suite's container images, after the Dockerfiles in Kubernetes' `test/images`.
 
-Debian's programs replace Alpine's. The basic commands are BusyBox's, as in the official images. The shell is Bash,
-because Debian's build of BusyBox's shell drops environment variables with names such as `data-1`.
+Debian's programs replace Alpine's. The basic commands are BusyBox's, as in the official images. `/bin/sh` is BusyBox's
+too, because a test expects its error message. `sh` in the search path is Bash, because Debian's build of BusyBox drops
+environment variables with names such as `data-1`.
 """
 
 import io
@@ -70,10 +71,10 @@ def recipes(built):
     def copy(source, path=None):
         return File(path=path or source.name, source=source)
 
-    applets = set(run(*chroot_command(root, "busybox", "--list")).split()) - {"busybox", "sh"}
+    applets = set(run(*chroot_command(root, "busybox", "--list")).split()) - {"busybox"}
     busybox = layer(
         *debian_programs.content(root, ["usr/bin/busybox", "usr/bin/bash"]),
-        Link(path="usr/bin/sh", target="bash"),
+        Link(path="usr/local/bin/sh", target="/usr/bin/bash"),
         *(Link(path=f"usr/bin/{name}", target="busybox") for name in applets),
         texts={"etc/passwd": USERS, "etc/group": GROUPS, "etc/os-release": OS_RELEASE},
         folders=("root", "home", "tmp", "var", "usr/sbin"),
