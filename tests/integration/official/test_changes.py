@@ -1,4 +1,4 @@
-"""Changes to the managed production stacks are as documented. The long group `changes` covers all stacks."""
+"""Changes to a GKE stack are as documented. The long group `changes` covers all stacks."""
 
 import shutil
 
@@ -11,9 +11,8 @@ from tests.support.official.provider import INSTALLER
 pytestmark = pytest.mark.skipif(not shutil.which(INSTALLER), reason=f"the providers are installed by {INSTALLER}")
 
 
-@pytest.mark.parametrize("platform", ["EKS", "AKS", "GKE"])
-def test_no_change_has_an_undocumented_effect(platform, tmp_path):
-    results = effects.outcomes(platform, [f"small-{platform.lower()}"], tmp_path)
+def test_no_change_has_an_undocumented_effect(tmp_path):
+    results = effects.outcomes("GKE", ["small-gke"], tmp_path)
     observed = effects.observed_effects(results)
-    undocumented = {name: found for name, found in observed.items() if found - set(RULES[name].on(platform))}
+    undocumented = {name: found for name, found in observed.items() if found - set(RULES[name].on("GKE"))}
     assert (effects.surprises(results), undocumented) == ([], {})

@@ -28,6 +28,23 @@ def test_the_first_update_applies_the_settings_to_every_node(stack):
         assert '"max-txn-ops": 256' in stack.injector.run(node, "cat", "/etc/kube-ha/etcd/etcd.json")
 
 
+def test_a_flag_that_ends_the_api_server_stops_at_the_first_node(stack):
+    boots, before = stack.incarnations(), {node: processes(stack, node) for node in nodes(stack)}
+    tried = {node: restarted_for(stack, node) for node in nodes(stack)}
+    with writing(stack, pause=PAUSE_SECONDS):
+        failed = update(stack, apiServer={"extraArgs": {**WORKING, "--goaway-chance": 0.5}}, fails=True)
+    assert "--goaway-chance can not be less than 0 or greater than 0.02" in failed.output
+    assert sorted(restarted_for(stack, node) - count for node, count in tried.items()) == [0, 0, 1]
+    assert stack.incarnations() == boots
+    for node in nodes(stack):
+        assert {"--max-requests-inflight=800", "--goaway-chance=0.001"} <= set(flags(stack, node))
+        after = processes(stack, node)
+        assert all(after[program] == before[node][program] for program in ("etcd", "kubelet", "containerd"))
+
+    update(stack, apiServer={"extraArgs": WORKING})
+    assert sum(restarted_for(stack, node) for node in tried) == sum(tried.values()) + 1
+
+
 @pytest.mark.parametrize(
     ("settings", "error"),
     [
