@@ -7,6 +7,7 @@ import pytest
 import yaml
 
 from kube_ha.toolchain.cache import binary
+from tests.support.machines.upgrading import OLDER
 from tests.support.program.examples import UserProgram
 
 pytestmark = [pytest.mark.timeout(1500), pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
@@ -57,9 +58,10 @@ def test_commands_find_the_cluster_and_restore_its_data(program):
     assert "mistake" not in kubectl("get", "configmaps")
 
     # Both `upgrade` and a plain preview run the upgrade checks.
-    program.kube_ha("upgrade", "prod", "TO=1.36.4")
-    program.write(PROGRAM.replace('scenario="development",', 'scenario="development", kubernetes_version="1.36.4",'))
-    assert "all checks for Kubernetes 1.36.4 passed" in " ".join(program.pulumi("preview").split())
+    older = OLDER.kubernetes
+    program.kube_ha("upgrade", "prod", f"TO={older}")
+    program.write(PROGRAM.replace('scenario="development",', f'scenario="development", kubernetes_version="{older}",'))
+    assert f"all checks for Kubernetes {older} passed" in " ".join(program.pulumi("preview").split())
 
     program.write(PROGRAM)
     program.pulumi("config", "set", "deletionProtection", "false")

@@ -10,7 +10,7 @@ from kube_ha.node.base.waiting import wait_until
 from kube_ha.releases import NEWEST, RELEASES
 from tests.support.hosts import application, bucket
 from tests.support.hosts.cluster import HostsCluster
-from tests.support.hosts.fixtures import DEBIAN_13
+from tests.support.hosts.fixtures import DEBIAN_13, use_development_scenario
 
 pytestmark = pytest.mark.timeout(5400)
 
@@ -23,17 +23,12 @@ def backups(site):
         yield client
 
 
-def develop(cluster):
-    cluster.settings["scenario"] = "development"
-    del cluster.settings["loadBalancer"]
-
-
 def versions(cluster):
     return cluster.kubectl("get", "nodes", "--output=jsonpath={.items[*].status.nodeInfo.kubeletVersion}").split()
 
 
 def test_up_with_an_etcd_disk_that_must_be_blank(cluster, backups):
-    develop(cluster)
+    use_development_scenario(cluster)
     host = cluster.add("a", "10.210.1.11", etcdDevice="/dev/etcd")
     cluster.add("w", "10.210.2.11", DEBIAN_13, role="worker")
     host.attach_disk("/dev/etcd")
@@ -84,7 +79,7 @@ def test_the_bucket_alone_gives_a_new_cluster_on_new_hosts(cluster, backups):
     assert f"kube-ha recover --bucket {bucket.SETTINGS['url']}/clusters/{uid}" in output
 
     successor = HostsCluster(cluster.site, cluster.clone, "successor")
-    develop(successor)
+    use_development_scenario(successor)
     successor.add("n", "10.210.1.31")
     bucket.use(successor)
     recover = ("recover", f"--bucket={bucket.SETTINGS['url']}", "--yes")

@@ -46,6 +46,11 @@ def leave_out_add_ons(cluster):
     cluster.settings |= {"addOns": {"metricsServer": False, "storage": False}, "networkPolicies": False}
 
 
+def use_development_scenario(cluster):
+    cluster.settings["scenario"] = "development"
+    del cluster.settings["loadBalancer"]
+
+
 def add_three(cluster):
     """Install the control plane hosts a and b with Debian 12, and c with Debian 13."""
     cluster.add("a", "10.210.1.11")
