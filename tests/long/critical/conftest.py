@@ -16,3 +16,4 @@ __all__ = ["stack"]
 def running(bring_up: BringUp) -> Iterator[Stack]:
     with bring_up(clone.CRITICAL) as stack:
         yield stack
+        stack.verify()

@@ -11,8 +11,7 @@ import pytest
 import yaml
 
 from tests.support.machines import clone as clones
-from tests.support.machines import leftovers
-from tests.support.machines.fixtures import ROOT
+from tests.support.machines.fixtures import BringUp
 from tests.support.machines.stack import Stack
 from tests.support.machines.steady_writer import LABEL, SECRETS, Writer
 
@@ -28,17 +27,10 @@ LEGACY: Final = {
 
 
 @pytest.fixture
-def stack(clone: Path) -> Iterator[Stack]:
-    """Yield a running stack. Destroy it and restore its settings file afterwards."""
-    new_stack = Stack(clones.DEVELOPMENT, clone)
-    settings = clone / "stacks" / f"Pulumi.{new_stack.name}.yaml"
-    before = settings.read_text()
-    new_stack.up()
-    new_stack.wait_for_redundancy()
-    yield new_stack
-    new_stack.down()
-    settings.write_text(before)
-    assert leftovers.find_after_wait(new_stack, ROOT) == []
+def stack(bring_up: BringUp) -> Iterator[Stack]:
+    with bring_up(clones.DEVELOPMENT) as running:
+        running.wait_for_redundancy()
+        yield running
 
 
 def service_account_kubeconfig(stack: Stack, folder: Path, number: int) -> Path:
@@ -91,3 +83,4 @@ def test_three_steps_rotate_both_keys_and_an_older_snapshot_still_restores(stack
     assert secret_value(stack) == "b3Blbg=="
     assert keys_in_etcd(stack) >= {"key1"}
     stack.wait_for_redundancy()
+    stack.verify()

@@ -19,7 +19,7 @@ def test_the_update_keeps_the_data_and_the_snapshots(clone, version):
         stack.up()
         releases.assert_data(stack, token)
         stack.kubectl("get", "configmap", "later")
-        stack.run("bin/kube-ha", "verify", "--stack", stack.name, timeout=600)
+        stack.verify()
         stack.pulumi("preview", "--expect-no-changes")
 
         stack.make("restore", f"SNAPSHOT={snapshot}", "YES=1")

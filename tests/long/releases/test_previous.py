@@ -74,7 +74,7 @@ def test_the_update_keeps_the_data_and_the_workers_and_closes_a_gap(stack, token
             kubelet = Role.of_kubelet(stack, stack.injector.run(name, "cat", CERTIFICATE))
             assert gets_certificate(stack, kubelet, name)
             assert gets_certificate(stack, kubelet, name, name, stack.machines()[name].address)
-        stack.run("bin/kube-ha", "verify", "--stack", stack.name, timeout=600)
+        stack.verify()
 
 
 def test_the_level_rises_in_place_after_a_preview_of_its_effect_and_falls_again(stack):

@@ -26,4 +26,4 @@ def test_the_next_minor_version_runs_applications_and_can_be_left_again(clone):
             output = stack.make("upgrade", f"TO={target}", timeout=UP_SECONDS).output
             assert target != version or f"has not tested Kubernetes {NEXT_MINOR}" in output
             assert json.loads(stack.kubectl("get", "--raw=/version"))["gitVersion"] == f"v{target}"
-            stack.make("verify")
+            stack.verify()

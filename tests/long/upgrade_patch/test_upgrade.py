@@ -56,7 +56,7 @@ def test_kubernetes_goes_to_an_unpinned_patch_and_back(stack):
         with under_load(stack, f"to {release.kubernetes}", may_pull=True):
             upgrade_to(stack, release)
         assert json.loads(stack.kubectl("get", "--raw=/version"))["gitVersion"] == f"v{release.kubernetes}"
-        stack.make("verify")
+        stack.verify()
 
 
 def test_a_worker_without_a_registry_starts_the_kube_proxy_of_another_patch(stack):

@@ -11,8 +11,10 @@ from tests.support.machines.stack import Stack
 
 @pytest.fixture(scope="package")
 def running(bring_up: BringUp) -> Iterator[Stack]:
+    """Yield the stack, and assert that applications still work after the last test."""
     with bring_up(clone.PRODUCTION) as stack:
         yield stack
+        stack.verify()
 
 
 @pytest.fixture

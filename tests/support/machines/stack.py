@@ -103,6 +103,10 @@ class Stack:
     def down(self) -> CommandResult:
         return self.make("down")
 
+    def verify(self) -> CommandResult:
+        """Run `kube-ha verify`, and assert that applications work."""
+        return self.make("verify")
+
     def pulumi(self, *words: str, fails: bool = False) -> CommandResult:
         """Run a pulumi command on the stack."""
         command = (str(binary("pulumi")), *words, "--stack", self.name, "--non-interactive", "--color", "never")

@@ -37,10 +37,12 @@ def stack(clone: Path) -> Iterator[Stack]:
 
 @contextmanager
 def production_stack(clone: Path, release: Release) -> Iterator[Stack]:
+    """Yield a stack with a client on its worker, and assert afterwards that applications still work."""
     with running_stack(clone, replace(clones.PRODUCTION, workers=1), release) as running:
         running.wait_for_redundancy()
         deploy_client(running)
         yield running
+        running.verify()
 
 
 @contextmanager
@@ -73,6 +75,11 @@ def pod_write_counts(stack: Stack) -> Counter[str]:
     return sum((Counter(json.loads(counters)) for counters in data.values()), Counter())
 
 
+def await_pod_write(stack: Stack) -> None:
+    written = pod_write_counts(stack)["written"]
+    eventually(lambda: pod_write_counts(stack)["written"] > written, lambda: pod_write_counts(stack), ADDONS_SECONDS)
+
+
 @contextmanager
 def under_load(stack: Stack, what: str, *, may_pull: bool = False) -> Iterator[None]:
     """Write from outside and from a pod until the cluster has full redundancy, and print both clients' results."""
@@ -96,8 +103,7 @@ def under_load(stack: Stack, what: str, *, may_pull: bool = False) -> Iterator[N
         f" {len(writer.failed)} failed {writer.failed[-1:]}, gap {writer.longest_gap:.2f} s,"
         f" p99 {p99[0]:.0f} ms before and {p99[1]:.0f} ms meanwhile; in the pod {dict(pod)}"
     )
-    written = pod_write_counts(stack)["written"]
-    eventually(lambda: pod_write_counts(stack)["written"] > written, lambda: pod_write_counts(stack), ADDONS_SECONDS)
+    await_pod_write(stack)
     events = stack.kubectl("get", "events", "--namespace=kube-system", "--field-selector=reason=Pulling")
     assert may_pull or "Pulling" not in events, "a machine lacked the image of an add-on"
 

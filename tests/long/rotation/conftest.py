@@ -1,3 +1,0 @@
-from tests.support.machines.production import running, stack
-
-__all__ = ["running", "stack"]
