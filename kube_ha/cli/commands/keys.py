@@ -16,14 +16,19 @@ from kube_ha.cli.commands.base import (
 
 
 @command(KEYS, tools=True)
-def rotate_cas(*, stack: Stack = DEFAULT_STACK, yes: Yes = False) -> int:
+def rotate_cas(*, stack: Stack = DEFAULT_STACK, yes: Yes = False, now: Flag = False) -> int:
     """Run the next step of a CA rotation.
 
     There are three steps: trust the new CAs, sign with them, and remove the old CAs.
+
+    Parameters
+    ----------
+    now
+        Continue even if workers will become NotReady.
     """
     from kube_ha.cli.keys.rotation import CaRotation, rotate
 
-    return rotate(open_stack(stack), CaRotation(), yes=yes)
+    return rotate(open_stack(stack), CaRotation(at_once=now), yes=yes)
 
 
 @command(KEYS, tools=True)

@@ -10,7 +10,6 @@ from kube_ha.cli.access.api_access import admin_kubectl
 from kube_ha.cli.backup.restore_source import format_names
 from kube_ha.cli.base.engine import Engine
 from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.keys import reencryption, tokens
 from kube_ha.cli.keys.key_generations import SERVICE_KEYS
 from kube_ha.cli.keys.rotation import Rotation
@@ -45,10 +44,7 @@ class ServiceKeyRotation(Rotation):
         " working.\nBefore you confirm, replace every token that `kubectl create token` issued for more than"
         " one hour.\nAlso restart pods that read their token only at startup."
     )
-
-    def __init__(self, *, at_once: bool = False) -> None:
-        self.at_once = at_once
-        """Whether the user passed `--now`. The rotation then continues even if clients still use old tokens."""
+    now_hint = NOW_HINT
 
     def finish_step(self, engine: Engine, storage: ClusterStorage, current: AuthoritySettings) -> None:
         """Re-encrypt every Secret with the current encryption key.
@@ -93,8 +89,3 @@ class ServiceKeyRotation(Rotation):
                 " may still use old tokens or a cached copy of the old public keys. Run this command again"
                 " after that time"
             )
-
-    def refuse_unless_forced(self, reason: str) -> None:
-        if not self.at_once:
-            raise RefusedError(f"{reason}. {NOW_HINT}")
-        print_info(f"continuing because of --now: {reason}")

@@ -4,7 +4,7 @@ Most programs, including CoreDNS, read the CA bundle only at startup. They rejec
 they are restarted. A kubelet keeps the bundle that it received when it joined.
 
 Each rotation step replaces all control plane nodes, which restarts their pods. Users must replace workers themselves,
-except on their own hosts, where the update reaches the workers too.
+except on their own hosts and in the groups of a local stack, where the update reaches the workers too.
 """
 
 import time
@@ -21,6 +21,7 @@ from kube_ha.cli.base.kubectl import Kubectl
 from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.keys.tokens import Object, created_at
 from kube_ha.node.kubernetes.api.nodes import CONTROL_PLANE
+from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.toolchain.progress import step
 
 CONFIG_MAP: Final = "kube-root-ca.crt"
@@ -41,11 +42,16 @@ def wait_for_ca_bundle(engine: Engine) -> None:
         await_published(kubectl, trusted)
 
 
-def workers_with_old_bundle(engine: Engine) -> list[str]:
-    """Return the workers that joined before the current CA bundle was published, and still use the old bundle."""
+def workers_with_old_bundle(engine: Engine, *, with_groups: bool = True) -> list[str]:
+    """Return the workers that joined before the current CA bundle was published, and still use the old bundle.
+
+    The bundle lists the signing CA first. The controller manager therefore also publishes it when it starts to sign
+    with another CA, and earlier workers have their certificates from the previous CA.
+    """
+    selector = f"!{CONTROL_PLANE}" if with_groups else f"!{CONTROL_PLANE},!{GROUP_LABEL}"
     with admin_kubectl(engine) as kubectl:
         published = min(map(published_at, list_ca_config_maps(kubectl)))
-        workers = kubectl.get("nodes", f"--selector=!{CONTROL_PLANE}")["items"]
+        workers = kubectl.get("nodes", f"--selector={selector}")["items"]
     return sorted(node["metadata"]["name"] for node in workers if created_at(node) <= published)
 
 

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Final
 
 from kube_ha.cli.backup.live_revisions import read_machine_records
+from kube_ha.cli.backup.restore_source import format_names
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.confirmation import confirm
 from kube_ha.cli.base.engine import Engine, EngineError
@@ -25,6 +26,7 @@ from kube_ha.cli.keys.key_generations import (
     write_generations,
 )
 from kube_ha.cli.stack.up import up
+from kube_ha.platforms.registry import Cloud
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.toolchain.progress import console, print_info
 
@@ -47,6 +49,12 @@ class Rotation(ABC):
     trust: ClassVar[str]
     sign: ClassVar[str]
     retire: ClassVar[str]
+    now_hint: ClassVar[str]
+    """End of a refusal: when to pass `--now`, and what then breaks."""
+
+    def __init__(self, *, at_once: bool = False) -> None:
+        self.at_once = at_once
+        """Whether the user passed `--now`. The rotation then continues even if clients still need the old keys."""
 
     @abstractmethod
     def finish_step(self, engine: Engine, storage: ClusterStorage, current: AuthoritySettings) -> None:
@@ -58,6 +66,11 @@ class Rotation(ABC):
     @abstractmethod
     def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
         """Print what the user must do before the next rotation step. Raise `RefusedError` if the step is unsafe."""
+
+    def refuse_unless_forced(self, reason: str) -> None:
+        if not self.at_once:
+            raise RefusedError(f"{reason}. {self.now_hint}")
+        print_info(f"continuing because of --now: {reason}")
 
     def explain(self, current: AuthoritySettings) -> str:
         """Describe what the next rotation step does, and what the user must do before it."""
@@ -75,28 +88,31 @@ class CaRotation(Rotation):
     )
     sign = (
         "the new CAs (generation {newest}) start to sign certificates. The old CAs are still"
-        " trusted.\nBefore you confirm, give all users the current kubeconfig (`kube-ha kubeconfig`).\nAlso"
-        " replace every worker that joined before the last step. Older kubeconfigs and workers do not trust"
-        " the new CAs."
+        " trusted.\nBefore you confirm, give all users the current kubeconfig (`kube-ha kubeconfig`). Older"
+        " kubeconfigs do not trust the new CAs."
     )
     retire = (
         "the old CAs (generation {oldest}) are no longer trusted, and their keys are deleted. Certificates"
         " that they signed stop working.\nBefore you confirm, give all users the current kubeconfig"
-        " (`kube-ha kubeconfig`).\nAlso replace every worker that joined before the new CAs (generation"
-        " {newest}) started signing."
+        " (`kube-ha kubeconfig`)."
     )
+    now_hint = "If a CA has leaked, add --now to continue anyway"
 
     def finish_step(self, engine: Engine, storage: ClusterStorage, current: AuthoritySettings) -> None:
         pod_trust.wait_for_ca_bundle(engine)
 
     def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
-        cloud = (deployed_declaration(engine) or {}).get("cloud")
-        if cloud and cloud_commands.for_cloud(cloud).has_existing_machines:
+        """Check that every worker has joined after the previous step. Older workers would lose their API access."""
+        commands = cloud_commands.for_cloud((deployed_declaration(engine) or {}).get("cloud", Cloud.LOCAL))
+        if len(current.trusted) == 1 or commands.has_existing_machines:
             return
-        if current.signing != current.next_step.signing and (workers := pod_trust.workers_with_old_bundle(engine)):
-            print_info(
-                f"replace these {len(workers)} worker(s) first, because they do not trust the new CAs:"
-                f" {', '.join(workers)}"
+        if workers := pod_trust.workers_with_old_bundle(engine, with_groups=not commands.rotates_worker_groups):
+            is_retiring = current.signing == current.trusted[-1]
+            reason = "have certificates from the old CAs" if is_retiring else "do not trust the new CAs"
+            self.refuse_unless_forced(
+                f"this step would make {len(workers)} worker(s) NotReady, because they {reason}:"
+                f" {format_names(workers)}. Replace these workers first (docs/workers.md). If a new machine will have"
+                " the same name, delete the old Node before it joins"
             )
 
 

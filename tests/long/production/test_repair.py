@@ -7,7 +7,7 @@ from contextlib import contextmanager
 import pytest
 
 from kube_ha.node.network import repairing
-from tests.long.production.test_worker import CLIENT_SCRIPT, READY_SECONDS, is_ready
+from tests.long.production.test_worker import CLIENT_SCRIPT, READY_SECONDS
 from tests.support.machines import pods, worker
 from tests.support.machines.stack import Stack, eventually
 
@@ -41,7 +41,7 @@ def damaged(stack: Stack, name: str) -> Iterator[None]:
 
 def test_worker_restores_its_network(stack: Stack) -> None:
     with worker.joined(stack, worker.printed_user_data(stack)) as name:
-        eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
+        eventually(lambda: worker.is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
         with damaged(stack, name):
             log = stack.injector.run(name, "journalctl", f"--unit={repairing.UNIT}", "--no-pager")
             assert "restarted kube-proxy" in log

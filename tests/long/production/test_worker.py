@@ -14,6 +14,7 @@ from kube_ha.node.network.api_failover import KNOWN
 from kube_ha.node.workers.specification import CERTIFICATE
 from tests.support.machines import aws_worker, pods, worker
 from tests.support.machines.stack import Stack, eventually
+from tests.support.machines.worker import is_ready
 
 pytestmark = pytest.mark.timeout(900)
 
@@ -67,10 +68,6 @@ def test_aws_worker_joins_and_waits_for_the_cloud_controller_manager(
 def test_unknown_zone_is_refused_with_the_list_of_valid_zones(stack: Stack) -> None:
     result = stack.make("worker", "ZONE=nowhere", fails=True)
     assert "'nowhere' is not a zone of this stack. Expected one of zone-a, zone-b, zone-c" in result.output
-
-
-def is_ready(stack: Stack, name: str) -> bool:
-    return " Ready " in stack.kubectl("get", "node", name, "--ignore-not-found")
 
 
 def journal(stack: Stack, name: str) -> str:

@@ -1,16 +1,21 @@
 """Rotate the CAs of three control plane nodes and a worker, while clients write from outside and from a pod."""
 
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 
 import pytest
 
 from kube_ha.local.cloud.rolling import is_outdated
 from kube_ha.releases import NEWEST
 from kube_ha.toolchain.progress import heartbeat
+from tests.support.machines import worker
+from tests.support.machines.stack import eventually
 from tests.support.machines.steady_writer import PAUSE_SECONDS, writing
 from tests.support.machines.upgrading import await_pod_write, pod_write_counts, production_stack
 
-pytestmark = pytest.mark.timeout(1800)
+pytestmark = pytest.mark.timeout(2400)
+
+REFUSALS = ("do not trust the new CAs", "certificates from the old CAs", None)
+"""For each step, the reason why a worker that joined before this step blocks the next step."""
 
 
 @pytest.fixture
@@ -45,6 +50,16 @@ def replacing_one_at_a_time(stack):
     assert stack.member_ids(stack.leader()) == members
 
 
+@contextmanager
+def own_worker(stack, refusal):
+    """Run a worker outside the groups during a step. Assert that it stays Ready, and alone blocks the next step."""
+    with worker.joined(stack, worker.printed_user_data(stack)) as name:
+        eventually(lambda: worker.is_ready(stack, name), lambda: stack.console(name)[-4000:], 180)
+        yield
+        assert worker.is_ready(stack, name)
+        assert f"{refusal}: {name}. " in " ".join(stack.make("rotate-cas", "YES=1", fails=True).output.split())
+
+
 def get_version(stack, kubeconfig, *, fails=False):
     return stack.run("kubectl", f"--kubeconfig={kubeconfig}", "get", "--raw=/version", fails=fails).output
 
@@ -53,9 +68,9 @@ def test_every_ca_is_rotated_without_losing_a_write_and_old_credentials_fail(sta
     stack.kubectl("create", "secret", "generic", "kept", "--from-literal=word=open")
     kubeconfigs = [tmp_path / f"kubeconfig-{step}" for step in range(3)]
     with writing(stack, pause=PAUSE_SECONDS) as writer:
-        for earlier in kubeconfigs:
+        for earlier, refusal in zip(kubeconfigs, REFUSALS, strict=True):
             earlier.write_text(stack.kubeconfig.read_text())
-            with replacing_one_at_a_time(stack):
+            with own_worker(stack, refusal) if refusal else nullcontext(), replacing_one_at_a_time(stack):
                 step = stack.make("rotate-authorities", "YES=1", timeout=1200)
             await_pod_write(stack)
             print(f"{step.output}\n{step.seconds:.0f} s; in the pod so far: {dict(pod_write_counts(stack))}")

@@ -28,6 +28,10 @@ def joined(stack: Stack, user_data: str) -> Iterator[str]:
         stack.kubectl("delete", "node", NAME, "--ignore-not-found")
 
 
+def is_ready(stack: Stack, name: str) -> bool:
+    return " Ready " in stack.kubectl("get", "node", name, "--ignore-not-found")
+
+
 def printed_user_data(stack: Stack) -> str:
     """Return the user data that `make worker` prints."""
     output = stack.make("worker", f"ZONE={ZONE}").output

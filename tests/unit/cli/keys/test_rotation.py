@@ -22,6 +22,8 @@ class FakeEngine:
     """Fake engine and object store: the configuration, the deployed settings, and each machine's settings."""
 
     stack: str = "s"
+    cloud: str = "local"
+    old_workers: tuple[str, ...] = ()
     config: dict[str, Any] = field(default_factory=dict)
     declaration: dict[str, Any] = field(default_factory=dict)
     machines: dict[str, Any] = field(default_factory=dict)
@@ -40,6 +42,7 @@ class FakeEngine:
     def resources(self) -> list[dict[str, Any]]:
         machines = [{"name": name, "zone": "z"} for name in NAMES]
         plane = {
+            "cloud": self.cloud,
             "controlPlane": "self-managed",
             "masters": machines,
             "members": machines,
@@ -82,7 +85,7 @@ def engine(monkeypatch: pytest.MonkeyPatch) -> FakeEngine:
     monkeypatch.setattr(configuration, "read_namespace", lambda engine, _: engine.namespace())
     monkeypatch.setattr(rotation, "up", lambda engine: engine.up())
     monkeypatch.setattr(pod_trust, "wait_for_ca_bundle", lambda engine: engine.events.append("settled"))
-    monkeypatch.setattr(pod_trust, "workers_with_old_bundle", lambda _: ["worker-1", "worker-2"])
+    monkeypatch.setattr(pod_trust, "workers_with_old_bundle", lambda engine, **_: engine.old_workers)
     return fake
 
 
@@ -114,15 +117,32 @@ def test_step_waits_for_the_ca_bundle_before_and_after_up(engine: FakeEngine) ->
     assert engine.events == ["settled", "up", "settled"]
 
 
-def test_workers_with_the_old_bundle_are_listed_before_the_new_ca_signs(
-    engine: FakeEngine, capsys: pytest.CaptureFixture[str]
-) -> None:
-    listed = []
-    for _ in range(3):
+@pytest.mark.parametrize(("steps", "reason"), [(1, "do not trust the new CAs"), (2, "certificates from the old CAs")])
+def test_a_step_that_would_cut_off_workers_is_refused_unless_forced(engine, capsys, steps, reason):
+    for _ in range(steps):
         rotate(engine)
-        stderr = capsys.readouterr().err
-        listed.append("2 worker(s) first, because they do not trust the new CAs: worker-1, worker-2\n" in stderr)
-    assert listed == [False, True, False]
+    engine.old_workers, before = ["worker-1", "worker-2"], engine.config
+    with pytest.raises(RefusedError, match=rf"2 worker\(s\).*{reason}: worker-1, worker-2\. Replace .* add --now"):
+        rotate(engine)
+    assert engine.config == before
+    assert rotation.rotate(engine, rotation.CaRotation(at_once=True), yes=True) == 0
+    assert engine.config != before
+    assert "worker-1, worker-2" in capsys.readouterr().err
+
+
+def test_the_first_step_needs_no_new_workers(engine):
+    engine.old_workers = ["worker-1"]
+    assert rotate(engine) == 0
+
+
+@pytest.mark.parametrize(("cloud", "expected"), [("aws", [True]), ("local", [False]), ("hosts", [])])
+def test_only_workers_that_the_update_does_not_reach_are_checked(engine, monkeypatch, cloud, expected):
+    asked = []
+    monkeypatch.setattr(pod_trust, "workers_with_old_bundle", lambda _, with_groups: asked.append(with_groups))
+    engine.cloud = cloud
+    for _ in range(2):
+        rotate(engine)
+    assert asked == expected
 
 
 def test_next_step_is_refused_until_every_machine_has_the_current_one(engine: FakeEngine) -> None:
