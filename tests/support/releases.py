@@ -14,6 +14,7 @@ from kube_ha.toolchain import cache
 from tests.support.machines import clone as clones
 from tests.support.machines import configuring
 from tests.support.machines.clone import NOT_CLONED, REPOSITORY
+from tests.support.machines.fixtures import destroyed_afterwards
 from tests.support.machines.roles import Role
 from tests.support.machines.stack import Stack
 
@@ -53,11 +54,9 @@ def running(clone, declaration, commit):
         configuring.edit(stack, workers=None)
     with own_cache():
         check_out(own, commit)
-        try:
+        with destroyed_afterwards(stack):
             stack.make("up", timeout=BUILD_SECONDS)
             yield stack
-        finally:
-            stack.down()
 
 
 def create_data(cluster):

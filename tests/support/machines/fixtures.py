@@ -68,19 +68,28 @@ def _purge() -> None:
         subprocess.run(purge, cwd=clones.REPOSITORY, capture_output=True, check=False)
 
 
+@contextmanager
+def destroyed_afterwards(stack: Stack) -> Iterator[Stack]:
+    """Destroy the stack even if a fixture fails, or its machines would slow down all later tests."""
+    try:
+        yield stack
+    except Exception as error:
+        # pytest reports a failed fixture only after the machines and their logs are gone.
+        error.add_note(diagnostics.collect(stack.clone))
+        raise
+    finally:
+        stack.down()
+
+
 @pytest.fixture(scope="session")
 def bring_up(clone: Path) -> BringUp:
     """Return a context manager that runs `make up`, then `make down`, and asserts that nothing is left on the host."""
 
     @contextmanager
     def brought_up(declared: StackDeclaration) -> Iterator[Stack]:
-        stack = Stack(declared, clone)
-        try:
-            # Destroy the stack even if `up` fails, or its machines would slow down all later tests.
+        with destroyed_afterwards(Stack(declared, clone)) as stack:
             stack.up()
             yield stack
-        finally:
-            stack.down()
         assert leftovers.find_after_wait(stack, ROOT) == []
 
     return brought_up

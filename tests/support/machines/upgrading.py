@@ -17,6 +17,7 @@ from kube_ha.local.cloud.view import MachineView
 from kube_ha.releases import NEWEST, RELEASES, Release
 from tests.support.machines import clone as clones
 from tests.support.machines import pods
+from tests.support.machines.fixtures import destroyed_afterwards
 from tests.support.machines.stack import Stack, eventually
 from tests.support.machines.steady_writer import writing
 
@@ -47,15 +48,14 @@ def production_stack(clone: Path, release: Release) -> Iterator[Stack]:
 
 @contextmanager
 def running_stack(clone: Path, declaration: clones.StackDeclaration, release: Release) -> Iterator[Stack]:
-    new_stack = Stack(declaration, clone)
     clones.declare(clone, declaration)
     try:
-        new_stack.pulumi("stack", "select", "--create")
-        new_stack.pulumi("config", "set", "kube-ha:kubernetesVersion", release.kubernetes)
-        new_stack.make("up", timeout=UP_SECONDS)
-        yield new_stack
+        with destroyed_afterwards(Stack(declaration, clone)) as new_stack:
+            new_stack.pulumi("stack", "select", "--create")
+            new_stack.pulumi("config", "set", "kube-ha:kubernetesVersion", release.kubernetes)
+            new_stack.make("up", timeout=UP_SECONDS)
+            yield new_stack
     finally:
-        new_stack.down()
         clones.declare(clone, next(one for one in clones.ALL if one.name == declaration.name))
 
 
