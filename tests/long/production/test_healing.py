@@ -14,6 +14,7 @@ REPORT_SECONDS = 120
 """The agent checks every 30 s, and reports when an API server is reachable."""
 REPAIR_SECONDS = GRACE_SECONDS[Part.KUBELET] + 2 * REPORT_SECONDS
 KUBELET_HANGS = "kubelet failed its health check (the component is not responding"
+RESTARTED = "restarting kubelet, which failed its health check (the component is not responding"
 
 
 def problem(stack: Stack, node: str) -> Any:
@@ -45,6 +46,6 @@ def test_hung_kubelet_is_restarted_and_reported_on_the_node(stack: Stack) -> Non
     eventually(lambda: has_condition("False", ""), current_condition, REPAIR_SECONDS)
 
     def has_event() -> bool:
-        return any(KUBELET_HANGS in event for event in restarts(stack, "master-2") - before)
+        return any(RESTARTED in event for event in restarts(stack, "master-2") - before)
 
     eventually(has_event, lambda: restarts(stack, "master-2"), REPORT_SECONDS)
