@@ -12,7 +12,7 @@ pytestmark = pytest.mark.timeout(900)
 
 def test_a_second_up_changes_nothing(stack: Stack) -> None:
     again = stack.up()
-    assert "unchanged" in again.output
+    assert "plan: no changes" in again.output
     # The suggested commands at the end mention a replaced machine.
     report = again.output.partition("Try next:")[0]
     assert not any(word in report for word in (" created", " updated", " replaced", " deleted"))
