@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.node.network.api_failover import PORT
+from kube_ha.node.network.api_failover import HOLDS_SECONDS, PORT, RETURN_SECONDS
 from tests.support.machines import pods, service_clients
 from tests.support.machines.stack import Stack, eventually
 from tests.support.machines.steady_writer import Writer, delete_written
@@ -24,6 +24,10 @@ TIMEOUT_PROBLEMS = ("TimeoutError", "silent")
 def test_clients_in_pods_fail_over_to_the_other_control_plane_nodes(stack: Stack, fault: str) -> None:
     view = stack.view()
     lost, node = [machine for machine in view.members if machine.name != view.leader]
+    endpoints = ("get", "endpointslice", "kubernetes", "--output=jsonpath={..addresses[*]}")
+    eventually(lambda: lost.address in stack.kubectl(*endpoints).split(), lambda: stack.kubectl(*endpoints), 120)
+    # The node still avoids an API server that has just returned from the previous test's fault.
+    time.sleep(RETURN_SECONDS + HOLDS_SECONDS)
     program = Path(service_clients.__file__).read_text()
     seconds = BEFORE_SECONDS + AFTER_SECONDS
     pod = pods.python(node.name, program, ADDRESS, str(PORT), str(seconds))
@@ -38,6 +42,7 @@ def test_clients_in_pods_fail_over_to_the_other_control_plane_nodes(stack: Stack
                 stack.injector.cut(lost.zone, "silent")
             else:
                 stack.injector.kill(lost.name)
+            injected_time = time.time()
             eventually(lambda: stack.kubectl(*phase) == "Succeeded", lambda: stack.kubectl("logs", "clients"), 120)
         requests = json.loads(stack.kubectl("logs", "clients"))
     finally:
@@ -54,4 +59,10 @@ def test_clients_in_pods_fail_over_to_the_other_control_plane_nodes(stack: Stack
         problem for client in ("kept", "idle") for _, _, problem in requests[client] if problem in TIMEOUT_PROBLEMS
     ]
     assert timeouts == [], "a connection to the lost node was left to time out"
-    assert [problem for _, _, problem in requests["new"] if problem] == [], "a new connection did not fail over"
+    assert any(problem for _, _, problem in requests["idle"]), "no connection led to the lost node"
+    for start, duration, problem in requests["new"]:
+        if problem:
+            print(f"{problem} after {duration:.2f} s, for a request at {start - injected_time:+.2f} s")
+            # A connection that the lost node has already accepted can only be reset.
+            is_interrupted = start < injected_time and start + duration > fault_time
+            assert is_interrupted and problem not in TIMEOUT_PROBLEMS, "a new connection did not fail over"

@@ -13,8 +13,8 @@ import threading
 import time
 
 PERIOD_SECONDS = 0.2
-KEPT = 6
-"""Number of reused and of idle connections. With this many, some lead to the node that fails."""
+KEPT, IDLE = 6, 30
+"""Numbers of reused and of idle connections. In all but 1 of 190,000 runs, an idle one leads to the node that fails."""
 NEW_SECONDS = 10.0
 NOTICED_SECONDS = 1.0
 KEPT_SECONDS = 60.0
@@ -113,7 +113,7 @@ def main(address: str, port: int, seconds: float) -> None:
     """Run all clients for `seconds`, and print their requests."""
     requests: Requests = {"new": [], "kept": [], "idle": []}
     until = time.time() + seconds
-    clients = [(new, "new"), *[(kept, "kept"), (idle, "idle")] * KEPT]
+    clients = [(new, "new"), *[(kept, "kept")] * KEPT, *[(idle, "idle")] * IDLE]
     threads = [threading.Thread(target=run, args=(address, port, until, requests[name])) for run, name in clients]
     for thread in threads:
         thread.start()
