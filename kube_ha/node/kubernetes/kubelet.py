@@ -26,6 +26,16 @@ GROUP_LABEL: Final = "kube-ha/worker-group"
 LOCAL_PROVIDER: Final = defaults.LOCAL_PROVIDER
 """Prefix of `spec.providerID` on the worker Nodes of a local stack."""
 CONTAINERD_SOCKET: Final = "unix:///run/containerd/containerd.sock"
+PULL_INTENTS: Final = "/var/lib/kubelet/image_manager/pulling"
+FORGET_PULLS: Final = (
+    f'grep -rlsE "image.:.(registry[.]k8s[.]io|public[.]ecr[.]aws|localhost/kube-ha)/" {PULL_INTENTS} | xargs rm -f'
+)
+"""Command that deletes the kubelet's records of interrupted pulls, for the registries of kube-ha's preloaded images.
+
+If kube-ha has imported or tagged such an image meanwhile, a starting kubelet assumes that it has pulled the image with
+unknown credentials (KEP-2535). It then refuses to use the image until the registry responds, which may be never.
+These images need no credentials. The records of other registries stay, because they protect private images.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -115,6 +125,7 @@ Environment=KUBELET_CONFIG_ARGS=--config={CONFIGURATION}
 EnvironmentFile=-{KUBELET_ENVIRONMENT}
 EnvironmentFile=-/var/lib/kubelet/kubeadm-flags.env
 ExecStartPre=/bin/mkdir -p {DROP_INS}
+ExecStartPre=-/bin/sh -c '{FORGET_PULLS}'
 ExecStart={executable} --config-dir={DROP_INS} \\
   $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELET_KUBEADM_ARGS $KUBELET_EXTRA_ARGS
 Restart=always

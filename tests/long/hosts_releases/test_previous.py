@@ -73,6 +73,7 @@ def switch(cluster, token, commit=None):
         cluster.up()
     assert all(cluster[name].shell("readlink /opt/kube-ha/current") != old for name, old in before.items())
     assert cluster.nodes() == dict.fromkeys("abcw", "Ready")
+    cluster.kubectl("rollout", "status", "daemonset/kube-proxy", "--namespace=kube-system", "--timeout=300s")
     releases.assert_data(cluster, token, ON_SITE)
     application.assert_connected(cluster)
 
