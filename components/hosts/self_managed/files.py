@@ -12,13 +12,22 @@ from kube_ha.toolchain.tools import versions
 
 SAVED: Final = "hostFiles"
 """Key under which the stack's state lists the files, so that a preview on another workstation needs no download."""
+KUBELETS_OF_0_3: Final = ("1.36.4", "1.37.2")
+"""Kubernetes versions of kube-ha 0.3.0. The state keeps their lists, so that a stack can return to that release.
+
+Its preview of a running stack fails if it finds its files neither in the state nor in the workstation's cache.
+"""
 
 
 class Files:
     def __init__(self, args: ControlPlaneArgs) -> None:
         self._args = args
         self._found: dict[tuple[str, str, str], Sequence[Artifact] | None] = {}
-        self.to_save: dict[str, list[dict[str, Any]]] = {}
+        self.to_save: dict[str, list[dict[str, Any]]] = {
+            fingerprint: files
+            for fingerprint, files in args.saved.get(SAVED, {}).items()
+            if any(file["name"] == "kubelet" and file["version"] in KUBELETS_OF_0_3 for file in files)
+        }
 
     def get(self, architecture: str, kubernetes: str, etcd: str) -> Sequence[Artifact] | None:
         """Return the files, or None if a preview cannot know their checksums."""

@@ -73,6 +73,11 @@ def test_preview_of_a_running_stack_needs_no_files_of_a_new_version(monkeypatch)
     build.assert_not_called()
 
 
+def test_the_state_keeps_only_the_old_file_lists_that_a_return_to_0_3_0_needs():
+    lists = {version: [{"name": "kubelet", "version": version}] for version in ("1.36.4", "1.37.2", "1.37.3")}
+    assert Files(Mock(saved={"hostFiles": lists})).to_save == {key: lists[key] for key in ("1.36.4", "1.37.2")}
+
+
 def test_each_role_gets_only_its_own_secrets(result):
     assert release(result, "w").secrets == {}
     assert "PRIVATE KEY" not in release(result, "w").model_dump_json()
