@@ -108,7 +108,10 @@ def cloud_flags(provider_id: str) -> dict[str, str]:
 
 
 def service(executable: str = "/opt/kube-ha/bin/kubelet") -> str:
-    """Render the kubelet's systemd unit, which uses the arguments that kubeadm writes."""
+    """Render the kubelet's systemd unit, which uses the arguments that kubeadm writes.
+
+    The unit is part of a worker's user data, so its length reduces the room for labels on AWS.
+    """
     return f"""\
 [Unit]
 Description=kubelet
@@ -117,17 +120,13 @@ After=containerd.service
 StartLimitIntervalSec=0
 
 [Service]
-Environment=PATH=/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-Environment="KUBELET_KUBECONFIG_ARGS=--bootstrap-kubeconfig=/etc/kubernetes/bootstrap-kubelet.conf \\
-  --kubeconfig=/etc/kubernetes/kubelet.conf"
-Environment=HTTP2_READ_IDLE_TIMEOUT_SECONDS={HTTP2_IDLE_SECONDS} HTTP2_PING_TIMEOUT_SECONDS={HTTP2_IDLE_SECONDS}
-Environment=KUBELET_CONFIG_ARGS=--config={CONFIGURATION}
+Environment=PATH=/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+HTTP2_READ_IDLE_TIMEOUT_SECONDS={HTTP2_IDLE_SECONDS} HTTP2_PING_TIMEOUT_SECONDS={HTTP2_IDLE_SECONDS}
 EnvironmentFile=-{KUBELET_ENVIRONMENT}
 EnvironmentFile=-/var/lib/kubelet/kubeadm-flags.env
-ExecStartPre=/bin/mkdir -p {DROP_INS}
-ExecStartPre=-/bin/sh -c '{FORGET_PULLS}'
-ExecStart={executable} --config-dir={DROP_INS} \\
-  $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELET_KUBEADM_ARGS $KUBELET_EXTRA_ARGS
+ExecStartPre=/bin/sh -c '{FORGET_PULLS}; mkdir -p {DROP_INS}'
+ExecStart={executable} --config-dir={DROP_INS} --bootstrap-kubeconfig=/etc/kubernetes/bootstrap-kubelet.conf \
+--kubeconfig=/etc/kubernetes/kubelet.conf --config={CONFIGURATION} $KUBELET_KUBEADM_ARGS $KUBELET_EXTRA_ARGS
 Restart=always
 RestartSec=1
 # Pods keep running while the kubelet restarts.
