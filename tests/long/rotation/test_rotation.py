@@ -15,7 +15,7 @@ from tests.support.machines.upgrading import await_pod_write, pod_write_counts, 
 pytestmark = pytest.mark.timeout(2400)
 
 REFUSALS = ("do not trust the new CAs", "certificates from the old CAs", None)
-"""For each step, the reason why a worker that joined before this step blocks the next step."""
+"""Expected refusal after each step, while a worker from before that step is still in the cluster."""
 
 
 @pytest.fixture
