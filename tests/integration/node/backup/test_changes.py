@@ -165,6 +165,7 @@ def test_change_log_verification_detects_altered_changes(kept: ChangeLog) -> Non
             kept.etcdctl("put", "/registry/a", str(number))
         kept.etcdctl("del", "/registry/a")
         kept.etcdctl("put", "/registry/b", "x")
+        kept.await_kept(first, kept.revision())
         # Compact as the API server does, so that the later snapshot lacks history that the change log has.
         kept.etcdctl("compact", str(kept.revision() - 2))
         kept.etcdctl("put", "/registry/b", "y")
