@@ -18,6 +18,7 @@ BEFORE_SECONDS = 5
 AFTER_SECONDS = 50
 """Longer than the 45 s after which a client closes a silent connection by itself."""
 TIMEOUT_PROBLEMS = ("TimeoutError", "silent")
+CLOSED_PROBLEMS = ("ConnectionResetError", "BrokenPipeError", "RemoteDisconnected", "SSLEOFError")
 
 
 @pytest.mark.parametrize("fault", ["cut", "kill"])
@@ -65,4 +66,4 @@ def test_clients_in_pods_fail_over_to_the_other_control_plane_nodes(stack: Stack
             print(f"{problem} after {duration:.2f} s, for a request at {start - injected_time:+.2f} s")
             # A connection that the lost node has already accepted can only be reset.
             is_interrupted = start < injected_time and start + duration > fault_time
-            assert is_interrupted and problem not in TIMEOUT_PROBLEMS, "a new connection did not fail over"
+            assert is_interrupted and problem in CLOSED_PROBLEMS, "a new connection did not fail over"

@@ -14,6 +14,7 @@ import pytest
 from kube_ha.local.cloud.addresses import host_interface
 from kube_ha.settings.load_balancer import HOST_ON_LOCAL
 from tests.support.machines import clone as clones
+from tests.support.machines.fixtures import destroyed_afterwards
 from tests.support.machines.stack import UP_SECONDS, Stack, eventually
 from tests.support.machines.steady_writer import writing
 
@@ -53,17 +54,17 @@ def stack(clone: Path) -> Iterator[Stack]:
     endpoint = IPv4Network(new_stack.declaration.cidr)[HOST_ON_LOCAL]
     with (clone / f"stacks/Pulumi.{new_stack.name}.yaml").open("a") as file:
         file.write(f"  kube-ha:loadBalancer: {{endpoint: {endpoint}}}\n")
-    up = new_stack.start("make", "up", f"STACK={new_stack.name}")
-    try:
-        # Until the route to the stack's network exists, the node addresses may belong to other hosts.
-        eventually(lambda: bool(routes(new_stack)), up.poll, UP_SECONDS)
-        with balancing(new_stack, "haproxy"):
-            output, _ = up.communicate(timeout=UP_SECONDS)
-            assert up.returncode == 0, output
+    with destroyed_afterwards(new_stack):
+        up = new_stack.start("make", "up", f"STACK={new_stack.name}")
+        try:
+            # Until the route to the stack's network exists, the node addresses may belong to other hosts.
+            eventually(lambda: bool(routes(new_stack)), up.poll, UP_SECONDS)
+            with balancing(new_stack, "haproxy"):
+                output, _ = up.communicate(timeout=UP_SECONDS)
+                assert up.returncode == 0, output
+        finally:
+            up.kill()
         yield new_stack
-    finally:
-        up.kill()
-        new_stack.down()
 
 
 @pytest.mark.parametrize("kind", COMMANDS)

@@ -41,7 +41,7 @@ def damaged(stack: Stack, name: str) -> Iterator[None]:
 
 def test_worker_restores_its_network(stack: Stack) -> None:
     with worker.joined(stack, worker.printed_user_data(stack)) as name:
-        eventually(lambda: worker.is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
+        worker.await_ready(stack, name)
         with damaged(stack, name):
             log = stack.injector.run(name, "journalctl", f"--unit={repairing.UNIT}", "--no-pager")
             assert "restarted kube-proxy" in log

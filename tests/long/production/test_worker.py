@@ -14,7 +14,6 @@ from kube_ha.node.network.api_failover import KNOWN
 from kube_ha.node.workers.specification import CERTIFICATE
 from tests.support.machines import aws_worker, pods, worker
 from tests.support.machines.stack import Stack, eventually
-from tests.support.machines.worker import is_ready
 
 pytestmark = pytest.mark.timeout(900)
 
@@ -24,7 +23,7 @@ ROUTE_SECONDS = 60
 
 def test_worker_joins_resolves_services_and_leaves_no_route_behind(stack: Stack) -> None:
     with worker.joined(stack, worker.printed_user_data(stack)) as name:
-        eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
+        worker.await_ready(stack, name)
         cidr = stack.kubectl("get", "node", name, "--output=jsonpath={.spec.podCIDR}")
         address = stack.machines()[name].address
         eventually(lambda: routes(stack).get(cidr) == address, lambda: routes(stack), ROUTE_SECONDS)
@@ -47,19 +46,19 @@ def test_worker_joins_resolves_services_and_leaves_no_route_behind(stack: Stack)
 def test_killed_worker_rejoins_under_the_same_name(stack: Stack) -> None:
     """The first attempts to join are refused, because the previous machine's Node is still Ready."""
     with worker.joined(stack, worker.printed_user_data(stack)) as name:
-        eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
+        worker.await_ready(stack, name)
         Client().send_order(stack.name, name, "kill")
         eventually(lambda: stack.machines()[name].incarnation == 2, lambda: stack.machines()[name], READY_SECONDS)
         joined = ("test", "-e", CERTIFICATE)
         eventually(lambda: stack.injector.run(name, *joined) == "", lambda: stack.console(name)[-4000:], READY_SECONDS)
-        eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
+        worker.await_ready(stack, name)
 
 
 def test_aws_worker_joins_and_waits_for_the_cloud_controller_manager(
     stack: Stack,
 ) -> None:
     with worker.joined(stack, aws_worker.user_data(stack)) as name:
-        eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
+        worker.await_ready(stack, name)
         spec = json.loads(stack.kubectl("get", "node", name, "--output=jsonpath={.spec}"))
     assert spec["providerID"] == aws_worker.PROVIDER_ID
     assert "node.cloudprovider.kubernetes.io/uninitialized" in {taint["key"] for taint in spec["taints"]}

@@ -8,7 +8,6 @@ from kube_ha.local.cloud.rolling import is_outdated
 from kube_ha.releases import NEWEST
 from kube_ha.toolchain.progress import heartbeat
 from tests.support.machines import worker
-from tests.support.machines.stack import eventually
 from tests.support.machines.steady_writer import PAUSE_SECONDS, writing
 from tests.support.machines.upgrading import await_pod_write, pod_write_counts, production_stack
 
@@ -54,7 +53,7 @@ def replacing_one_at_a_time(stack):
 def own_worker(stack, refusal):
     """Run a worker outside the groups during a step. Assert that it stays Ready, and alone blocks the next step."""
     with worker.joined(stack, worker.printed_user_data(stack)) as name:
-        eventually(lambda: worker.is_ready(stack, name), lambda: stack.console(name)[-4000:], 180)
+        worker.await_ready(stack, name)
         yield
         assert worker.is_ready(stack, name)
         assert f"{refusal}: {name}. " in " ".join(stack.make("rotate-cas", "YES=1", fails=True).output.split())

@@ -6,11 +6,12 @@ from ipaddress import IPv4Network
 from typing import Final
 
 from kube_ha.local.clients.client import Client
-from tests.support.machines.stack import Stack
+from tests.support.machines.stack import Stack, eventually
 
 NAME: Final = "worker-1"
 ZONE: Final = "zone-a"
 MEMORY_MB: Final = 1024
+READY_SECONDS: Final = 180
 
 
 @contextmanager
@@ -30,6 +31,10 @@ def joined(stack: Stack, user_data: str) -> Iterator[str]:
 
 def is_ready(stack: Stack, name: str) -> bool:
     return " Ready " in stack.kubectl("get", "node", name, "--ignore-not-found")
+
+
+def await_ready(stack: Stack, name: str) -> None:
+    eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
 
 
 def printed_user_data(stack: Stack) -> str:
