@@ -55,7 +55,9 @@ def stack(site, peer=PEER, **changes):
 
 
 def problems(chosen):
-    return list(advice.problems(chosen, chosen.hosts[0], survey.read_facts(chosen, chosen.hosts[0], 0).firewall))
+    facts = survey.read_facts(chosen, chosen.hosts[0], 0)
+    assert not isinstance(facts, Exception), str(facts)
+    return list(advice.problems(chosen, chosen.hosts[0], facts.firewall))
 
 
 def fleet(chosen):

@@ -130,7 +130,13 @@ class Server:
             )  # fmt: skip
         self.boots += 1
         threading.Thread(target=self.follow_reboot, args=(self.container,), daemon=True).start()
-        assert wait_until(lambda: ":22 " in self.inside("ss", "-Hltn"), 120, 0.1), f"{self.name} did not boot"
+        assert wait_until(self.accepts_logins, 120, 0.1), f"{self.name} did not boot"
+        # An ARP request from before the boot would fail the bastion's next connection when it times out.
+        self.site.ip("neighbour", "flush", "to", self.address)
+
+    def accepts_logins(self):
+        """Return whether sshd listens and systemd admits users. Debian 12 starts the two in either order."""
+        return ":22 " in self.inside("ss", "-Hltn") and not Path(f"/proc/{self.init}/root/run/nologin").exists()
 
     def follow_reboot(self, container):
         """Do what the firmware does when the system asks for a reboot."""
