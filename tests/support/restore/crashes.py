@@ -1,7 +1,6 @@
 """Cut a member's power before a step of a restore."""
 
 import threading
-from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -14,16 +13,16 @@ from tests.support.restore.case import restoring
 from tests.support.restore.machines import Restorable
 
 STEPS = {
-    "fetched": (EtcdCluster, "_restore_file"),
-    "restored beside": (Folders, "keep_restored"),
-    "said so": (MemberRestore, "_consent"),
-    "record renewed": (Joining, "_renew_record"),
-    "mark left": (Joining, "_leave_mark"),
-    "stopped": (EtcdCluster, "abandon"),
-    "restored adopted": (Folders, "adopt_restored"),
-    "old set aside": (Folders, "set_aside"),
-    "started": (EtcdCluster, "start"),
-    "mark spent": (Folders, "spend"),
+    "fetched": (EtcdCluster, EtcdCluster._restore_file),
+    "restored beside": (Folders, Folders.keep_restored),
+    "said so": (MemberRestore, MemberRestore._consent),
+    "record renewed": (Joining, Joining._renew_record),
+    "mark left": (Joining, Joining._record_restored),
+    "stopped": (EtcdCluster, EtcdCluster.abandon),
+    "restored adopted": (Folders, Folders.adopt_restored),
+    "old set aside": (Folders, Folders.set_aside),
+    "started": (EtcdCluster, EtcdCluster.start),
+    "mark spent": (Folders, Folders.spend),
 }
 """The steps of a restore on a member, in order, as (class, method)."""
 
@@ -34,8 +33,7 @@ class PowerCutError(Exception):
 
 def cut_power(machines: Restorable, names: set[str], step: str, monkeypatch: pytest.MonkeyPatch) -> threading.Event:
     """Cut the power of each named machine once, just before the step. Return an event that is set when all are off."""
-    owner, method = STEPS[step]
-    original: Callable[..., Any] = getattr(owner, method)
+    owner, original = STEPS[step]
     pending, off = set(names), threading.Event()
 
     def wrapped(*arguments: Any, **keywords: Any) -> Any:
@@ -50,7 +48,7 @@ def cut_power(machines: Restorable, names: set[str], step: str, monkeypatch: pyt
             off.set()
         raise PowerCutError(current)
 
-    monkeypatch.setattr(owner, method, wrapped)
+    monkeypatch.setattr(owner, original.__name__, wrapped)
     return off
 
 

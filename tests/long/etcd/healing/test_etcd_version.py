@@ -6,7 +6,8 @@ import pytest
 
 from kube_ha.node.base import size
 from kube_ha.node.base.step import NotYetError
-from kube_ha.node.etcd.downgrade_step import prepare
+from kube_ha.node.etcd import repair
+from kube_ha.node.etcd.downgrade_step import TOO_NEW, prepare, was_downgraded_too_early
 from kube_ha.releases import ETCD, NEWEST
 from kube_ha.toolchain.tools import store, versions
 from kube_ha.toolchain.tools.install import Installer
@@ -130,14 +131,23 @@ def test_downgrade_can_be_reversed(machines: Machines) -> None:
     assert running_versions(machines) == {ETCD[NEW]}
 
 
-def test_etcd_version_that_cannot_open_the_data_leaves_it_intact(machines: Machines) -> None:
+def test_etcd_version_that_cannot_open_the_data_leaves_it_intact(machines: Machines, monkeypatch) -> None:
     """The stack does not want the older version, so the member serves again with the newer version."""
+    examined_logs = []
+
+    def examine(context, output):
+        must_rebuild = was_downgraded_too_early(context, output)
+        examined_logs.append(output)
+        return must_rebuild
+
+    monkeypatch.setattr(repair, "was_downgraded_too_early", examine)
     start_cluster(machines, NEW)
     with case(machines, f"etcd {NEW}", f"a member gets {OLD} unprepared, then {NEW} again", "three voters"):
         before = machines.listed("member-2")
         machines.die("member-1")
         boot(machines, OLD, "member-1")
-        machines.await_said("member-1", "etcd is not responding")
+        # By the second examination, the agent has acted on the first.
+        eventually(lambda: len(list(filter(TOO_NEW.search, examined_logs))) > 1, "the agent examines etcd's exit")
         assert machines.serving("member-2")
         machines.die("member-1")
         boot(machines, NEW, "member-1")
