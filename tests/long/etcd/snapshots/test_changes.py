@@ -43,6 +43,8 @@ def test_500_writes_per_second_are_logged_in_bounded_memory_and_replayed(
         writing = [pool.submit(write, client) for client in range(clients)]
         while wait(writing, timeout=0.5).not_done:
             memory.append(resident())
+        for client in writing:
+            client.result()
         seconds, cpu_seconds = time.monotonic() - start, time.clock_gettime(time.pthread_getcpuclockid(thread.ident))
         kept.await_kept(snapshot, end := snapshot.revision + 90_000)
     growth, start = max(memory) - memory[0], time.monotonic()
