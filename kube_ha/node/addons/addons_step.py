@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 from typing import Final
 
 from kube_ha.node.addons.installation import STEP, addon_images, addons_lock, fingerprint, install, should_install
+from kube_ha.node.base import size
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.machine import Machine, Role
 from kube_ha.node.base.step import Context, NotYetError, Step
@@ -147,10 +148,7 @@ class Addons(Step):
         self._registration_seconds = self._registration_deadline = 0.0
         join_pod_network(context, own_node)
         mark_control_plane(context, own_node)
-        kept = [context.machine.name, *(member.name for member in context.machine.etcd.members)]
-        for name in nodes.lost_control_plane_nodes(all_nodes, kept, datetime.now(UTC)):
-            kubectl("delete", "node", name, "--wait=false")
-            context.log(self.name, f"deleted Node {name}: its machine no longer exists")
+        delete_lost_nodes(context, kubectl, all_nodes)
         # After a restore, the add-ons are outdated or belong to the stack that took the snapshot.
         self._install(context, kubectl)
         if len(nodes.versions(filter(nodes.has_agent, all_nodes))) > 1:
@@ -178,6 +176,20 @@ def control_plane_nodes(kubectl: Kubectl, own_name: str) -> list[nodes.Node]:
     labelled: list[nodes.Node] = list(kubectl.items("nodes", f"--selector={nodes.CONTROL_PLANE}"))
     own = None if own_name in map(nodes.name, labelled) else kubectl.get("node", own_name)
     return [*labelled, own] if own else labelled
+
+
+def delete_lost_nodes(context: Context, kubectl: Kubectl, all_nodes: Sequence[nodes.Node]) -> None:
+    """Delete the control plane Nodes whose machines were removed from the stack or have been gone for long."""
+    if all(map(nodes.ready, all_nodes)):
+        return
+    try:
+        stack = size.read(context.cloud)
+    except CloudError:
+        stack = None
+    kept = [context.machine.name, *(member.name for member in context.machine.etcd.members)]
+    for name in nodes.lost_control_plane_nodes(all_nodes, kept, datetime.now(UTC), stack.masters if stack else None):
+        kubectl("delete", "node", name, "--ignore-not-found", "--wait=false")
+        context.log(STEP, f"deleted Node {name}: its machine no longer exists")
 
 
 def wait_for_node(kubectl: Kubectl, name: str) -> nodes.Node:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.support.machines.stack import eventually
 from tests.support.machines.steady_writer import writing
 
 pytestmark = pytest.mark.timeout(1800)
@@ -18,3 +19,8 @@ def test_control_plane_scales_to_five_nodes_and_back_to_three(stack):
             members = stack.member_ids(stack.leader())
             assert members.keys() == {f"master-{number}" for number in range(1, masters + 1)}
             assert members.items() >= before.items(), "a member came back with another ID"
+
+    def node_names():
+        return set(stack.kubectl("get", "nodes", "--output=jsonpath={.items[*].metadata.name}").split())
+
+    eventually(lambda: node_names() == before.keys(), node_names, 300)

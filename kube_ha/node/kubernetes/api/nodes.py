@@ -67,18 +67,20 @@ def lacks_network(node: Node) -> bool:
     return "NetworkPluginNotReady" in why_not_ready(node)
 
 
-def lost_control_plane_nodes(all_nodes: Iterable[Node], keep: Iterable[str], now: datetime) -> list[str]:
+def lost_control_plane_nodes(
+    all_nodes: Iterable[Node], keep: Iterable[str], now: datetime, desired_count: int | None = None
+) -> list[str]:
     """Return the names of control plane Nodes that have been unreachable for more than `NODE_GONE_SECONDS`.
+
+    If `desired_count` control plane Nodes are Ready, as after a scale-down, any other unreachable one is lost at once.
 
     Nodes in `keep` are excluded, because a replacement machine reuses the Node and its pod CIDR. If a machine does come
     back, it finds its Node missing and registers again.
     """
-    kept = set(keep)
-    return [
-        name(node)
-        for node in all_nodes
-        if has_agent(node) and name(node) not in kept and _silent_seconds(node, now) > NODE_GONE_SECONDS
-    ]
+    kept, control_plane = set(keep), list(filter(has_agent, all_nodes))
+    is_complete = desired_count is not None and sum(map(ready, control_plane)) >= desired_count
+    limit = 0 if is_complete else NODE_GONE_SECONDS
+    return [name(node) for node in control_plane if name(node) not in kept and _silent_seconds(node, now) > limit]
 
 
 def condition_status(node: Node, kind: str) -> str | None:

@@ -52,6 +52,18 @@ def test_only_long_unreachable_control_plane_nodes_are_lost() -> None:
     assert nodes.lost_control_plane_nodes(all_nodes, ["member"], NOW) == ["gone"]
 
 
+def test_unreachable_control_plane_node_is_lost_at_once_if_the_stack_is_complete_without_it() -> None:
+    all_nodes = [
+        node("alive", silent=None),
+        node("worker", silent=None, master=False),
+        node("lost worker", silent=1.0, master=False),
+        node("member", silent=1.0),
+        node("removed", silent=1.0),
+    ]
+    assert nodes.lost_control_plane_nodes(all_nodes, ["member"], NOW, desired_count=1) == ["removed"]
+    assert nodes.lost_control_plane_nodes(all_nodes, ["member"], NOW, desired_count=2) == []
+
+
 def test_node_that_never_reported_is_not_ready_but_not_lost() -> None:
     fresh = {"metadata": {"name": "fresh", "labels": {nodes.CONTROL_PLANE: ""}}}
     assert nodes.lost_control_plane_nodes([fresh], [], NOW) == []
