@@ -1,7 +1,7 @@
 """A reserve of disk space on etcd's volume, which the agent releases when the volume fills up.
 
 etcd exits when it cannot write, and cannot start again without free space. The reserve keeps it running until a person
-has removed the cause.
+has removed the cause. If the volume fills up between two checks, etcd may exit, and starts again after the release.
 """
 
 import os

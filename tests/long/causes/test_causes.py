@@ -9,6 +9,7 @@ from unittest.mock import patch
 import pytest
 
 from kube_ha.node.boot.cloud_init import AGENT, AGENT_UNIT
+from kube_ha.node.etcd import reserve
 from kube_ha.node.etcd.member import RECONSIDER_SECONDS
 from kube_ha.node.kubernetes import leaders
 from tests.support.machines import clone, configuring, pods
@@ -60,13 +61,36 @@ def write_large_object(stack, name):
     stack.kubectl("create", "configmap", name, f"--from-file={file}", "--request-timeout=10s")
 
 
-def test_reserve_keeps_etcd_running_on_a_full_volume(stack):
-    before, started = configuring.processes(stack, MASTER)["etcd"], time.monotonic()
+def await_reserve(stack, exists):
+    def files():
+        return on_master(stack, "ls /var/lib/etcd").split()
+
+    eventually(lambda: (reserve.FILE in files()) == exists, files, SECONDS)
+
+
+def test_reserve_keeps_etcd_running_on_a_volume_that_fills_up(stack):
+    await_reserve(stack, exists=True)
+    before = configuring.processes(stack, MASTER)["etcd"]
+    free = int(on_master(stack, "df --block-size=1 --output=avail /var/lib/etcd").split()[-1])
+    try:
+        on_master(stack, f"fallocate -l {free - reserve.FULL_BYTES} /var/lib/etcd/filler")
+        await_reserve(stack, exists=False)
+        on_master(stack, f"fallocate -l {free} /var/lib/etcd/filler")
+        for number in range(8):
+            write_large_object(stack, f"filling-{number}")
+        assert configuring.processes(stack, MASTER)["etcd"] == before
+    finally:
+        on_master(stack, "rm /var/lib/etcd/filler")
+
+
+def test_reserve_lets_etcd_serve_on_a_volume_that_is_filled_at_once(stack):
+    """etcd restarts if it writes before the agent's next check."""
+    await_reserve(stack, exists=True)
+    started = time.monotonic()
     on_master(stack, "fallocate -l 20G /var/lib/etcd/filler || true")
     await_cause(stack, "its largest entry is filler", started)
     for number in range(8):
         write_large_object(stack, f"reserve-{number}")
-    assert configuring.processes(stack, MASTER)["etcd"] == before
 
 
 def test_volume_that_stays_full_is_named_and_etcd_returns_with_its_data(stack):
