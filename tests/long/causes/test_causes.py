@@ -262,6 +262,7 @@ def test_bucket_is_enough_when_the_state_and_the_machines_are_lost(stack, tmp_pa
         successor.down()
         shutil.rmtree(state, ignore_errors=True)
         shutil.move(tmp_path / "lost", state)
+        stack.injector.heal()
 
 
 def test_one_node_without_leader_election_is_healthy(stack):
