@@ -333,22 +333,27 @@ class Joining:
                     f" {decision.row} in kube_ha/node/etcd/membership.py)"
                 )
             if old := quorum.predecessor(self.member, self.peer_url):
-                self.retry_change(lambda: self.cluster.remove(old.member_id))
-            self.retry_change(self.await_format)
-            member_id, initial_cluster = self.retry_change(lambda: self.cluster.add_learner(self.member, self.peer_url))
+                self.retry_change(lambda: self.cluster.remove(old.member_id), record)
+            self.retry_change(self.await_format, record)
+            member_id, initial_cluster = self.retry_change(
+                lambda: self.cluster.add_learner(self.member, self.peer_url), record
+            )
             data = Data(self.uid, record.generation, member_id)
             self.disk.prepare(data)
             self.cluster.start(data, record, initial_cluster, existing=True)
             self.disk.spend(data)
-            self.retry_change(lambda: self.cluster.promote(member_id))
+            self.retry_change(lambda: self.cluster.promote(member_id), record)
 
-    def retry_change(self, operation: Callable[[], Change]) -> Change:
+    def retry_change(self, operation: Callable[[], Change], record: Record | None = None) -> Change:
         """Retry an etcd membership change until etcd accepts it, for up to `self.patience` seconds.
 
         etcd rejects a change until it is safe, which usually takes a few seconds. The membership lock is renewed before
         each attempt.
+
+        A restore ends the attempts, because it replaces the cluster and may need this member. `record` names the
+        cluster to change, if that is not the cluster of this member's data.
         """
-        waited = 0.0
+        waited, target = 0.0, record or self.disk.data(self.uid)
         while True:
             self.lock.confirm()
             try:
@@ -358,6 +363,8 @@ class Joining:
                     raise
             self.sleep(0.5)
             waited += 0.5
+            if target and (order := read_order(self.store, self.uid)) and order.generation > target.generation:
+                raise NotYetError("the change of etcd's members has stopped, because a restore was requested")
 
     def locked(self) -> "_MembershipLock":
         return _MembershipLock(self.lock)

@@ -2,12 +2,14 @@
 
 import re
 import shutil
+import threading
 from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.node.etcd.cluster import SPARE_BYTES
-from kube_ha.node.etcd.etcd import UNIT
+from kube_ha.node.base.step import NotYetError
+from kube_ha.node.etcd.cluster import SPARE_BYTES, EtcdCluster
+from kube_ha.node.etcd.etcd import UNIT, client_url
 from kube_ha.node.etcd.record import Keys, RestoreOrder, State
 from tests.support.agent.processes import eventually
 from tests.support.restore.case import restoring
@@ -114,6 +116,30 @@ def test_restore_recovers_the_cluster_after_all_disks_are_lost(machines: Restora
         machines.await_finished(machines.order(snapshot))
         machines.heal()
     assert machines.value("k", by="member-3") == "v"
+
+
+def test_member_that_was_joining_when_the_quorum_ended_joins_the_restored_cluster(machines: Restorable, monkeypatch):
+    remove, quorum_ended, restored = EtcdCluster.remove, threading.Event(), threading.Event()
+
+    def remove_without_quorum(cluster, member_id):
+        if quorum_ended.is_set():
+            return remove(cluster, member_id)
+        # The member that gets the requests survives. After the restore, it does not know the old member's ID.
+        others = (member for member in machines.members[1:] if client_url(member.address) not in cluster._endpoints)
+        machines.lose_disk(next(others).name)
+        quorum_ended.set()
+        eventually(restored.is_set, "the other members have restored")
+        raise NotYetError("etcdserver: unhealthy cluster")
+
+    monkeypatch.setattr(EtcdCluster, "remove", remove_without_quorum)
+    machines.put("k", "v")
+    with restoring(machines, "three voters", "a disk is lost during a join; restore", "three voters again") as snapshot:
+        machines.lose_disk("member-1")
+        eventually(quorum_ended.is_set, "member-1 tries to join")
+        machines.await_finished(machines.order(snapshot))
+        restored.set()
+        machines.heal()
+    assert machines.values("k") == {"v"}
 
 
 def test_restore_resumes_after_an_object_store_outage(machines: Restorable) -> None:
