@@ -61,7 +61,7 @@ def assert_restore_survives_crash(
         machines.put("k", "after")
         off = cut_power(machines, names, step, monkeypatch)
         order = machines.order(snapshot)
-        assert off.wait(60), f"nobody came to: {step}"
+        assert off.wait(60), f"no member reached: {step}"
         for name in names:
             machines.agents[name].thread.join(30)
             machines.boot(name)

@@ -63,7 +63,7 @@ def test_restoring_a_snapshot_twice_does_not_reuse_revisions(machines: Restorabl
         seen = machines.status("member-1").revision
         machines.await_finished(machines.order(snapshot))
         machines.heal()
-    assert machines.status("member-1").revision > seen, "a client's watch would go on where it never was"
+    assert machines.status("member-1").revision > seen, "a client's watch would resume in another history"
 
 
 def test_late_member_does_not_undo_writes_made_after_the_restore(machines: Restorable) -> None:
@@ -88,7 +88,7 @@ def test_corrupt_snapshot_does_not_stop_any_member(machines: Restorable, damage:
     def is_void() -> bool:
         return bool(RestoreOrder.model_validate_json(machines.store.get(Keys(UID).restore)[0]).withdrawn)
 
-    with restoring(machines, f"three voters, snapshot {damage}", "restore", "refused, nobody stopped") as snapshot:
+    with restoring(machines, f"three voters, snapshot {damage}", "restore", "refused, no member stopped") as snapshot:
         content = machines.content(snapshot)
         # Corrupt the snapshot before any member can download it.
         machines.damage(snapshot, {
@@ -149,13 +149,13 @@ def test_restore_resumes_after_an_object_store_outage(machines: Restorable) -> N
     ) as snapshot:
         machines.put("k", "after")
         order = machines.order(snapshot)
-        eventually(lambda: bool(machines.progress(order).prepared), "somebody has the snapshot")
+        eventually(lambda: bool(machines.progress(order).prepared), "a member has the snapshot")
         clouds = [machines.machines[name].cloud for name in machines.names]
         for cloud in clouds:
             cloud.down = True  # type: ignore[attr-defined]
         unavailable = re.compile("does not respond|is not responding")
         eventually(lambda: all(unavailable.search(machines.agents[n].message) or machines.serving(n)
-                               for n in machines.names), "they go on serving or say why not")  # fmt: skip
+                               for n in machines.names), "members serve or report why not")  # fmt: skip
         for cloud in clouds:
             cloud.down = False  # type: ignore[attr-defined]
         machines.await_finished(order)
@@ -188,7 +188,7 @@ def test_full_disk_is_reported_and_does_not_stop_any_member(
 ) -> None:
     machines.put("k", "v")
 
-    with restoring(machines, "three voters, disks full", "restore", "refused, nobody stopped") as snapshot:
+    with restoring(machines, "three voters, disks full", "restore", "refused, no member stopped") as snapshot:
         monkeypatch.setattr(type(machines.store), "download", Mock(side_effect=OSError(28, "No space left on device")))
         order = machines.order(snapshot)
         eventually(lambda: machines.progress(order).is_impossible, "the members report the failure")
