@@ -33,10 +33,12 @@ from kube_ha.toolchain.machines import artifacts, bundle, envoy
 from kube_ha.toolchain.tools import versions
 
 READY_SECONDS = 600
-"""Maximum time that `pulumi up` waits for the machines to become ready.
+"""Time that `pulumi up` waits for a control plane of up to four machines to become ready.
 
 A new cluster needs under a minute, and a rolling update needs several minutes.
 """
+MACHINE_SECONDS = 150
+"""Time per machine that `pulumi up` waits for a larger control plane, whose machines are replaced one at a time."""
 WORKER_SECONDS = 180
 """Extra time per worker that `pulumi up` waits for the cluster to become ready.
 
@@ -88,13 +90,14 @@ class ControlPlane(SelfManaged):
         control_plane_groups = [self.create_machine_group(group) for group in machine_groups.groups(self.topology)]
         workers = self.create_workers(control_plane_groups).groups
         groups = [*control_plane_groups, *self.balancer_groups(), *workers]
+        seconds = max(READY_SECONDS, MACHINE_SECONDS * sum(len(group.machines) for group in control_plane_groups))
         ready = local.Readiness(
             name,
             local.ReadinessArgs(
                 network=self.network.id,
                 machines=[machine for group in groups for machine in group.machines],
                 templates={group.name: group.template for group in groups},
-                timeout_seconds=READY_SECONDS + WORKER_SECONDS * sum(len(group.machines) for group in workers),
+                timeout_seconds=seconds + WORKER_SECONDS * sum(len(group.machines) for group in workers),
             ),
             # A destroy deletes this resource first. Protecting it stops the destroy before any machine or key is
             # deleted, even without a preview.

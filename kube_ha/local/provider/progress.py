@@ -45,7 +45,8 @@ def summary(verb: str, total: int, missing: Mapping[str, str]) -> str:
 def timeout_message(
     verb: str, seconds: float, missing: Mapping[str, str], consoles: Mapping[str, Sequence[str]], cpu_usage: float
 ) -> str:
-    parts = [f"{len(missing)} machines are not {verb} after {seconds:.0f} s"]
+    subject = "1 machine is" if len(missing) == 1 else f"{len(missing)} machines are"
+    parts = [f"{subject} not {verb} after {seconds:.0f} s"]
     if cpu_usage >= HIGH_CPU_USAGE:
         parts.append(
             f"this host's CPU usage was {cpu_usage:.0%} during the wait. Use more or faster CPUs, stop other"
