@@ -40,8 +40,8 @@ def test_migrated_kubeadm_cluster_keeps_objects_secrets_tokens_and_kubeconfig(cl
         assert '"authenticated": true' in reviewed, "the old cluster's token is rejected"
         server = f"--server=https://{stack.machines()['master-1'].address}:6443"
         assert "shop" in stack.run("kubectl", f"--kubeconfig={administrator}", server, "get", "namespaces").output
-        # The old machine is not part of the stack. The agent deletes its Node too, once that is unreachable.
-        stack.kubectl("delete", "node", kubeadm_cluster.NAME, "--ignore-not-found")
+        # The old machine is not part of the stack, so the agent deletes its Node once that is unreachable.
+        stack.kubectl("wait", "node", kubeadm_cluster.NAME, "--for=delete", "--timeout=240s", timeout=250)
         stack.wait_for_redundancy()
     finally:
         stack.down()

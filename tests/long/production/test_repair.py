@@ -7,9 +7,10 @@ from contextlib import contextmanager
 import pytest
 
 from kube_ha.node.network import repairing
-from tests.long.production.test_worker import CLIENT_SCRIPT, READY_SECONDS
+from tests.long.production.test_worker import CLIENT_SCRIPT
 from tests.support.machines import pods, worker
 from tests.support.machines.stack import Stack, eventually
+from tests.support.machines.worker import READY_SECONDS
 
 pytestmark = pytest.mark.timeout(900)
 

@@ -14,10 +14,10 @@ from kube_ha.node.network.api_failover import KNOWN
 from kube_ha.node.workers.specification import CERTIFICATE
 from tests.support.machines import aws_worker, pods, worker
 from tests.support.machines.stack import Stack, eventually
+from tests.support.machines.worker import READY_SECONDS
 
 pytestmark = pytest.mark.timeout(900)
 
-READY_SECONDS = 180
 ROUTE_SECONDS = 60
 
 
