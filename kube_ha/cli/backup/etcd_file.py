@@ -4,14 +4,14 @@ The file is a bbolt database (go.etcd.io/bbolt, internal/common): a B+ tree of b
 `key` has one entry for each revision that was not compacted, oldest first.
 """
 
-import mmap
+import os
 import re
 import struct
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from ipaddress import ip_address
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import BinaryIO, Final, NamedTuple
 
 from kube_ha.cli.backup.stored import text_field
 from kube_ha.node.etcd.client.protobuf import fields
@@ -38,7 +38,7 @@ TOMBSTONE_BYTES: Final = 18
 The keys of all other records are 17 bytes long.
 """
 
-Buffer = mmap.mmap | bytes
+Buffer = bytes
 
 
 class DatabaseError(ValueError):
@@ -130,8 +130,8 @@ def newest_first(file: Path) -> Iterator[Entry]:
         DatabaseError: The file is damaged.
     """
     try:
-        with file.open("rb") as opened, mmap.mmap(opened.fileno(), 0, access=mmap.ACCESS_READ) as content:
-            tree = _Tree(content)
+        with file.open("rb") as opened:
+            tree = _Tree(opened)
             for _, revision, stored in tree.bucket(b"key"):
                 record = dict(fields(stored))
                 key, value = record.get(1, b""), record.get(5, b"")
@@ -147,26 +147,26 @@ def newest_first(file: Path) -> Iterator[Entry]:
 class _Tree:
     """Reader for the buckets of a bbolt database. Yields entries in reverse order."""
 
-    def __init__(self, content: mmap.mmap) -> None:
-        self._content = content
+    def __init__(self, file: BinaryIO) -> None:
+        self._file, self._bytes = file, file.seek(0, os.SEEK_END)
         offsets = [0, *(SMALLEST_PAGE << power for power in range(7))]
         metas = [meta for offset in offsets if (meta := self._meta(offset)) is not None]
         if not metas:
             raise DatabaseError("the file has no valid database header, so it is damaged or is not an etcd snapshot")
         _, self._page_bytes, self._root, pages = max(metas)
-        if pages * self._page_bytes > len(content):
+        if pages * self._page_bytes > self._bytes:
             raise DatabaseError(
-                f"the file is truncated: it has {len(content)} bytes, but should have {pages * self._page_bytes}"
+                f"the file is truncated: it has {self._bytes} bytes, but should have {pages * self._page_bytes}"
             )
         self._pages_left = pages
         """Number of database pages that may still be read. This limit prevents an endless loop in a damaged file."""
 
     def bucket(self, name: bytes) -> Iterator[tuple[int, bytes, bytes]]:
-        for flags, key, value in self._entries(self._content, self._root * self._page_bytes):
+        for flags, key, value in self._entries(self._page(self._root)):
             if flags & IS_BUCKET and key == name:
                 (root,) = struct.unpack_from("<Q", value)
                 # A small bucket is stored inline, as a page inside its own entry.
-                yield from self._entries(*((self._content, root * self._page_bytes) if root else (value, 16)))
+                yield from self._entries(self._page(root) if root else value[16:])
                 return
         raise DatabaseError(
             f"the file is not an etcd snapshot: its database has no section (bbolt bucket) named {name.decode()!r}"
@@ -174,26 +174,40 @@ class _Tree:
 
     def _meta(self, offset: int) -> tuple[int, int, int, int] | None:
         """Return the transaction ID, page size, root page and page count from a meta page, or None if it is invalid."""
-        at = offset + HEADER.size
-        if at + META.size > len(self._content):
+        meta = self._read(offset + HEADER.size, META.size)
+        if len(meta) < META.size:
             return None
-        magic, _, page_bytes, _, root, _, _, pages, transaction, checksum = META.unpack_from(self._content, at)
-        if magic != MAGIC or checksum != _fnv(self._content[at : at + META.size - 8]) or not page_bytes:
+        magic, _, page_bytes, _, root, _, _, pages, transaction, checksum = META.unpack(meta)
+        if magic != MAGIC or checksum != _fnv(meta[:-8]) or not page_bytes:
             return None
         return transaction, page_bytes, root, pages
 
-    def _entries(self, buffer: Buffer, at: int, depth: int = 0) -> Iterator[tuple[int, bytes, bytes]]:
-        _, kind, count, _ = HEADER.unpack_from(buffer, at)
-        self._pages_left -= 1
-        if kind not in (IS_BRANCH, IS_LEAF) or depth > MAX_DEPTH or self._pages_left < -1:
+    def _read(self, at: int, count: int) -> bytes:
+        return os.pread(self._file.fileno(), count, at) if at < self._bytes else b""
+
+    def _page(self, number: int) -> Buffer:
+        """Read a page with its overflow pages. A memory map would keep the whole file in the process's resident set."""
+        at = number * self._page_bytes
+        page = self._read(at, self._page_bytes)
+        *_, overflow = HEADER.unpack_from(page)
+        self._pages_left -= 1 + overflow
+        if self._pages_left < 0:
             raise DatabaseError(f"the snapshot is damaged: the database page at byte {at} is invalid")
-        for element in range(at + HEADER.size + 16 * (count - 1), at, -16):
+        return self._read(at, (1 + overflow) * self._page_bytes) if overflow else page
+
+    def _entries(self, buffer: Buffer, depth: int = 0) -> Iterator[tuple[int, bytes, bytes]]:
+        _, kind, count, _ = HEADER.unpack_from(buffer)
+        if kind not in (IS_BRANCH, IS_LEAF) or depth > MAX_DEPTH:
+            raise DatabaseError("the snapshot is damaged: a database page is invalid")
+        for element in range(HEADER.size + 16 * (count - 1), 0, -16):
             if kind == IS_BRANCH:
                 _, _, page = BRANCH.unpack_from(buffer, element)
-                yield from self._entries(self._content, page * self._page_bytes, depth + 1)
+                yield from self._entries(self._page(page), depth + 1)
             else:
                 flags, offset, key_bytes, value_bytes = LEAF.unpack_from(buffer, element)
                 start, middle = element + offset, element + offset + key_bytes
+                if middle + value_bytes > len(buffer):
+                    raise DatabaseError("the snapshot is damaged: a record extends past the end of its database page")
                 yield flags, buffer[start:middle], buffer[middle : middle + value_bytes]
 
 

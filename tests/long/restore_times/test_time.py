@@ -41,6 +41,10 @@ def machines(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest
     cluster.quota = 12 * 1024**3
     with cluster.owned(monkeypatch):
         yield cluster
+    # pytest keeps the folder of a failed test, and these databases would fill the disk for later tests.
+    for file in tmp_path.rglob("*"):
+        if file.is_file() and file.stat().st_size > 50 * 1024**2:
+            file.unlink()
 
 
 def fill(machines: Restorable, objects: int) -> None:
@@ -101,7 +105,8 @@ def memory(line: str) -> float:
 def test_agent_memory_does_not_grow_with_the_database(
     machines: Restorable, mib: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    if shutil.disk_usage(machines.folder).free >> 20 < (needed := mib * (3 * len(machines.members) + 2)):
+    file_mib = mib * 6 // 5  # 2,000 MiB of values made a database of 2,394 MiB.
+    if shutil.disk_usage(machines.folder).free >> 20 < (needed := file_mib * (3 * len(machines.members) + 2)):
         pytest.skip(f"needs {needed} MiB of disk")
     with machines.client() as client:
         client.fill("/registry/configmaps/filling/", mib, os.urandom(1024**2), at_once=10)
