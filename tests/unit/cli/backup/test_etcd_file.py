@@ -113,3 +113,20 @@ def test_summary_omits_deleted_objects(tmp_path: Path) -> None:
     file.write_bytes(database(written))
     summary = summarize(file)
     assert (summary.secret, summary.names) == (b"new", {"Nodes": ["here"]})
+
+
+def with_long_leaf(file: Path, written: list[Entry], overflow: int) -> Path:
+    """Write a database whose only leaf of revisions fills two pages, and claims `overflow` pages after its first."""
+    rows = leaf(3, [stored(revision, entry) for revision, entry in enumerate(written, start=2)])[HEADER.size :]
+    buckets = leaf(2, [(IS_BUCKET, b"key", struct.pack("<QQ", 3, 0))])
+    content = meta(0, 5, 7) + meta(1, 5, 8) + buckets + HEADER.pack(3, IS_LEAF, len(written), overflow) + rows
+    file.write_bytes(content.ljust(5 * PAGE, b"\0"))
+    return file
+
+
+@pytest.mark.parametrize("wrong_overflow", [0, 2**32 - 1])
+def test_a_leaf_is_read_with_exactly_its_overflow_pages(tmp_path: Path, wrong_overflow: int) -> None:
+    written = [Entry(b"key-%d" % number, b"x" * 100, deleted=False) for number in range(50)]
+    assert list(newest_first(with_long_leaf(tmp_path / "whole.db", written, 1))) == written[::-1]
+    with pytest.raises(DatabaseError, match="damaged"):
+        list(newest_first(with_long_leaf(tmp_path / "damaged.db", written, wrong_overflow)))
