@@ -76,6 +76,8 @@ def test_cluster_runs_pods_and_down_restores_the_host(guest):
     kubectl(guest, "wait", "--for=condition=Ready", "node/master-1", f"node/{WORKER}", "--timeout=600s")
     assert guest.as_user("find . -user root").output == ""
 
+    # The pods mount their machine's Python, which the stack's level `baseline` forbids.
+    kubectl(guest, "label", "namespace/default", "pod-security.kubernetes.io/enforce=privileged")
     run_pod(guest, "web", pods.python_spec("-m", "http.server", "8080"))
     kubectl(guest, "expose", "pod/web", "--port=80", "--target-port=8080")
     address = kubectl(guest, "get", "service/web", "--output=jsonpath={.spec.clusterIP}")

@@ -62,13 +62,14 @@ def write(disk):
         subprocess.run(["cp", "--archive", f"{system()}/.", root], check=True)
         # The cache and the environment contain absolute paths. One `cp` keeps the hard links between them.
         tools = [path for path in cache.root().iterdir() if path.name not in ("go", "guest", "stock", "images")]
-        python = [Path(sys.prefix), *([] if sys.base_prefix == "/usr" else [Path(sys.base_prefix)])]
+        environment = Path(sys.prefix).resolve()
+        python = [environment, *([] if sys.base_prefix == "/usr" else [Path(sys.base_prefix)])]
         subprocess.run(["cp", "--archive", "--parents", *tools, *python, root], cwd="/", check=True)
         for folder in {parent for path in python for parent in path.parents}:
             inside(root, folder).chmod(0o755)
         inside(root, cache.root()).chmod(0o700)
         shutil.copytree(REPOSITORY, inside(root, CHECKOUT), ignore=shutil.ignore_patterns(*NOT_CLONED))
-        inside(root, CHECKOUT / ".venv").symlink_to(sys.prefix)
+        inside(root, CHECKOUT / ".venv").symlink_to(environment)
         with inside(root, CHECKOUT / "stacks/Pulumi.local-development.yaml").open("r+") as file:
             text = file.read().replace("config:\n", "config:\n  kube-ha:workers: [{name: general, count: 1}]\n")
             file.seek(0)
