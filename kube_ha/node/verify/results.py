@@ -88,7 +88,8 @@ ADVICE: Final[Mapping[Check, Advice]] = {
         "Check the API server's flags, and that the firewalls let the pods of {node} reach its port",
     ),
     Check.POLICY: Advice(
-        "the program that enforces NetworkPolicies is not running, or the module br_netfilter is missing",
+        "the program that enforces NetworkPolicies is not running, or the kernel lacks br_netfilter or a queue module"
+        " (nfnetlink_queue, nft_queue, xt_NFQUEUE)",
         f"Check its pod on {{node}} in {_SYSTEM_PODS}",
     ),
     Check.MASQUERADE: Advice(

@@ -13,7 +13,7 @@ import pytest
 from kube_ha.toolchain.cache import binary
 from tests.support.hosts import application, site
 from tests.support.hosts.cluster import HostsCluster
-from tests.support.hosts.fixtures import leave_out_add_ons
+from tests.support.hosts.fixtures import use_development_scenario
 from tests.support.machines import clone as clones
 from tests.support.qemu import server
 from tests.support.qemu.guest import SLOWDOWN, booted, install_qemu
@@ -30,9 +30,7 @@ class GuestCluster(HostsCluster):
     def __init__(self, guest, folder, api_port):
         super().__init__(SimpleNamespace(config=folder / "ssh_config"), folder / "kube-ha")
         self.guest, self.api_port = guest, api_port
-        self.settings["scenario"] = "development"
-        del self.settings["loadBalancer"]
-        leave_out_add_ons(self)
+        use_development_scenario(self)
 
     def __getitem__(self, name):
         return self
