@@ -128,7 +128,8 @@ SELF_MANAGED: Final = (
     ),
     Alert(
         name="EtcdNearlyFull",
-        expression="etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.8",
+        # etcd applies the quota to the whole file, including its free pages.
+        expression="etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8",
         pending_for="10m",
         severity=WARNING,
         summary="etcd uses {{ $value | humanizePercentage }} of its storage quota. It rejects writes when the quota"

@@ -195,7 +195,7 @@ ETCD: Final = Dashboard(
             Panel(
                 "Quota usage",
                 "percentunit",
-                per_machine("etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes"),
+                per_machine("etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes"),
             ),
             BACKUPS,
         ],

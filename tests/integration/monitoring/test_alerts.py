@@ -45,6 +45,7 @@ HEALTHY = {
     'kube_ha_concern{machine="master-1",subject="leaders"}': constant(0),
     'kube_ha_concern{machine="master-1",subject="clock"}': constant(0),
     'etcd_mvcc_db_total_size_in_use_in_bytes{machine="master-1"}': constant(100),
+    'etcd_mvcc_db_total_size_in_bytes{machine="master-1"}': constant(150),
     'etcd_server_quota_backend_bytes{machine="master-1"}': constant(1000),
     'etcd_server_leader_changes_seen_total{machine="master-1"}': constant(3),
     'kube_ha_certificate_end_timestamp_seconds{machine="master-1",file="ca.crt"}': constant(40 * 86400),
@@ -62,10 +63,7 @@ FAULTS: Mapping[str, tuple[Mapping[str, str], float]] = {
     "RedundancyLost": ({'up{job="etcd",machine="master-2"}': step_change(1, 0)}, 11),
     "MachineNotReady": ({'kube_ha_ready{machine="master-2"}': step_change(1, 0)}, 11),
     "MachineHasAConcern": ({'kube_ha_concern{machine="master-1",subject="clock"}': step_change(0, 1)}, 31),
-    "EtcdNearlyFull": (
-        {'etcd_mvcc_db_total_size_in_use_in_bytes{machine="master-1"}': step_change(100, 900)},
-        11,
-    ),
+    "EtcdNearlyFull": ({'etcd_mvcc_db_total_size_in_bytes{machine="master-1"}': step_change(150, 900)}, 11),
     "EtcdChangesItsLeaderOften": (
         {'etcd_server_leader_changes_seen_total{machine="master-1"}': f"3x{2 * FAULT_MINUTE} 4+1x60"},
         8,
