@@ -83,7 +83,7 @@ def test_the_preview_refuses_a_kernel_without_a_module_that_pods_need(cluster):
 def test_up_gives_a_cluster_that_runs_applications(cluster):
     print(cluster.shell("uname -r"))
     assert cluster.shell("stat --file-system --format=%T /sys/fs/cgroup").strip() == "cgroup2fs"
-    cluster.up(KUBE_HA_TIMEOUT_FACTOR=str(SLOWDOWN))
+    assert "applications work" in cluster.up(KUBE_HA_TIMEOUT_FACTOR=str(SLOWDOWN)).output
     assert cluster.nodes() == {"a": "Ready"}
     application.deploy(cluster)
     application.assert_connected(cluster)
