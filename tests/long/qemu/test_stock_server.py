@@ -40,7 +40,9 @@ class GuestCluster(HostsCluster):
 
     def kubectl(self, *words, fails=False):
         forwarded = (f"--server=https://127.0.0.1:{self.api_port}", f"--tls-server-name={server.ADDRESS}")
-        return self.run(binary("kubectl"), "--kubeconfig", self.kubeconfig, *forwarded, *words, fails=fails).output
+        # kubectl waits 32 s for the API's schema, but by this machine's clock, which is not slowed.
+        options = (f"--kubeconfig={self.kubeconfig}", f"--request-timeout={32 * SLOWDOWN}s", *forwarded)
+        return self.run(binary("kubectl"), *options, *words, fails=fails).output
 
 
 def free_port():
