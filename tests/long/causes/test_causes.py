@@ -108,7 +108,7 @@ def test_volume_that_stays_full_is_named_and_etcd_returns_with_its_data(stack):
     stack.wait_for_redundancy()
     assert "reserve-7" in stack.kubectl("get", "configmaps")
     assert "damaged" not in stack.console(MASTER)
-    assert "reserve" in on_master(stack, "ls /var/lib/etcd")
+    await_reserve(stack, exists=True)
 
 
 @pytest.mark.parametrize("component", ["kube-apiserver", "kube-scheduler"])
