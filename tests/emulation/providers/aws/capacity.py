@@ -19,22 +19,31 @@ def parse_duration(text: str) -> float:
     return sum(float(number) * UNITS[unit] for number, unit in re.findall(r"([\d.]+)([hms])", text))
 
 
-def await_capacity(aws: Aws, inputs: Properties) -> None:
-    """Wait until a group's instances are in service and `waitForElbCapacity` of them are healthy targets."""
-    group, desired = inputs["name"], int(inputs.get("desiredCapacity") or inputs["minSize"])
-    elb_capacity = int(inputs.get("waitForElbCapacity") or 0)
+def await_capacity(aws: Aws, inputs: Properties, *, exactly: bool) -> None:
+    """Wait until a group's instances are in service and `waitForElbCapacity` of them are healthy targets.
+
+    A creation waits for at least these numbers, and an update for exactly these numbers.
+    """
+    group, desired = inputs["name"], max(inputs.get("desiredCapacity") or 0, inputs["minSize"])
+    elb_capacity = inputs.get("waitForElbCapacity")
+
+    def compare(wanted: int, found: int, place: str) -> str:
+        if found == wanted or (found > wanted and not exactly):
+            return ""
+        return f"want {'exactly' if exactly else 'at least'} {wanted} healthy instance(s) {place}, have {found}"
 
     def pending_reason() -> str:
         serving = {
-            instance["InstanceId"] for instance in instances(aws, group) if instance["LifecycleState"] == "InService"
+            instance["InstanceId"]
+            for instance in instances(aws, group)
+            if (instance["LifecycleState"], instance["HealthStatus"]) == ("InService", "Healthy")
         }
-        if len(serving) < desired:
-            return f"want {desired} healthy instances in the group, have {len(serving)}"
-        for arn in inputs.get("targetGroupArns") or [] if elb_capacity else []:
-            serving &= healthy_instance_ids(aws, arn)
-        return (
-            f"want {elb_capacity} healthy to load balancers, have {len(serving)}" if len(serving) < elb_capacity else ""
-        )
+        if (reason := compare(desired, len(serving), "in Auto Scaling Group")) or not elb_capacity:
+            return reason
+        # The official provider counts an instance that is not registered at all as a healthy target.
+        for arn in inputs.get("targetGroupArns") or ():
+            serving -= unhealthy_targets(aws, arn)
+        return compare(elb_capacity, len(serving), "registered to Load Balancer")
 
     if timeout := parse_duration(inputs.get("waitForCapacityTimeout", "10m")):
         wait(pending_reason, timeout, f"waiting for Auto Scaling Group ({group}) capacity satisfied")
@@ -69,6 +78,6 @@ def instances(aws: Aws, group: str) -> list[Any]:
     return list(description["Instances"])
 
 
-def healthy_instance_ids(aws: Aws, target_group: str) -> set[str]:
+def unhealthy_targets(aws: Aws, target_group: str) -> set[str]:
     targets = aws("elbv2", "describe_target_health", TargetGroupArn=target_group)["TargetHealthDescriptions"]
-    return {target["Target"]["Id"] for target in targets if target["TargetHealth"]["State"] == "healthy"}
+    return {target["Target"]["Id"] for target in targets if target["TargetHealth"]["State"] != "healthy"}

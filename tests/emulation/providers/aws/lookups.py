@@ -5,6 +5,7 @@ from typing import Final
 
 from tests.emulation.providers.aws.connection import Aws
 from tests.emulation.providers.aws.kind import Properties
+from tests.emulation.providers.aws.object_lookups import get_object, get_objects
 
 
 def instance_type(aws: Aws, args: Properties) -> Properties:
@@ -87,18 +88,6 @@ def add_on_version(aws: Aws, args: Properties) -> Properties:
     return {"version": f"v{kubernetes}.0-eksbuild.1"}
 
 
-def object_keys(aws: Aws, args: Properties) -> Properties:
-    listed = aws("s3", "list_objects_v2", Bucket=args["bucket"], Prefix=args["prefix"])
-    return {"keys": [entry["Key"] for entry in listed.get("Contents", ())]}
-
-
-def object_body(aws: Aws, args: Properties) -> Properties:
-    """Return an object's body. Like the official provider, return it only for text and JSON."""
-    result = aws("s3", "get_object", Bucket=args["bucket"], Key=args["key"])
-    is_text = result["ContentType"].startswith(("text/", "application/json"))
-    return {"body": result["Body"].read().decode() if is_text else ""}
-
-
 LOOKUPS: Final[dict[str, Callable[[Aws, Properties], Properties]]] = {
     "aws:ec2/getInstanceType:getInstanceType": instance_type,
     "aws:ec2/getInstanceTypeOfferings:getInstanceTypeOfferings": type_offerings,
@@ -117,7 +106,7 @@ LOOKUPS: Final[dict[str, Callable[[Aws, Properties], Properties]]] = {
     },
     "aws:index/getCallerIdentity:getCallerIdentity": caller,
     "aws:index/getPartition:getPartition": lambda aws, args: {"partition": "aws", "dnsSuffix": "amazonaws.com"},
-    "aws:s3/getObject:getObject": object_body,
-    "aws:s3/getObjects:getObjects": object_keys,
+    "aws:s3/getObject:getObject": get_object,
+    "aws:s3/getObjects:getObjects": get_objects,
     "aws:ssm/getParameter:getParameter": parameter,
 }

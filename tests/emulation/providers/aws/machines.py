@@ -18,6 +18,7 @@ from tests.emulation.providers.aws.kind import (
     update_by_create,
 )
 from tests.emulation.providers.aws.network import arn, validate_zone
+from tests.emulation.providers.failures import PartlyCreatedError
 
 TEMPLATE: Final = name_set(
     "imageId instanceType iamInstanceProfile vpcSecurityGroupIds userData instanceInitiatedShutdownBehavior"
@@ -27,6 +28,12 @@ GROUP_SIZES: Final = (
     "minSize maxSize desiredCapacity healthCheckType healthCheckGracePeriod instanceMaintenancePolicy"
     " capacityRebalance defaultInstanceWarmup mixedInstancesPolicy"
 )
+GROUP_SETS: Final = {
+    "enabledMetrics": ("Metrics", "disable_metrics_collection", "enable_metrics_collection"),
+    "suspendedProcesses": ("ScalingProcesses", "resume_processes", "suspend_processes"),
+    "targetGroupArns": ("TargetGroupARNs", "detach_load_balancer_target_groups", "attach_load_balancer_target_groups"),
+}
+"""API parameter of each set, and the operations that remove and add its items."""
 HOOK: Final = "autoscalingGroupName lifecycleTransition heartbeatTimeout defaultResult"
 
 
@@ -88,56 +95,63 @@ def update_volume(aws: Aws, resource_id: str, before: Properties, request: Reque
 def group_parameters(inputs: Properties) -> dict[str, Any]:
     template = inputs.get("launchTemplate")
     return {
-        "AutoScalingGroupName": inputs["name"],
         **pick(inputs, GROUP_SIZES),
-        "VPCZoneIdentifier": ",".join(inputs["vpcZoneIdentifiers"]),
+        "VPCZoneIdentifier": ",".join(inputs.get("vpcZoneIdentifiers", ())) or None,
         "LaunchTemplate": template and {"LaunchTemplateId": template["id"], "Version": template["version"]},
     }
 
 
+def group_tags(inputs: Properties) -> list[Properties]:
+    owner = {"resourceId": inputs["name"], "resourceType": "auto-scaling-group"}
+    return [to_pascal_case({**tag, **owner}) for tag in inputs.get("tags", ())]
+
+
+def update_set(aws: Aws, name: str, before: Properties, inputs: Properties) -> None:
+    """Send the removed and the added items of one of `GROUP_SETS`."""
+    parameter, remove, add = GROUP_SETS[name]
+    old, new = (set(properties.get(name) or ()) for properties in (before, inputs))
+    for operation, items in {remove: old - new, add: new - old}.items():
+        if items:
+            more = {"Granularity": inputs["metricsGranularity"]} if operation == "enable_metrics_collection" else {}
+            aws("autoscaling", operation, AutoScalingGroupName=inputs["name"], **{parameter: sorted(items)}, **more)
+
+
 def create_group(aws: Aws, request: Request) -> Created:
+    """Create a group in the official provider's order. After a timeout, the group has no metrics."""
     inputs = request.inputs
-    group = inputs["name"]
-    tags = [
-        to_pascal_case({**tag, "resourceId": group, "resourceType": "auto-scaling-group"}) for tag in inputs["tags"]
-    ]
-    targets = inputs.get("targetGroupArns")
-    aws(
-        "autoscaling",
-        "create_auto_scaling_group",
-        **group_parameters(inputs),
-        TargetGroupARNs=targets or None,
-        Tags=tags,
-    )
-    aws(
-        "autoscaling",
-        "enable_metrics_collection",
-        AutoScalingGroupName=group,
-        Granularity=inputs["metricsGranularity"],
-        Metrics=inputs["enabledMetrics"],
-    )
-    if suspended := inputs.get("suspendedProcesses"):
-        aws("autoscaling", "suspend_processes", AutoScalingGroupName=group, ScalingProcesses=suspended)
-    await_capacity(aws, inputs)
+    group, targets = inputs["name"], inputs.get("targetGroupArns") or None
+    parameters = {**group_parameters(inputs), "TargetGroupARNs": targets, "Tags": group_tags(inputs)}
+    aws("autoscaling", "create_auto_scaling_group", AutoScalingGroupName=group, **parameters)
+    try:
+        await_capacity(aws, inputs, exactly=False)
+    except ValueError as error:
+        raise PartlyCreatedError(group, str(error)) from error
+    update_set(aws, "suspendedProcesses", {}, inputs)
+    update_set(aws, "enabledMetrics", {}, inputs)
     (created,) = find_group(aws, group, inputs)
-    return Created(group, {"arn": created["AutoScalingGroupARN"]})
+    return Created(group, {"arn": created["AutoScalingGroupARN"], "desiredCapacity": created["DesiredCapacity"]})
 
 
 def update_group(aws: Aws, resource_id: str, before: Properties, request: Request) -> Properties:
+    """Send only the changed properties. Wait only for a new size, and never for an instance refresh."""
     inputs = request.inputs
-    aws("autoscaling", "update_auto_scaling_group", **group_parameters(inputs))
-    refresh = inputs.get("instanceRefresh")
-    if refresh and inputs.get("mixedInstancesPolicy") != before.get("mixedInstancesPolicy"):
-        # The official provider starts the refresh and does not wait for it.
+    changed = {name: value for name, value in inputs.items() if value != before.get(name)}
+    # Unlike AWS, the emulator forgets a mixed instances policy that an update omits.
+    parameters = {**group_parameters(changed), **pick(inputs, "mixedInstancesPolicy")}
+    aws("autoscaling", "update_auto_scaling_group", AutoScalingGroupName=resource_id, **parameters)
+    if "tags" in changed:
+        kept = {tag["key"] for tag in inputs["tags"]}
+        if removed := [tag for tag in group_tags(before) if tag["Key"] not in kept]:
+            aws("autoscaling", "delete_tags", Tags=removed)
+        aws("autoscaling", "create_or_update_tags", Tags=group_tags(inputs))
+    update_set(aws, "targetGroupArns", before, inputs)
+    if (refresh := inputs.get("instanceRefresh")) and changed.keys() & {"launchTemplate", "mixedInstancesPolicy"}:
         aws("autoscaling", "start_instance_refresh", AutoScalingGroupName=resource_id, **to_pascal_case(refresh))
-    old_arns, new_arns = (set(properties.get("targetGroupArns") or ()) for properties in (before, inputs))
-    for action, arns in {"attach": new_arns - old_arns, "detach": old_arns - new_arns}.items():
-        if arns:
-            change = f"{action}_load_balancer_target_groups"
-            aws("autoscaling", change, AutoScalingGroupName=resource_id, TargetGroupARNs=sorted(arns))
-    if any(inputs.get(name) != before.get(name) for name in ("minSize", "desiredCapacity")):
-        await_capacity(aws, inputs)
-    return {}
+    if changed.keys() & {"minSize", "desiredCapacity"}:
+        await_capacity(aws, {"desiredCapacity": before.get("desiredCapacity"), **inputs}, exactly=True)
+    update_set(aws, "enabledMetrics", before, inputs)
+    update_set(aws, "suspendedProcesses", before, inputs)
+    return read_group(find_group(aws, resource_id, inputs))
 
 
 def delete_group(aws: Aws, resource_id: str, state: Properties) -> None:
@@ -187,7 +201,7 @@ KINDS: Final = {
         ),
         default_tags=False,
         name_property="name",
-        replaces=name_set("name enabledMetrics metricsGranularity suspendedProcesses tags"),
+        replaces=name_set("name"),
         create=create_group,
         update=update_group,
         find=find_group,

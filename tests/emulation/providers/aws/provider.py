@@ -109,7 +109,8 @@ class MockAwsProvider(Plugin):
 
     def Invoke(self, request: Any, context: grpc.ServicerContext) -> Any:
         lookup = require_supported(LOOKUPS, request.tok, context, "not covered;")
-        return invoke_response(self.run_or_abort(context, lambda: lookup(self.aws, to_dict(request.args))))
+        args = to_dict(request.args)
+        return invoke_response(self.run_or_abort(context, lambda: lookup(self.aws_for(args), args)))
 
     def visible_changes(self, request: Any) -> list[str]:
         """Return the changed inputs, without tags that only move between the provider's defaults and the resource."""

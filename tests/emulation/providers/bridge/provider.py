@@ -5,14 +5,19 @@ defaults, unknowns and normalized values of the official provider. docs/developm
 """
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Final
 
 import grpc
+from pulumi.runtime.proto import provider_pb2
 
 from kube_ha.offline.plugins.messages import to_dict, to_struct
 from kube_ha.offline.plugins.mock_provider import UNKNOWN, Plugin, Properties, require_supported
 from tests.emulation.providers.bridge import facts, values
 from tests.emulation.providers.bridge.facts import Property, Schema
+from tests.emulation.providers.failures import AbortedError, PartlyCreatedError, RaisingContext, abort_with_state
+
+KEEP_OLD_STATE: Final = ("gcp:container/cluster:Cluster", "gcp:container/nodePool:NodePool")
+"""Types of Terraform's older plugin SDK that keep their state after a failed update (`d.Partial(true)`)."""
 
 
 class Bridge(Plugin):
@@ -39,7 +44,7 @@ class Bridge(Plugin):
         name = self.name_properties.get(request.type)
         if name and name not in news:
             inputs[values.DEFAULTS] = sorted([*inputs[values.DEFAULTS], name])
-        return replaced(response, inputs=inputs)
+        return replaced(response, inputs=values.with_secrets(inputs, schema))
 
     def Diff(self, request: Any, context: grpc.ServicerContext) -> Any:
         schema = self.schema(request, context)
@@ -54,15 +59,27 @@ class Bridge(Plugin):
     def Create(self, request: Any, context: grpc.ServicerContext) -> Any:
         schema = self.schema(request, context)
         inputs = values.without_defaults(to_dict(request.properties), schema)
-        response = self.mock.Create(replaced(request, properties=inputs), context)
+        try:
+            response = self.mock.Create(replaced(request, properties=inputs), context)
+        except PartlyCreatedError as error:
+            abort_with_state(context, error.resource_id, self.failed_state(inputs, schema, {}), str(error))
         state = {**self.configured(schema), **to_dict(response.properties)}
         state = values.planned_creation(state, schema) if request.preview else values.stored(state, schema)
         return replaced(response, properties=values.with_secrets(state, schema))
 
     def Update(self, request: Any, context: grpc.ServicerContext) -> Any:
         schema, olds = self.schema(request, context), to_dict(request.olds)
-        response = self.mock.Update(self.for_mock(request, schema), context)
+        if not self.changed(request, schema):
+            # The engine updates a resource whose last operation failed. The provider does not repeat that operation.
+            return provider_pb2.UpdateResponse(properties=to_struct(values.with_secrets(olds, schema)))
         ignored = {name: olds[name] for name in request.ignoreChanges if name in olds}
+        try:
+            response = self.mock.Update(self.for_mock(request, schema), RaisingContext())
+        except AbortedError as error:
+            if request.preview or request.type in KEEP_OLD_STATE or any(spec.nullable for spec in schema.values()):
+                context.abort(grpc.StatusCode.UNKNOWN, str(error))
+            state = self.failed_state({**to_dict(request.news), **ignored}, schema, olds)
+            abort_with_state(context, request.id, state, str(error))
         state = {**self.configured(schema), **to_dict(response.properties), **ignored}
         state = values.with_computed(state, schema, olds)
         if request.preview:
@@ -97,6 +114,11 @@ class Bridge(Plugin):
             "not supported by the mock provider. After adding a type, run `python -m tests.support.official.facts`."
             " Supported types:",
         )
+
+    def failed_state(self, inputs: Properties, schema: Schema, olds: Properties) -> dict[str, Any]:
+        """Return the state that Terraform's older plugin SDK saves after an error: the values that it failed to set."""
+        state = values.with_computed({**self.configured(schema), **inputs}, schema, olds)
+        return values.with_secrets(values.stored(state, schema), schema)
 
     def configured(self, schema: Schema) -> dict[str, str]:
         return {name: self.config[name] for name, spec in schema.items() if spec.configured and name in self.config}

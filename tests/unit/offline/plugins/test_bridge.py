@@ -2,8 +2,11 @@
 
 import json
 from importlib import import_module
+from unittest import mock
 
+import grpc
 import pytest
+from google.rpc.status_pb2 import Status
 from pulumi.runtime.proto import provider_pb2 as rpc
 
 from kube_ha.offline.plugins.messages import to_dict, to_struct
@@ -11,6 +14,7 @@ from kube_ha.offline.plugins.mock_provider import UNKNOWN, Plugin, changed_input
 from tests.emulation.providers.bridge import facts
 from tests.emulation.providers.bridge.provider import Bridge
 from tests.emulation.providers.bridge.values import ASSET, SECRET, SIGNATURE
+from tests.emulation.providers.failures import PartlyCreatedError
 from tests.unit.offline.plugins.test_spec_providers import Context, RefusedError
 
 BUCKET, OBJECT = "aws:s3/bucket:Bucket", "aws:s3/bucketObjectv2:BucketObjectv2"
@@ -57,7 +61,13 @@ class Resource:
 
     def call(self, method, **fields):
         messages = {name: to_struct(value) if isinstance(value, dict) else value for name, value in fields.items()}
-        return getattr(self.bridge, method)(getattr(rpc, f"{method}Request")(type=self.token, **messages), Context())
+        self.context = Context()
+        return getattr(self.bridge, method)(getattr(rpc, f"{method}Request")(type=self.token, **messages), self.context)
+
+    def keep_failed_state(self):
+        for _, trailer in self.context.trailers:
+            (detail,) = Status.FromString(trailer).details
+            self.state = to_dict(rpc.ErrorResourceInitFailed.FromString(detail.value).properties)
 
     def check(self, inputs):
         return to_dict(self.call("Check", news=inputs).inputs)
@@ -149,3 +159,34 @@ def test_a_resource_with_an_explicit_name_is_deleted_before_it_is_replaced(name,
 def test_nested_sensitive_output_is_a_secret():
     cluster = Resource("gcp:container/cluster:Cluster", {}, {"masterAuth": {"clientKey": ""}})
     assert cluster.state["masterAuth"]["clientKey"] == {SIGNATURE: SECRET, "value": ""}
+
+
+def refuse(request, context):
+    context.abort(grpc.StatusCode.INVALID_ARGUMENT, "access denied")
+
+
+def test_partly_created_resource_is_saved_and_its_next_update_does_nothing():
+    group = Resource(GROUP, {"minSize": 1}, preview=True)
+    group.cloud.Create, group.cloud.Update = mock.Mock(side_effect=PartlyCreatedError("id", "timeout")), refuse
+    with pytest.raises(RefusedError, match="timeout"):
+        group.call("Create", properties=group.inputs)
+    group.keep_failed_state()
+    state = to_dict(group.change("Update", {"minSize": 1}).properties)
+    assert (state["minSize"], state["arn"]) == (1, None)
+
+
+@pytest.mark.parametrize(
+    ("token", "name", "is_repeated"),
+    [
+        (EKS, "version", False),
+        ("aws:vpc/securityGroupIngressRule:SecurityGroupIngressRule", "description", True),
+        ("gcp:container/cluster:Cluster", "minMasterVersion", True),
+    ],
+)
+def test_most_types_save_the_new_values_of_a_failed_update(token, name, is_repeated):
+    resource = Resource(token, {name: "old"})
+    resource.cloud.Update = refuse
+    with pytest.raises(RefusedError, match="access denied"):
+        resource.change("Update", {name: "new"})
+    resource.keep_failed_state()
+    assert bool(resource.change("Diff", {name: "new"}).diffs) == is_repeated

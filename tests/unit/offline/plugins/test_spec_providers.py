@@ -20,7 +20,12 @@ class RefusedError(Exception):
 
 
 class Context:
-    """Fake gRPC context with only the method that the servicer uses."""
+    """Fake gRPC context with only the methods that the servicer uses."""
+
+    trailers: Any = ()
+
+    def set_trailing_metadata(self, trailers: Any) -> None:
+        self.trailers = trailers
 
     def abort(self, code: grpc.StatusCode, details: str) -> None:
         raise RefusedError(f"{code.name}: {details}")

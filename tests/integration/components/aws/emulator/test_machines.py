@@ -11,6 +11,7 @@ from botocore.exceptions import ClientError
 from kube_ha.offline.plugins.mock_provider import auto_name
 from tests.emulation.providers.aws.kind import Request
 from tests.emulation.providers.aws.kinds import KINDS
+from tests.emulation.providers.failures import PartlyCreatedError
 from tests.support.agent.processes import eventually
 from tests.support.aws.emulator.fixtures import HOOK_SECONDS, Region
 
@@ -105,8 +106,21 @@ def test_group_creation_waits_for_a_healthy_target(booted: Region, targets: str)
 
 def test_group_creation_timeout_reports_the_missing_capacity(booted: Region, targets: str) -> None:
     inputs = properties(booted, targets, waitForCapacityTimeout="1s")
-    with pytest.raises(ValueError, match="want 1 healthy to load balancers, have 0"):
+    with pytest.raises(PartlyCreatedError, match=r"at least 1 healthy .* Load Balancer, have 0"):
         GROUP.create(booted.aws, Request(inputs=inputs, tags={}))
+
+
+def test_group_update_waits_only_for_a_new_size(booted: Region, targets: str) -> None:
+    before = properties(booted, targets, waitForCapacityTimeout="0")
+    name = GROUP.create(booted.aws, Request(inputs=before, tags={})).id
+    template, tag = booted.template(), {"key": "team", "value": "a", "propagateAtLaunch": True}
+    rolled = before | {"waitForCapacityTimeout": "1s", "launchTemplate": {"id": template, "version": "1"}}
+    assert GROUP.update
+    GROUP.update(booted.aws, name, before, Request(inputs=rolled | {"tags": [tag]}, tags={}))
+    with pytest.raises(ValueError, match="want exactly"):
+        GROUP.update(booted.aws, name, rolled, Request(inputs=rolled | {"minSize": 2, "maxSize": 2}, tags={}))
+    (group,) = GROUP.find(booted.aws, name, rolled)
+    assert (group["LaunchTemplate"]["LaunchTemplateId"], group["Tags"][0]["Key"]) == (template, "team")
 
 
 def test_deleting_a_group_terminates_its_instances(region: Region, targets: str) -> None:
