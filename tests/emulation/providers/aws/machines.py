@@ -2,6 +2,8 @@
 
 from typing import Any, Final
 
+from botocore.exceptions import ClientError
+
 from tests.emulation.providers.aws.capacity import await_capacity, drain
 from tests.emulation.providers.aws.connection import Aws
 from tests.emulation.providers.aws.kind import (
@@ -121,10 +123,17 @@ def create_group(aws: Aws, request: Request) -> Created:
     inputs = request.inputs
     group, targets = inputs["name"], inputs.get("targetGroupArns") or None
     parameters = {**group_parameters(inputs), "TargetGroupARNs": targets, "Tags": group_tags(inputs)}
-    aws("autoscaling", "create_auto_scaling_group", AutoScalingGroupName=group, **parameters)
+    hooks = inputs.get("initialLifecycleHooks", ())
+    empty = {"MinSize": 0, "MaxSize": 0, "DesiredCapacity": None} if hooks else {}
+    aws("autoscaling", "create_auto_scaling_group", AutoScalingGroupName=group, **parameters | empty)
     try:
+        for hook in hooks:
+            put_hook(aws, Request(inputs={**hook, "autoscalingGroupName": group}, tags={}))
+        if hooks:
+            sizes = pick(inputs, "minSize maxSize desiredCapacity")
+            aws("autoscaling", "update_auto_scaling_group", AutoScalingGroupName=group, **sizes)
         await_capacity(aws, inputs, exactly=False)
-    except ValueError as error:
+    except (ClientError, ValueError) as error:
         raise PartlyCreatedError(group, str(error)) from error
     update_set(aws, "suspendedProcesses", {}, inputs)
     update_set(aws, "enabledMetrics", {}, inputs)
@@ -164,7 +173,13 @@ find_group = by_id("autoscaling", "describe_auto_scaling_groups", "AutoScalingGr
 
 def read_group(found: list[Properties]) -> Properties:
     (group,) = found
-    return {"minSize": group["MinSize"], "maxSize": group["MaxSize"], "desiredCapacity": group["DesiredCapacity"]}
+    return {
+        "arn": group["AutoScalingGroupARN"],
+        "minSize": group["MinSize"],
+        "maxSize": group["MaxSize"],
+        "desiredCapacity": group["DesiredCapacity"],
+        "enabledMetrics": [entry["Metric"] for entry in group.get("EnabledMetrics", ())],
+    }
 
 
 def put_hook(aws: Aws, request: Request) -> Created:
@@ -197,11 +212,11 @@ KINDS: Final = {
         inputs=name_set(
             f"{GROUP_SIZES} name vpcZoneIdentifiers launchTemplate targetGroupArns enabledMetrics metricsGranularity"
             " waitForElbCapacity waitForCapacityTimeout instanceRefresh suspendedProcesses tags"
-            " ignoreFailedScalingActivities"
+            " ignoreFailedScalingActivities initialLifecycleHooks"
         ),
         default_tags=False,
         name_property="name",
-        replaces=name_set("name"),
+        replaces=name_set("name initialLifecycleHooks"),
         create=create_group,
         update=update_group,
         find=find_group,

@@ -32,6 +32,8 @@ COUNTERPARTS = {
         "AWS::AutoScaling::AutoScalingGroup",
         spelt={
             "enabledMetrics": "MetricsCollection.Metrics",
+            "initialLifecycleHooks": "LifecycleHookSpecificationList",
+            "initialLifecycleHooks.name": "LifecycleHookName",
             "launchTemplate.id": "LaunchTemplateId",
             "metricsGranularity": "MetricsCollection.Granularity",
         },

@@ -123,6 +123,15 @@ def test_group_update_waits_only_for_a_new_size(booted: Region, targets: str) ->
     assert (group["LaunchTemplate"]["LaunchTemplateId"], group["Tags"][0]["Key"]) == (template, "team")
 
 
+def test_initial_hook_holds_the_first_instance(booted: Region, targets: str) -> None:
+    hook = {"name": "ready", "lifecycleTransition": "autoscaling:EC2_INSTANCE_LAUNCHING", "heartbeatTimeout": 600}
+    inputs = properties(booted, targets, waitForCapacityTimeout="0", initialLifecycleHooks=[hook])
+    name = GROUP.create(booted.aws, Request(inputs=inputs, tags={})).id
+    booted.report({"running": list(booted.states(name)), "targets": {}})
+    eventually(lambda: list(booted.states(name).values()) == ["Pending:Wait"], "the hook holds the instance")
+    assert GROUP.read(GROUP.find(booted.aws, name, inputs))["enabledMetrics"] == inputs["enabledMetrics"]
+
+
 def test_deleting_a_group_terminates_its_instances(region: Region, targets: str) -> None:
     inputs = properties(region, targets)
     identity = GROUP.create(region.aws, Request(inputs=inputs, tags={})).id
