@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import pulumi
 
@@ -17,9 +17,13 @@ from kube_ha.control_plane import downloads
 from kube_ha.control_plane.configuration.build import SUMMARY, UserConfiguration
 from kube_ha.control_plane.declaration import declaration
 from kube_ha.control_plane.stack_versions import StackVersions
+from kube_ha.operations.steps import Step
 from kube_ha.platforms.registry import CLOUDS
 from kube_ha.settings.plans.topology import Topology
 from kube_ha.settings.stack import Settings, SettingsError
+
+if TYPE_CHECKING:
+    from kube_ha.operations.cluster import Cluster
 
 T = TypeVar("T")
 
@@ -57,6 +61,8 @@ class ControlPlaneArgs:
     """
     has_transforms: bool = False
     """Whether the user passed transforms to `parent`. They run after the transforms of each resource."""
+    running_cluster: Callable[[], "Cluster"] | None = None
+    """Function that returns the cluster as the last update left it. None if the caller has not read the state."""
 
 
 class IncompleteNetworkError(SettingsError):
@@ -140,7 +146,9 @@ class ControlPlane(pulumi.ComponentResource):
         if level := default.level if default else args.configuration.pod_security:
             declared["podSecurity"] = level
         super().__init__(f"kube-ha:{settings.cloud}:ControlPlane", name, declared, opts)
-        self.name, self.args = name, args
+        self.name, self.args, self.declared = name, args, declared
+        self.steps: list[Step] = []
+        """Steps that the update runs, in order, once all resources and machines are up to date."""
         self.settings, self.topology = settings, topology
         self.child = pulumi.ResourceOptions(parent=self)
         self.member_addresses: Mapping[str, str] = {}
@@ -195,6 +203,10 @@ class ControlPlane(pulumi.ComponentResource):
         Users need these outputs to connect their own resources to the cluster.
         """
         return {}
+
+    def steps_inputs(self) -> tuple[pulumi.Output[str], pulumi.Output[str]]:
+        """Return a value that identifies the cluster, and a kubeconfig that resolves when `steps` may start."""
+        return self.endpoint, self.kubeconfig
 
     def complete(self) -> None:
         self.register_outputs({output: getattr(self, output) for output in OUTPUTS})

@@ -2,19 +2,22 @@
 
 import json
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
+from functools import cache, partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pulumi
 
-from kube_ha.components import base, providers
+from kube_ha.components import base, providers, running_cluster
 from kube_ha.components.configuration import attempted_revision
 from kube_ha.components.deployed import Deployed
 from kube_ha.components.inputs import NetworkSource, Resolved, without_secrets
+from kube_ha.components.steps import Steps, StepsArgs
 from kube_ha.control_plane import downloads, resolution
 from kube_ha.control_plane.stack_versions import StackVersions
+from kube_ha.operations import steps
 from kube_ha.places import adapt_commands
 from kube_ha.platforms import operations
 from kube_ha.platforms.registry import PLATFORMS, Management
@@ -24,6 +27,9 @@ from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, load
 from kube_ha.settings.state import saved_settings, secret_settings, state_secrets
 from kube_ha.settings.versions import end_of_life, kubernetes_version, program_versions
 from kube_ha.toolchain.debian import debian_lock
+
+if TYPE_CHECKING:
+    from kube_ha.operations.cluster import Cluster
 
 
 def guard_upgrade(target: str, component: str = "") -> None:
@@ -62,6 +68,24 @@ def preview_pod_security(settings: Settings, saved: Mapping[str, Any], component
         and pod_security.is_stricter(settings.pod_security, saved)
     ):
         operations.preview_pod_security(default, component)
+
+
+def run_steps(
+    component: base.ControlPlane, cluster: Callable[[], "Cluster"], resources: Sequence[pulumi.Resource]
+) -> None:
+    cluster_id, kubeconfig = component.steps_inputs()
+    args = StepsArgs(
+        steps=component.steps,
+        recorded=component.args.deployed.outputs(steps.TYPE, component.name),
+        cluster=cluster,
+        cluster_id=cluster_id,
+        kubeconfig=kubeconfig,
+        resources=resources,
+    )
+    prepared = Steps(component.name, args, component.child).prepared
+    # A stack file has no workloads, and its kubeconfig must be exported even if a step fails.
+    if component.args.parent and any(step.before_workloads for step in component.steps):
+        component.kubeconfig = pulumi.Output.all(component.kubeconfig, prepared).apply(lambda values: str(values[0]))
 
 
 def control_plane(
@@ -107,6 +131,7 @@ def control_plane(
     except ValueError as error:
         raise pulumi.RunError(adapt_commands(f"stack {name}:\n{error}")) from None
     versions = verified_versions(resolved, saved)
+    cluster = cache(partial(running_cluster.from_state, name, resolved.settings, state, saved, opts))
     if guard and target:
         guard(target)
     warn_about_old_packages(resolved.settings)
@@ -128,8 +153,14 @@ def control_plane(
         network=inputs.network if inputs else NetworkSource.LITERAL,
         parent=parent,
         has_transforms=has_transforms,
+        running_cluster=cluster,
     )
-    component = platform.component()(name, args, opts)
+    resources: list[pulumi.Resource] = []
+    collecting = pulumi.ResourceOptions(transformations=[lambda created: resources.append(created.resource)])
+    component = platform.component()(name, args, pulumi.ResourceOptions.merge(opts, collecting))
+    if settings.control_plane is Management.SELF_MANAGED:
+        running_cluster.Declaration(name, component.declared, component.child)
+    run_steps(component, cluster, resources)
     if inputs:
         to_save[saved_settings.SETTINGS] = json.dumps(without_secrets(inputs.settings), sort_keys=True, default=str)
     saved_settings.save(

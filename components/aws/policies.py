@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from kube_ha.control_plane import recovery
+from kube_ha.platforms import aws_tags
 
 Statement = dict[str, Any]
 Text = Any
@@ -81,13 +82,13 @@ COPIED_RECOVERY_KEYS: Final = recovery.COPIED
 
 OWNED: Final = "owned"
 METRICS_NAMESPACE: Final = "kube-ha"
-CLUSTER_TAG: Final = "kube-ha:cluster"
+CLUSTER_TAG: Final = aws_tags.CLUSTER_TAG
 MACHINE_TAG: Final = "kube-ha:machine"
 VOLUME_TAG: Final = "ebs.csi.aws.com/cluster-name"
 """Key of the tag that the EBS CSI driver sets on its volumes. The tag's value is the cluster's name."""
 PODS_TAG: Final = "kube-ha:pods"
 """Key of the tag that marks the cluster's private route tables. Machines add routes for pod traffic to these tables."""
-ROLE_TAG: Final = "kube-ha:role"
+ROLE_TAG: Final = aws_tags.ROLE_TAG
 UID_TAG: Final = "kube-ha:uid"
 WORKER: Final = "worker"
 """Value of the `kube-ha:role` tag on the workers' Auto Scaling groups.

@@ -11,6 +11,7 @@ from kube_ha.platforms.platform_spec import UNKNOWN, AccountSource, CloudSpec, N
 if TYPE_CHECKING:
     from kube_ha.cli.clouds.cloud_commands import CloudCommands
     from kube_ha.components.base import ControlPlane
+    from kube_ha.operations.cluster import Cluster
 
 
 def self_managed() -> type[ControlPlane]:
@@ -23,6 +24,12 @@ def managed() -> type[ControlPlane]:
     from kube_ha.components.aws.managed.control_plane import ControlPlane
 
     return ControlPlane
+
+
+def cluster() -> type[Cluster]:
+    from kube_ha.operations.clouds.aws.cluster import AwsCluster
+
+    return AwsCluster
 
 
 def commands() -> CloudCommands:
@@ -51,6 +58,7 @@ AWS: Final = CloudSpec(
         "encryptionKey": f"arn:aws:kms:{{region}}:000000000000:key/{UNKNOWN}",
     },
     commands=commands,
+    cluster=cluster,
 )
 
 NETWORK: Final = {

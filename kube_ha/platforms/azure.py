@@ -11,6 +11,7 @@ from kube_ha.platforms.platform_spec import UNKNOWN, AccountSource, CloudSpec, N
 if TYPE_CHECKING:
     from kube_ha.cli.clouds.cloud_commands import CloudCommands
     from kube_ha.components.base import ControlPlane
+    from kube_ha.operations.cluster import Cluster
 
 NETWORK_ID: Final = "/subscriptions/{}/resourceGroups/{}/providers/Microsoft.Network/virtualNetworks/{}"
 
@@ -19,6 +20,12 @@ def managed() -> type[ControlPlane]:
     from kube_ha.components.azure.managed.control_plane import ControlPlane
 
     return ControlPlane
+
+
+def cluster() -> type[Cluster]:
+    from kube_ha.operations.clouds.azure.cluster import AzureCluster
+
+    return AzureCluster
 
 
 def commands() -> CloudCommands:
@@ -60,6 +67,7 @@ AZURE: Final = CloudSpec(
         f"/vaults/{UNKNOWN}/keys/{UNKNOWN}/versions/{UNKNOWN}",
     },
     commands=commands,
+    cluster=cluster,
 )
 
 AKS: Final = Platform(

@@ -9,12 +9,19 @@ from kube_ha.platforms.platform_spec import CloudSpec, Platform
 if TYPE_CHECKING:
     from kube_ha.cli.clouds.cloud_commands import CloudCommands
     from kube_ha.components.base import ControlPlane
+    from kube_ha.operations.cluster import Cluster
 
 
 def self_managed() -> type[ControlPlane]:
     from kube_ha.components.hosts.self_managed.control_plane import ControlPlane
 
     return ControlPlane
+
+
+def cluster() -> type[Cluster]:
+    from kube_ha.operations.clouds.hosts.cluster import HostsCluster
+
+    return HostsCluster
 
 
 def commands() -> CloudCommands:
@@ -24,5 +31,5 @@ def commands() -> CloudCommands:
 
 
 # Hosts have no region, so the only region is the default value of that setting.
-HOSTS: Final = CloudSpec(regions={"local": ()}, provider="hosts", commands=commands)
+HOSTS: Final = CloudSpec(regions={"local": ()}, provider="hosts", commands=commands, cluster=cluster)
 SELF_MANAGED: Final = Platform(cloud=HOSTS, component=self_managed)

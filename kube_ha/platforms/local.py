@@ -9,6 +9,7 @@ from kube_ha.platforms.platform_spec import CloudSpec, Platform
 if TYPE_CHECKING:
     from kube_ha.cli.clouds.cloud_commands import CloudCommands
     from kube_ha.components.base import ControlPlane
+    from kube_ha.operations.cluster import Cluster
 
 ZONES: Final = ("zone-a", "zone-b", "zone-c", "zone-d", "zone-e")
 
@@ -19,11 +20,17 @@ def self_managed() -> type[ControlPlane]:
     return ControlPlane
 
 
+def cluster() -> type[Cluster]:
+    from kube_ha.operations.clouds.local.cluster import LocalCluster
+
+    return LocalCluster
+
+
 def commands() -> CloudCommands:
     from kube_ha.cli.clouds.local.commands import LocalCommands
 
     return LocalCommands()
 
 
-LOCAL: Final = CloudSpec(regions={"local": ZONES}, provider="local", commands=commands)
+LOCAL: Final = CloudSpec(regions={"local": ZONES}, provider="local", commands=commands, cluster=cluster)
 SELF_MANAGED: Final = Platform(cloud=LOCAL, component=self_managed)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from kube_ha.cli.clouds.cloud_commands import CloudCommands
     from kube_ha.components.base import ControlPlane
+    from kube_ha.operations.cluster import Cluster
 
 UNKNOWN: Final = "knownafterupdate"
 """Text that marks a string as a dummy value. A preview uses such dummy values for Pulumi Outputs that are unknown."""
@@ -84,6 +85,8 @@ class CloudSpec:
     """Function that returns the cloud-specific parts of the CLI commands. None if the default `CloudCommands` is
     enough.
     """
+    cluster: Callable[[], type[Cluster]] | None = None
+    """Function that returns the class through which a Pulumi run reaches the store and a private API."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -1,5 +1,5 @@
-"""The error for a command that cannot be carried out."""
+"""Former location of `kube_ha.operations.base.refused`."""
 
+from kube_ha.operations.base.refused import RefusedError
 
-class RefusedError(Exception):
-    """A command was not carried out. The message tells the user why and what to do next."""
+__all__ = ["RefusedError"]

@@ -6,12 +6,13 @@ from typing import Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.cli.base.finding import Finding, capacity_findings, cost_findings, fact, note, problem, run_checks
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.clouds.aws import eks, existing_network, free_plan, plugin, quotas
-from kube_ha.cli.clouds.aws.session import Aws, explain_errors
+from kube_ha.cli.clouds.aws import eks, existing_network, free_plan, quotas
 from kube_ha.components.aws import needs
 from kube_ha.components.aws.sizes import ROOT_DEVICE, first_available, unavailable_message, zones_without_types
+from kube_ha.operations.base.finding import Finding, capacity_findings, cost_findings, fact, note, problem, run_checks
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.aws import plugin
+from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 from kube_ha.platforms.registry import Management
 from kube_ha.settings.rules import cluster_size
 from kube_ha.settings.stack import NAMESPACE, Settings

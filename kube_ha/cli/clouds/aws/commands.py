@@ -5,12 +5,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 
-from kube_ha.cli.access.api_access import Forwarding
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.finding import Finding
-from kube_ha.cli.base.object_store import Store
-from kube_ha.cli.base.stack_state import Resource, outputs_of
 from kube_ha.cli.clouds.aws import (
     boot_files,
     check,
@@ -19,7 +15,6 @@ from kube_ha.cli.clouds.aws import (
     leftovers,
     machine_images,
     nodes,
-    plugin,
     protections,
     restored_volumes,
     run_command,
@@ -27,11 +22,16 @@ from kube_ha.cli.clouds.aws import (
     status,
     store,
 )
-from kube_ha.cli.clouds.aws.store import AwsStore
 from kube_ha.cli.clouds.cloud_commands import CloudCommands, require_program
 from kube_ha.cli.status.machine_logs import Shell
 from kube_ha.cli.status.model import Instance, ManagedPart
 from kube_ha.cli.upgrades.machine_images import Image
+from kube_ha.operations.access.tunnel import Forwarding
+from kube_ha.operations.base.finding import Finding
+from kube_ha.operations.base.object_store import Store
+from kube_ha.operations.base.stack_state import Resource, outputs_of
+from kube_ha.operations.clouds.aws import plugin
+from kube_ha.operations.clouds.aws.store import AwsStore
 from kube_ha.platforms.registry import Management
 from kube_ha.settings.stack import Settings
 

@@ -1,39 +1,16 @@
-"""Access to a stack's S3 bucket with the credentials of the stack's owner."""
+"""Open an S3 bucket without its stack."""
 
-import json
-from base64 import b64decode
 from collections.abc import Mapping
-from typing import Any
 
 import boto3
 from botocore.exceptions import ClientError
-from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from kube_ha.cli.backup.bare_bucket import cluster_ids
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.clouds.aws.session import Aws, explain_errors
-from kube_ha.node.clouds.aws_errors import translate_errors
-from kube_ha.node.clouds.aws_objects import Objects
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.aws.session import Aws, explain_errors
+from kube_ha.operations.clouds.aws.store import AwsStore
 
-
-class AwsStore(Objects):
-    """Gives the CLI access to the objects in a stack's S3 bucket, and decrypts data with the stack's KMS key."""
-
-    def __init__(self, bucket: str, aws: Aws) -> None:
-        client = aws.client("s3")
-        super().__init__(bucket, lambda: client, lambda: client)
-        self._kms: Any = aws.client("kms")
-
-    def unwrap(self, wrapped: bytes) -> bytes:
-        """Decrypt data that a machine's agent encrypted with envelope encryption.
-
-        `wrapped` is JSON with the encrypted content and its data key. The data key is itself encrypted with the KMS
-        key.
-        """
-        envelope = {name: b64decode(value) for name, value in json.loads(wrapped).items()}
-        with translate_errors("unwrap"):
-            key = self._kms.decrypt(CiphertextBlob=envelope["key"])["Plaintext"]
-        return AESGCM(key).decrypt(envelope["nonce"], envelope["content"], None)
+__all__ = ["AwsStore"]
 
 
 def open_bucket(name: str, provider: Mapping[str, str]) -> tuple[AwsStore, list[str]]:

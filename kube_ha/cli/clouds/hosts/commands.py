@@ -5,16 +5,9 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Final
 
-from kube_ha.cli.access.api_access import Forwarding
-from kube_ha.cli.backup.snapshots import request_and_wait
 from kube_ha.cli.base.confirmation import confirm
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.finding import Finding, fact, note, problem
-from kube_ha.cli.base.object_store import ClusterStorage, Store
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import CONTROL_PLANES, Resource, outputs_of, resource_name
 from kube_ha.cli.clouds.cloud_commands import CloudCommands
-from kube_ha.cli.clouds.hosts.forwarding import SshForwarding
 from kube_ha.cli.clouds.hosts.state import open_fleet
 from kube_ha.cli.status import machine_logs
 from kube_ha.cli.status.model import Instance
@@ -27,6 +20,13 @@ from kube_ha.hosts.ssh import HostError, Ssh
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.node.backup.snapshots import RequestKind
 from kube_ha.node.hosts.release import HostRole
+from kube_ha.operations.access.tunnel import Forwarding
+from kube_ha.operations.backup.requests import request_and_wait
+from kube_ha.operations.base.finding import Finding, fact, note, problem
+from kube_ha.operations.base.object_store import ClusterStorage, Store
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import CONTROL_PLANES, Resource, outputs_of, resource_name
+from kube_ha.operations.clouds.hosts.forwarding import SshForwarding
 from kube_ha.settings.stack import Settings
 from kube_ha.toolchain.progress import print_info, warn
 

@@ -9,11 +9,12 @@ import pytest
 from botocore.exceptions import ClientError
 from botocore.stub import Stubber
 
-from kube_ha.cli.base.finding import Kind
-from kube_ha.cli.clouds.aws import check, plugin, quotas
-from kube_ha.cli.clouds.aws.session import Aws
+from kube_ha.cli.clouds.aws import check, quotas
 from kube_ha.components.aws.needs import requirements
 from kube_ha.node.keys.certificates import parse_ca
+from kube_ha.operations.base.finding import Kind
+from kube_ha.operations.clouds.aws import plugin
+from kube_ha.operations.clouds.aws.session import Aws
 from tests.support.agent.cas import ca_secret
 from tests.support.aws.published.variants import CERTIFICATE
 from tests.support.cli.aws.fixtures import REGION, launch, replace_client

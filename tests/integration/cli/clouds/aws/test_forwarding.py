@@ -15,13 +15,13 @@ import pytest
 import yaml
 
 from kube_ha.cli.access import api_access, kubeconfig
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.clouds.aws import plugin
-from kube_ha.cli.clouds.aws.forwarding import SessionManager
-from kube_ha.cli.clouds.aws.session import Aws
 from kube_ha.control_plane import kubeconfig as written
 from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.keys.certificates import Request, issue, parse_ca
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.aws import plugin
+from kube_ha.operations.clouds.aws.forwarding import SessionManager
+from kube_ha.operations.clouds.aws.session import Aws
 from tests.support.agent.cas import ca_secret
 from tests.support.cli.api_nodes import Node
 from tests.support.cli.aws.fixtures import launch, replace_client
@@ -105,8 +105,8 @@ def sessions(
     aws: Aws, ssm: FakeSsm, api: tuple[int, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Callable[..., SessionManager]:
     """Return a factory for a SessionManager with a fake plugin. Sessions to the machine `broken` fail."""
-    monkeypatch.setattr(api_access, "CHECK_INTERVAL_SECONDS", 0.2)
-    monkeypatch.setattr(api_access, "OPENING_SECONDS", 120.0)  # the test host may be busy
+    monkeypatch.setattr("kube_ha.operations.access.tunnel.CHECK_INTERVAL_SECONDS", 0.2)
+    monkeypatch.setattr("kube_ha.operations.access.tunnel.OPENING_SECONDS", 120.0)  # the test host may be busy
 
     def with_plugin(broken: str = "") -> SessionManager:
         program = tmp_path / plugin.NAME

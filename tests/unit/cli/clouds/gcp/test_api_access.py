@@ -15,7 +15,7 @@ KUBECONFIG = render("prod-gke", f"https://{NAME}", None)
 
 
 def test_dns_endpoint_is_verified_with_the_system_cas(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(kubeconfig.socket, "create_connection", MagicMock())
+    monkeypatch.setattr("socket.create_connection", MagicMock())
     monkeypatch.setattr(ssl, "create_default_context", context := MagicMock())
     assert kubeconfig.is_api_reachable(KUBECONFIG)
     context.assert_called_once_with(cadata=None)
@@ -26,6 +26,6 @@ def test_missing_auth_plugin_error_includes_the_install_command(monkeypatch: pyt
     engine = SimpleNamespace(stack="prod-gke", resources=list)
     monkeypatch.setattr(kubeconfig, "admin_kubeconfig", lambda _: KUBECONFIG)
     monkeypatch.setattr(api_access, "is_local", lambda _: False)
-    monkeypatch.setattr(kubeconfig.shutil, "which", lambda _: None)
+    monkeypatch.setattr("shutil.which", lambda _: None)
     with pytest.raises(RefusedError, match=f"gcloud components install {PLUGIN}"), api_access.open_kubeconfig(engine):
         pass

@@ -6,7 +6,7 @@ import subprocess
 from pathlib import Path
 from typing import Final
 
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.operations.base.refused import RefusedError
 
 NAME: Final = "session-manager-plugin"
 LAST_WITH_TOKEN_IN_ARGUMENTS: Final = (1, 2, 497, 0)

@@ -3,8 +3,8 @@
 import subprocess
 from collections.abc import Sequence
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.hosts.ssh import HostError, Ssh, Target
+from kube_ha.operations.base.refused import RefusedError
 
 
 class SshTunnel:

@@ -1,0 +1,1 @@
+"""Errors, clients and state queries that all operations use."""

@@ -1,0 +1,1 @@
+"""The cloud-specific parts of the operations."""

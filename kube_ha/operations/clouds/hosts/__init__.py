@@ -1,0 +1,1 @@
+"""Operations on the user's own servers."""
