@@ -9,14 +9,19 @@ private keys never leave the machines.
 from base64 import b64encode
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from hashlib import sha256
 from typing import Final
 
 import pulumi
 import pulumi_random as random
 import pulumi_tls as tls
 
-from kube_ha.control_plane import kubeconfig, recovery
+from kube_ha.components import stored_keys
+from kube_ha.components.stored_keys import RANDOM_ID, RANDOM_PASSWORD
+from kube_ha.control_plane import exposed_keys, kubeconfig, recovery
+from kube_ha.control_plane.exposed_keys import RANDOM_BYTES
 from kube_ha.node.keys import encryption
+from kube_ha.places import adapt_commands
 from kube_ha.settings.authorities import FIRST, AuthoritySettings
 
 CA_HOURS: Final = 10 * 365 * 24
@@ -25,6 +30,9 @@ CA_HOURS: Final = 10 * 365 * 24
 ADMIN_HOURS: Final = 365 * 24
 ADMIN_RENEWAL_HOURS: Final = 60 * 24
 """Renewal window of the administrator's certificate: `pulumi up` renews it during its last 60 days."""
+
+PASSWORD_LENGTH: Final = 64
+"""Number of letters and digits from which a symmetric key is derived. They hold 381 random bits."""
 
 CA_NAMES: Final = {
     "kubernetes-ca": "kubernetes",
@@ -55,6 +63,12 @@ class PkiArgs:
 
     Each rotation adds a key version. This field selects the active version and the trusted versions.
     """
+    protect: bool = False
+    """Whether to protect the encryption keys in use. kube-ha 0.4.0 would delete them, so its preview then fails."""
+    is_running: bool = False
+    """Whether an update of the cluster has completed, so that its encryption keys must not change."""
+    exposes_recovery_keys: bool = False
+    """Whether an exposed key has encrypted the recovery keys that this stack adopted."""
 
 
 class Pki(pulumi.ComponentResource):
@@ -71,12 +85,18 @@ class Pki(pulumi.ComponentResource):
     """
 
     def __init__(self, name: str, args: PkiArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__("kube-ha:index:Pki", name, None, opts)
-        self.name = name
+        state = stored_keys.read_state()
+        super().__init__(exposed_keys.PKI, name, None, opts)
+        self.name, self._args = name, args
         self.generations = args.authorities
         self.keys = args.keys
         self.recovered = load_recovery_keys()
         self.uid = random.RandomId(f"{name}-uid", byte_length=8, opts=self.child).hex
+        self._stored = stored_keys.find(state, self.urn, self.uid)
+        self.first_unexposed = self._first_unexposed()
+        """First generation of `keys` that was never readable in a Pulumi state. It may not exist yet."""
+        self.has_derived_keys = False
+        """Whether the stack has a key that kube-ha 0.4.0 and earlier would replace."""
         self.cas = {secret: self.create_ca(secret, common_name) for secret, common_name in CA_NAMES.items()}
         self.secrets = {
             **{secret: self.ca_secret(ca) for secret, ca in self.cas.items()},
@@ -86,7 +106,11 @@ class Pki(pulumi.ComponentResource):
         }
         self.admin_key = self.private_key("admin")
         self.admin = self.administrator()
-        self.register_outputs({"uid": self.uid})
+        is_exposed = min(self.keys.trusted) < self.first_unexposed
+        if is_exposed:
+            advice = exposed_keys.ADVICE.format(stack=pulumi.get_stack())
+            pulumi.warn(adapt_commands(f"{exposed_keys.WARNING}. {advice}"), self)
+        self.register_outputs({"uid": self.uid, exposed_keys.OUTPUT: is_exposed})
 
     @property
     def child(self) -> pulumi.ResourceOptions:
@@ -160,19 +184,63 @@ class Pki(pulumi.ComponentResource):
         Keys from before each rotation are included, because old snapshots need the old keys.
         """
         recovered_keys = self.recovered.get("encryption-at-rest")
-        by_generation: dict[str, pulumi.Input[str]] = dict(
-            encryption.keys_by_name(recovered_keys) if recovered_keys else {}
-        )
+        adopted = encryption.keys_by_name(recovered_keys) if recovered_keys else {}
+        by_generation: dict[str, pulumi.Input[str]] = dict(adopted)
         for number in range(FIRST, max(self.keys.trusted) + 1):
+            self._require_same_key(number, adopted.get(encryption.name(number)))
             if encryption.name(number) not in by_generation:
                 by_generation[encryption.name(number)] = self.encryption_key(number)
         signing = by_generation[encryption.name(self.keys.signing)]
         document = {"key": signing, **(by_generation if len(by_generation) > 1 else {})}
+        if encryption.name(self.first_unexposed) in by_generation:
+            document[recovery.FIRST_UNEXPOSED] = str(self.first_unexposed)
         return pulumi.Output.secret(pulumi.Output.json_dumps(document))
 
     def encryption_key(self, number: int) -> pulumi.Output[str]:
-        name = f"{self.name}-{generation_name('encryption-at-rest', number)}"
-        return random.RandomBytes(name, length=encryption.KEY_BYTES, opts=self.child).base64
+        name = generation_name(recovery.ENCRYPTION, number)
+        if (RANDOM_BYTES, name) in self._stored:
+            return random.RandomBytes(f"{self.name}-{name}", length=encryption.KEY_BYTES, opts=self.child).base64
+        return self.symmetric_key(recovery.ENCRYPTION, number)
+
+    def symmetric_key(self, name: str, number: int) -> pulumi.Output[str]:
+        """Create one generation of a key. `RandomPassword` is the only random resource whose ID is not its value."""
+        self.has_derived_keys = True
+        # Undoing the first step of a rotation deletes the key that is not in use yet.
+        opts = pulumi.ResourceOptions(parent=self, protect=(self._args.protect and number <= self.keys.signing) or None)
+        name = f"{self.name}-{generation_name(name, number)}"
+        return random.RandomPassword(name, length=PASSWORD_LENGTH, special=False, opts=opts).result.apply(derive_key)
+
+    def _first_unexposed(self) -> int:
+        first = FIRST
+        if adopted := self.recovered.get(recovery.ENCRYPTION):
+            first += len(encryption.keys_by_name(adopted))
+            if not self._args.exposes_recovery_keys:
+                first = int(adopted.get(recovery.FIRST_UNEXPOSED, first))
+        for number in range(first, max(self.keys.trusted) + 1):
+            if (RANDOM_BYTES, generation_name(recovery.ENCRYPTION, number)) in self._stored:
+                first = number + 1
+        return first
+
+    def _require_same_key(self, number: int, adopted: str | None) -> None:
+        """Raise RunError if this update could give an existing encryption key another value."""
+        name = generation_name(recovery.ENCRYPTION, number)
+        old, password = self._stored.get((RANDOM_BYTES, name)), self._stored.get((RANDOM_PASSWORD, name))
+        own = derive_key(password) if password else old
+        is_in_use = self._args.is_running and (RANDOM_ID, "uid") in self._stored and number <= self.keys.signing
+        setting = f"{recovery.NAMESPACE}:{recovery.NAME}"
+        if old and password:
+            problem = (
+                "exists twice, because kube-ha 0.4.0 or earlier has updated the stack. To return to the original key,"
+                " save the output of `pulumi stack export`, then remove the RandomBytes resource of that name from"
+                " the state"
+            )
+        elif is_in_use and not (own or adopted):
+            problem = f"is missing. Restore the setting {setting} if the stack had it, or else an earlier Pulumi state"
+        elif is_in_use and own and adopted and own != adopted:
+            problem = f"differs from the key in {setting}. Remove that setting, because only a new stack can adopt keys"
+        else:
+            return
+        raise pulumi.RunError(f"stack {self.name}:\nthe encryption key {self.name}-{name} {problem}.")
 
     def bootstrap_token(self) -> pulumi.Output[str]:
         def part(name: str, length: int) -> pulumi.Output[str]:
@@ -212,6 +280,11 @@ class Pki(pulumi.ComponentResource):
         ca = self.cas["kubernetes-ca"].trusted
         parts = pulumi.Output.all(endpoint, ca, self.admin.cert_pem, self.admin_key.private_key_pem)
         return pulumi.Output.secret(parts.apply(lambda args: certificate_kubeconfig(cluster, *args)))
+
+
+def derive_key(password: str) -> str:
+    """Return a 32-byte key in base64. Changing this function would make existing Secrets unreadable."""
+    return b64encode(sha256(password.encode()).digest()).decode()
 
 
 def generation_name(name: str, number: int) -> str:

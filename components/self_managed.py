@@ -18,6 +18,7 @@ from kube_ha.node.kubernetes.pod_security import first_configuration
 from kube_ha.places import adapt_commands
 from kube_ha.platforms import operations
 from kube_ha.settings import pod_security
+from kube_ha.settings.state import immutable
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.machines.artifacts import Artifact
 
@@ -37,8 +38,14 @@ class SelfManaged(ControlPlane):
     def first_pod_security(self) -> PodSecurity | None:
         return pod_security.first(self.settings.pod_security, self.args.saved)
 
-    def create_pki(self) -> None:
-        args = PkiArgs(authorities=self.settings.authorities, keys=self.settings.keys)
+    def create_pki(self, *, exposes_recovery_keys: bool = False) -> None:
+        args = PkiArgs(
+            authorities=self.settings.authorities,
+            keys=self.settings.keys,
+            protect=True,
+            is_running=bool(self.args.saved),
+            exposes_recovery_keys=exposes_recovery_keys,
+        )
         self.pki = Pki(self.name, args, opts=self.child)
 
     def probe_files(self) -> Sequence[Artifact]:
@@ -126,6 +133,8 @@ class SelfManaged(ControlPlane):
         self.kubeconfig = self.pki.kubeconfig(self.name, host)
         self.backups = backups
         self.to_save |= self.versions.to_save()
+        if self.pki.has_derived_keys:
+            self.to_save[immutable.KEY] = immutable.DERIVED_KEYS
         # The state gets these outputs even if the new settings are rejected, because commands need them then.
         self.complete()
         if (applied := self.apply_configuration(host)) is not None:

@@ -16,6 +16,8 @@ NAMESPACE: Final = "recovery"
 NAME: Final = "keys"
 
 ENCRYPTION: Final = "encryption-at-rest"
+FIRST_UNEXPOSED: Final = "firstUnexposed"
+"""Field of the encryption secret with the first generation that was never readable in a Pulumi state."""
 
 FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     ENCRYPTION: ("key",),
@@ -57,6 +59,8 @@ def parse(text: str | None) -> Mapping[str, Mapping[str, str]]:
         )
     keys = {name: {field: str(document[name][field]) for field in fields} for name, fields in FIELDS.items()}
     keys[ENCRYPTION] |= encryption.numbered_keys(document[ENCRYPTION])
+    if (first := str(document[ENCRYPTION].get(FIRST_UNEXPOSED))).isdecimal():
+        keys[ENCRYPTION][FIRST_UNEXPOSED] = first
     if keys[ENCRYPTION]["key"] not in encryption.keys_by_name(keys[ENCRYPTION]).values():
         raise RecoveryKeysError(
             f"the recovery keys are inconsistent: the field `{ENCRYPTION}.key` does not match any of the"

@@ -88,6 +88,8 @@ class Rollout:
         if self._stopped:
             raise HostError(f"{self._stopped}\n{roll_state.ADVICE}")
         self._reporter.wait(self._address_conflict, ALLOW_VRRP, VRRP_SECONDS)
+        if not is_first:
+            fleet[fleet.control_plane[0]].call("rewrap")
         if roster.lost:
             # A restore may have brought back an older list.
             Nodes(fleet).refuse(roster.lost)

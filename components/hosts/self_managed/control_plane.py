@@ -6,12 +6,12 @@ from contextlib import suppress
 from typing import Any, Final
 
 import pulumi
-import pulumi_random as random
 
 from kube_ha.components.base import ControlPlaneArgs
 from kube_ha.components.hosts.self_managed import files as host_files
 from kube_ha.components.hosts.self_managed import releases
 from kube_ha.components.hosts.self_managed.resources import HOST, ROLLOUT, STORE_OBJECT, HostsResource
+from kube_ha.components.hosts.self_managed.wrapping_keys import WrappingKeys, has_exposed_key
 from kube_ha.components.inputs import unknown
 from kube_ha.components.self_managed import SelfManaged
 from kube_ha.control_plane import downloads, machine_document
@@ -23,7 +23,7 @@ from kube_ha.hosts.removal import require_healthy_others
 from kube_ha.hosts.ssh import HostError
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.hosts import layout
-from kube_ha.node.hosts.release import STORE_CA, WRAPPING_KEY, Bucket, HostRole
+from kube_ha.node.hosts.release import STORE_CA, Bucket, HostRole
 from kube_ha.platforms.platform_spec import UNKNOWN
 from kube_ha.settings.hosts import HostSettings, runs_member
 from kube_ha.settings.rules import host_rules
@@ -51,12 +51,10 @@ class ControlPlane(SelfManaged):
         self.agent = bundle.build(cache.root() / "agent", cloud="hosts")
         self.reader: fleet.Fleet | None = None
 
-        self.create_pki()
-        wrapping_key = random.RandomBytes(f"{name}-{WRAPPING_KEY}", length=32, opts=self.child)
-        self.secrets = pulumi.Output.all(
-            **self.pki.secrets,
-            **{STORE_CA: self.pki.ca_secret(self.pki.create_ca(STORE_CA, STORE_CA)), WRAPPING_KEY: wrapping_key.base64},
-        )
+        self.create_pki(exposes_recovery_keys=has_exposed_key(name, args.deployed))
+        self.wrapping_keys = WrappingKeys(self.pki, args.deployed, self.child)
+        store_ca = self.pki.ca_secret(self.pki.create_ca(STORE_CA, STORE_CA))
+        self.secrets = pulumi.Output.all(**self.pki.secrets, **self.wrapping_keys.secrets, **{STORE_CA: store_ca})
         revisions = {host.name: self.create_host(host).revision for host in settings.hosts}
         self.to_save[host_files.SAVED] = self.files.to_save
         listed: pulumi.Output[Any] = pulumi.Output.secret([self.pki.uid, revisions])
@@ -165,7 +163,7 @@ class ControlPlane(SelfManaged):
             "revisions": revisions,
             "size": machine_document.size(settings, self.topology, self.member_addresses).encode().decode(),
             "bucket": pulumi.Output.secret(Bucket(**bucket.model_dump()).model_dump_json() if bucket else ""),
-            "wrappingKey": pulumi.Output.secret(self.secrets[WRAPPING_KEY]),
+            "wrappingKey": pulumi.Output.secret(self.wrapping_keys.shared),
             "locked": self.topology.snapshots.locked,
             "podNetwork": settings.network_plugin is NetworkPlugin.REFERENCE,
             "firewall": advice.policy(settings).model_dump_json(),

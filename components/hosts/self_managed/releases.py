@@ -9,7 +9,16 @@ from kube_ha.control_plane.secret_readers import readers
 from kube_ha.hosts.ports import has_overlay
 from kube_ha.node.base.machine import Balancing, Peer, Role
 from kube_ha.node.hosts import layout
-from kube_ha.node.hosts.release import STORE_CA, WRAPPING_KEY, Archives, HostRole, Overlay, Release, WorkerSettings
+from kube_ha.node.hosts.release import (
+    OLDER_WRAPPING_KEYS,
+    STORE_CA,
+    WRAPPING_KEY,
+    Archives,
+    HostRole,
+    Overlay,
+    Release,
+    WorkerSettings,
+)
 from kube_ha.node.keys.certificates import parse_ca
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL, REGION_LABEL, ZONE_LABEL, region
 from kube_ha.releases import NEWEST_ETCD, release
@@ -53,6 +62,7 @@ def build(
         **readers(external_etcd=cluster.topology.external_etcd),
         STORE_CA: {Role.MASTER, Role.MEMBER},
         WRAPPING_KEY: {Role.MASTER},
+        OLDER_WRAPPING_KEYS: {Role.MASTER},
     }
     assert machine.carries_member == runs_member(host, settings.hosts)  # noqa: S101 - both follow from the roles
     own_secrets = {name: value for name, value in sorted(secrets.items()) if role in allowed[name]}

@@ -109,7 +109,10 @@ def from_kubeadm_pki(pki: Path) -> str:
         return {certificate: text_files.read(pki / f"{base}.{extension}"), "key": text_files.read(pki / f"{base}.key")}
 
     keys = {
-        "encryption-at-rest": {"key": base64.b64encode(secrets.token_bytes(KEY_BYTES)).decode()},
+        "encryption-at-rest": {
+            "key": base64.b64encode(secrets.token_bytes(KEY_BYTES)).decode(),
+            recovery.FIRST_UNEXPOSED: str(FIRST),
+        },
         "front-proxy-ca": pair("front-proxy-ca"),
         "kubernetes-ca": pair("ca"),
         "service-account": pair("sa", "public", "pub"),

@@ -7,6 +7,7 @@ from kube_ha.cli.base.stack_state import is_managed
 from kube_ha.cli.status.model import Instance, Issue, MachineStatus, Observations, Report
 from kube_ha.cli.upgrades import held_drains
 from kube_ha.components.aws.images import OLD_IMAGE_DAYS
+from kube_ha.control_plane import exposed_keys
 from kube_ha.node.base.cloud import OUTAGES
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.messages import describe_phase
@@ -221,6 +222,8 @@ def other_warnings(observed: Observations, heartbeats: Mapping[str, Heartbeat]) 
             "This report is incomplete. Fix the error, then run `kube-ha status` again",
         )
     yield from (Issue(message, held_drains.NEXT_STEP) for message in observed.held_drains)
+    if observed.has_exposed_keys:
+        yield Issue(exposed_keys.WARNING, exposed_keys.ADVICE.format(stack=stack))
     for image in observed.images:
         age = image.age_days(observed.time)
         if age is None or age >= OLD_IMAGE_DAYS:

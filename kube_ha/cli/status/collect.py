@@ -22,6 +22,7 @@ from kube_ha.cli.status.assess import WORKER, declared_machines
 from kube_ha.cli.status.model import Observations
 from kube_ha.cli.upgrades import held_drains
 from kube_ha.cli.upgrades.outdated import report as outdated
+from kube_ha.control_plane import exposed_keys
 from kube_ha.node.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.node.base.cloud import CloudError, NotFoundError
 from kube_ha.node.etcd.record import Keys
@@ -47,6 +48,7 @@ class Collector:
         """Read the API and the cloud at the same time, because an API that is down takes long to time out."""
         observed = Observations(self._engine.stack, time.time(), self._declaration)
         engine = self._engine
+        observed.has_exposed_keys = exposed_keys.are_in_use(engine.resources())
         if last_look := outdated.load(outdated.path(engine.repository, engine.stack, engine.cluster)):
             observed.patches_checked = last_look.time
             observed.missing_fixes = last_look.fixes(program_versions.running(saved_settings(engine.resources())))

@@ -68,6 +68,7 @@ class Observations:
     patches_checked: float | None = None
     """Time of the last `kube-ha outdated` for this stack on this workstation."""
     missing_fixes: Sequence[Behind] = ()
+    has_exposed_keys: bool = False
 
 
 @dataclass(frozen=True)

@@ -48,12 +48,20 @@ class Copier:
 
     def round(self, machine: Machine, keep_lock: Callable[[], object] = lambda: None) -> None:
         """Copy what is new. Raises `CloudError`."""
+        try:
+            self._copy_recovery_keys(SnapshotKeys(machine.uid))
+        except AccessDeniedError:
+            # During a key rotation, an updated host uses a wrapping key that this host does not have yet.
+            self._copy_backups(machine, keep_lock)
+            raise
+        self._copy_backups(machine, keep_lock)
+
+    def _copy_backups(self, machine: Machine, keep_lock: Callable[[], object]) -> None:
         uid, now, started = machine.uid, self._store.files.time(), time.monotonic()
         keys, change_log = SnapshotKeys(uid), changes.ChangeKeys(uid).prefix
         review = started - self._reviewed >= REVIEW_SECONDS or started - self._finished > RECENT_SECONDS / 2
         if review:
             self._copied = {entry.key for entry in self._bucket.list(f"clusters/{uid}/")}
-        self._copy_recovery_keys(keys)
         snapshots = [entry for entry in self._store.scan(keys.prefix) if not entry[0].endswith("lock.json")]
         # In reverse order, the newest snapshot comes first, and snapshot.db comes before metadata.json, which marks a
         # snapshot as complete.

@@ -5,12 +5,12 @@ from collections.abc import Collection
 from contextlib import suppress
 
 from kube_ha.node.backup import sealing
-from kube_ha.node.base.cloud import CloudError, Instance, KnownMachine, NotFoundError
+from kube_ha.node.base.cloud import AccessDeniedError, CloudError, Instance, KnownMachine, NotFoundError
 from kube_ha.node.base.messages import describe_error
 from kube_ha.node.base.step import StepError
 from kube_ha.node.hosts import layout, switch
 from kube_ha.node.hosts.commands import interface_with, run
-from kube_ha.node.hosts.release import JOIN_TOKEN_KEY, WRAPPING_KEY, HostRole, Release, Roster
+from kube_ha.node.hosts.release import JOIN_TOKEN_KEY, OLDER_WRAPPING_KEYS, WRAPPING_KEY, HostRole, Release, Roster
 from kube_ha.node.hosts.store import objects
 from kube_ha.node.workers import bootstrap_token
 
@@ -52,7 +52,13 @@ class Hosts:
         return sealing.seal(content, self.secret(WRAPPING_KEY).decode())
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        return sealing.unseal(wrapped, self.secret(WRAPPING_KEY).decode())
+        for key in (self.secret(WRAPPING_KEY).decode(), *self.release.secrets.get(OLDER_WRAPPING_KEYS, "").split()):
+            with suppress(AccessDeniedError):
+                return sealing.unseal(wrapped, key)
+        raise AccessDeniedError(
+            f"{self.release.name} lacks the wrapping key of an object in the store. During a key rotation, this lasts"
+            " until the host is updated. Otherwise, run `pulumi up`"
+        )
 
     def instance(self) -> Instance:
         release, wanted = self.release, self._release_id

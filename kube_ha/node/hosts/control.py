@@ -21,7 +21,7 @@ from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.files import write
 from kube_ha.node.base.step import Paths, StepError
 from kube_ha.node.base.timeouts import AGENT_PORT, API_PORT
-from kube_ha.node.hosts import faults, layout, patching, probes, switch, units
+from kube_ha.node.hosts import faults, layout, patching, probes, rewrapping, switch, units
 from kube_ha.node.hosts.adapter import Hosts
 from kube_ha.node.hosts.commands import interface_with, node_changes, run
 from kube_ha.node.hosts.release import Bucket, Release, Roster
@@ -196,6 +196,11 @@ class Control:
 
     def unwrap(self, content: str) -> str:
         return b64encode(self._cloud.unwrap(b64decode(content))).decode()
+
+    def rewrap(self) -> None:
+        """Call this only after all hosts are updated. It does nothing in the middle of a rotation."""
+        if self._release.machine and len(self._release.machine.keys.trusted) == 1:
+            rewrapping.rewrap(self._cloud)
 
     # -- the store's members
 

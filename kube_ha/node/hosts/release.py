@@ -16,6 +16,8 @@ BUCKET_KEY: Final = "hosts/bucket.json"
 JOIN_TOKEN_KEY: Final = "hosts/join-token"  # noqa: S105 - the name of an object
 STORE_CA: Final = "store-ca"
 WRAPPING_KEY: Final = "wrapping-key"
+OLDER_WRAPPING_KEYS: Final = "older-wrapping-keys"
+"""Secret with the wrapping keys from before each rotation, newest first and separated by spaces."""
 
 
 class HostRole(StrEnum):

@@ -49,6 +49,8 @@ this feature issues (`node/addons/pod_identity.py`).
 
 ARCHITECTURE: Final = "architecture"
 KEY: Final = "encryptionKey"
+DERIVED_KEYS: Final = "keys that need kube-ha 0.5.0 or later"
+"""Saved as `KEY` by a self-managed stack. kube-ha 0.3.0 and 0.4.0 then refuse the stack, whose keys they would lose."""
 ADD_ONS: Final = "cloudAddOns"
 API_SUBNET: Final = "network.existing.privateSubnets.controlPlane"
 UNSAVED_DEFAULTS: Final = {DNS_DOMAIN: DEFAULT_DNS_DOMAIN, KEY: "", API_SUBNET: ""}
@@ -152,6 +154,8 @@ def validate_changes(now: SavedSettings, before: SavedSettings) -> None:
         SettingsError: An immutable setting changed. The message has one line per setting, with a workaround.
     """
     before = {ENDPOINT: "", **before} if before else before  # Older kube-ha releases did not save the endpoint.
+    if before.get(KEY) == DERIVED_KEYS:
+        before = {**before, KEY: ""}
     if "cloud" in before:  # kube-ha 0.1.0 saved no settings, so a missing key does not mean the default.
         now, before = ({**UNSAVED_DEFAULTS, **saved} for saved in (now, before))
     elif before:

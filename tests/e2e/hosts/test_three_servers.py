@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from tests.support import leaks
 from tests.support.hosts import application, clients
 from tests.support.hosts.fixtures import add_three, assert_as_found
 
@@ -57,6 +58,10 @@ def test_the_first_host_dies_and_is_reinstalled(cluster):
     assert after == before
     assert cluster.agent("b")["incarnation"] == untouched
     application.assert_connected(cluster)
+
+
+def test_no_secret_is_readable_in_the_state_or_the_output(cluster):
+    leaks.assert_none(cluster)
 
 
 def test_destroy_asks_first_and_leaves_the_hosts_as_found(cluster):

@@ -23,7 +23,7 @@ class HostsCluster:
 
     def __init__(self, site, clone, name="site"):
         self.site, self.clone, self.name = site, clone, name
-        self.hosts = []
+        self.hosts, self.transcript = [], []
         self.settings = {
             "cloud": "hosts",
             "scenario": "production",
@@ -68,6 +68,7 @@ class HostsCluster:
                 output, _ = process.communicate(timeout=self.hang_seconds)
             finally:
                 process.kill()
+        self.transcript.append((command, output))
         assert (process.returncode != 0) == fails, f"{command} ended with {process.returncode}:\n{output}"
         return CommandResult(process.returncode, output, time.monotonic() - started)
 

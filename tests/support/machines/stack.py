@@ -46,6 +46,8 @@ class Stack:
     clone: Path
     ups: list[CommandResult] = field(default_factory=list)
     """The result of each `make up`, in order."""
+    transcript: list[tuple[tuple[str, ...], str]] = field(default_factory=list, repr=False)
+    """Each finished command with its output."""
     joined_by_hand: set[str] = field(default_factory=set)
     """Workers outside groups, which do not report their readiness to the local cloud."""
 
@@ -86,6 +88,7 @@ class Stack:
             output, _ = process.communicate()
             raise AssertionError(f"{' '.join(command)} did not end in {timeout:g} s:\n{output}") from None
         result = CommandResult(process.returncode, output, time.monotonic() - started)
+        self.transcript.append((command, output))
         assert (result.status != 0) == fails, f"{' '.join(command)} ended with {result.status}:\n{output}"
         return result
 

@@ -23,3 +23,11 @@ class NamedCertificates(Outputs):
         identity, outputs = super().new_resource(args)
         pems = {key: f"{args.name}\n" for key in outputs if key.endswith("Pem")}
         return identity, {**outputs, **pems, **args.inputs}
+
+
+class NamedKeys(NamedCertificates):
+    """Mocks that also return the resource's name as its random value."""
+
+    def new_resource(self, args: Any) -> tuple[str, dict[str, Any]]:
+        identity, outputs = super().new_resource(args)
+        return identity, {**outputs, **dict.fromkeys(outputs.keys() & {"base64", "result"}, args.name)}

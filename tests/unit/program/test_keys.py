@@ -7,30 +7,22 @@ from typing import Any
 import pulumi
 import pytest
 
-from kube_ha.components.pki import Pki, PkiArgs
+from kube_ha.components.pki import Pki, PkiArgs, derive_key
 from kube_ha.control_plane import recovery
 from kube_ha.control_plane.machine_document import Identity, keys
 from kube_ha.node.base.machine import Role
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.stack import load
-from tests.support.program.ca_rotation import NamedCertificates, step
+from tests.support.program.ca_rotation import NamedKeys, step
 from tests.support.program.recorder import build
 
 SERVICE, ENCRYPTION = "service-account", "encryption-at-rest"
 
-RELEASED = {
-    "random:index/randomBytes:RandomBytes s-encryption-at-rest",
+RESOURCES = {
+    "random:index/randomPassword:RandomPassword s-encryption-at-rest",
     "tls:index/privateKey:PrivateKey s-service-account",
 }
-"""Resources that the first release created for these keys. Renaming them would replace the keys in every cluster."""
-
-
-class Keys(NamedCertificates):
-    """Mocks that also return the resource's name as its random bytes."""
-
-    def new_resource(self, args: Any) -> tuple[str, dict[str, Any]]:
-        identity, outputs = super().new_resource(args)
-        return identity, {**outputs, **({"base64": args.name} if "base64" in outputs else {})}
+"""Resources of the first generation. Renaming them would replace the keys in every cluster."""
 
 
 def build_keys(settings: AuthoritySettings) -> tuple[dict[str, Any], set[str]]:
@@ -44,16 +36,16 @@ def build_keys(settings: AuthoritySettings) -> tuple[dict[str, Any], set[str]]:
         pki = Pki("s", PkiArgs(keys=settings))
         return [pki.secrets[name].apply(partial(remember, name)) for name in (SERVICE, ENCRYPTION)]
 
-    registered = {f"{resource.type} {resource.name}" for resource in build(program, "s", mocks=Keys())}
+    registered = {f"{resource.type} {resource.name}" for resource in build(program, "s", mocks=NamedKeys())}
     return secrets, {resource for resource in registered if SERVICE in resource or ENCRYPTION in resource}
 
 
-def test_stack_from_the_first_release_keeps_its_keys() -> None:
+def test_the_first_generation_keeps_its_names() -> None:
     secrets, registered = build_keys(AuthoritySettings())
-    assert registered == RELEASED
+    assert registered == RESOURCES
     assert secrets == {
         SERVICE: {"public": "s-service-account\n", "key": "s-service-account\n"},
-        ENCRYPTION: {"key": "s-encryption-at-rest"},
+        ENCRYPTION: {"key": derive_key("s-encryption-at-rest"), "firstUnexposed": "1"},
     }
 
 
@@ -66,10 +58,10 @@ def test_signing_key_comes_first_and_all_encryption_keys_are_kept(
 ) -> None:
     secrets, registered = build_keys(step(number))
     assert secrets[SERVICE] == {"public": public.replace("{}", f"s-{SERVICE}"), "key": signs.format(f"s-{SERVICE}")}
-    all_keys = {"key1": f"s-{ENCRYPTION}", "key2": f"s-{ENCRYPTION}-2"}
-    assert secrets[ENCRYPTION] == {"key": encrypts.format(f"s-{ENCRYPTION}"), **all_keys}
+    all_keys = {"key1": derive_key(f"s-{ENCRYPTION}"), "key2": derive_key(f"s-{ENCRYPTION}-2"), "firstUnexposed": "1"}
+    assert secrets[ENCRYPTION] == {"key": derive_key(encrypts.format(f"s-{ENCRYPTION}")), **all_keys}
     assert (f"tls:index/privateKey:PrivateKey s-{SERVICE}" in registered) == (number < 3)
-    assert registered >= {resource for resource in RELEASED if ENCRYPTION in resource}
+    assert registered >= {resource for resource in RESOURCES if ENCRYPTION in resource}
 
 
 def test_recovered_cluster_keeps_its_key_generation(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -83,7 +75,11 @@ def test_recovered_cluster_keeps_its_key_generation(monkeypatch: pytest.MonkeyPa
     assert registered == set()
     secrets, _ = build_keys(step(4))
     assert secrets[SERVICE] == {"public": f"{SERVICE}s-{SERVICE}-3\n", "key": SERVICE}
-    assert secrets[ENCRYPTION] == {**recovered[ENCRYPTION], "key3": f"s-{ENCRYPTION}-3"}
+    assert secrets[ENCRYPTION] == {
+        **recovered[ENCRYPTION],
+        "key3": derive_key(f"s-{ENCRYPTION}-3"),
+        "firstUnexposed": "3",
+    }
 
 
 def test_key_rotation_step_changes_only_control_plane_nodes() -> None:

@@ -12,7 +12,7 @@ import io
 import secrets
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO, Any, Final, Self
 
@@ -72,6 +72,12 @@ class Objects:
         etag = self._new_etag(len(content), retain_until, file)
         self._replace(key, _puts(key, etag, content if inline else b""), "" if if_absent else if_match)
         return etag
+
+    def rewrite(self, key: str, content: bytes, times: Metadata) -> None:
+        """Store an object in another encoding, even if it is locked. Its time and its lock are those of `times`."""
+        file = "" if len(content) <= INLINE_BYTES else self.files.write(lambda: io.BytesIO(content))[0]
+        etag = str(replace(times, nonce=secrets.token_hex(8), size=len(content), file=file))
+        self.etcd.write("kv/txn", {"success": _puts(key, etag, b"" if file else content)})
 
     def upload(self, key: str, path: str, *, retain_until: float | None = None) -> None:
         file, size = self.files.write(lambda: Path(path).open("rb"))  # noqa: SIM115 - `write` closes it

@@ -23,8 +23,14 @@ timestamp skips that wait.
 """
 
 
+def _length(inputs: Properties, name: str = "length") -> int:
+    if (length := int(inputs[name])) < 1:
+        raise ValueError(f"{name} is {length}, but it must be at least 1")
+    return length
+
+
 def make_id(inputs: Properties) -> Properties:
-    raw = secrets.token_bytes(int(inputs["byteLength"]))
+    raw = secrets.token_bytes(_length(inputs, "byteLength"))
     url = urlsafe_b64encode(raw).decode().rstrip("=")
     prefix = str(inputs.get("prefix", ""))
     return {
@@ -37,9 +43,9 @@ def make_id(inputs: Properties) -> Properties:
 
 
 def make_bytes(inputs: Properties) -> Properties:
-    raw = secrets.token_bytes(int(inputs["length"]))
-    # The official provider uses the value as the ID. IDs are never secret, so the mock provider uses a separate ID.
-    return {"id": secrets.token_hex(8), "hex": raw.hex(), "base64": b64encode(raw).decode()}
+    raw = secrets.token_bytes(_length(inputs))
+    # The official provider also uses the value as the ID, which Pulumi never encrypts.
+    return {"id": b64encode(raw).decode(), "hex": raw.hex(), "base64": b64encode(raw).decode()}
 
 
 def make_password(inputs: Properties) -> Properties:
@@ -55,7 +61,14 @@ def make_password(inputs: Properties) -> Properties:
             "cannot generate a password, because all character classes are disabled. Set one of these inputs to"
             f" true: {', '.join(classes)}"
         )
-    return {"id": "none", "result": "".join(secrets.choice(alphabet) for _ in range(int(inputs["length"])))}
+    # The state holds the official defaults, so that the official provider finds no reason for a replacement.
+    return {
+        "id": "none",
+        "result": "".join(secrets.choice(alphabet) for _ in range(_length(inputs))),
+        "number": inputs.get("numeric", True),
+        **{name: inputs.get(name, True) for name in classes},
+        **{f"min{name.title()}": 0 for name in classes},
+    }
 
 
 def make_uuid7(inputs: Properties) -> Properties:

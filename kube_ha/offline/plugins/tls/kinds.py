@@ -1,7 +1,9 @@
 """Resource types of the mock tls provider: private keys, certificate requests and certificates."""
 
+import secrets
+from base64 import b64decode, b64encode
 from datetime import UTC, datetime, timedelta
-from hashlib import sha256
+from hashlib import md5, sha1, sha256
 from ipaddress import ip_address
 from typing import Any, Final, TypeVar
 
@@ -35,10 +37,19 @@ EXTENDED_USES: Final = {
 }
 
 SUBJECT: Final = {
-    "commonName": NameOID.COMMON_NAME,
     "organization": NameOID.ORGANIZATION_NAME,
     "organizationalUnit": NameOID.ORGANIZATIONAL_UNIT_NAME,
+    "commonName": NameOID.COMMON_NAME,
 }
+"""The fields of a subject, in the order in which Go writes them."""
+
+
+def _identity(der: bytes) -> str:
+    return sha1(der.strip(), usedforsecurity=False).hexdigest()
+
+
+def _digest(key: Key) -> hashes.SHA256 | hashes.SHA384 | hashes.SHA512:
+    return hashes.SHA384() if key.key_size == 384 else hashes.SHA512() if key.key_size == 521 else hashes.SHA256()
 
 
 def pem(key: Key, form: serialization.PrivateFormat) -> str:
@@ -75,14 +86,18 @@ def make_private_key(inputs: Properties) -> Properties:
     der = public.public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
     openssh = public.public_bytes(serialization.Encoding.OpenSSH, serialization.PublicFormat.OpenSSH).decode()
     info = public.public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
+    wire = b64decode(openssh.split()[1])
     return {
-        "id": sha256(der).hexdigest(),
+        "id": _identity(der),
+        "ecdsaCurve": inputs.get("ecdsaCurve", "P224"),
+        "rsaBits": inputs.get("rsaBits", 2048),
         "privateKeyPem": pem(key, serialization.PrivateFormat.TraditionalOpenSSL),
         "privateKeyPemPkcs8": pem(key, serialization.PrivateFormat.PKCS8),
         "privateKeyOpenssh": pem(key, serialization.PrivateFormat.OpenSSH),
         "publicKeyPem": info.decode(),
         "publicKeyOpenssh": openssh + "\n",
-        "publicKeyFingerprintSha256": "SHA256:" + sha256(der).hexdigest(),
+        "publicKeyFingerprintSha256": "SHA256:" + b64encode(sha256(wire).digest()).decode().rstrip("="),
+        "publicKeyFingerprintMd5": md5(wire, usedforsecurity=False).digest().hex(":"),
     }
 
 
@@ -94,7 +109,7 @@ def subject(inputs: Properties) -> x509.Name:
             f"the mock tls provider does not support {', '.join(sorted(unknown))} in subject. It supports:"
             f" {', '.join(SUBJECT)}"
         )
-    return x509.Name([x509.NameAttribute(SUBJECT[name], value) for name, value in fields.items()])
+    return x509.Name([x509.NameAttribute(oid, fields[name]) for name, oid in SUBJECT.items() if name in fields])
 
 
 def with_alternative_names(builder: Builder, inputs: Properties) -> Builder:
@@ -106,8 +121,13 @@ def with_alternative_names(builder: Builder, inputs: Properties) -> Builder:
 def make_request(inputs: Properties) -> Properties:
     key = load_private_key(inputs["privateKeyPem"])
     builder = with_alternative_names(x509.CertificateSigningRequestBuilder().subject_name(subject(inputs)), inputs)
-    text = builder.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
-    return {"id": sha256(text.encode()).hexdigest(), "certRequestPem": text, "keyAlgorithm": algorithm(key)}
+    request = builder.sign(key, _digest(key))
+    text = request.public_bytes(serialization.Encoding.PEM).decode()
+    return {
+        "id": _identity(request.public_bytes(serialization.Encoding.DER)),
+        "certRequestPem": text,
+        "keyAlgorithm": algorithm(key),
+    }
 
 
 def algorithm(key: Key) -> str:
@@ -124,9 +144,11 @@ def builder_for(inputs: Properties, name: x509.Name, public: Any, issuer: x509.N
             f" {accepted}"
         )
     is_ca = bool(inputs.get("isCaCertificate"))
+    if is_ca and not len(name):
+        raise ValueError("a CA's subject must contain at least one field")
     start = datetime.now(UTC).replace(microsecond=0)
     builder = (
-        x509.CertificateBuilder(issuer, name, public, x509.random_serial_number())
+        x509.CertificateBuilder(issuer, name, public, secrets.randbits(128) or 1)
         .not_valid_before(start)
         .not_valid_after(start + timedelta(hours=float(inputs["validityPeriodHours"])))
         .add_extension(x509.BasicConstraints(ca=is_ca, path_length=None), critical=True)
@@ -154,21 +176,23 @@ def make_self_signed(inputs: Properties) -> Properties:
     key = load_private_key(inputs["privateKeyPem"])
     name = subject(inputs)
     builder = with_alternative_names(builder_for(inputs, name, key.public_key(), name), inputs)
-    return {**certificate_outputs(builder.sign(key, hashes.SHA256())), "keyAlgorithm": algorithm(key)}
+    return {**certificate_outputs(builder.sign(key, _digest(key))), "keyAlgorithm": algorithm(key)}
 
 
 def make_locally_signed(inputs: Properties) -> Properties:
     ca = x509.load_pem_x509_certificate(inputs["caCertPem"].encode())
     key = load_private_key(inputs["caPrivateKeyPem"])
+    if key.public_key() != ca.public_key():
+        raise ValueError("caPrivateKeyPem is not the key of the first certificate in caCertPem")
     request = x509.load_pem_x509_csr(inputs["certRequestPem"].encode())
     builder = builder_for(inputs, request.subject, request.public_key(), ca.subject)
     for extension in request.extensions:
         builder = builder.add_extension(extension.value, extension.critical)
-    identifier = ca.extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
-    builder = builder.add_extension(
-        x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(identifier.value), critical=False
-    )
-    return {**certificate_outputs(builder.sign(key, hashes.SHA256())), "caKeyAlgorithm": algorithm(key)}
+    for extension in ca.extensions:
+        if isinstance(extension.value, x509.SubjectKeyIdentifier):
+            identifier = x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(extension.value)
+            builder = builder.add_extension(identifier, critical=False)
+    return {**certificate_outputs(builder.sign(key, _digest(key))), "caKeyAlgorithm": algorithm(key)}
 
 
 def needs_renewal(state: Properties) -> bool:

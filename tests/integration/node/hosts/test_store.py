@@ -12,11 +12,13 @@ from math import inf
 import pytest
 
 from kube_ha.drills.results.linearizability import Event, is_linearizable
+from kube_ha.node.backup.snapshots import SnapshotKeys
 from kube_ha.node.base.cloud import AccessDeniedError, CloudError, ConflictError, NotFoundError
 from kube_ha.node.base.waiting import retry_call, wait_until
 from kube_ha.node.hosts.adapter import Hosts
 from kube_ha.node.hosts.layout import STORE_CLIENT_PORT, STORE_FILES_PORT
 from kube_ha.node.hosts.release import Archives, HostRole, Release
+from kube_ha.node.hosts.rewrapping import rewrap
 from kube_ha.node.hosts.store import copies, objects
 from kube_ha.node.hosts.store.keeper import list_members
 from kube_ha.toolchain.cache import binary
@@ -48,12 +50,38 @@ def eventually(call):
     return retry_call(call, CloudError, lambda error: "quorum" in str(error), 60, 0.2)
 
 
+def adapter(store, key="first", *older):
+    archives = Archives(userland="u", libraries="l", agent="a")
+    place = {"name": "a", "address": store.wanted[0], "zone": "a", "role": HostRole.CONTROL_PLANE}
+    secrets = {"wrapping-key": key, "older-wrapping-keys": " ".join(older)}
+    return Hosts(
+        Release(uid="u", **place, archives=archives, files=(), overlay=None, secrets=secrets), store.hosts[0].client()
+    )
+
+
 class TestAdapter(Conformance):
     @pytest.fixture
     def cloud(self, shared):
-        archives = Archives(userland="u", libraries="l", agent="a")
-        place = {"name": "a", "address": shared.wanted[0], "zone": "a", "role": HostRole.CONTROL_PLANE}
-        return Hosts(Release(uid="u", **place, archives=archives, files=(), overlay=None), shared.hosts[0].client())
+        return adapter(shared)
+
+
+def test_rewrapped_recovery_keys_keep_their_order_and_locks_and_the_old_key_opens_none(shared):
+    old, new, undone = adapter(shared), adapter(shared, "second", "first"), adapter(shared, "third")
+    prefix, contents = SnapshotKeys("u").recovery, {"b": b"small", "a": LARGE[:5000]}
+    for name, content in contents.items():
+        old.put(prefix + name, old.wrap(content), retain_until=time.time() + 3600)
+    undone.put(prefix + "c", undone.wrap(b"never used"))
+    rewrap(new)
+    listed = new.list(prefix)
+    assert [entry.key[-1] for entry in sorted(listed, key=lambda entry: entry.modified)] == ["c", "b", "a"]
+    for name, content in contents.items():
+        assert new.unwrap(new.get(prefix + name)[0]) == content
+        with pytest.raises(AccessDeniedError, match="lacks the wrapping key"):
+            old.unwrap(old.get(prefix + name)[0])
+        with pytest.raises(AccessDeniedError, match="locked"):
+            new.delete(prefix + name)
+    rewrap(new)
+    assert new.list(prefix) == listed
 
 
 def test_exactly_one_of_many_racing_writers_wins(shared):

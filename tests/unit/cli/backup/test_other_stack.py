@@ -101,7 +101,7 @@ def test_keys_are_read_from_a_kubeadm_pki_directory(tmp_path: Path) -> None:
     keys = recovery.parse(recovery_keys.from_kubeadm_pki(tmp_path))
     assert keys["kubernetes-ca"] == {"certificate": "PEM of ca.crt", "key": "PEM of ca.key"}
     assert keys["service-account"] == {"public": "PEM of sa.pub", "key": "PEM of sa.key"}
-    assert encryption.render(keys["encryption-at-rest"])
+    assert encryption.render(encryption.keys_by_name(keys["encryption-at-rest"]))
     (tmp_path / "sa.key").unlink()
     with pytest.raises(FileNotFoundError, match=r"sa\.key"):
         recovery_keys.from_kubeadm_pki(tmp_path)

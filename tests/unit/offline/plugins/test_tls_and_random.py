@@ -63,10 +63,18 @@ def test_signed_certificate_has_the_requested_issuer_subject_and_usage(authority
     )
     certificate = x509.load_pem_x509_certificate(signed["certPem"].encode())
     certificate.verify_directly_issued_by(x509.load_pem_x509_certificate(authority["certPem"].encode()))
-    assert certificate.subject.rfc4514_string() == "O=us,CN=me"
+    assert certificate.subject.rfc4514_string() == "CN=me,O=us"
     uses = certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
     assert list(uses) == [ExtendedKeyUsageOID.CLIENT_AUTH]
     assert not certificate.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
+
+
+def test_a_ca_needs_its_own_key_and_a_subject(authority: dict[str, Any]) -> None:
+    other = tls("PrivateKey", algorithm="ECDSA", ecdsaCurve="P256")["privateKeyPem"]
+    with pytest.raises(ValueError, match="is not the key of the first certificate"):
+        tls("LocallySignedCert", caCertPem=authority["certPem"], caPrivateKeyPem=other)
+    with pytest.raises(ValueError, match="at least one field"):
+        tls("SelfSignedCert", privateKeyPem=other, isCaCertificate=True, validityPeriodHours=1.0)
 
 
 def test_certificate_needs_renewal_in_its_early_renewal_period() -> None:
@@ -87,10 +95,10 @@ def test_unsupported_input_is_rejected(token: str, inputs: dict[str, Any], messa
         tls(token, **inputs)
 
 
-def test_random_bytes_have_their_length_and_are_not_the_id() -> None:
+def test_random_bytes_have_their_length_and_are_the_id() -> None:
     random_bytes = create(random_kinds.KINDS, "RandomBytes", length=32.0)
     assert len(b64decode(random_bytes["base64"])) == 32
-    assert random_bytes["id"] not in random_bytes["hex"]
+    assert random_bytes["id"] == random_bytes["base64"]
 
 
 def test_password_uses_only_the_allowed_characters() -> None:
