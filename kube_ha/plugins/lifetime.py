@@ -1,7 +1,6 @@
 """Keep a provider plugin running for as long as its Pulumi engine runs.
 
-The plugin must not exit together with its parent process, the Pulumi language host. An interrupt stops the language
-host first, while the engine still calls its plugins. A language host can also exit while the plugin is still starting.
+A killed engine sends no signal. The parent process is no reliable sign either, because it may be the language host.
 """
 
 import socket

@@ -1,21 +1,19 @@
 """Tests of kube-ha's offline language host with the real Pulumi engine."""
 
 import json
-import os
 import signal
-import sys
 from pathlib import Path
 
 import pytest
 
 from kube_ha.node.base.waiting import wait_until
+from kube_ha.offline.plugins.language_host import packages
 from kube_ha.toolchain import environment
 from tests.support.toolchain.language_host import (
     PACK,
     PROGRAM,
     PROJECT,
     PULUMI,
-    REPORTING_HOST,
     REPOSITORY,
     VIRTUAL_ENVIRONMENT,
     Project,
@@ -63,13 +61,17 @@ class TestEngine:
         assert "/pulumi-language-python-exec" in project.run("preview")
 
     def test_the_providers_of_installed_sdks_are_not_downloaded(self, project: Project, site, tmp_path: Path) -> None:
-        host = tmp_path / "bin/pulumi-language-python"
-        host.parent.mkdir()
-        host.write_text(REPORTING_HOST.format(python=sys.executable, repository=REPOSITORY, url=site.start().url))
-        host.chmod(0o755)
+        sdks = tmp_path / "sdks"
+        for name, content in {
+            "pulumi_unused-1.0.0.dist-info/METADATA": "Metadata-Version: 2.1\nName: pulumi_unused\nVersion: 1.0.0\n",
+            "pulumi_unused/pulumi-plugin.json": json.dumps({"resource": True, "server": site.start().url}),
+        }.items():
+            (sdks / name).parent.mkdir(parents=True)
+            (sdks / name).write_text(content)
+        for plugin in packages.providers():  # Only the test's own provider may be downloaded.
+            (tmp_path / "home/plugins/resource-{name}-{version}".format(**plugin)).mkdir(parents=True)
         project.env |= {
-            "KUBE_HA_PYTHON_EXEC": f"{Path(PULUMI).resolve().parent}/pulumi-language-python-exec",
-            "PATH": f"{host.parent}:{os.environ['PATH']}",
+            "PYTHONPATH": str(sdks),
             "PULUMI_HOME": str(tmp_path / "home"),
             "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION": "false",
         }
@@ -121,19 +123,25 @@ class TestEngine:
         assert about["runtime"]["executable"] == str(VIRTUAL_ENVIRONMENT / "bin/python")
         assert "pulumi-policy" in {dependency["name"].replace("_", "-") for dependency in about["dependencies"]}
 
-    @our_host_only
-    def test_missing_virtualenv_error_suggests_pulumi_install(self, project: Project) -> None:
+    def test_missing_virtualenv_is_created_before_the_program_runs(self, project: Project) -> None:
         (project.folder / "Pulumi.yaml").write_text(PROJECT.replace(str(VIRTUAL_ENVIRONMENT), "absent"))
-        assert "Run `pulumi install`" in project.run("preview", status=1)
-        project.run("install", "--no-plugins")
-        assert (project.folder / "absent/bin/python").exists()
+        assert "the Pulumi SDK has not been installed" in project.run("preview", status=1)
+        assert (project.folder / "absent/bin/wheel").exists()
 
-    def test_interrupt_stops_a_hanging_program_and_the_next_up_works(self, project: Project) -> None:
-        project.program("import time, pathlib\npathlib.Path('started').touch()\ntime.sleep(300)\n")
+    @pytest.mark.parametrize("wait", ["time.sleep(300)", "asyncio.sleep(300)", "asyncio.to_thread(time.sleep, 300)"])
+    def test_interrupt_stops_a_waiting_program_and_the_next_up_works(self, project: Project, wait: str) -> None:
+        project.env["PYTHONPATH"] = str(REPOSITORY)
+        project.program(
+            "import asyncio, pathlib, pulumi, time\n"
+            "from kube_ha.toolchain.interruption import silence_interrupts\n"
+            "silence_interrupts()\n"
+            f"pulumi.Output.from_input(1).apply(lambda _: pathlib.Path('started').touch() or {wait})\n"
+        )
         with project.start("up", "--yes", "--skip-preview") as process:
             wait_for(project.folder / "started")
             process.send_signal(signal.SIGINT)
             output, _ = process.communicate(timeout=60)
+        assert process.returncode != 0
         assert "Traceback" not in output
         project.program(PROGRAM)
         project.run("up", "--yes", "--skip-preview")

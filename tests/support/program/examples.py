@@ -4,6 +4,7 @@ import json
 import shutil
 import subprocess
 import sys
+from importlib.metadata import version
 from pathlib import Path
 
 import pytest
@@ -11,6 +12,7 @@ import pytest
 from kube_ha.offline.tools import go_build
 from kube_ha.toolchain.cache import MissingToolError, binary
 from kube_ha.toolchain.platforms import host_platform
+from kube_ha.toolchain.tools import plugins
 from kube_ha.toolchain.tools.install_method import InstallMethodError
 from kube_ha.toolchain.tools.tool import GoModules
 from tests.emulation.providers.ledger import FOLDER_VARIABLE
@@ -65,7 +67,9 @@ class UserProgram:
         if example in HOSTS_WITH_SDK:
             # The package's virtual environment already exists. `pulumi install` must not create or change it.
             (top / "package/requirements.txt").unlink()
-            self.pulumi("install", env={"PULUMI_PYTHON_CMD": "true"})
+            # Pulumi would download the provider of every SDK in that environment, and this SDK has no mock.
+            plugins.folder(top / "home", "hcloud", version("pulumi-hcloud")).mkdir()
+            self.pulumi("install", env={"PULUMI_PYTHON_CMD": "true", "PIP_DRY_RUN": "1"})
         self.pulumi("stack", "init", "prod")
         self.policies = ("--policy-pack", str(top / "policy"))
 

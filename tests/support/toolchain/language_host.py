@@ -38,18 +38,6 @@ def refuse(args, report):
 policy = StackValidationPolicy(name="refuse", description="Refuses every stack.", validate=refuse)
 PolicyPack("refuses", enforcement_level=EnforcementLevel.MANDATORY, policies=[policy])
 """
-REPORTING_HOST = """\
-#!{python}
-# Reports the provider of an installed SDK, as the official language host does.
-import runpy, sys
-sys.path.insert(0, "{repository}")
-from pulumi.runtime.proto import language_pb2, plugin_pb2
-from kube_ha.offline.plugins.language_host.server import Host
-
-unused = plugin_pb2.PackageDependency(name="unused", kind="resource", version="1.0.0", server="{url}")
-Host.GetRequiredPackages = lambda *_: language_pb2.GetRequiredPackagesResponse(packages=[unused])
-runpy.run_module("kube_ha.offline.plugins.language_host", run_name="__main__")
-"""
 
 
 class Project:
@@ -115,7 +103,8 @@ def project(configured: Path, tmp_path: Path) -> Project:
 def host() -> Iterator[tuple[subprocess.Popen[str], str]]:
     """Yield a language host process and its address. The test acts as the engine."""
     command = [sys.executable, "-m", "kube_ha.offline.plugins.language_host", "127.0.0.1:1"]
-    with subprocess.Popen(command, cwd=REPOSITORY, stdout=subprocess.PIPE, text=True) as process:
+    env = {**os.environ, "KUBE_HA_PYTHON_EXEC": "__main__.py"}  # Run the program without Pulumi's launcher.
+    with subprocess.Popen(command, cwd=REPOSITORY, env=env, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None
         yield process, f"127.0.0.1:{process.stdout.readline().strip()}"
         process.kill()

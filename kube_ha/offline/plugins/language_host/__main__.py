@@ -24,7 +24,7 @@ for package in ("pulumi", "pulumi.runtime", "pulumi.runtime.proto"):
 import grpc  # noqa: E402
 from pulumi.runtime.proto import language_pb2_grpc  # noqa: E402
 
-from .server import Host  # noqa: E402
+from .server import EXIT_DELAY_SECONDS, Host  # noqa: E402
 
 UNLIMITED = [("grpc.max_receive_message_length", -1), ("grpc.max_send_message_length", -1)]
 # Each policy pack and local provider uses one thread for as long as it runs.
@@ -40,7 +40,8 @@ def main() -> None:
     port = server.add_insecure_port("127.0.0.1:0")
     server.start()
     for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: shut_down(host))
+        # A second signal would deadlock a handler that waits for the children itself.
+        signal.signal(number, lambda *_: threading.Thread(target=shut_down, args=(host,)).start())
     threading.Thread(target=follow_engine, args=(host,), daemon=True).start()
     print(port, flush=True)
     server.wait_for_termination()
@@ -57,6 +58,7 @@ def follow_engine(host: Host) -> None:
 
 def shut_down(host: Host) -> NoReturn:
     host.children.terminate_all()
+    time.sleep(EXIT_DELAY_SECONDS)
     os._exit(0)
 
 

@@ -3,16 +3,17 @@
 import importlib.metadata
 import json
 import os
-import threading
-from collections.abc import Iterator
+import subprocess
+from collections.abc import Iterator, Mapping
 from pathlib import Path
+from typing import Any
 
 import grpc
 from google.protobuf import empty_pb2, json_format
 from pulumi.runtime.proto import language_pb2, language_pb2_grpc, plugin_pb2
 
 from .children import Children
-from .installation import install_commands
+from .installation import install_commands, is_environment_missing
 from .interpreter import Interpreter, InterpreterError, select_interpreter, system_python
 
 HERE = Path(__file__).parent
@@ -20,7 +21,7 @@ LAUNCHER = "KUBE_HA_PYTHON_EXEC"
 """Environment variable with the path of Pulumi's own launcher, `pulumi-language-python-exec`."""
 ERROR_SHOWN_STATUS = 32
 """Exit status with which `pulumi-language-python-exec` reports an error that the user has already seen."""
-# This delay lets the Cancel response reach the engine, which would otherwise report a broken connection.
+# This delay lets the last responses reach the engine, which would otherwise report a broken connection.
 EXIT_DELAY_SECONDS = 0.05
 
 Context = grpc.ServicerContext
@@ -43,9 +44,15 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
     def GetRequiredPackages(
         self, request: language_pb2.GetRequiredPackagesRequest, context: Context
     ) -> language_pb2.GetRequiredPackagesResponse:
-        # Return no packages. Otherwise the engine would request the plugin of every installed SDK, even an unused one.
-        # The engine still requests a plugin when the program creates one of its resources.
-        return language_pb2.GetRequiredPackagesResponse()
+        info, options = request.info, runtime_options(request.info)
+        if is_environment_missing(options, info.root_directory):
+            system = require_system_python(context)
+            for command in install_commands(options, info.root_directory, info.program_directory, system):
+                require_output(command, info.program_directory, context)
+        python = require_interpreter(info, context)
+        command = [python.python, str(HERE / "packages.py"), options.get("toolchain", "pip")]
+        listing = require_output(command, info.root_directory, context, python.env)
+        return json_format.Parse(listing, language_pb2.GetRequiredPackagesResponse())
 
     def GetRequiredPlugins(
         self, request: language_pb2.GetRequiredPluginsRequest, context: Context
@@ -55,11 +62,11 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
     def InstallDependencies(
         self, request: language_pb2.InstallDependenciesRequest, context: Context
     ) -> Iterator[language_pb2.InstallDependenciesResponse]:
-        options = json_format.MessageToDict(request.info.options)
+        options = runtime_options(request.info, is_plugin=request.is_plugin)
         for command in install_commands(
             options, request.info.root_directory, request.directory, require_system_python(context)
         ):
-            for event in self.children.stream(command, request.directory, os.environ):
+            for event in self.children.stream(command, request.directory, os.environ, context.add_callback):
                 if not isinstance(event, int):
                     yield language_pb2.InstallDependenciesResponse(**{event[0]: event[1]})
                 elif event:
@@ -87,7 +94,7 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
         arguments = {
             "project": request.project,
             "stack": request.stack,
-            "organization": request.organization or "organization",
+            "organization": request.organization,
             "root_directory": request.info.root_directory,
             "monitor": request.monitor_address,
             "engine": self.engine_address,
@@ -101,37 +108,47 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
             "PULUMI_CONFIG_SECRET_KEYS": json.dumps(list(request.configSecretKeys)),
         }
         flags = [f"--{name}={value}" for name, value in arguments.items() if value != ""]
-        command = [python.python, "-u", os.environ[LAUNCHER], *flags, request.info.entry_point, *request.args]
-        status = self.children.run(command, request.pwd, env)
+        command = [python.python, os.environ[LAUNCHER], *flags, request.info.entry_point, *request.args]
+        status = self.children.run(command, request.pwd, env, context.add_callback)
         if status == ERROR_SHOWN_STATUS:
             return language_pb2.RunResponse(bail=True)
-        return language_pb2.RunResponse(error=f"Program exited with non-zero exit code: {status}" if status else "")
+        error = f"program exited with non-zero exit code: {max(status, -1)}"  # Go reports every signal as -1.
+        return language_pb2.RunResponse(error=error if status else "")
 
     def RunPlugin(
         self, request: language_pb2.RunPluginRequest, context: Context
     ) -> Iterator[language_pb2.RunPluginResponse]:
-        python = require_interpreter(request.info, context)
+        python = require_interpreter(request.info, context, is_plugin=request.kind != "analyzer")
         folder = request.info.program_directory
         if request.kind == "analyzer":
             command, cwd = [python.python, "-u", "-m", "pulumi.policy", *request.args, folder], folder
         else:
-            command, cwd = [python.python, "-u", folder, *request.args], request.pwd
+            command, cwd = [python.python, folder, *request.args], request.pwd
+        # The engine's PATH wins, so a plugin does not find the commands of its own virtual environment.
         env = {**python.env, **dict(pair.partition("=")[::2] for pair in request.env)}
-        # The request has the engine's values for these two variables, but the plugin needs those of its interpreter.
-        env.update({name: python.env[name] for name in ("PATH", "VIRTUAL_ENV") if name in python.env})
-        for event in self.children.stream(command, cwd, env):
+        for event in self.children.stream(command, cwd, env, context.add_callback):
             if isinstance(event, int):
-                yield language_pb2.RunPluginResponse(exitcode=event)
+                yield language_pb2.RunPluginResponse(exitcode=max(event, -1))
             elif event[0] == "stdout":
                 yield language_pb2.RunPluginResponse(stdout=event[1])
             else:
                 yield language_pb2.RunPluginResponse(stderr=event[1])
 
     def Cancel(self, request: empty_pb2.Empty, context: Context) -> empty_pb2.Empty:
-        self.children.terminate_all()
-        # On a busy machine, the response can take longer than the delay. Count from the end of the call.
-        context.add_callback(threading.Timer(EXIT_DELAY_SECONDS, os._exit, [0]).start)
+        self.children.interrupt_programs()
         return empty_pb2.Empty()
+
+
+def runtime_options(info: language_pb2.ProgramInfo, *, is_plugin: bool = False) -> dict[str, Any]:
+    """Return `runtime.options`. A provider never uses the Python on PATH, so its virtualenv has a default."""
+    return ({"virtualenv": "venv"} if is_plugin else {}) | json_format.MessageToDict(info.options)
+
+
+def require_output(command: list[str], cwd: str, context: Context, env: Mapping[str, str] = os.environ) -> str:
+    result = subprocess.run(command, cwd=cwd, env=env, capture_output=True, text=True, check=False)
+    if result.returncode:
+        context.abort(grpc.StatusCode.UNKNOWN, f"{' '.join(command)} failed: {result.stderr.strip()}")
+    return result.stdout
 
 
 def require_system_python(context: Context) -> str:
@@ -141,8 +158,8 @@ def require_system_python(context: Context) -> str:
         context.abort(grpc.StatusCode.FAILED_PRECONDITION, str(error))
 
 
-def require_interpreter(info: language_pb2.ProgramInfo, context: Context) -> Interpreter:
+def require_interpreter(info: language_pb2.ProgramInfo, context: Context, *, is_plugin: bool = False) -> Interpreter:
     try:
-        return select_interpreter(json_format.MessageToDict(info.options), info.root_directory)
+        return select_interpreter(runtime_options(info, is_plugin=is_plugin), info.root_directory)
     except InterpreterError as error:
         context.abort(grpc.StatusCode.FAILED_PRECONDITION, str(error))
