@@ -5,7 +5,7 @@ They refuse a new host. A host that already runs the cluster gets only a warning
 
 import re
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from ipaddress import IPv4Network, ip_address
 from typing import Final
@@ -16,7 +16,9 @@ from kube_ha.hosts.ports import has_overlay
 from kube_ha.node.hosts.release import HostRole
 from kube_ha.platforms.platform_spec import UNKNOWN
 from kube_ha.settings.hosts import HostSettings
+from kube_ha.settings.self_managed import NetworkPlugin
 from kube_ha.settings.stack import Settings
+from kube_ha.toolchain.tools.add_ons import POLICY_MODULES, SUBSTITUTE_POLICY_MODULES
 
 INSTALLERS: Final = {
     "debian": "apt-get install",
@@ -69,7 +71,9 @@ def problems(settings: Settings, host: HostSettings, facts: Facts) -> Iterator[s
     if not any(UNKNOWN in other.address for other in settings.hosts):
         yield from advice.problems(settings, host, facts.firewall)
     if host.role is not HostRole.ETCD:
-        yield from module_problems(facts, has_vxlan=has_overlay(settings, host.role))
+        yield from module_problems(
+            facts, has_vxlan=has_overlay(settings, host.role), for_policies=policy_modules(settings)
+        )
         yield from resolver_problems(settings, host, facts)
         yield from route_problems(settings, host, facts)
         yield from nft_problems(settings, facts)
@@ -88,9 +92,18 @@ def execution_problems(facts: Facts) -> Iterator[str]:
         )
 
 
-def module_problems(facts: Facts, *, has_vxlan: bool) -> Iterator[str]:
+def policy_modules(settings: Settings) -> set[str]:
+    """Return the modules that enforce NetworkPolicies. Any update can replace a substitute by the official program."""
+    if settings.network_plugin is not NetworkPlugin.REFERENCE or not settings.network_policies:
+        return set()
+    return {*POLICY_MODULES, *(SUBSTITUTE_POLICY_MODULES if settings.allow_substitutes else ())}
+
+
+def module_problems(facts: Facts, *, has_vxlan: bool, for_policies: Collection[str] = ()) -> Iterator[str]:
+    unused = {*POLICY_MODULES, *SUBSTITUTE_POLICY_MODULES, *(() if has_vxlan else ["vxlan"])} - {*for_policies}
+
     def needed(modules: Sequence[str]) -> list[str]:
-        return [name for name in modules if has_vxlan or name != "vxlan"]
+        return [name for name in modules if name not in unused]
 
     for name in needed(facts.disabled_modules):
         yield (
@@ -102,9 +115,11 @@ def module_problems(facts: Facts, *, has_vxlan: bool) -> Iterator[str]:
         package = {"dnf install": "kernel-modules-extra-$(uname -r)", "zypper install": "kernel-default"}.get(
             installer(facts), f"{prefix}-$(uname -r)"
         )
+        alternative = ". To run without NetworkPolicies, set `kube-ha:networkPolicies: false`"
         yield (
             f"pods need these kernel modules, which the running kernel lacks: {', '.join(missing)}. Run"
             f" `{installer(facts)} {package}`. If the kernel was upgraded, reboot instead"
+            + (alternative if {*missing} <= {*for_policies} else "")
         )
 
 

@@ -44,7 +44,7 @@ for folder in /opt/kube-ha /opt/cni; do
   # The last mount on a folder hides the earlier mounts.
   if grep -F " $point " /proc/self/mounts | tail -n 1 | grep -qE '[ ,]noexec[ ,]'; then echo "noexec_mounts $point"; fi
 done
-for module in overlay br_netfilter nf_conntrack nf_tables vxlan; do
+for module in overlay br_netfilter nf_conntrack nf_tables vxlan nfnetlink_queue nft_queue nft_compat xt_NFQUEUE; do
   # /sys/module lacks some modules that are built into the kernel.
   case $module in
     overlay) grep -qw overlay /proc/filesystems && continue ;;
@@ -55,8 +55,11 @@ for module in overlay br_netfilter nf_conntrack nf_tables vxlan; do
   if modprobe --showconfig 2>/dev/null | grep -qE "^install $module +(/usr)?(/bin/)?(false|true) *$"; then
     echo "disabled_modules $module"
   elif ! modprobe --dry-run --quiet "$module" 2>/dev/null; then
-    # A container has no list of the built-in modules, and the last two have no other sign.
-    case $module in nf_tables | vxlan) systemd-detect-virt --quiet --container 2>/dev/null && continue ;; esac
+    # A container has no list of the built-in modules, and only the first three have another sign.
+    case $module in
+      overlay | br_netfilter | nf_conntrack) ;;
+      *) systemd-detect-virt --quiet --container 2>/dev/null && continue ;;
+    esac
     echo "missing_modules $module"
   fi
 done

@@ -20,12 +20,14 @@ from kube_ha.control_plane.machine_document import Identity, document
 from kube_ha.local.clients.bucket_client import BucketClient
 from kube_ha.local.clients.client import Client
 from kube_ha.local.provider import resources as local
+from kube_ha.local.workstation_check import network_policies
 from kube_ha.node.base import size
 from kube_ha.node.base.files import sha256_of
 from kube_ha.node.base.machine import Balancing, Peer, Proxy, Role
 from kube_ha.node.base.timeouts import API_PORT
 from kube_ha.node.boot import cloud_init
 from kube_ha.releases import NEWEST, NEWEST_ETCD, release
+from kube_ha.settings.self_managed import NetworkPlugin
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.debian import debian_nginx
 from kube_ha.toolchain.image import build, catalogue
@@ -70,6 +72,7 @@ class ControlPlane(SelfManaged):
                 node.image,
                 (node if is_shared else image_artifacts(*worker_versions)).image,
             )
+        self.check_kernel()
         self.libraries = node.named("agent-libraries")
         self.agent = bundle.build(cache.root() / "agent", cloud="local")
         self.balancer_files = load_balancer_files(self.settings.load_balancer.kind)
@@ -106,6 +109,12 @@ class ControlPlane(SelfManaged):
 
         # Resolve the endpoint and the kubeconfig only after the API responds.
         self.finish(ready.network.apply(lambda _: self.host), self.store.url)
+
+    def check_kernel(self) -> None:
+        """Refuse a kernel that would ignore NetworkPolicies. The image must exist, because its program decides."""
+        is_enforced = self.settings.network_plugin is NetworkPlugin.REFERENCE and self.settings.network_policies
+        if is_enforced and not downloads.is_mocked() and (problem := network_policies.kernel_problem()):
+            raise pulumi.RunError(f"stack {self.name}:\n{problem}")
 
     def attachments(self) -> Mapping[str, Any]:
         return {"cluster_name": self.name, "network_id": self.network.id, "bucket_name": self.store.bucket}

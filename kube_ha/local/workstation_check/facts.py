@@ -5,6 +5,7 @@ import os
 import platform
 import re
 import shutil
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -88,7 +89,9 @@ def distributions() -> tuple[str, ...]:
     return (release["ID"], *release.get("ID_LIKE", "").split())
 
 
-def missing_modules(release: str, root: Path = Path("/")) -> tuple[str, ...]:
+def missing_modules(
+    release: str, root: Path = Path("/"), features: Mapping[str, str] = KERNEL_FEATURES
+) -> tuple[str, ...]:
     configuration = kernel_configuration(release, root)
     indexes = [root / "lib/modules" / release / name for name in ("modules.dep", "modules.builtin")]
     listed = "".join(index.read_text() for index in indexes if index.exists())
@@ -97,7 +100,7 @@ def missing_modules(release: str, root: Path = Path("/")) -> tuple[str, ...]:
     installed = {name.replace("-", "_") for name in re.findall(r"([\w-]+)\.ko\b", listed)}
     return tuple(
         module
-        for module, option in KERNEL_FEATURES.items()
+        for module, option in features.items()
         if module not in installed
         and f"CONFIG_{option}=y" not in configuration
         and not (root / "sys/module" / module).exists()

@@ -13,6 +13,18 @@ METRICS_SERVER: Final = "0.9.0"
 """Pinned version of metrics-server: the newest version that Go 1.26.6 can build."""
 LOCAL_PATH_PROVISIONER: Final = "0.0.37"
 
+POLICY_MODULES: Final = {"nfnetlink_queue": "NETFILTER_NETLINK_QUEUE", "nft_queue": "NFT_QUEUE"}
+"""Modules that the official kube-network-policies needs, with their build options. The kernel loads them on demand.
+
+Without them, that program keeps running but enforces nothing.
+"""
+SUBSTITUTE_POLICY_MODULES: Final = {
+    "nfnetlink_queue": "NETFILTER_NETLINK_QUEUE",
+    "nft_compat": "NFT_COMPAT",
+    "xt_NFQUEUE": "NETFILTER_XT_TARGET_NFQUEUE",
+}
+"""Modules that the source build of kube-network-policies needs, with their build options."""
+
 KUBERNETES_REGISTRY: Final = "https://registry.k8s.io"
 
 NETWORK_POLICIES_IMAGE: Final = ImageFile(

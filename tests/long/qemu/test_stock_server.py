@@ -76,10 +76,10 @@ def cluster(tmp_path_factory):
 
 
 def test_the_preview_refuses_a_kernel_without_a_module_that_pods_need(cluster):
-    module = cluster.shell("modinfo --filename br_netfilter").strip()
-    cluster.shell(f"mv {module} /root/module; depmod")
-    assert "the running kernel lacks: br_netfilter" in cluster.up(fails=True).output
-    cluster.shell(f"mv /root/module {module}; depmod")
+    modules = " ".join(cluster.shell("modinfo --filename br_netfilter nft_queue").split())
+    cluster.shell(f"tar -cPf /root/modules.tar --remove-files {modules}; depmod")
+    assert "the running kernel lacks: br_netfilter, nft_queue." in cluster.up(fails=True).output
+    cluster.shell("tar -xPf /root/modules.tar; depmod")
 
 
 def test_up_gives_a_cluster_that_runs_applications(cluster):

@@ -99,3 +99,21 @@ def test_facts_are_read_despite_a_login_banner_and_a_slow_connection():
     facts = Facts.parse(f"{output}time 1050\n", started=1000.5, ended=1100)
     assert (facts.clock_offset, facts.owner, facts.routes, facts.device_content) == (0, "", ["x", "y"], None)
     assert Facts.parse(f"{output}time 900\n", started=1000.5, ended=1100).clock_offset == -100
+
+
+@pytest.mark.parametrize(
+    ("module", "changes", "is_needed"),
+    [
+        ("nft_queue", {}, True),
+        ("nfnetlink_queue", {}, True),
+        ("nft_queue", {"allowSubstitutes": True}, True),
+        ("nft_queue", {"networkPolicies": False}, False),
+        ("nft_queue", {"networkPlugin": "none"}, False),
+        ("xt_NFQUEUE", {}, False),
+        ("xt_NFQUEUE", {"allowSubstitutes": True}, True),
+    ],
+)
+def test_queue_modules_are_needed_only_to_enforce_network_policies(module, changes, is_needed):
+    found = list(checks.problems(settings(**changes), "", {"a": Facts(**GOOD, missing_modules=[module])}))
+    assert len(found) == is_needed
+    assert all(f"lacks: {module}." in problem and "networkPolicies: false" in problem for problem in found)
