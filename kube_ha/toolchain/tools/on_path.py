@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kube_ha.toolchain import cache
-from kube_ha.toolchain.tools.tool import Match, Tool, extract_version, is_acceptable_version
+from kube_ha.toolchain.tools.tool import DebianPackage, Match, Tool, extract_version, is_acceptable_version
 
 # Debian leaves these out of an ordinary user's PATH.
 SYSTEM_FOLDERS = ("/usr/local/sbin", "/usr/sbin", "/sbin")
@@ -55,6 +55,9 @@ def find(tool: Tool, get_version: Callable[[list[str]], str | None] = printed_ve
     """
     if tool.match is Match.NEVER:
         raise UnsuitableToolError(f"{tool.name} is never taken from PATH, because kube-ha uses only its pinned build")
+    for file in (file for way in tool.install_methods if isinstance(way, DebianPackage) for file in way.files):
+        if not Path(file).exists():
+            raise UnsuitableToolError(f"{tool.name} needs {file}, which does not exist")
     first = next(iter(tool.binaries))
     paths = {first: find_executable(first)}
     for name in [*tool.binaries, *tool.required_siblings]:

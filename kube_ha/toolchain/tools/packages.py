@@ -59,6 +59,10 @@ def is_installed(package: str) -> bool:
         return False
 
 
+def has_service(name: str) -> bool:
+    return subprocess.run(["systemctl", "cat", name], capture_output=True, check=False).returncode == 0
+
+
 class Apt:
     """Wrapper for apt-get that updates the package lists once per run."""
 
@@ -66,7 +70,7 @@ class Apt:
         self.updated = False
 
     def obtain(self, way: DebianPackage) -> None:
-        """Install a package without starting its service.
+        """Install a package without starting its service. A service that the user already has is left alone.
 
         Raises:
             InstallMethodError: apt-get is missing, the user is not root, or apt-get failed.
@@ -89,7 +93,7 @@ class Apt:
             with suppress(InstallMethodError):
                 run(["apt-get", "update", "-q"], env=env)
             self.updated = True
-        with_service = bool(way.service) and SYSTEMD_RUNS.is_dir()
+        with_service = bool(way.service) and SYSTEMD_RUNS.is_dir() and not has_service(way.service)
         if with_service:
             run(["systemctl", "mask", "--runtime", way.service])
         try:

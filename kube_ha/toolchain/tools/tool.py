@@ -138,6 +138,8 @@ class DebianPackage:
     """Name of the package's systemd service. kube-ha keeps the service from starting, because it needs only the
     program.
     """
+    files: tuple[str, ...] = ()
+    """Required files of the package, if another package may have installed the program without them."""
 
     label = "Debian package"
 

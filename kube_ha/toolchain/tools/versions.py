@@ -66,14 +66,16 @@ def select(release: Release) -> Iterator[None]:
         selected_release.reset(token)
 
 
-def system_tool(name: str, *binaries: str, package: str, service: str = "", on_demand: bool = False) -> Tool:
+def system_tool(
+    name: str, *binaries: str, package: str, service: str = "", files: tuple[str, ...] = (), on_demand: bool = False
+) -> Tool:
     """Return a `Tool` that is installed from a Debian package. Any version found on PATH is accepted."""
     return Tool(
         name=name,
         version="any",
         binaries=top_level_binaries(*binaries),
         match=Match.ANY,
-        install_methods=(DebianPackage(package=package, service=service),),
+        install_methods=(DebianPackage(package=package, service=service, files=files),),
         on_demand=on_demand,
     )
 
@@ -262,7 +264,14 @@ TOOLS: Final[tuple[Tool, ...]] = (
     # Tests use promtool to check the alert rules.
     system_tool("promtool", "promtool", package="prometheus", service="prometheus.service", on_demand=True),
     # Tests use nginx to check the configuration that `kube-ha balancer` generates.
-    system_tool("nginx", "nginx", package="libnginx-mod-stream", service="nginx.service", on_demand=True),
+    system_tool(
+        "nginx",
+        "nginx",
+        package="libnginx-mod-stream",
+        service="nginx.service",
+        files=("/usr/lib/nginx/modules/ngx_stream_module.so",),
+        on_demand=True,
+    ),
     # Tests of image downloads use this registry.
     system_tool(
         "docker-registry",
