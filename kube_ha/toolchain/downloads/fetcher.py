@@ -19,7 +19,7 @@ from collections.abc import Callable, Mapping
 from http import HTTPStatus
 from http.client import HTTPException
 from pathlib import Path
-from typing import IO, Final, TypeVar
+from typing import IO, Any, Final, TypeVar
 
 from kube_ha.toolchain import progress
 from kube_ha.toolchain.downloads import sources
@@ -99,6 +99,8 @@ class Fetcher:
         """Maps the base URL of each checked host to its connection error. The value is empty if the host responded."""
         self._quick_probes: dict[str, bool] = {}
         self._probing = threading.Lock()
+        self._routes: dict[str, list[str]] = {}
+        """Maps each requested URL to the URLs that its last attempt contacted, in order."""
 
     def read(self, url: str, headers: Mapping[str, str] | None = None) -> bytes:
 
@@ -125,14 +127,17 @@ class Fetcher:
                 raise NotInArchiveError(url)
             return entry
         self.reach(url)
-        url = sources.mirrored(url)
+        route = self._routes[url] = [sources.mirrored(url)]
+        url = route[0]
         request = urllib.request.Request(url, headers={"User-Agent": USER_AGENT})  # noqa: S310 - pinned http(s) URLs
         for name, value in {**sources.mirror_login(url), **(headers or {})}.items():
             add = request.add_unredirected_header if name == "Authorization" else request.add_header
             add(name, value)
         try:
             # A new opener reads the current proxy variables.
-            response: IO[bytes] = urllib.request.build_opener().open(request, timeout=READ_SECONDS)
+            response: IO[bytes] = urllib.request.build_opener(_RecordedRedirects(route)).open(
+                request, timeout=READ_SECONDS
+            )
         except urllib.error.HTTPError as error:
             raise RefusedError(error) from error
         return response
@@ -211,18 +216,39 @@ class Fetcher:
             except (TransferError, OSError, HTTPException) as error:
                 failure = error
             reason = getattr(failure, "reason", failure)
+            route = self._routes.get(url, [url])
+            # Name only the host, because the rest of a redirect's URL may hold a signature.
+            host = host_of(route[-1])
+            subject = url if host == host_of(url) else f"{url} (served by {host})"
             if isinstance(reason, ssl.SSLCertVerificationError):
                 raise InstallMethodError(
-                    f"cannot verify the TLS certificate of {url}: {reason.verify_message}. If a proxy"
+                    f"cannot verify the TLS certificate of {subject}: {reason.verify_message}. If a proxy"
                     " inspects TLS, set SSL_CERT_FILE to a bundle that contains the proxy's CA"
                 ) from failure
             pause = next(pauses, None)
             if pause is None:
+                may_be_blocked = host != host_of(route[0]) and not isinstance(failure, RefusedError)
+                fix = (
+                    f"The request was redirected. Allow {host} in your firewall or proxy, or use an archive or a mirror"
+                    " (docs/installation.md)"
+                    if may_be_blocked
+                    else "Run the command again later"
+                )
                 raise InstallMethodError(
-                    f"download of {url} failed {len(PAUSES) + 1} times: {reason}. Run the command again later"
+                    f"download of {subject} failed {len(PAUSES) + 1} times: {reason}. {fix}"
                 ) from failure
             progress.update_progress(f"{reason}; retrying")
             time.sleep(pause)
+
+
+class _RecordedRedirects(urllib.request.HTTPRedirectHandler):
+    def __init__(self, route: list[str]) -> None:
+        self._route = route
+
+    def redirect_request(self, *arguments: Any, **options: Any) -> urllib.request.Request | None:
+        if request := super().redirect_request(*arguments, **options):
+            self._route.append(request.full_url)
+        return request
 
 
 class _NoRedirects(urllib.request.HTTPRedirectHandler):

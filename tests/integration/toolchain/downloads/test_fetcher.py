@@ -26,9 +26,18 @@ def test_a_failure_behind_a_redirect_is_retried(site, tmp_path, failure):
 @pytest.mark.parametrize("failure", FAILURES)
 def test_persistent_failure_is_reported_but_not_as_unreachable(site, tmp_path, failure):
     site.files["/file"], site.failures = CONTENT, [failure] * 4
-    with pytest.raises(InstallMethodError, match=r"download of http.*/file failed 4 times") as error:
+    with pytest.raises(
+        InstallMethodError, match=r"download of http.*/file \(served by localhost\) failed 4 times"
+    ) as error:
         Fetcher().save(f"{site.start().url}/file", tmp_path / "file")
     assert not isinstance(error.value, UnreachableError)
+
+
+@pytest.mark.parametrize(("failure", "fix"), [(HANGS_UP, "Allow localhost in your firewall"), (503, "again later")])
+def test_only_a_redirect_target_that_does_not_respond_is_blamed_on_the_firewall(site, failure, fix):
+    site.files["/file"], site.failures = CONTENT, [failure] * 4
+    with pytest.raises(InstallMethodError, match=fix):
+        Fetcher().read(f"{site.start().url}/file")
 
 
 def test_a_missing_file_is_not_retried(site, tmp_path):
