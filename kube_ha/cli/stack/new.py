@@ -3,6 +3,8 @@
 import json
 import os
 import sys
+import sysconfig
+import venv
 from collections.abc import Iterator, Mapping, Sequence
 from importlib.metadata import PackageNotFoundError, distribution, version
 from pathlib import Path
@@ -12,6 +14,7 @@ import yaml
 
 from kube_ha.places import FILE, PACKAGE, shipped_path
 from kube_ha.toolchain.progress import console, print_error, print_info, warn
+from kube_ha.toolchain.tools.plugin_homes import OWN_PROVIDERS
 
 PROGRAM: Final = '''\
 """The program of every stack; what a stack is follows from its file in stacks/."""
@@ -25,7 +28,14 @@ from kube_ha.program import run  # noqa: E402 - must come after the tuning
 run()
 '''
 ENVIRONMENT: Final = Path(".venv")
-"""Path of the project's Python environment on every computer. It may be a symbolic link."""
+"""Path of the project's Python environment on every computer."""
+PROVIDERS: Final = "providers"
+PROVIDER_SCRIPT: Final = """\
+#!/bin/sh
+# Lets Pulumi start kube-ha's provider when the virtual environment is not activated.
+PATH="${0%/*}/../.venv/bin:$PATH" exec "${0##*/}" "$@"
+"""
+PROVIDER_COMMANDS: Final = tuple(f"pulumi-resource-{name}" for name in OWN_PROVIDERS)
 IGNORED: Final = f".state/\n{ENVIRONMENT}\n__pycache__/\n"
 WORKFLOWS: Final = ("pull-request", "deploy", "destroy")
 SDKS: Final = {"aws": ("pulumi-aws",), "azure": ("pulumi-azure-native",), "gcp": ("pulumi-gcp",)}
@@ -98,13 +108,15 @@ def main(arguments: Sequence[str], folder: Path) -> int:
         **{f".github/workflows/{name}.yml": workflow(stack, config, name) for name in workflows},
         "policy/__main__.py": (pack / "__main__.py").read_text(),
         "policy/PulumiPolicy.yaml": (pack / "PulumiPolicy.yaml").read_text(),
+        **{f"{PROVIDERS}/{command}": PROVIDER_SCRIPT for command in PROVIDER_COMMANDS},
     }
     for name, content in contents.items():
         if not (folder / name).exists():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).touch(0o777 if content.startswith("#!") else 0o666)
             (folder / name).write_text(content)
             console.print(f"created {name}")
-    link_environment(folder)
+    create_environment(folder)
     if " @ file:" in (folder / "requirements.txt").read_text():
         warn(
             "requirements.txt installs kube-ha from a path on this computer. Replace the path with a git URL before"
@@ -132,15 +144,32 @@ def workflow(stack: str, config: Mapping[str, Any], name: str = "pull-request") 
     return text
 
 
-def link_environment(folder: Path) -> None:
-    """Link the project's .venv to the virtual environment that runs kube-ha, unless .venv exists.
+def create_environment(folder: Path) -> None:
+    """Create a .venv that uses the packages of the virtual environment that runs kube-ha, unless .venv exists.
 
     The project's files then name no path of this computer. Without a .venv, Pulumi creates it from requirements.txt.
     """
-    link = folder / ENVIRONMENT
-    if sys.prefix != sys.base_prefix and not os.path.lexists(link):
-        link.symlink_to(python_environment(folder))
-        console.print(f"linked {ENVIRONMENT} to {sys.prefix}")
+    environment = folder / ENVIRONMENT
+    if sys.prefix == sys.base_prefix:
+        return
+    # 0.4.0 created this link. `pulumi install` runs `python -m venv`, which refuses a link.
+    if environment.is_symlink() and environment.readlink() == python_environment(folder):
+        environment.unlink()
+    if os.path.lexists(environment):
+        return
+    venv.create(environment, symlinks=True)
+    packages = Path(sysconfig.get_path("purelib"))
+    # addsitedir also reads the other environment's .pth files, through which pipx provides pip.
+    (environment / packages.relative_to(sys.prefix) / "kube-ha-installation.pth").write_text(
+        f"import site; site.addsitedir({str(packages)!a})\n"
+    )
+    for command in ("kube-ha", *PROVIDER_COMMANDS):
+        if (script := Path(sys.prefix, "bin", command)).exists():
+            (environment / "bin" / command).symlink_to(script)
+    # Without this command, `pip install` in the activated environment would change another Python.
+    (environment / "bin/pip").write_text('#!/bin/sh\nexec "${0%/*}/python" -m pip "$@"\n')
+    (environment / "bin/pip").chmod(0o755)
+    console.print(f"created {ENVIRONMENT}, which uses the packages in {sys.prefix}")
 
 
 def python_environment(folder: Path) -> Path:
@@ -166,6 +195,7 @@ def project_file(python: Path) -> dict[str, Any]:
         "description": "Kubernetes control planes that stay available",
         "runtime": {"name": "python", "options": {"toolchain": "pip", "virtualenv": str(python)}},
         "stackConfigDir": "stacks",
+        "plugins": {"providers": [{"name": name, "path": PROVIDERS} for name in OWN_PROVIDERS]},
     }
 
 

@@ -5,6 +5,8 @@ from pathlib import Path
 from kube_ha.toolchain import cache
 
 NAMES = ("random", "tls")
+OWN_PROVIDERS = ("local", "hosts")
+"""Providers that the Python package installs as commands. Pulumi cannot download them."""
 SHEBANG = "#!/bin/sh\n"
 
 

@@ -233,6 +233,8 @@ def test_stack_is_previewed_with_its_policies_when_both_wheels_are_installed(dis
     run(tmp_path, PYTHON, "-m", "kube_ha.cli.toolchain", "tools", "--quiet", "pulumi")
     exports = run(tmp_path, KUBE_HA, "env")
     preview = "pulumi preview --non-interactive --policy-pack policy --stack local-development"
+    # Pulumi must find the provider `local` although the virtual environment is not on PATH.
+    exports += f"\nPATH={binary('pulumi').parent}:/usr/sbin:/usr/bin:/sbin:/bin"
     output = run(tmp_path, "sh", "-c", f"{exports}\npulumi stack init local-development >&2 && {preview}")
     assert "kube-ha:local:ControlPlane" in output
     assert "Policies:" in output

@@ -4,7 +4,6 @@ import os
 import subprocess
 import sys
 from importlib.metadata import version
-from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -30,11 +29,23 @@ def test_a_new_project_for_hosts_runs_under_the_mocks(project):
 
 
 def test_no_file_names_the_python_environment_of_this_computer(project):
-    assert (project / ".venv").readlink() == Path(sys.prefix)
     subprocess.run(["git", "init", "--quiet"], cwd=project, check=True)
     listed = subprocess.check_output(["git", "ls-files", "--others", "--exclude-standard"], cwd=project, text=True)
     assert {"Pulumi.yaml", ".venv"} & set(listed.split()) == {"Pulumi.yaml"}
     assert [name for name in listed.split() if sys.prefix in (project / name).read_text()] == []
+
+
+@pytest.mark.parametrize("has_old_link", [False, True])
+def test_the_environment_has_kube_has_packages_and_survives_pulumi_install(project, has_old_link):
+    environment = project / ".venv"
+    if has_old_link:
+        environment.rename(project / "unused")
+        environment.symlink_to(sys.prefix)
+        assert new.main(["hosts"], project) == 0
+    # The first step of `pulumi install`.
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", environment], check=True)
+    script = "import pip, pulumi_policy, sys, uv; uv.find_uv_bin(); print(sys.prefix)"
+    assert subprocess.check_output([environment / "bin/python", "-Ic", script], text=True) == f"{environment}\n"
 
 
 def test_a_requirement_that_only_this_computer_can_install_is_reported(project, capsys):
