@@ -12,7 +12,7 @@ from kube_ha.offline.plugins.mock_provider import Properties
 
 
 class PartlyCreatedError(Exception):
-    """The cloud created the resource, but a later step of the creation failed."""
+    """A creation failed after the provider had set the resource's ID."""
 
     def __init__(self, resource_id: str, reason: str) -> None:
         super().__init__(reason)

@@ -21,6 +21,7 @@ from kube_ha.offline.plugins.mock_provider import (
     require_supported,
     with_name,
 )
+from tests.emulation.providers.failures import PartlyCreatedError
 from tests.emulation.providers.ledger import Ledger, LedgerError
 
 Config = Mapping[str, str]
@@ -54,6 +55,8 @@ class Kind:
     """Function that returns the IDs of required resources that the inputs do not refer to by a full ID."""
     guarded: Callable[[Properties], str] = lambda state: ""
     """Function that returns why the resource cannot be deleted, or an empty string if it can."""
+    saved_if_rejected: bool = False
+    """Whether the provider saves the resource in the state although the cloud rejected its creation."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -99,8 +102,13 @@ class SpecMockProvider(Plugin):
 
         def create() -> tuple[str, Properties]:
             ledger = Ledger.from_environment()
-            ledger.require_existing([*self.references(inputs), *kind.needs(inputs, self.config)])
             identity = kind.identify(inputs, self.config)
+            try:
+                ledger.require_existing([*self.references(inputs), *kind.needs(inputs, self.config)])
+            except LedgerError as error:
+                if kind.saved_if_rejected:
+                    raise PartlyCreatedError(identity, str(error)) from error
+                raise
             state = {**inputs, **kind.outputs(identity, inputs, self.config)}
             ledger.add(identity, request.type, state)
             return identity, state

@@ -12,6 +12,8 @@ NAME_LIMITS = {
     "aws:backup/vault:Vault": (50, r"[a-zA-Z0-9_-]{2,}"),
     "aws:s3/bucket:Bucket": (63, r"[a-z0-9][a-z0-9-]+"),
     "aws:ec2/launchTemplate:LaunchTemplate": (125, r"[a-zA-Z0-9().\-/_]{3,}"),
+    # Source: pulumi-aws, which refuses to generate longer names.
+    "aws:sns/topic:Topic": (80, r"[\w-]+"),
     # Source: "Naming rules and restrictions for Azure resources".
     "azure-native:resources:ResourceGroup": (90, LETTERS),
     "azure-native:containerservice:ManagedCluster": (63, LETTERS),

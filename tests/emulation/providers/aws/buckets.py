@@ -118,13 +118,14 @@ def create_object(aws: Aws, request: Request) -> Created:
         ServerSideEncryption=inputs.get("serverSideEncryption"),
         SSEKMSKeyId=inputs.get("kmsKeyId"),
         **(
-            {"Body": inputs["content"].encode()}
+            {"Body": inputs["content"].encode(), "Metadata": inputs.get("metadata")}
             if "content" in inputs
             else body_parameters(Path(inputs["source"]["path"]))
         ),
     )
     return Created(
-        f"{inputs['bucket']}/{inputs['key']}", {"etag": response["ETag"], "versionId": response.get("VersionId", "")}
+        f"{inputs['bucket']}/{inputs['key']}",
+        {"etag": response["ETag"].strip('"'), "versionId": response.get("VersionId", "")},
     )
 
 
@@ -221,7 +222,7 @@ KINDS: Final = {
     "aws:s3/bucketObjectv2:BucketObjectv2": Kind(
         inputs=name_set(
             "region bucket key source sourceHash content contentType serverSideEncryption kmsKeyId"
-            " overrideProvider tags"
+            " overrideProvider metadata tags"
         ),
         default_tags=False,
         replaces=name_set("region bucket key"),

@@ -95,6 +95,11 @@ def create_log_group(aws: Aws, request: Request) -> Created:
 find_log_group = by_id("logs", "describe_log_groups", "logGroupNamePrefix", "logGroups")
 
 
+def delete_log_group(aws: Aws, resource_id: str, state: Properties) -> None:
+    if not state.get("skipDestroy"):
+        aws("logs", "delete_log_group", logGroupName=resource_id)
+
+
 def check_autoshift(aws: Aws, request: Request) -> Created:
     """Validate both requests for zonal autoshift: the required practice run configuration, and the autoshift status."""
     inputs = request.inputs
@@ -116,7 +121,7 @@ KINDS: Final = {
     "aws:cloudwatch/metricAlarm:MetricAlarm": Kind(
         inputs=name_set(f"{ALARM} name okActions dimensions metricQueries tags"),
         name_property="name",
-        replaces=name_set("name tags"),
+        replaces=name_set("name"),
         create=put_alarm,
         update=update_by_create(put_alarm),
         find=find_alarm,
@@ -142,6 +147,6 @@ KINDS: Final = {
         name_property="name",
         create=create_log_group,
         find=find_log_group,
-        delete=by_id("logs", "delete_log_group", "logGroupName"),
+        delete=delete_log_group,
     ),
 }

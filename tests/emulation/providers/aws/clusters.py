@@ -4,6 +4,7 @@ from typing import Any, Final
 
 from tests.emulation.providers.aws.connection import Aws
 from tests.emulation.providers.aws.kind import Created, Kind, Properties, Request, by_id, name_set
+from tests.emulation.providers.failures import PartlyCreatedError
 
 CLUSTER_PROPERTIES: Final = (
     "name version roleArn kubernetesNetworkConfig accessConfig bootstrapSelfManagedAddons controlPlaneScalingConfig"
@@ -109,8 +110,11 @@ def create_node_group(aws: Aws, request: Request) -> Created:
         subnets=inputs["subnetIds"],
         tags=dict(request.tags),
     )["nodegroup"]
+    resource_id = f"{inputs['clusterName']}:{inputs['nodegroupName']}"
+    if created["status"] == "CREATE_FAILED":
+        raise PartlyCreatedError(resource_id, f"waiting for EKS Node Group ({resource_id}) create: CREATE_FAILED")
     outputs = {"arn": created["nodegroupArn"], "status": created["status"], "resources": [created["resources"]]}
-    return Created(f"{inputs['clusterName']}:{inputs['nodegroupName']}", outputs)
+    return Created(resource_id, outputs)
 
 
 def update_node_group(aws: Aws, resource_id: str, before: Properties, request: Request) -> Properties:
@@ -136,6 +140,11 @@ def update_node_group(aws: Aws, resource_id: str, before: Properties, request: R
     return {}
 
 
+def read_node_group(found: Properties) -> Properties:
+    group = found["nodegroup"]
+    return {"arn": group["nodegroupArn"], "scalingConfig": group["scalingConfig"], "status": group["status"]}
+
+
 def check_add_on(aws: Aws, request: Request) -> Created:
     inputs = request.inputs
     aws(SERVICE, "describe_cluster", name=inputs["clusterName"])
@@ -146,7 +155,8 @@ def check_add_on(aws: Aws, request: Request) -> Created:
         resolveConflicts=inputs.get("resolveConflictsOnCreate"),
         tags=dict(request.tags),
     )
-    return Created(f"{inputs['clusterName']}:{inputs['addonName']}")
+    arn = f"arn:aws:eks:{aws.region}:{aws.account}:addon/{inputs['clusterName']}/{inputs['addonName']}/1"
+    return Created(f"{inputs['clusterName']}:{inputs['addonName']}", {"arn": arn})
 
 
 def check_add_on_change(aws: Aws, resource_id: str, before: Properties, request: Request) -> Properties:
@@ -186,7 +196,7 @@ KINDS: Final = {
         inputs=name_set(f"{CLUSTER_PROPERTIES} vpcConfig enabledClusterLogTypes encryptionConfig tags"),
         name_property="name",
         replaces=name_set(
-            "name roleArn kubernetesNetworkConfig accessConfig bootstrapSelfManagedAddons encryptionConfig tags"
+            "name roleArn kubernetesNetworkConfig accessConfig bootstrapSelfManagedAddons encryptionConfig"
         ),
         create=create_cluster,
         update=update_cluster,
@@ -199,18 +209,18 @@ KINDS: Final = {
         )
         | name_set("updateConfig nodeRepairConfig launchTemplate version labels taints tags"),
         name_property="nodeGroupName",
-        replaces=name_set("nodeGroupName clusterName nodeRoleArn subnetIds instanceTypes amiType capacityType tags"),
+        replaces=name_set("nodeGroupName clusterName nodeRoleArn subnetIds instanceTypes amiType capacityType"),
         create=lambda aws, request: create_node_group(aws, with_api_names(request)),
         update=lambda aws, resource_id, before, request: update_node_group(
             aws, resource_id, before, with_api_names(request)
         ),
         find=lambda aws, resource_id, state: aws(SERVICE, "describe_nodegroup", **parse_node_group_id(resource_id)),
-        read=lambda found: {"scalingConfig": found["nodegroup"]["scalingConfig"]},
+        read=read_node_group,
         delete=lambda aws, resource_id, state: aws(SERVICE, "delete_nodegroup", **parse_node_group_id(resource_id)),
     ),
     "aws:eks/addon:Addon": Kind(
         inputs=name_set(f"{ADD_ON} resolveConflictsOnCreate resolveConflictsOnUpdate tags"),
-        replaces=name_set("clusterName addonName tags"),
+        replaces=name_set("clusterName addonName"),
         create=check_add_on,
         update=check_add_on_change,
         emulated=False,

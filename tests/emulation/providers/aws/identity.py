@@ -120,7 +120,7 @@ def create_oidc_provider(aws: Aws, request: Request) -> Created:
 KINDS: Final = {
     "aws:iam/role:Role": Kind(
         inputs=name_set("name assumeRolePolicy permissionsBoundary tags"),
-        replaces=name_set("name assumeRolePolicy tags"),
+        replaces=name_set("name assumeRolePolicy"),
         name_property="name",
         create=create_role,
         update=update_role,
@@ -163,7 +163,7 @@ KINDS: Final = {
     ),
     "aws:kms/key:Key": Kind(
         inputs=name_set("region description policy enableKeyRotation deletionWindowInDays tags"),
-        replaces=name_set("region description enableKeyRotation deletionWindowInDays tags"),
+        replaces=name_set("region description enableKeyRotation deletionWindowInDays"),
         create=create_key,
         update=update_key,
         find=by_id("kms", "describe_key", "KeyId"),

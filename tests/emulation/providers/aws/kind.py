@@ -69,7 +69,7 @@ class Kind:
     delete: Delete = no_op
     update: Update | None = None
     replaces: frozenset[str] = frozenset()
-    """Properties whose change replaces the resource. If `update` is None, every change replaces the resource."""
+    """Properties whose change replaces the resource. If `update` is None, every property but the tags does."""
     name_property: str | None = None
     """Property that is auto-named if the program does not set it."""
     read: Callable[[Any], Properties] = lambda found: {}

@@ -121,7 +121,7 @@ KINDS: Final = {
             " enableDeletionProtection idleTimeout dropInvalidHeaderFields tags"
         ),
         name_property="name",
-        replaces=name_set("name loadBalancerType internal subnets securityGroups tags"),
+        replaces=name_set("name loadBalancerType internal subnets securityGroups"),
         create=create_load_balancer,
         update=update_load_balancer,
         find=by_id("elbv2", "describe_load_balancers", "LoadBalancerArns", "LoadBalancers"),
@@ -133,7 +133,7 @@ KINDS: Final = {
             " preserveClientIp tags"
         ),
         name_property="name",
-        replaces=name_set("name protocol port vpcId targetType tags"),
+        replaces=name_set("name protocol port vpcId targetType"),
         create=create_target_group,
         update=update_target_group,
         find=by_id("elbv2", "describe_target_groups", "TargetGroupArns", "TargetGroups"),

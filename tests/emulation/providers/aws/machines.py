@@ -202,7 +202,7 @@ KINDS: Final = {
     ),
     "aws:ebs/volume:Volume": Kind(
         inputs=name_set("availabilityZone type size iops encrypted kmsKeyId tags"),
-        replaces=name_set("availabilityZone type iops encrypted kmsKeyId tags"),
+        replaces=name_set("availabilityZone type iops encrypted kmsKeyId"),
         create=create_volume,
         update=update_volume,
         find=by_id("ec2", "describe_volumes", "VolumeIds", "Volumes"),

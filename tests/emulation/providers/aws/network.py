@@ -86,7 +86,14 @@ def delete_internet_gateway(aws: Aws, resource_id: str, state: Properties) -> No
 def create_elastic_ip(aws: Aws, request: Request) -> Created:
     tags = tag_specification("elastic-ip", request.tags)
     created = aws("ec2", "allocate_address", **pick(request.inputs, "domain"), TagSpecifications=tags)
-    return Created(created["AllocationId"], {"allocationId": created["AllocationId"], "publicIp": created["PublicIp"]})
+    return Created(
+        created["AllocationId"],
+        {
+            "allocationId": created["AllocationId"],
+            "arn": arn(aws, f"elastic-ip/{created['AllocationId']}"),
+            "publicIp": created["PublicIp"],
+        },
+    )
 
 
 def create_nat_gateway(aws: Aws, request: Request) -> Created:
@@ -170,7 +177,8 @@ def create_flow_log(aws: Aws, request: Request) -> Created:
     )
     if created.get("Unsuccessful"):
         raise ValueError(created["Unsuccessful"][0]["Error"]["Message"])
-    return Created(created["FlowLogIds"][0])
+    (resource_id,) = created["FlowLogIds"]
+    return Created(resource_id, {"arn": arn(aws, f"vpc-flow-log/{resource_id}")})
 
 
 def arn(aws: Aws, resource: str) -> str:

@@ -2,6 +2,7 @@
 
 import json
 import threading
+from collections.abc import Mapping
 from typing import Any
 
 import grpc
@@ -21,7 +22,7 @@ from kube_ha.offline.plugins.mock_provider import (
     with_name,
 )
 from tests.emulation.providers.aws.connection import Aws, NoEmulatorError, endpoint
-from tests.emulation.providers.aws.kind import Created, Kind, Properties, Request
+from tests.emulation.providers.aws.kind import Created, Kind, Properties, Request, tag_list
 from tests.emulation.providers.aws.kinds import KINDS
 from tests.emulation.providers.aws.lookups import LOOKUPS
 
@@ -63,8 +64,8 @@ class MockAwsProvider(Plugin):
 
     def Diff(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind, names = self.kind(request.type, context), changed_inputs(request)
-        visible = self.visible_changes(request)
-        return diff_response(names, replaces=[name for name in visible if kind.update is None or name in kind.replaces])
+        others = changes_besides_tags(kind, request)
+        return diff_response(names, replaces=[name for name in others if kind.update is None or name in kind.replaces])
 
     def Create(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind, inputs = self.kind(request.type, context), to_dict(request.properties)
@@ -77,16 +78,19 @@ class MockAwsProvider(Plugin):
 
     def Update(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind, inputs, before = self.kind(request.type, context), to_dict(request.news), to_dict(request.olds)
-        if changed_inputs(request) == ["tags"] and not self.visible_changes(request):
-            return provider_pb2.UpdateResponse(properties=to_struct({**before, "tags": inputs.get("tags", {})}))
-        update = kind.update
-        assert update is not None
         kept = {name: value for name, value in before.items() if name not in kind.inputs}
         if request.preview:
             return provider_pb2.UpdateResponse(properties=self.state(kind, {**kept, **inputs}, {}))
-        outputs: Properties = self.run_or_abort(
-            context, lambda: update(self.aws_for(inputs), request.id, before, self.request(kind, inputs))
-        )
+
+        def update() -> Properties:
+            aws, wanted = self.aws_for(inputs), self.request(kind, inputs)
+            if kind.taggable and wanted.tags != (old_tags := before.get("tagsAll", {})):
+                retag(aws, request.type, request.id, old_tags, wanted.tags)
+            if kind.update and changes_besides_tags(kind, request):
+                return kind.update(aws, request.id, before, wanted)
+            return {}
+
+        outputs: Properties = self.run_or_abort(context, update)
         return provider_pb2.UpdateResponse(properties=self.state(kind, {**kept, **inputs}, outputs))
 
     def Read(self, request: Any, context: grpc.ServicerContext) -> Any:
@@ -112,12 +116,6 @@ class MockAwsProvider(Plugin):
         args = to_dict(request.args)
         return invoke_response(self.run_or_abort(context, lambda: lookup(self.aws_for(args), args)))
 
-    def visible_changes(self, request: Any) -> list[str]:
-        """Return the changed inputs, without tags that only move between the provider's defaults and the resource."""
-        before = to_dict(request.olds).get("tagsAll")
-        same_tags = before is not None and before == {**self.default_tags, **to_dict(request.news).get("tags", {})}
-        return [name for name in changed_inputs(request) if not (name == "tags" and same_tags)]
-
     def request(self, kind: Kind, inputs: Properties) -> Request:
         resource_inputs = {name: value for name, value in inputs.items() if name[:2] != "__"}
         return Request(
@@ -128,3 +126,18 @@ class MockAwsProvider(Plugin):
     def state(self, kind: Kind, inputs: Properties, outputs: Properties) -> struct_pb2.Struct:
         tags = {"tagsAll": {**self.default_tags, **inputs.get("tags", {})}} if kind.taggable else {}
         return to_struct({**inputs, **tags, **outputs})
+
+
+def changes_besides_tags(kind: Kind, request: Any) -> list[str]:
+    return [name for name in changed_inputs(request) if not (kind.taggable and name in ("tags", "tagsAll"))]
+
+
+def retag(aws: Aws, token: str, resource_id: str, old: Mapping[str, str], new: Mapping[str, str]) -> None:
+    """Change the tags of an EC2 resource or a bucket. The tags of other types change only in the state."""
+    if token.endswith(":Bucket"):
+        aws("s3", "put_bucket_tagging", Bucket=resource_id, Tagging={"TagSet": tag_list(new)})
+    elif token.startswith(("aws:ec2/", "aws:ebs/", "aws:vpc/")):
+        if removed := [{"Key": key} for key in old if key not in new]:
+            aws("ec2", "delete_tags", Resources=[resource_id], Tags=removed)
+        if new:
+            aws("ec2", "create_tags", Resources=[resource_id], Tags=tag_list(new))

@@ -80,7 +80,7 @@ def create_health_check(aws: Aws, request: Request) -> Created:
         HealthCheckConfig={name: value for name, value in config.items() if value is not None},
     )["HealthCheck"]
     add_tags(aws, "healthcheck", created["Id"], request)
-    return Created(created["Id"])
+    return Created(created["Id"], {"arn": f"arn:aws:route53:::healthcheck/{created['Id']}"})
 
 
 def find_record(aws: Aws, resource_id: str, state: Properties) -> Any:

@@ -1,5 +1,6 @@
 """Read resources from the ledger as Azure returns them: with their sub-resources, and without write-only values."""
 
+import re
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -11,6 +12,7 @@ from tests.emulation.providers.ledger import Entry, Ledger, LedgerError
 
 CLUSTER: Final = "azure-native:containerservice:ManagedCluster"
 POOLS: Final = "agentPoolProfiles"
+UNORDERED: Final = ("adminGroupObjectIDs", "authorizedIPRanges", "availabilityZones", "nodeTaints")
 CHILDREN: Final[Mapping[str, tuple[str, str]]] = {
     CLUSTER: (POOLS, "azure-native:containerservice:AgentPool"),
     "azure-native:network:VirtualNetwork": ("subnets", "azure-native:network:Subnet"),
@@ -29,7 +31,19 @@ def read(ledger: Ledger, entry: Entry) -> dict[str, Any]:
     types = schema(entry.type)
     if "properties" not in types.outputs:  # A key takes its properties in one object, and returns them separately.
         state = {**state.get("properties", {}), **state}
-    return {**convert.project(state, types.outputs), "azureApiVersion": types.api_version}
+    return {**convert.project(rewritten(state), types.outputs), "azureApiVersion": types.api_version}
+
+
+def rewritten(value: Any, name: str = "") -> Any:
+    """Return a value as Azure may return it: with sets in another order, and referenced IDs in another case."""
+    match value:
+        case dict():
+            return {key: rewritten(item, key) for key, item in value.items()}
+        case list():
+            return sorted(value, reverse=True) if name in UNORDERED else [rewritten(item) for item in value]
+        case str() if name != "id" and value.startswith("/subscriptions/"):
+            return re.sub(r"(?i)(?<=/resourceGroups/)[^/]+", lambda group: group[0].upper(), value)
+    return value
 
 
 def children(ledger: Ledger, identity: str, token: str) -> list[dict[str, Any]]:

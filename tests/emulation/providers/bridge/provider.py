@@ -4,6 +4,7 @@ The mock provider talks to the mock cloud, and sees only the properties that the
 defaults, unknowns and normalized values of the official provider. docs/development.md lists the remaining differences.
 """
 
+import json
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -18,6 +19,16 @@ from tests.emulation.providers.failures import AbortedError, PartlyCreatedError,
 
 KEEP_OLD_STATE: Final = ("gcp:container/cluster:Cluster", "gcp:container/nodePool:NodePool")
 """Types of Terraform's older plugin SDK that keep their state after a failed update (`d.Partial(true)`)."""
+DELETED_FIRST: Final = (
+    "aws:iam/rolePolicyAttachment:RolePolicyAttachment",
+    "aws:kms/alias:Alias",
+    "aws:route53/zone:Zone",
+)
+"""Types that pulumi-aws deletes before a replacement: the first always, the others because kube-ha names them."""
+IN_CLOUD: Final = "__inCloud"
+"""Output with the values that a failed update left in the cloud. Only a refresh reads it."""
+NEVER_READ: Final = ("content", "source", "sourceHash")
+"""Properties of an S3 object that a refresh does not compare with the cloud."""
 
 
 class Bridge(Plugin):
@@ -51,9 +62,8 @@ class Bridge(Plugin):
         response = self.mock.Diff(self.for_mock(request, schema), context)
         # The bridge deletes first if the program chose the name, because the replacement could not have it too.
         news, name = to_dict(request.news), self.name_properties.get(request.type)
-        response.deleteBeforeReplace = bool(
-            response.replaces and name and name not in news.get(values.DEFAULTS, [name])
-        )
+        is_named = name and name not in news.get(values.DEFAULTS, [name])
+        response.deleteBeforeReplace = bool(response.replaces and (is_named or request.type in DELETED_FIRST))
         return response
 
     def Create(self, request: Any, context: grpc.ServicerContext) -> Any:
@@ -79,6 +89,10 @@ class Bridge(Plugin):
             if request.preview or request.type in KEEP_OLD_STATE or any(spec.nullable for spec in schema.values()):
                 context.abort(grpc.StatusCode.UNKNOWN, str(error))
             state = self.failed_state({**to_dict(request.news), **ignored}, schema, olds)
+            kept = {name: olds.get(name) for name in self.changed(request, schema) if name not in NEVER_READ}
+            # JSON keeps null values. The engine cannot know which values are secret.
+            in_cloud = json.dumps(kept | json.loads(olds.get(IN_CLOUD, "{}")))
+            state[IN_CLOUD] = {values.SIGNATURE: values.SECRET, "value": in_cloud}
             abort_with_state(context, request.id, state, str(error))
         state = {**self.configured(schema), **to_dict(response.properties), **ignored}
         state = values.with_computed(state, schema, olds)
@@ -92,7 +106,9 @@ class Bridge(Plugin):
         return replaced(response, properties=values.with_secrets(state, schema))
 
     def Read(self, request: Any, context: grpc.ServicerContext) -> Any:
-        schema, response = self.schema(request, context), self.mock.Read(request, context)
+        schema, saved = self.schema(request, context), to_dict(request.properties)
+        in_cloud = json.loads(saved.pop(IN_CLOUD, "{}"))
+        response = self.mock.Read(replaced(request, properties=saved | in_cloud), context)
         if not response.id:
             return response
         state = values.stored({**self.configured(schema), **to_dict(response.properties)}, schema, refreshed=True)
@@ -125,6 +141,11 @@ class Bridge(Plugin):
 
     def changed(self, request: Any, schema: Schema) -> list[str]:
         old, new = ({**self.configured(schema), **to_dict(message)} for message in (request.olds, request.news))
+        merged = {
+            "tagsAll": (json.loads(self.config.get("defaultTags", "{}")).get("tags", {}), new.get("tags") or {}),
+            "pulumiLabels": (json.loads(self.config.get("defaultLabels", "{}")), new.get("labels") or {}),
+        }
+        new |= {name: defaults | own for name, (defaults, own) in merged.items() if old.get(name) and own != UNKNOWN}
         return [name for name in values.changed(old, new, schema) if name not in request.ignoreChanges]
 
     def for_mock(self, request: Any, schema: Schema) -> Any:

@@ -110,8 +110,10 @@ KINDS: Final = {
             },
         ),
         f"{IN_LOCATION}/clusters/{{cluster}}/nodePools/{{name}}",
+        outputs=lambda identity, inputs: {"instanceGroupUrls": [f"instanceGroupManagers/gke-{inputs['name']}-grp"]},
         fixed="name project location cluster",
         needs=f"{IN_LOCATION}/clusters/{{cluster}}",
+        saved_if_rejected=True,
     ),
     "gcp:gkebackup/backupPlan:BackupPlan": kind(
         RequestMapping(

@@ -22,6 +22,7 @@ def kind(
     named: str | None = "name",
     labelled: bool = False,
     needs: str = "",
+    saved_if_rejected: bool = False,
     guarded: Callable[[Properties], str] = lambda state: "",
 ) -> Kind:
     """Build a resource type.
@@ -52,6 +53,7 @@ def kind(
         fixed=frozenset(fixed.split()),
         needs=lambda inputs, config: [needs.format_map(template_values(inputs, config))] if needs else [],
         guarded=guarded,
+        saved_if_rejected=saved_if_rejected,
     )
 
 

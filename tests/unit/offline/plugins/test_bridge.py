@@ -15,6 +15,7 @@ from tests.emulation.providers.bridge import facts
 from tests.emulation.providers.bridge.provider import Bridge
 from tests.emulation.providers.bridge.values import ASSET, SECRET, SIGNATURE
 from tests.emulation.providers.failures import PartlyCreatedError
+from tests.support.aws.published.recorded_resources import unwrap
 from tests.unit.offline.plugins.test_spec_providers import Context, RefusedError
 
 BUCKET, OBJECT = "aws:s3/bucket:Bucket", "aws:s3/bucketObjectv2:BucketObjectv2"
@@ -67,7 +68,7 @@ class Resource:
     def keep_failed_state(self):
         for _, trailer in self.context.trailers:
             (detail,) = Status.FromString(trailer).details
-            self.state = to_dict(rpc.ErrorResourceInitFailed.FromString(detail.value).properties)
+            self.state = unwrap(to_dict(rpc.ErrorResourceInitFailed.FromString(detail.value).properties))
 
     def check(self, inputs):
         return to_dict(self.call("Check", news=inputs).inputs)
@@ -190,3 +191,28 @@ def test_most_types_save_the_new_values_of_a_failed_update(token, name, is_repea
         resource.change("Update", {name: "new"})
     resource.keep_failed_state()
     assert bool(resource.change("Diff", {name: "new"}).diffs) == is_repeated
+
+
+def test_refresh_reveals_a_failed_update_except_of_an_objects_content():
+    inputs = {"content": "new", "contentType": "text/new"}
+    stored = Resource(OBJECT, {"content": "old", "contentType": "text/old"})
+    stored.cloud.Update = refuse
+    with pytest.raises(RefusedError):
+        stored.change("Update", inputs)
+    stored.keep_failed_state()
+    stored.refresh()
+    assert stored.change("Diff", inputs).diffs == ["contentType"]
+
+
+@pytest.mark.parametrize(
+    ("token", "output", "setting", "value"),
+    [
+        (ROLE, "tagsAll", "defaultTags", '{"tags": {"team": "b"}}'),
+        ("gcp:pubsub/topic:Topic", "pulumiLabels", "defaultLabels", '{"team": "b"}'),
+    ],
+)
+def test_new_default_tags_are_a_change(token, output, setting, value):
+    for team, changed in {"a": [output], "b": []}.items():
+        resource = Resource(token, {}, {output: {"team": team}})
+        resource.bridge.config[setting] = value
+        assert resource.change("Diff", {}).diffs == changed
