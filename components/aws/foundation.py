@@ -5,7 +5,7 @@ from typing import Final
 import pulumi
 import pulumi_aws as aws
 
-from kube_ha.components import providers
+from kube_ha.components import failed_operations, providers
 from kube_ha.components.aws import policies
 from kube_ha.components.aws.key import Key, KeyArgs
 from kube_ha.components.base import ControlPlane, ControlPlaneArgs, check_account, provider_options
@@ -43,6 +43,7 @@ class ControlPlaneOnAws(ControlPlane):
             extra_options = pulumi.ResourceOptions(
                 transformations=[providers.default_tags(tags, "tags", takes_default_tags)]
             )
+        extra_options = extra_options.merge(failed_operations.require_refresh(f"aws-{name}", args.deployed))
         super().__init__(name, args, pulumi.ResourceOptions.merge(opts, extra_options))
         self.is_development = self.topology.scenario is Scenario.DEVELOPMENT
         self.invoke_options = pulumi.InvokeOptions(parent=self, provider=provider)

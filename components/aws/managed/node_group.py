@@ -99,7 +99,24 @@ class NodeGroup(pulumi.ComponentResource):
                 custom_timeouts=update_timeout(self.count),
             ),
         )
+        require_created(self.resource)
         self.register_outputs({"nodeGroupName": self.resource.node_group_name})
+
+
+def require_created(group: eks.NodeGroup) -> None:
+    """Fail the update if EKS could not create a node group. EKS keeps such a group, and the provider sees no change.
+
+    The error also stops Pulumi from deleting the group that the failed group should have replaced.
+    """
+
+    def check(urn: str, status: str) -> None:
+        if status == "CREATE_FAILED" and not pulumi.runtime.is_dry_run():
+            raise pulumi.RunError(
+                f"EKS failed to create the node group {urn.rpartition('::')[2]}. Fix the health issues that the EKS"
+                " console shows for the group. Then delete the group there, and run `pulumi up --refresh`."
+            )
+
+    pulumi.Output.all(group.urn, group.status).apply(lambda values: check(*values))
 
 
 def image_type(architecture: str, accelerator: str) -> str:

@@ -8,7 +8,12 @@ from pulumi_aws import eks
 
 from kube_ha.components.aws import policies
 from kube_ha.components.aws.machine_types import MachineType
-from kube_ha.components.aws.managed.node_group import create_launch_template, image_type, update_timeout
+from kube_ha.components.aws.managed.node_group import (
+    create_launch_template,
+    image_type,
+    require_created,
+    update_timeout,
+)
 from kube_ha.control_plane.node_pools import NodePool
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
@@ -57,7 +62,7 @@ class WorkerPool(pulumi.ComponentResource):
         template = create_launch_template(
             name, tags, args.key_arn, pulumi.ResourceOptions(parent=self), {**args.tags, **tags}, disk_gb=pool.disk_gb
         )
-        eks.NodeGroup(
+        group = eks.NodeGroup(
             name,
             node_group_name=pool.name,
             cluster_name=args.cluster_name,
@@ -93,6 +98,7 @@ class WorkerPool(pulumi.ComponentResource):
                 ],
             ),
         )
+        require_created(group)
         self.register_outputs({})
 
 

@@ -36,6 +36,9 @@ def ignore_if_unchanged(live: Outputs) -> pulumi.ResourceTransform:
 
 def is_unchanged(inputs: Mapping[str, Any], live: Outputs) -> bool:
     """Return whether a running cluster has every value of its inputs. Only its system pool is compared."""
+    # After a failed update, Azure reports the requested values. Ignoring the pools would send their old values again.
+    if {live.get("provisioningState"), running.system_pool(live).get("provisioningState")} & {"Failed", "Canceled"}:
+        return False
     body = {name: value for name, value in inputs.items() if name not in PATH_INPUTS}
     return is_satisfied(body, {**live, POOLS: [running.system_pool(live)]})
 

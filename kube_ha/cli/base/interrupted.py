@@ -1,4 +1,4 @@
-"""Cleans up after a killed Pulumi run: its stack lock and its pending create operations."""
+"""Cleans up after a killed or failed Pulumi run: its stack lock, its pending creations and its failed operations."""
 
 import json
 import os
@@ -64,3 +64,20 @@ def clear_pending_creates(engine: Engine) -> None:
     if pending and stack_state.is_local(pending):
         console.print(f"clearing pending operations of an interrupted run on stack {engine.stack}")
         engine.read("refresh", "--clear-pending-creates", "--yes", "--skip-preview", "--stack", engine.stack)
+
+
+def refresh_failed_resources(engine: Engine) -> None:
+    """Refresh the AWS and Google Cloud resources whose last operation failed, so that the next update repeats it.
+
+    Their providers save the requested values even after an error. Other providers repeat the operation by themselves,
+    and a refresh would prevent that.
+    """
+    failed = [
+        resource["urn"]
+        for resource in engine.resources()
+        if resource.get("initErrors") and resource["type"].startswith(("aws:", "gcp:"))
+    ]
+    if failed:
+        console.print(f"refreshing the resources of stack {engine.stack} whose last change failed")
+        targets = (f"--target={urn}" for urn in failed)
+        engine.read("refresh", *targets, "--yes", "--skip-preview", "--stack", engine.stack)

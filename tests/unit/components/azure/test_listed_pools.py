@@ -43,3 +43,9 @@ def test_defaults_other_pools_and_azures_order_and_spelling_are_no_change():
 def test_an_added_changed_or_removed_value_is_a_change(change):
     inputs = {name: value for name, value in {**INPUTS, **change}.items() if value is not None}
     assert not is_unchanged(inputs, LIVE)
+
+
+@pytest.mark.parametrize(("state", "expected"), [("Succeeded", True), ("Failed", False), ("Canceled", False)])
+def test_a_failed_update_is_repeated_although_azure_reports_the_requested_values(state, expected):
+    inputs = {"agentPoolProfiles": [{"name": "system", "count": 6}]}
+    assert is_unchanged(inputs, {**inputs, "provisioningState": state}) == expected
