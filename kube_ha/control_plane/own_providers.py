@@ -9,7 +9,7 @@ import shutil
 import sys
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 import pulumi
 import yaml
@@ -18,9 +18,8 @@ from kube_ha.control_plane.downloads import pulumi_home
 from kube_ha.places import FILE
 from kube_ha.platforms.registry import CLOUDS
 from kube_ha.settings.stack import Settings, SettingsError
+from kube_ha.toolchain.interruption import is_pulumi_program
 from kube_ha.toolchain.tools.plugin_homes import OWN_PROVIDERS
-
-LAUNCHER: Final = "pulumi-language-python-exec"
 
 
 def require_provider(settings: Settings) -> None:
@@ -29,7 +28,7 @@ def require_provider(settings: Settings) -> None:
     Inline programs and programs in other languages are not checked, because the engine's PATH is unknown there.
     """
     name = CLOUDS[settings.cloud].provider
-    if name not in OWN_PROVIDERS or not any(argument.endswith(LAUNCHER) for argument in sys.orig_argv):
+    if name not in OWN_PROVIDERS or not is_pulumi_program():
         return
     try:
         project = yaml.safe_load(Path(pulumi.get_root_directory(), FILE).read_bytes())

@@ -8,7 +8,10 @@ import os
 import select
 import signal
 import sys
+import threading
 from types import TracebackType
+
+UNWIND_SECONDS = 1.0
 
 
 def install_interrupt_hook() -> None:
@@ -17,7 +20,9 @@ def install_interrupt_hook() -> None:
 
     def hook(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
         if issubclass(kind, KeyboardInterrupt):
-            print("\ninterrupted", file=sys.stderr)
+            # Pulumi also interrupts a program after a resource has failed, and prints the reason itself.
+            if not is_pulumi_program():
+                print("\ninterrupted", file=sys.stderr)
         elif issubclass(kind, BrokenPipeError) and has_lost_its_reader(sys.stdout.fileno()):
             # Python flushes standard output once more when it exits.
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
@@ -27,28 +32,31 @@ def install_interrupt_hook() -> None:
     sys.excepthook = hook
 
 
-def silence_interrupts() -> None:
-    """Exit at once and without a traceback after KeyboardInterrupt. Call this in a Pulumi program.
+def is_pulumi_program() -> bool:
+    """Return whether Pulumi's language host started this process as a program."""
+    return any(argument.endswith("pulumi-language-python-exec") for argument in sys.orig_argv)
 
-    Pulumi stops a running program with SIGINT, after Ctrl-C and also after a resource has failed. A traceback would
-    bury Pulumi's own error.
+
+def exit_promptly_on_interrupt() -> None:
+    """Give kube-ha's own Pulumi program `UNWIND_SECONDS` after SIGINT, then run its exit handlers and exit.
+
+    Python would wait for threads whose calls the engine never answers. After 5 s, Pulumi would kill the program before
+    it has deleted its temporary files.
     """
-    previous_hook = sys.excepthook
 
-    def hook(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
-        if not issubclass(kind, KeyboardInterrupt):
-            previous_hook(kind, error, trace)
-            return
-        # Python would first wait for threads whose calls the engine never answers. After 5 s, Pulumi would kill the
-        # program before it has deleted its temporary files.
-        try:
-            signal.signal(signal.SIGINT, signal.SIG_IGN)  # Pulumi sends a second SIGINT.
-            atexit._run_exitfuncs()
-            sys.stdout.flush()
-        finally:
-            os._exit(128 + signal.SIGINT)
+    def exit_now() -> None:
+        atexit._run_exitfuncs()
+        os._exit(128 + signal.SIGINT)
 
-    sys.excepthook = hook
+    def interrupt(*_: object) -> None:
+        signal.signal(signal.SIGINT, lambda *_: None)  # Pulumi's second SIGINT would break off the cleanup.
+        timer = threading.Timer(UNWIND_SECONDS, exit_now)
+        timer.daemon = True
+        timer.start()
+        raise KeyboardInterrupt
+
+    if is_pulumi_program():
+        signal.signal(signal.SIGINT, interrupt)
 
 
 def has_lost_its_reader(descriptor: int) -> bool:

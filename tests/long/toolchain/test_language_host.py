@@ -56,6 +56,12 @@ class TestEngine:
         assert "Traceback" not in output
         assert "unhandled" not in output
 
+    def test_a_provider_that_is_not_on_path_is_reported_with_the_fix(self, project: Project) -> None:
+        project.env["PYTHONPATH"] = str(REPOSITORY)
+        project.program("from kube_ha.program import run\nrun()\n")
+        settings = ("--config=kube-ha:cloud=local", "--config=kube-ha:scenario=development")
+        assert "pulumi-resource-local is not on PATH. Run `. " in project.run("preview", *settings, status=1)
+
     def test_programs_run_through_pulumis_own_launcher(self, project: Project) -> None:
         project.program("import inspect\nprint(inspect.stack()[-1].filename)\n")
         assert "/pulumi-language-python-exec" in project.run("preview")
@@ -132,9 +138,11 @@ class TestEngine:
     def test_interrupt_stops_a_waiting_program_and_the_next_up_works(self, project: Project, wait: str) -> None:
         project.env["PYTHONPATH"] = str(REPOSITORY)
         project.program(
-            "import asyncio, pathlib, pulumi, time\n"
-            "from kube_ha.toolchain.interruption import silence_interrupts\n"
-            "silence_interrupts()\n"
+            "import asyncio, atexit, pathlib, pulumi, threading, time\n"
+            "from kube_ha.toolchain.interruption import exit_promptly_on_interrupt\n"
+            "exit_promptly_on_interrupt()\n"
+            "atexit.register(pathlib.Path('cleaned').touch)\n"
+            "threading.Thread(target=time.sleep, args=[300]).start()\n"
             f"pulumi.Output.from_input(1).apply(lambda _: pathlib.Path('started').touch() or {wait})\n"
         )
         with project.start("up", "--yes", "--skip-preview") as process:
@@ -142,6 +150,8 @@ class TestEngine:
             process.send_signal(signal.SIGINT)
             output, _ = process.communicate(timeout=60)
         assert process.returncode != 0
+        assert (project.folder / "cleaned").exists()
+        assert "interrupted" not in output
         assert "Traceback" not in output
         project.program(PROGRAM)
         project.run("up", "--yes", "--skip-preview")
