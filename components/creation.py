@@ -14,6 +14,7 @@ from kube_ha.components import base, providers, running_cluster
 from kube_ha.components.configuration import attempted_revision
 from kube_ha.components.deployed import Deployed
 from kube_ha.components.inputs import NetworkSource, Resolved, without_secrets
+from kube_ha.components.rotation import guard_rotation
 from kube_ha.components.steps import Steps, StepsArgs
 from kube_ha.control_plane import downloads, resolution
 from kube_ha.control_plane.stack_versions import StackVersions
@@ -135,6 +136,7 @@ def control_plane(
     if guard and target:
         guard(target)
     warn_about_old_packages(resolved.settings)
+    after_rotation = guard_rotation(name, resolved.settings, saved, cluster)
     preview_pod_security(settings, saved, name if inputs else "")
 
     settings, to_save = resolved.settings, dict(resolved.to_save)
@@ -160,6 +162,7 @@ def control_plane(
     component = platform.component()(name, args, pulumi.ResourceOptions.merge(opts, collecting))
     if settings.control_plane is Management.SELF_MANAGED:
         running_cluster.Declaration(name, component.declared, component.child)
+    component.steps.extend(after_rotation)
     run_steps(component, cluster, resources)
     if inputs:
         to_save[saved_settings.SETTINGS] = json.dumps(without_secrets(inputs.settings), sort_keys=True, default=str)

@@ -1,6 +1,5 @@
 """Reads etcd's newest revision and the change log's progress from the machines, if the workstation can reach them."""
 
-import json
 import time
 import urllib.request
 from functools import partial
@@ -13,7 +12,7 @@ from kube_ha.node.base.parallel import parallel_map
 from kube_ha.node.base.timeouts import AGENT_PORT
 from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.etcd.etcd import metrics_url
-from kube_ha.node.etcd.record import Keys
+from kube_ha.operations.keys.generations import read_machine_records as read_machine_records  # noqa: PLC0414 - other commands import it from here
 
 POLL_SECONDS: Final = 0.25
 
@@ -32,11 +31,6 @@ def await_recorded_changes(storage: ClusterStorage, started: float) -> None:
         time.sleep(remaining())
     else:
         wait_until(lambda: max(parallel_map(uploaded_revision, addresses)) >= newest, remaining(), POLL_SECONDS)
-
-
-def read_machine_records(storage: ClusterStorage) -> list[dict[str, Any]]:
-    prefix = Keys(storage.uid).presence("").removesuffix(".json")
-    return [json.loads(storage.store.get(entry.key)[0]) for entry in storage.store.list(prefix)]
 
 
 def newest_revision(machines: list[dict[str, Any]], timeout: float = 2) -> int | None:

@@ -23,14 +23,13 @@ from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.etcd.record import REVISIONS, RestoreOrder
 from kube_ha.node.keys import encryption
 from kube_ha.node.network import failover
+from kube_ha.operations.base.names import format_names
 from kube_ha.releases import ETCD
 from kube_ha.settings.versions.etcd_version import LEGACY_VERSION
 from kube_ha.toolchain.cache import binary
 
 ENCRYPTED: Final = b"k8s:enc:"
 """Prefix of a value that the API server encrypted. The provider and key name follow, as in `secretbox:v1:key1:`."""
-
-MAX_NAMES: Final = 8
 
 
 @dataclass(frozen=True)
@@ -209,8 +208,3 @@ def check_encryption_key(storage: ClusterStorage, contents: Summary, file: Path)
         " Then import them into a new stack with `kube-ha adopt-keys`, before its first `kube-ha up`. See"
         " docs/snapshots.md"
     )
-
-
-def format_names(names: list[str]) -> str:
-    rest = len(names) - MAX_NAMES
-    return ", ".join(names[:MAX_NAMES]) + (f" and {rest} more" if rest > 0 else "")

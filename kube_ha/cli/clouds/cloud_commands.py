@@ -37,8 +37,6 @@ class CloudCommands:
     """Whether `check_account` applies."""
     has_existing_machines = False
     """Whether the user supplies the machines and their operating system. Updates then change workers in place."""
-    rotates_worker_groups = False
-    """Whether each step of a CA rotation replaces the workers in groups, and only after the control plane."""
 
     def check_machines(self, engine: Engine, settings: Settings) -> list[Finding]:
         """Return the problems of machines that the user supplies. The program repeats these checks in each preview."""

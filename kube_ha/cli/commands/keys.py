@@ -10,13 +10,14 @@ from kube_ha.cli.commands.base import (
     Stack,
     Yes,
     command,
+    open_cluster,
     open_stack,
     writable,
 )
 
 
 @command(KEYS, tools=True)
-def rotate_cas(*, stack: Stack = DEFAULT_STACK, yes: Yes = False, now: Flag = False) -> int:
+def rotate_cas(*, stack: Stack = DEFAULT_STACK, yes: Yes = False, now: Flag = False, cluster: Cluster = "") -> int:
     """Run the next step of a CA rotation.
 
     There are three steps: trust the new CAs, sign with them, and remove the old CAs.
@@ -28,11 +29,11 @@ def rotate_cas(*, stack: Stack = DEFAULT_STACK, yes: Yes = False, now: Flag = Fa
     """
     from kube_ha.cli.keys.rotation import CaRotation, rotate
 
-    return rotate(open_stack(stack), CaRotation(at_once=now), yes=yes)
+    return rotate(open_cluster(stack, cluster, kubectl=True), CaRotation(at_once=now), yes=yes)
 
 
 @command(KEYS, tools=True)
-def rotate_keys(*, stack: Stack = DEFAULT_STACK, yes: Yes = False, now: Flag = False) -> int:
+def rotate_keys(*, stack: Stack = DEFAULT_STACK, yes: Yes = False, now: Flag = False, cluster: Cluster = "") -> int:
     """Run the next step of a rotation of the service account and Secret encryption keys.
 
     There are three steps. Run them an hour apart, so that pods can renew their tokens.
@@ -45,7 +46,7 @@ def rotate_keys(*, stack: Stack = DEFAULT_STACK, yes: Yes = False, now: Flag = F
     from kube_ha.cli.keys.key_rotation import ServiceKeyRotation
     from kube_ha.cli.keys.rotation import rotate
 
-    return rotate(open_stack(stack), ServiceKeyRotation(at_once=now), yes=yes)
+    return rotate(open_cluster(stack, cluster, kubectl=True), ServiceKeyRotation(at_once=now), yes=yes)
 
 
 @command(KEYS)

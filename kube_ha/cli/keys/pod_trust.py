@@ -1,38 +1,10 @@
-"""Checks which CAs pods and workers trust during a CA rotation.
-
-Most programs, including CoreDNS, read the CA bundle only at startup. They reject certificates from a newer CA until
-they are restarted. A kubelet keeps the bundle that it received when it joined.
-
-Each rotation step replaces all control plane nodes, which restarts their pods. Users must replace workers themselves,
-except on their own hosts and in the groups of a local stack, where the update reaches the workers too.
-"""
-
-import time
-from datetime import UTC, datetime
-from typing import Final
-
-from cryptography import x509
-from cryptography.hazmat.primitives.hashes import SHA256
+"""Run the checks of a CA rotation with the API access of a command."""
 
 from kube_ha.cli.access import kubeconfig
 from kube_ha.cli.access.api_access import admin_kubectl
-from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.keys.tokens import Object, created_at
-from kube_ha.node.kubernetes.api.nodes import CONTROL_PLANE
-from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
+from kube_ha.cli.base.engine import Engine
+from kube_ha.operations.keys.pod_trust import await_published, fingerprints, old_workers
 from kube_ha.toolchain.progress import step
-
-CONFIG_MAP: Final = "kube-root-ca.crt"
-"""Name of the ConfigMap with the cluster's CA bundle. kube-controller-manager publishes it in every namespace."""
-PUBLISHER: Final = "kube-controller-manager"
-TIMEOUT_SECONDS: Final = 300.0
-"""Maximum wait for the controller manager to publish the CA bundle in all namespaces.
-
-This includes up to 15 s for the leader lease to expire after the leader's machine is replaced.
-"""
-POLL_SECONDS: Final = 2.0
 
 
 def wait_for_ca_bundle(engine: Engine) -> None:
@@ -43,60 +15,5 @@ def wait_for_ca_bundle(engine: Engine) -> None:
 
 
 def workers_with_old_bundle(engine: Engine, *, with_groups: bool = True) -> list[str]:
-    """Return the workers that joined before the current CA bundle was published, and still use the old bundle.
-
-    The bundle lists the signing CA first. The controller manager therefore also publishes it when it starts to sign
-    with another CA, and earlier workers have their certificates from the previous CA.
-    """
-    selector = f"!{CONTROL_PLANE}" if with_groups else f"!{CONTROL_PLANE},!{GROUP_LABEL}"
     with admin_kubectl(engine) as kubectl:
-        published = min(map(published_at, list_ca_config_maps(kubectl)))
-        workers = kubectl.get("nodes", f"--selector={selector}")["items"]
-    return sorted(node["metadata"]["name"] for node in workers if created_at(node) <= published)
-
-
-def await_published(kubectl: Kubectl, expected: frozenset[bytes]) -> None:
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while True:
-        try:
-            bundles = {
-                config_map["metadata"]["namespace"]: config_map["data"]["ca.crt"].encode()
-                for config_map in list_ca_config_maps(kubectl)
-            }
-            outdated = sorted(namespace for namespace, bundle in bundles.items() if fingerprints(bundle) != expected)
-        except RefusedError as error:
-            # The API server's node may be in the middle of a replacement.
-            bundles, outdated = {}, [str(error)]
-        if bundles and not outdated:
-            return
-        if time.monotonic() > deadline:
-            raise EngineError(
-                f"ConfigMap {CONFIG_MAP} still differs from the stack's CA bundle after {TIMEOUT_SECONDS:.0f}"
-                f" s (last check found: {', '.join(outdated)}). kube-controller-manager must update this"
-                " ConfigMap in every namespace. Check that kube-controller-manager has a leader: `kubectl"
-                " get lease -n kube-system kube-controller-manager`"
-            )
-        time.sleep(POLL_SECONDS)
-
-
-def list_ca_config_maps(kubectl: Kubectl) -> list[Object]:
-    selector = f"--field-selector=metadata.name={CONFIG_MAP}"
-    items: list[Object] = kubectl.get("configmaps", "--all-namespaces", selector, "--show-managed-fields")["items"]
-    return items
-
-
-def fingerprints(certificates: bytes) -> frozenset[bytes]:
-    return frozenset(certificate.fingerprint(SHA256()) for certificate in x509.load_pem_x509_certificates(certificates))
-
-
-def published_at(config_map: Object) -> datetime:
-    """Return when the controller manager last wrote the CA bundle to this ConfigMap.
-
-    If the time is unknown, return the current time. Callers then assume that every worker still has the old bundle.
-    """
-    writes = [
-        datetime.fromisoformat(field["time"])
-        for field in config_map["metadata"].get("managedFields", [])
-        if field["manager"] == PUBLISHER and "time" in field
-    ]
-    return max(writes, default=datetime.now(UTC))
+        return old_workers(kubectl, with_groups=with_groups)

@@ -4,28 +4,31 @@ A rotation has three steps: trust the new keys, sign with them, and remove the o
 one step, and only if the previous step is complete.
 """
 
+import json
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, ClassVar, Final
+from functools import partial
+from typing import ClassVar, Final
 
-from kube_ha.cli.backup.live_revisions import read_machine_records
-from kube_ha.cli.backup.restore_source import format_names
 from kube_ha.cli.base import configuration
+from kube_ha.cli.base.component_engine import ComponentEngine
 from kube_ha.cli.base.confirmation import confirm
 from kube_ha.cli.base.engine import Engine, EngineError
 from kube_ha.cli.base.object_store import ClusterStorage, open_storage
 from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.keys import pod_trust
-from kube_ha.cli.keys.key_generations import (
+from kube_ha.cli.keys.key_generations import deployed_declaration, write_generations
+from kube_ha.cli.stack.up import up
+from kube_ha.operations.keys import client_checks
+from kube_ha.operations.keys.generations import (
     CERTIFICATE_AUTHORITIES,
     KeySet,
-    deployed_declaration,
     describe_generations,
-    write_generations,
+    pending_machines,
+    read_machine_records,
+    require_arrival,
 )
-from kube_ha.cli.stack.up import up
+from kube_ha.operations.keys.rotation import NOW_VARIABLE
 from kube_ha.platforms.registry import Cloud
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.toolchain.progress import console, print_info
@@ -60,7 +63,7 @@ class Rotation(ABC):
     def finish_step(self, engine: Engine, storage: ClusterStorage, current: AuthoritySettings) -> None:
         """Do the remaining work of a rotation step, after the step has replaced all machines.
 
-        Implementations must be safe to repeat, and raise `EngineError` on failure.
+        Implementations must be safe to repeat, and raise `RefusedError` on failure.
         """
 
     @abstractmethod
@@ -103,25 +106,20 @@ class CaRotation(Rotation):
 
     def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
         """Check that every worker has joined after the previous step. Older workers would lose their API access."""
-        commands = cloud_commands.for_cloud((deployed_declaration(engine) or {}).get("cloud", Cloud.LOCAL))
-        if len(current.trusted) == 1 or commands.has_existing_machines:
-            return
-        if workers := pod_trust.workers_with_old_bundle(engine, with_groups=not commands.rotates_worker_groups):
-            is_retiring = current.signing == current.trusted[-1]
-            reason = "have certificates from the old CAs" if is_retiring else "do not trust the new CAs"
-            self.refuse_unless_forced(
-                f"this step would make {len(workers)} worker(s) NotReady, because they {reason}:"
-                f" {format_names(workers)}. Replace these workers first (docs/workers.md). If a new machine will have"
-                " the same name, delete the old Node before it joins"
-            )
+        if len(current.trusted) > 1:
+            cloud = Cloud((deployed_declaration(engine) or {}).get("cloud", Cloud.LOCAL))
+            for risk in client_checks.worker_risks(partial(pod_trust.workers_with_old_bundle, engine), cloud, current):
+                self.refuse_unless_forced(risk)
 
 
 def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
     """Perform the next step of a CA or key rotation, and wait until the step has reached every machine.
 
+    A component's arguments are in the user's code, so for a component, only check the step and print the new argument.
+
     Raises:
         RefusedError: The previous step is incomplete, or the user did not confirm.
-        EngineError: A machine replacement, or the work after the replacements, timed out.
+        EngineError: A machine replacement timed out.
     """
     storage, key_set = open_storage(engine), rotation.key_set
     declaration = deployed_declaration(engine)
@@ -131,25 +129,31 @@ def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
             " self-managed control plane"
         )
     current, desired = key_set.from_record(declaration), key_set.from_settings(configuration.load_settings(engine))
+    if current != desired and isinstance(engine, ComponentEngine):
+        raise RefusedError(f"the last rotation step did not finish. Run `pulumi up --stack {engine.stack}` again")
     if current != desired:
         raise RefusedError(
             "cannot rotate, because the stack file has a change that is not deployed yet. The file asks for"
             f" {describe_generations(desired)}. The deployed stack is {describe_generations(current)}. Run"
             f" `kube-ha up --stack {engine.stack}` first"
         )
-    if pending := pending_machines(declaration, read_machine_records(storage), key_set, current):
-        raise RefusedError(
-            f"the previous rotation step ({describe_generations(current)}) has not reached"
-            f" {', '.join(pending)} yet. These machines receive the step when they are replaced. Wait for"
-            " that, then run this command again"
-        )
+    require_arrival(pending_machines(declaration, read_machine_records(storage), key_set, current), current)
     # The previous run may have been interrupted after the last replacement, before its follow-up work.
     rotation.finish_step(engine, storage, current)
     following = current.next_step
     print_info(f"Next step: {rotation.explain(current)}")
     rotation.check_next_step(engine, current)
+    if isinstance(engine, ComponentEngine):
+        variable = f"{NOW_VARIABLE}=yes " if rotation.at_once else ""
+        print_info(
+            f"To take this step, set {key_set.name}={json.dumps(following.model_dump())} on the component"
+            f" {engine.cluster} in your program, and run `{variable}pulumi up --stack {engine.stack}`."
+        )
+        return 0
     if not yes:
         confirm(engine.stack, "perform this step")
+    if rotation.at_once:
+        engine.env[NOW_VARIABLE] = "yes"
     write_generations(engine, key_set, following)
     if (status := up(engine)) != 0:
         return status
@@ -162,21 +166,10 @@ def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
     return 0
 
 
-def pending_machines(
-    declaration: Mapping[str, Any], machines: Iterable[Mapping[str, Any]], key_set: KeySet, desired: AuthoritySettings
-) -> Sequence[str]:
-    """Return the names of the machines that a rotation step has not reached yet.
-
-    The step has reached a machine once the machine reports the `desired` CA or key versions.
-    """
-    names = {machine["name"] for role in key_set.machine_roles for machine in declaration[role]}
-    return sorted(names - {record["machine"] for record in machines if key_set.from_record(record) == desired})
-
-
 def wait_for_rollout(engine: Engine, storage: ClusterStorage, key_set: KeySet, desired: AuthoritySettings) -> None:
     """Wait until every machine uses the `desired` CA or key versions.
 
-    This wait is needed because in a cloud, `kube-ha up` returns before the machines have been replaced.
+    This wait is needed for a stack with `waitForMachines: false`.
 
     Raises:
         EngineError: The wait timed out, for example because an unhealthy machine blocks further replacements.

@@ -22,3 +22,10 @@ def to_save(settings: Settings, saved: Mapping[str, Any]) -> dict[str, str]:
                 f" step is {before.next_step.model_dump_json()}"
             )
     return {SAVED: json.dumps({name: step.model_dump() for name, step in steps.items()})}
+
+
+def changed(settings: Settings, saved: Mapping[str, Any]) -> list[str]:
+    """Return the rotation settings that differ from those of the last complete update."""
+    before = json.loads(saved.get(SAVED, "{}"))
+    names = ("authorities", "keys") if saved else ()
+    return [name for name in names if getattr(settings, name) != AuthoritySettings.model_validate(before.get(name, {}))]

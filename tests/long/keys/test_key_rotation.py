@@ -11,8 +11,9 @@ import pytest
 import yaml
 
 from tests.support.machines import clone as clones
+from tests.support.machines import configuring
 from tests.support.machines.fixtures import BringUp
-from tests.support.machines.stack import Stack
+from tests.support.machines.stack import UP_SECONDS, CommandResult, Stack
 from tests.support.machines.steady_writer import LABEL, SECRETS, Writer
 
 pytestmark = pytest.mark.timeout(1200)
@@ -52,6 +53,13 @@ def secret_value(stack: Stack) -> str:
     return stack.kubectl("get", "secret", "kept", "--output=jsonpath={.data.word}")
 
 
+def sign_with_pulumi(stack: Stack) -> CommandResult:
+    """Take the second step as the user of a component does."""
+    refused = configuring.update(stack, keys={"signing": 2, "trusted": [1, 2]}, fails=True)
+    assert "clients may still use old tokens" in refused.output
+    return stack.run("env", "KUBE_HA_ROTATE_NOW=yes", *configuring.up_command(stack), timeout=UP_SECONDS)
+
+
 def test_three_steps_rotate_both_keys_and_an_older_snapshot_still_restores(stack: Stack, tmp_path: Path) -> None:
     stack.kubectl("create", "clusterrolebinding", "writer", "--clusterrole=edit", "--serviceaccount=default:default")
     stack.kubectl("create", "secret", "generic", "kept", "--from-literal=word=open")
@@ -65,7 +73,7 @@ def test_three_steps_rotate_both_keys_and_an_older_snapshot_still_restores(stack
             if number > 1:
                 refused = stack.make("rotate-keys", "YES=1", fails=True).output
                 assert ("clients may still use old tokens" if number == 2 else "default/legacy") in refused
-            result = stack.make("rotate-keys", "YES=1", "NOW=1")
+            result = sign_with_pulumi(stack) if number == 2 else stack.make("rotate-keys", "YES=1", "NOW=1")
             print(f"{result.output}\nstep {number}: {result.seconds:.0f} s, {len(writer.acknowledged)} written")
             writer.use_kubeconfig(service_account_kubeconfig(stack, tmp_path, number))
             stack.wait_for_redundancy()

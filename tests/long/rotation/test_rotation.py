@@ -1,13 +1,15 @@
 """Rotate the CAs of three control plane nodes and a worker, while clients write from outside and from a pod."""
 
+import json
 from contextlib import contextmanager, nullcontext
 
 import pytest
 
 from kube_ha.local.cloud.rolling import is_outdated
 from kube_ha.releases import NEWEST
+from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.toolchain.progress import heartbeat
-from tests.support.machines import worker
+from tests.support.machines import configuring, worker
 from tests.support.machines.steady_writer import PAUSE_SECONDS, writing
 from tests.support.machines.upgrading import await_pod_write, pod_write_counts, production_stack
 
@@ -57,6 +59,10 @@ def own_worker(stack, refusal):
         yield
         assert worker.is_ready(stack, name)
         assert f"{refusal}: {name}. " in " ".join(stack.make("rotate-cas", "YES=1", fails=True).output.split())
+        current = json.loads(stack.pulumi("config", "get", "kube-ha:authorities").output)
+        following = AuthoritySettings.model_validate(current).next_step.model_dump(mode="json")
+        assert f"{refusal}: {name}. " in configuring.update(stack, authorities=following, fails=True).output
+        configuring.edit(stack, authorities=current)
 
 
 def get_version(stack, kubeconfig, *, fails=False):

@@ -34,7 +34,8 @@ class PkiProject(Project):
 
     def declare(self, args="", *, commit="", name="shop", options="", ending=""):
         source = self.source(commit) if commit else REPOSITORY
-        package = "kube_ha.components" if (source / "kube_ha/components").exists() else "components"
+        file = next(path for pattern in ("kube_ha/*/pki.py", "*/pki.py") for path in source.glob(pattern))
+        package = ".".join(file.parent.relative_to(source).parts)
         self.program(
             PROGRAM.format(source=source, package=package, name=name, args=args, options=options, ending=ending)
         )

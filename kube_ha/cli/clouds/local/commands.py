@@ -29,7 +29,6 @@ if TYPE_CHECKING:
 
 class LocalCommands(CloudCommands):
     has_account = False
-    rotates_worker_groups = True
 
     def store(self, engine: Engine) -> Store | None:
         bucket = outputs_of(engine.resources(), "local:index:Bucket", engine.cluster)

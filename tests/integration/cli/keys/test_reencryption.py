@@ -14,13 +14,12 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from kube_ha.cli.base.engine import EngineError
 from kube_ha.cli.base.kubectl import Kubectl
 from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.keys import reencryption, tokens
 from kube_ha.node.backup.throwaway import free_ports
 from kube_ha.node.keys import encryption
 from kube_ha.node.kubernetes.api.kubectl import Kubectl as AgentKubectl
+from kube_ha.operations.keys import reencryption, tokens
 from kube_ha.toolchain import cache
 from tests.support import api_server
 from tests.support.agent.processes import eventually
@@ -185,6 +184,6 @@ def test_rejected_secret_write_is_reported_and_the_old_key_is_kept(monkeypatch: 
     monkeypatch.setattr(Kubectl, "run", run)
     monkeypatch.setattr(reencryption, "RETRY_SECONDS", -1)
     with pytest.raises(
-        EngineError, match=r"re-encrypt all Secrets .*: Error from server: admission .* old key is still active"
+        RefusedError, match=r"re-encrypt all Secrets .*: Error from server: admission .* old key is still active"
     ):
         reencryption.reencrypt_secrets(Kubectl("none"))

@@ -8,10 +8,10 @@ from unittest.mock import Mock
 import pytest
 import yaml
 
-from kube_ha.cli.base.engine import EngineError
 from kube_ha.cli.base.kubectl import Kubectl
 from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.keys import pod_trust
+from kube_ha.cli.keys.pod_trust import wait_for_ca_bundle, workers_with_old_bundle
+from kube_ha.operations.keys import pod_trust
 from tests.support.agent.cas import generate_ca
 
 FIRST, SECOND = (generate_ca("kubernetes")[0] for _ in range(2))
@@ -68,36 +68,37 @@ def test_wait_continues_until_every_namespace_has_the_bundle(cluster: Cluster, m
         if cluster.slept == 3:
             cluster.config_maps[1] = config_map("shop", SECOND + FIRST)
 
-    monkeypatch.setattr("kube_ha.cli.keys.pod_trust.time.sleep", sleep)
-    pod_trust.wait_for_ca_bundle(cluster.engine)
+    monkeypatch.setattr("kube_ha.operations.keys.pod_trust.time.sleep", sleep)
+    wait_for_ca_bundle(cluster.engine)
     assert cluster.slept == 3
 
 
 def test_api_error_is_retried(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     answers = [RefusedError("kubectl: connection refused"), {"items": cluster.config_maps}]
     monkeypatch.setattr(Kubectl, "get", Mock(side_effect=answers))
-    pod_trust.wait_for_ca_bundle(cluster.engine)
+    wait_for_ca_bundle(cluster.engine)
     assert cluster.slept == pod_trust.POLL_SECONDS
 
 
 def test_timeout_names_the_namespace_and_the_controller_manager(cluster: Cluster) -> None:
     cluster.config_maps[1] = config_map("shop", FIRST)
     with pytest.raises(
-        EngineError, match=r"differs from the stack's CA bundle after 300 s \(.*: shop\)\. .* kube-controller-manager`$"
+        RefusedError,
+        match=r"differs from the stack's CA bundle after 300 s \(.*: shop\)\. .* kube-controller-manager`$",
     ):
-        pod_trust.wait_for_ca_bundle(cluster.engine)
+        wait_for_ca_bundle(cluster.engine)
 
 
 def test_workers_that_joined_up_to_the_publish_second_are_listed(cluster: Cluster) -> None:
     cluster.nodes = [worker_node("worker-3", LATE), worker_node("worker-2", PUBLISHED), worker_node("worker-1", EARLY)]
-    assert pod_trust.workers_with_old_bundle(cluster.engine) == ["worker-1", "worker-2"]
+    assert workers_with_old_bundle(cluster.engine) == ["worker-1", "worker-2"]
 
 
 def test_all_workers_are_listed_when_the_publish_time_is_unknown(cluster: Cluster) -> None:
     for manifest in cluster.config_maps:
         del manifest["metadata"]["managedFields"]
     cluster.nodes = [worker_node("worker-1", LATE)]
-    assert pod_trust.workers_with_old_bundle(cluster.engine) == ["worker-1"]
+    assert workers_with_old_bundle(cluster.engine) == ["worker-1"]
 
 
 def worker_node(name: str, joined: str) -> dict[str, Any]:

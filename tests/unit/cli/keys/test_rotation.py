@@ -24,6 +24,8 @@ class FakeEngine:
     stack: str = "s"
     cloud: str = "local"
     old_workers: tuple[str, ...] = ()
+    env: dict[str, str] = field(default_factory=dict)
+    cluster: str = "shop"
     config: dict[str, Any] = field(default_factory=dict)
     declaration: dict[str, Any] = field(default_factory=dict)
     machines: dict[str, Any] = field(default_factory=dict)
@@ -127,6 +129,7 @@ def test_a_step_that_would_cut_off_workers_is_refused_unless_forced(engine, caps
     assert engine.config == before
     assert rotation.rotate(engine, rotation.CaRotation(at_once=True), yes=True) == 0
     assert engine.config != before
+    assert engine.env == {"KUBE_HA_ROTATE_NOW": "yes"}
     assert "worker-1, worker-2" in capsys.readouterr().err
 
 
@@ -216,3 +219,16 @@ def test_new_stack_may_start_with_any_generation(engine: Any, monkeypatch: pytes
     engine.config = {"signing": 2, "trusted": [2]}
     monkeypatch.setattr(engine, "resources", list)
     key_generations.validate_rotation_step(engine)
+
+
+def test_for_a_component_the_step_is_checked_and_its_argument_is_printed(engine, monkeypatch, capsys):
+    rotate(engine)
+    monkeypatch.setattr(rotation, "ComponentEngine", FakeEngine)
+    engine.old_workers = ["worker-1"]
+    with pytest.raises(RefusedError, match="worker-1"):
+        rotate(engine)
+    assert rotation.rotate(engine, rotation.CaRotation(at_once=True), yes=False) == 0
+    printed = capsys.readouterr().err
+    assert 'set authorities={"signing": 2, "trusted": [1, 2]} on the component shop' in printed
+    assert "`KUBE_HA_ROTATE_NOW=yes pulumi up --stack s`" in printed
+    assert engine.config["signing"] == 1

@@ -10,11 +10,14 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final, TypeVar
 
-from kube_ha.cli.base.engine import EngineError
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.base import waiting
-from kube_ha.toolchain.progress import update_progress
+from kube_ha.node.base.common_objects import read_encrypted, read_order
+from kube_ha.node.etcd.record import Encrypted, Keys
+from kube_ha.node.keys import encryption
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.toolchain.progress import step, update_progress
 
 BATCH_SIZE: Final = 500
 """Number of Secrets to re-encrypt with one kubectl command. A busy API server rewrites about 40 per second."""
@@ -30,6 +33,21 @@ NOT_FOUND: Final = "Error from server (NotFound)"
 Name = tuple[str, str]
 """A Secret's (namespace, name)."""
 ResultT = TypeVar("ResultT")
+
+
+def is_recorded(storage: ClusterStorage, number: int) -> bool:
+    """Return whether all Secrets were encrypted with this key after the last restore."""
+    record = read_encrypted(storage.store, storage.uid)
+    return record is not None and record.key == encryption.name(number)
+
+
+def reencrypt_and_record(kubectl: Kubectl, storage: ClusterStorage, number: int) -> None:
+    """Every API server must already write with this key. The record lets new API servers drop the older keys."""
+    restored = read_order(storage.store, storage.uid)
+    with step("re-encrypting all Secrets"):
+        reencrypt_secrets(kubectl)
+    record = Encrypted(key=encryption.name(number), generation=restored.generation if restored else 0)
+    storage.store.put(Keys(storage.uid).encrypted, record.encode())
 
 
 def reencrypt_secrets(kubectl: Kubectl) -> None:
@@ -71,7 +89,7 @@ def _with_retries(operation: Callable[[], ResultT]) -> ResultT:
     try:
         return waiting.retry_call(operation, RefusedError, lambda _: True, RETRY_SECONDS, POLL_SECONDS)
     except RefusedError as error:
-        raise EngineError(
+        raise RefusedError(
             f"could not re-encrypt all Secrets within {RETRY_SECONDS:.0f} s: {error}. The old key is still active."
             " Fix the cause of this error, then run the same command again"
         ) from None

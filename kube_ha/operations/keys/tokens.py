@@ -18,7 +18,7 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from kube_ha.cli.base.kubectl import Kubectl
+from kube_ha.operations.base.kubectl import Kubectl
 
 TOKEN_LIFETIME: Final = timedelta(seconds=3607)
 """Lifetime of a pod's service account token. A key rotation waits this long between steps.

@@ -1,0 +1,1 @@
+"""The checks before each step of a CA or key rotation, and the work after the step."""
