@@ -492,6 +492,9 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     deletion_protection: bool
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
     Default: true."""
+    wait_for_machines: bool
+    """Make `pulumi up` wait until all machines run what it declared. Set it to false if a pipeline's time is short.
+    Default: true."""
     masters: int
     """Number of control plane nodes. Default: depends on the scenario."""
     expected_nodes: int

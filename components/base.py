@@ -155,6 +155,8 @@ class ControlPlane(pulumi.ComponentResource):
         """Map from machine name to its fixed address. Empty for a managed control plane."""
         self.to_save: dict[str, Any] = {}
         """Values to save in the stack's state for the next Pulumi run."""
+        self.registered: dict[str, Any] = {}
+        """The outputs without their waits. Pulumi saves no stack output if one of them depends on a failed wait."""
         self.zones = pulumi.Output.from_input(list(topology.zones))
         self.masters = pulumi.Output.from_input([master.name for master in topology.masters])
         self.members = pulumi.Output.from_input([member.name for member in topology.members])
@@ -209,7 +211,8 @@ class ControlPlane(pulumi.ComponentResource):
         return self.endpoint, self.kubeconfig
 
     def complete(self) -> None:
-        self.register_outputs({output: getattr(self, output) for output in OUTPUTS})
+        self.registered = {output: getattr(self, output) for output in OUTPUTS}
+        self.register_outputs(self.registered)
 
 
 OUTPUTS = ("endpoint", "kubeconfig", "zones", "masters", "members", "survives", "backups", "issuer", "application")
@@ -217,4 +220,4 @@ OUTPUTS = ("endpoint", "kubeconfig", "zones", "masters", "members", "survives", 
 
 def export(control_plane: ControlPlane) -> None:
     for name in OUTPUTS:
-        pulumi.export(name, getattr(control_plane, name))
+        pulumi.export(name, control_plane.registered.get(name, getattr(control_plane, name)))

@@ -12,6 +12,7 @@ from kube_ha.control_plane import downloads
 from kube_ha.control_plane.configuration import rollout
 from kube_ha.control_plane.configuration.build import UserConfiguration
 from kube_ha.node import configuration
+from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.configuration import Progress, host_configuration
 from kube_ha.places import adapt_commands
 from kube_ha.settings.plans.topology import Topology
@@ -39,6 +40,8 @@ class ConfigurationArgs:
     """Function that creates the bucket object with a key and a content."""
     get: Callable[[str, str], bytes | None]
     """Function that takes a bucket name and a key, and returns the object's content, or None if it is missing."""
+    is_replacing: Callable[[], bool] = lambda: False
+    """Function that returns whether the update is waiting for machines. That wait has its own time limit."""
 
 
 class Configuration(pulumi.ComponentResource):
@@ -82,15 +85,21 @@ class Configuration(pulumi.ComponentResource):
             return revision
         shown, changed_at = "", time.monotonic()
         while True:
-            content = args.get(bucket, configuration.progress_key(uid, revision))
-            progress = Progress() if content is None else Progress.model_validate_json(content)
-            if progress.failure is not None:
-                raise pulumi.RunError(f"stack {self._name}:\n{rollout.describe_failure(progress.failure)}")
-            if rollout.is_done(progress, args.topology):
-                return revision
-            if (line := rollout.describe(progress, args.topology)) != shown:
-                shown, changed_at = line, time.monotonic()
-                pulumi.log.info(line, self, ephemeral=True)
+            try:
+                content = args.get(bucket, configuration.progress_key(uid, revision))
+            except CloudError as error:
+                pulumi.log.info(line := f"cannot read the progress: {error}", self, ephemeral=True)
+            else:
+                progress = Progress() if content is None else Progress.model_validate_json(content)
+                if progress.failure is not None:
+                    raise pulumi.RunError(f"stack {self._name}:\n{rollout.describe_failure(progress.failure)}")
+                if rollout.is_done(progress, args.topology):
+                    return revision
+                if (line := rollout.describe(progress, args.topology)) != shown:
+                    shown, changed_at = line, time.monotonic()
+                    pulumi.log.info(line, self, ephemeral=True)
+            if args.is_replacing():
+                changed_at = time.monotonic()
             if time.monotonic() - changed_at > STALLED_SECONDS:
                 raise pulumi.RunError(
                     adapt_commands(

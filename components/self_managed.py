@@ -1,6 +1,5 @@
 """Code that all self-managed control planes share."""
 
-import asyncio
 from collections.abc import Sequence
 from functools import cached_property
 from pathlib import Path
@@ -10,13 +9,12 @@ import pulumi
 from kube_ha.components.base import ControlPlane, report_settings_errors
 from kube_ha.components.configuration import APPLIED, Configuration, ConfigurationArgs
 from kube_ha.components.pki import Pki, PkiArgs
-from kube_ha.control_plane import downloads, machine_document, probe, verification
+from kube_ha.components.waiting import Waiter, after
+from kube_ha.control_plane import machine_document, probe
 from kube_ha.control_plane.configuration.build import SUMMARY, UserConfiguration, saved_summary
 from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.node.base.machine import PodSecurity
 from kube_ha.node.kubernetes.pod_security import first_configuration
-from kube_ha.places import adapt_commands
-from kube_ha.platforms import operations
 from kube_ha.settings import pod_security
 from kube_ha.settings.state import immutable
 from kube_ha.toolchain import cache
@@ -33,6 +31,10 @@ class SelfManaged(ControlPlane):
     def versions(self) -> StackVersions:
         """The versions to select while the machines' files are looked up or downloaded."""
         return self.args.versions or StackVersions(self.settings, self.args.saved)
+
+    @cached_property
+    def waiter(self) -> Waiter:
+        return Waiter(self.name, self)
 
     @property
     def first_pod_security(self) -> PodSecurity | None:
@@ -118,16 +120,28 @@ class SelfManaged(ControlPlane):
                 bucket=host.apply(lambda _: self.attachments().get("bucket_name", "")),
                 put=self.put_object,
                 get=self.get_object,
+                is_replacing=lambda: self.waiter.is_waiting,
             ),
             opts=self.child,
         )
         self.to_save |= {APPLIED: rollout.recorded, SUMMARY: saved_summary(args.configuration)}
+        self.waiter.expect_settings(rollout.applied)
         return rollout.applied
 
-    def finish(self, host: pulumi.Output[str], backups: pulumi.Output[str]) -> None:
+    def finish(
+        self,
+        host: pulumi.Output[str],
+        backups: pulumi.Output[str],
+        *,
+        usable: pulumi.Input[bool] = True,
+        finished: pulumi.Input[bool] = True,
+    ) -> None:
         """Set the component's outputs.
 
-        `host` is the API server's host:port. This Output should get its value only after the API server responds.
+        Args:
+            host: The API server's host:port. It should get its value only after the machines exist.
+            usable: Resolves when the user's resources may use the API.
+            finished: Resolves when all machines run what the update declared.
         """
         self.endpoint = pulumi.Output.concat("https://", host)
         self.kubeconfig = self.pki.kubeconfig(self.name, host)
@@ -135,28 +149,12 @@ class SelfManaged(ControlPlane):
         self.to_save |= self.versions.to_save()
         if self.pki.has_derived_keys:
             self.to_save[immutable.KEY] = immutable.DERIVED_KEYS
-        # The state gets these outputs even if the new settings are rejected, because commands need them then.
+        # The state gets these outputs even if the machines or the new settings fail, because commands need them then.
         self.complete()
-        if (applied := self.apply_configuration(host)) is not None:
-            # Unlike a nested `apply`, `all` keeps the dependencies and the secrecy of a value that is still unknown.
-            self.endpoint = pulumi.Output.all(self.endpoint, applied).apply(lambda values: str(values[0]))
-            self.kubeconfig = pulumi.Output.all(self.kubeconfig, applied).apply(lambda values: str(values[0]))
-        if verification.CHECKED in self.args.saved:
-            self.to_save[verification.CHECKED] = self.args.saved[verification.CHECKED]
-        elif not self.args.saved and downloads.is_real_update() and verification.is_wanted():
-            self.to_save[verification.CHECKED] = pulumi.Output.unsecret(self.kubeconfig.apply(self._test_applications))
+        applied = self.apply_configuration(host)
+        self.endpoint, self.kubeconfig = after(self.endpoint, usable, applied), after(self.kubeconfig, usable, applied)
+        self.settled_kubeconfig = after(self.kubeconfig, finished)
+        """The kubeconfig for steps that need all machines to be up to date."""
 
-    async def _test_applications(self, kubeconfig: str) -> str:
-        """Run the checks of `kube-ha verify`, and return their outcome. Raise RunError if one fails."""
-        pulumi.log.info("testing whether applications work", self, ephemeral=True)
-        try:
-            lines = await asyncio.to_thread(
-                operations.application_failures, kubeconfig, verification.target_for(self.settings)
-            )
-        except operations.UnavailableError as error:
-            pulumi.info(adapt_commands(f"applications were not tested, because {error}. Run `kube-ha verify`"), self)
-            return "not run"
-        if lines:
-            heading = f"stack {self.name}:\nthe cluster runs, but applications do not work."
-            raise pulumi.RunError(adapt_commands("\n".join([heading, *lines, "Then run `pulumi up` again."])))
-        return "passed"
+    def steps_inputs(self) -> tuple[pulumi.Output[str], pulumi.Output[str]]:
+        return self.pki.uid, self.settled_kubeconfig

@@ -47,7 +47,7 @@ def create_launch_template(
     tags: Mapping[str, pulumi.Input[str]],
     launched_tags: Callable[[str], Mapping[str, pulumi.Input[str]]],
     tags_in_metadata: bool = False,
-    machine_type: str | None = None,
+    machine_type: pulumi.Input[str] | None = None,
     more_security_groups: Sequence[str] = (),
     opts: pulumi.ResourceOptions,
 ) -> ec2.LaunchTemplate:

@@ -46,6 +46,11 @@ def resolve(settings: Settings, saved: Mapping[str, Any], warn: Callable[[str], 
     workers_version, configuration = "", build.UserConfiguration()
     if settings.control_plane is Management.SELF_MANAGED:
         versions = kubernetes_version.versions_to_deploy(settings, saved)
+        if settings.workers and versions.control_plane != versions.workers:
+            warn(
+                f"{NAMESPACE}:kubernetesVersion: this update gives the control plane {versions.control_plane} and the"
+                f" workers {versions.workers}. When the machines have finished, run `pulumi up` again."
+            )
         settings = settings.model_copy(update={"kubernetes_version": versions.control_plane})
         if reason := program_versions.untested(versions.control_plane):
             warn(f"{NAMESPACE}:kubernetesVersion: {reason}. Try it on a development stack first.")

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from kube_ha.control_plane import machine_progress
 from kube_ha.hosts import first_start, removal
 from kube_ha.hosts.firewalls.apply import Firewalls
 from kube_ha.hosts.firewalls.rules import Policy
@@ -18,7 +19,7 @@ from kube_ha.hosts.nodes import Nodes
 from kube_ha.hosts.session import agent_problem
 from kube_ha.hosts.ssh import HostError
 from kube_ha.hosts.waiting import Reporter
-from kube_ha.hosts.workers import WorkerRollout
+from kube_ha.hosts.workers import WorkerRollout, node_problem
 from kube_ha.node.backup import sealing
 from kube_ha.node.base import size
 from kube_ha.node.base.cloud import CloudError, NotFoundError
@@ -47,6 +48,7 @@ class Goal:
     locked: bool = False
     """Whether the bucket must have object lock."""
     pod_network: bool = True
+    skipped_checks: Sequence[str] = ()
     firewall: Policy = field(default_factory=Policy)
 
 
@@ -56,6 +58,7 @@ class Rollout:
         self._silent_since: dict[str, float] = {}
         self._stopped = ""
         """The report of the host at which the application checks stopped the update."""
+        self._earliest_failure = 0.0
 
     def run(self, *, is_first: bool, previous: Sequence[Host] = ()) -> None:
         """Raise `HostError` or `CloudError` on failure.
@@ -67,6 +70,8 @@ class Rollout:
         fleet = self._fleet
         statuses = fleet.each(fleet.hosts, lambda host: fleet[host].call("status"))
         new = [host for host in fleet.hosts if not (statuses[host.name]["release"] or statuses[host.name]["switching"])]
+        if any(status["agent"] and roll_state.has_failed(status["agent"]["message"]) for status in statuses.values()):
+            self._earliest_failure = time.monotonic() + roll_state.REPAIR_SECONDS
         # Removed hosts keep their access until they have left.
         names = {host.name for host in fleet.inventory.hosts}
         removed = [host for host in previous if host.name not in names]
@@ -93,7 +98,9 @@ class Rollout:
         if roster.lost:
             # A restore may have brought back an older list.
             Nodes(fleet).refuse(roster.lost)
-        WorkerRollout(fleet, self._reporter, pod_network=self._goal.pod_network).run()
+        WorkerRollout(
+            fleet, self._reporter, pod_network=self._goal.pod_network, skipped_checks=self._goal.skipped_checks
+        ).run()
         if roster.leaving:
             lost = removal.finish(fleet, roster.leaving, previous, self._reporter, roster.lost)
             self._distribute(fleet.inventory.roster.model_copy(update={"lost": lost}))
@@ -172,9 +179,23 @@ class Rollout:
             self._silent_since.clear()
             self._fleet[host].call("switch")
         agent = status["agent"]
-        if agent and agent["template"] == host.release and roll_state.has_failed(agent["message"]):
+        has_failed = agent and agent["template"] == host.release and roll_state.has_failed(agent["message"])
+        if has_failed and time.monotonic() >= self._earliest_failure:
             self._stopped = f"{host.name}: {roll_state.find(agent['message'])}"
         return describe(host, status)
+
+
+def observe(fleet: Fleet, *, pod_network: bool) -> machine_progress.Progress:
+    """Return the hosts that do not work, without changing anything. Raises `CloudError`."""
+    try:
+        reasons = fleet.each(fleet.with_agent, lambda host: describe(host, fleet[host].call("status")))
+        if fleet.workers and not any(reasons.values()):
+            registered = Nodes(fleet).all()
+            reasons = {host.name: node_problem(registered.get(host.name), pod_network) for host in fleet.workers}
+    except HostError as error:
+        raise CloudError(str(error)) from None
+    pending = {name: reason for name, reason in reasons.items() if reason}
+    return machine_progress.from_reasons(pending, [name for name in pending if roll_state.has_failed(pending[name])])
 
 
 def describe(host: Host, status: Mapping[str, Any]) -> str:

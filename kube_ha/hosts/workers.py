@@ -7,19 +7,27 @@ from typing import Final
 from kube_ha.hosts.fleet import Fleet, Host
 from kube_ha.hosts.nodes import Nodes
 from kube_ha.hosts.session import encode
+from kube_ha.hosts.ssh import HostError
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.node.base.cloud import NotFoundError
 from kube_ha.node.configuration import host_configuration
 from kube_ha.node.hosts.release import JOIN_TOKEN_KEY
 from kube_ha.node.kubernetes.api import nodes
+from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
+from kube_ha.node.verify import roll_state
+from kube_ha.node.verify.run import ApiError
+from kube_ha.node.verify.worker_checks import WorkerChecks
 
 ADVICE: Final = "Read that host's log with `kube-ha logs HOST`, then run `pulumi up` again."
 
 
 class WorkerRollout:
-    def __init__(self, fleet: Fleet, reporter: Reporter, *, pod_network: bool) -> None:
+    def __init__(
+        self, fleet: Fleet, reporter: Reporter, *, pod_network: bool, skipped_checks: Sequence[str] = ()
+    ) -> None:
         self._fleet, self._reporter, self._pod_network = fleet, reporter, pod_network
         self._nodes = Nodes(fleet)
+        self._checks = WorkerChecks(self._kubectl, skipped_checks, own_network=pod_network)
 
     def run(self) -> None:
         fleet = self._fleet
@@ -31,17 +39,44 @@ class WorkerRollout:
         outdated = [
             host for host in fleet.workers if host not in idle and statuses[host.name]["release"] != host.release
         ]
-        broken = [host for host in outdated if host.name not in registered or not self._is_ready(registered[host.name])]
+        broken = [host for host in outdated if node_problem(registered.get(host.name), self._pod_network)]
         # A worker may have missed a change of the settings while it was down.
         for key in (host_configuration.DESIRED, host_configuration.WORKING):
             with suppress(NotFoundError):
                 give(fleet, fleet.workers, key, fleet.store.get(key)[0])
         self._switch([*idle, *broken])
         self._await([host for host in fleet.workers if host in broken or host not in outdated])
-        for host in (host for host in outdated if host not in broken):
-            self._nodes.drain(registered[host.name], self._reporter)
-            self._switch([host])
-            self._await([host])
+        try:
+            self._update([host for host in outdated if host not in broken])
+        except ApiError as error:
+            raise HostError(f"cannot run the application checks on the workers: {error}") from None
+
+    def _update(self, outdated: Sequence[Host]) -> None:
+        """Update working hosts one at a time. The first host of each group must pass the application checks."""
+        unverified, registered, tested_groups = self._checks.unverified(), self._nodes.all(), set()
+        resumed = [host for host in self._fleet.workers if host.name in unverified]
+        for host in (*resumed, *(host for host in outdated if host not in resumed)):
+            group = registered[host.name]["metadata"].get("labels", {}).get(GROUP_LABEL)
+            if is_tested := host in resumed or group not in tested_groups:
+                self._reporter.progress(f"{host.name}: recording which application checks pass")
+                self._checks.before_update(host.name)
+            if host in outdated:
+                self._nodes.drain(registered[host.name], self._reporter)
+                self._switch([host])
+                self._await([host])
+            if is_tested:
+                self._reporter.progress(f"{host.name}: {roll_state.PENDING_TEXT}")
+                if failure := self._checks.failure(host.name):
+                    raise HostError(f"{host.name}: {roll_state.failure_text(failure)}\n{roll_state.ADVICE}")
+            tested_groups.add(group)
+
+    def _kubectl(self, *arguments: str, stdin: str | None = None) -> str:
+        """Run kubectl on one host only. The checks expect some commands to fail, and repeat them."""
+        session = self._fleet[self._fleet.control_plane[0]]
+        try:
+            return str(session.call("kubectl", arguments=arguments, timeout=60, stdin=stdin or ""))
+        except HostError as error:
+            raise ApiError(str(error)) from None
 
     def _switch(self, hosts: Sequence[Host]) -> None:
         fleet = self._fleet
@@ -64,16 +99,21 @@ class WorkerRollout:
                 status, node = statuses[host.name], registered.get(host.name)
                 if status["switching"] or status["release"] != host.release or not status["joined"] or node is None:
                     reasons[host.name] = "joining"
-                elif not self._is_ready(node):
-                    reasons[host.name] = f"the Node is not Ready: {nodes.why_not_ready(node)}"
+                elif problem := node_problem(node, self._pod_network):
+                    reasons[host.name] = problem
                 else:
                     self._nodes.undo_drain(node)
             return reasons
 
         self._reporter.wait(pending, ADVICE)
 
-    def _is_ready(self, node: nodes.Node) -> bool:
-        return nodes.ready(node) or (not self._pod_network and nodes.lacks_network(node))
+
+def node_problem(node: nodes.Node | None, pod_network: bool) -> str:
+    """Return why a worker's Node does not work, or an empty string. The user's own network plugin may be missing."""
+    if node is None:
+        return "the host has no Node"
+    is_ready = nodes.ready(node) or (not pod_network and nodes.lacks_network(node))
+    return "" if is_ready else f"the Node is not Ready: {nodes.why_not_ready(node)}"
 
 
 def give(fleet: Fleet, workers: Sequence[Host], key: str, content: bytes) -> None:

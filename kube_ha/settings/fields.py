@@ -97,6 +97,8 @@ class SettingFields(Group):
     """
     deletion_protection: bool = True
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first."""
+    wait_for_machines: bool = True
+    """Make `pulumi up` wait until all machines run what it declared. Set it to false if a pipeline's time is short."""
     masters: int | None = None
     """Number of control plane nodes. Default: depends on the scenario."""
     expected_nodes: int | None = Field(default=None, ge=1, le=MAX_NODES)

@@ -13,6 +13,7 @@ from pulumi_aws import iam, s3
 from kube_ha.components.aws import policies
 from kube_ha.components.aws.key import Key, KeyArgs
 from kube_ha.components.aws.self_managed.backups import UNTAGGED, Backups, BackupsArgs, snapshot_only_prefix
+from kube_ha.components.aws.self_managed.objects import checksum
 from kube_ha.control_plane import recovery
 from kube_ha.node.backup.changes import ChangeKeys
 from kube_ha.node.backup.snapshots import SnapshotKeys
@@ -135,6 +136,7 @@ class BackupCopy(pulumi.ComponentResource):
             bucket=self.store.bucket,
             key=policies.COPIED_RECOVERY_KEYS,
             content=content,
+            metadata=checksum(content),
             content_type="application/json",
             # A new bucket's default encryption may not be in effect yet.
             server_side_encryption="aws:kms",

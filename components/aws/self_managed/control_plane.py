@@ -19,6 +19,7 @@ from kube_ha.components.aws.self_managed.identity import IdentityArgs
 from kube_ha.components.aws.self_managed.issuer import Issuer, IssuerArgs
 from kube_ha.components.aws.self_managed.machines import Durable, MachineGroup, MachineGroupArgs
 from kube_ha.components.aws.self_managed.monitoring import Monitoring, MonitoringArgs
+from kube_ha.components.aws.self_managed.rollout import Rollout
 from kube_ha.components.aws.self_managed.secrets import Secrets, SecretsArgs
 from kube_ha.components.aws.self_managed.security_groups import SecurityGroups, SecurityGroupsArgs
 from kube_ha.components.aws.self_managed.worker_group import WorkerGroup, WorkerGroupArgs
@@ -26,6 +27,7 @@ from kube_ha.components.aws.self_managed.workers import Workers, WorkersArgs
 from kube_ha.components.aws.sizes import DEFAULT_WORKER_TYPES
 from kube_ha.components.base import ControlPlaneArgs, report_settings_errors
 from kube_ha.components.self_managed import SelfManaged
+from kube_ha.components.waiting import after
 from kube_ha.control_plane import downloads, machine_document, machine_groups, worker_groups
 from kube_ha.control_plane.machine_document import Identity
 from kube_ha.node.backup.changes import ChangeKeys
@@ -43,7 +45,7 @@ WORKER_HOST: Final = Host(container=False, cgroup_v1=False, swap=False)
 
 
 class ControlPlane(ControlPlaneOnAws, SelfManaged):
-    """All resources of a self-managed AWS stack. Creation completes when the control plane nodes pass health checks."""
+    """All resources of a self-managed AWS stack. An update completes when all machines run what it declared."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(name, args, opts)
@@ -62,15 +64,16 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         self.create_identities()
         if self.settings.add_ons.pod_identity:
             self.issuer = self.publish_issuer()
-        groups = [self.create_machine_group(group) for group in machine_groups.groups(self.topology)]
-        workers = [self.create_worker_group(number, group) for number, group in enumerate(self.settings.workers)]
-        self.create_monitoring(groups, workers)
-
-        # Resolve the endpoint and the kubeconfig only after the API responds.
-        host = pulumi.Output.all(self.client_address, *[group.group_name for group in groups]).apply(
-            lambda values: str(values[0])
+        groups, workers = machine_groups.groups(self.topology), list(enumerate(self.settings.workers))
+        rollout = Rollout(
+            self,
+            self.store.bucket,
+            lambda event: [self.create_machine_group(group, event) for group in groups],
+            lambda event: [self.create_worker_group(number, group, event) for number, group in workers],
         )
-        self.finish(host, self.store.url)
+        self.create_monitoring(rollout.groups, rollout.workers)
+        host = after(self.client_address, *(group.group_name for group in rollout.groups))
+        self.finish(host, self.store.url, usable=rollout.usable, finished=rollout.finished)
 
     def attachments(self) -> Mapping[str, Any]:
         groups, balancer = self.security_groups, self.balancers.private
@@ -345,7 +348,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             opts=self.child,
         )
 
-    def create_machine_group(self, group: machine_groups.Group) -> MachineGroup:
+    def create_machine_group(self, group: machine_groups.Group, may_change: pulumi.Input[bool] = True) -> MachineGroup:
         """Create an Auto Scaling group of control plane nodes or etcd members.
 
         A group with an etcd data volume has one machine in a fixed zone. Other groups span all zones.
@@ -382,6 +385,9 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 tags=self.settings.tags,
                 target_groups=self.balancers.target_groups if role is Role.MASTER else [],
                 durable=durable,
+                machines=[machine.name for machine in group.machines],
+                deployed=self.args.deployed,
+                may_change=may_change,
             ),
             opts=self.child,
         )
@@ -395,7 +401,9 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
         return pulumi.Output.all(self.pki.uid, self.store.bucket, self.host, self.client_address).apply(render)
 
-    def create_worker_group(self, number: int, group: WorkerSettings) -> WorkerGroup:
+    def create_worker_group(
+        self, number: int, group: WorkerSettings, may_change: pulumi.Input[bool] = True
+    ) -> WorkerGroup:
         name = f"{self.name}-workers-{group.name}"
         zones = group.zones or self.topology.zones
         master = self.types[Role.MASTER]
@@ -411,6 +419,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 cluster=self.name,
                 group_name=group_name,
                 settings=group,
+                deployed=self.args.deployed,
+                may_change=may_change,
                 types=types,
                 is_load_balancer_target=self.settings.add_ons.load_balancers,
                 subnets=[self.network.private_subnets[zone] for zone in zones],

@@ -11,6 +11,7 @@ from pulumi_aws import iam, s3
 
 from kube_ha.components.aws import resource_policies
 from kube_ha.components.aws.self_managed.backups import UNTAGGED
+from kube_ha.components.aws.self_managed.objects import checksum
 from kube_ha.control_plane import issuer_documents
 from kube_ha.node.addons import pod_identity
 
@@ -67,6 +68,7 @@ class Issuer(pulumi.ComponentResource):
                 bucket=bucket.bucket,
                 key=key,
                 content=content,
+                metadata=checksum(content),
                 content_type="application/json",
                 override_provider=UNTAGGED,
                 opts=child,

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 import pulumi
@@ -10,9 +10,19 @@ from pulumi_aws import autoscaling, ebs, ec2
 
 from kube_ha.components.aws import launching
 from kube_ha.components.aws.policies import CLUSTER_TAG, MACHINE_TAG, ROLE_TAG, UID_TAG
+from kube_ha.components.aws.self_managed.launch_history import INHERITED, LaunchHistory
 from kube_ha.components.aws.sizes import VOLUME_GIB, VOLUME_IOPS, root_gib
+from kube_ha.components.deployed import Deployed
+from kube_ha.components.waiting import after
+from kube_ha.control_plane.machine_progress import WantedGroup
 from kube_ha.node.base.machine import Role
-from kube_ha.node.base.timeouts import grace_period_seconds
+from kube_ha.node.base.timeouts import LAUNCH_SECONDS, grace_period_seconds
+from kube_ha.node.platforms.aws import START_HOOK
+
+TYPE: Final = "kube-ha:aws:MachineGroup"
+LAUNCHING: Final = "autoscaling:EC2_INSTANCE_LAUNCHING"
+METAL_LAUNCH_SECONDS: Final = 1800
+"""Time in which the agent must start on a bare metal instance, which can take 20 minutes to boot."""
 
 HOOK_SECONDS: Final = grace_period_seconds("aws") + 45
 """Timeout of the Auto Scaling lifecycle hook that gives a terminating machine time to shut down.
@@ -40,7 +50,14 @@ class Durable:
 
 
 @dataclass(frozen=True, kw_only=True)
-class MachineGroupArgs(launching.LaunchArgs):
+class GroupArgs(launching.LaunchArgs):
+    deployed: Deployed = field(default_factory=Deployed)
+    may_change: pulumi.Input[bool] = True
+    """The group is created or updated only after this value has resolved."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class MachineGroupArgs(GroupArgs):
     uid: pulumi.Input[str]
     role: Role
     count: int
@@ -53,6 +70,8 @@ class MachineGroupArgs(launching.LaunchArgs):
     target_groups: Sequence[pulumi.Input[str]] = ()
     durable: Durable | None = None
     expected_nodes: int | None = None
+    machines: Sequence[str] = ()
+    """Names under which the agents of the group report."""
 
 
 class MachineGroup(pulumi.ComponentResource):
@@ -63,11 +82,20 @@ class MachineGroup(pulumi.ComponentResource):
     volume_id: pulumi.Output[str] | None
 
     def __init__(self, name: str, args: MachineGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__("kube-ha:aws:MachineGroup", name, None, opts)
+        super().__init__(TYPE, name, None, opts)
         self.name, self.args = name, args
         self.child = pulumi.ResourceOptions(parent=self)
         self.volume_id = self.create_volume(args.durable).id if args.durable else None
+        self.history = LaunchHistory.read(args.deployed, args.cluster, TYPE, name)
         template = self.create_launch_template()
+        self.launch = self.history.launch(template)
+        # EC2 considers an instance healthy even if its agent never starts, and only that agent would replace it.
+        start_hook: autoscaling.GroupInitialLifecycleHookArgsDict = {
+            "name": START_HOOK,
+            "lifecycle_transition": LAUNCHING,
+            "heartbeat_timeout": METAL_LAUNCH_SECONDS if ".metal" in args.machine_type else LAUNCH_SECONDS,
+            "default_result": "ABANDON",
+        }
         group = autoscaling.Group(
             name,
             min_size=args.count,
@@ -75,7 +103,7 @@ class MachineGroup(pulumi.ComponentResource):
             desired_capacity=args.count,
             vpc_zone_identifiers=args.subnets,
             launch_template=autoscaling.GroupLaunchTemplateArgs(
-                id=template.id, version=template.latest_version.apply(str)
+                id=template.id, version=after(self.launch["version"], args.may_change)
             ),
             target_group_arns=args.target_groups,
             # Use only the EC2 health check. With the load balancer's check, a loss of quorum would terminate every
@@ -88,9 +116,9 @@ class MachineGroup(pulumi.ComponentResource):
             instance_maintenance_policy=autoscaling.GroupInstanceMaintenancePolicyArgs(
                 min_healthy_percentage=0 if args.durable else 90, max_healthy_percentage=100 if args.durable else 190
             ),
-            # Make `up` wait until the API server responds, not only until the instance exists.
-            wait_for_elb_capacity=args.count if args.target_groups else None,
-            wait_for_capacity_timeout="15m",
+            initial_lifecycle_hooks=[start_hook],
+            # `Rollout` waits instead. After a timeout of its own, the provider would never enable the metrics.
+            wait_for_capacity_timeout="0",
             # An account's first launch can fail because the Auto Scaling role is only seconds old, and any launch can
             # fail for lack of capacity. The group retries, but the provider would fail immediately.
             ignore_failed_scaling_activities=True,
@@ -100,7 +128,13 @@ class MachineGroup(pulumi.ComponentResource):
                 autoscaling.GroupTagArgs(key=key, value=value, propagate_at_launch=is_metadata_tag_key(key))
                 for key, value in {**args.tags, **self.tags}.items()
             ],
-            opts=pulumi.ResourceOptions(parent=self, depends_on=args.depends_on),
+            # A change of the initial hooks would replace the group. The next resource updates the hook instead.
+            opts=pulumi.ResourceOptions(
+                parent=self, depends_on=args.depends_on, ignore_changes=["initialLifecycleHooks"]
+            ),
+        )
+        autoscaling.LifecycleHook(
+            f"{name}-start", autoscaling_group_name=group.name, **start_hook, opts=pulumi.ResourceOptions(parent=group)
         )
         autoscaling.LifecycleHook(
             f"{name}-leave",
@@ -113,7 +147,13 @@ class MachineGroup(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=group, retain_on_delete=True),
         )
         self.group_name, self.count = group.name, args.count
-        self.register_outputs({"groupName": self.group_name})
+        self._group = group
+        self.register_outputs({"groupName": self.group_name, INHERITED: self.history.inherited})
+
+    def wanted(self) -> pulumi.Output[WantedGroup]:
+        return pulumi.Output.all(self.group_name, self._group.launch_template).apply(
+            lambda values: WantedGroup(values[0], "{id}:{version}".format_map(values[1]), machines=self.args.machines)
+        )
 
     @property
     def tags(self) -> Mapping[str, pulumi.Input[str]]:
@@ -139,17 +179,18 @@ class MachineGroup(pulumi.ComponentResource):
         )
 
     def create_launch_template(self) -> ec2.LaunchTemplate:
-        chosen = {"imageId": self.args.image_is_chosen, "instanceType": self.args.machine_type_is_chosen}
-        pinned = [name for name, is_chosen in chosen.items() if not is_chosen]
+        args, choose = self.args, self.history.choose
+        image, pinned_image = choose("imageId", args.image, is_chosen=args.image_is_chosen)
+        machine_type, pinned_type = choose("instanceType", args.machine_type, is_chosen=args.machine_type_is_chosen)
         return launching.create_launch_template(
             self.name,
-            self.args,
+            replace(args, image=image),
             root_gib=root_gib(self.args.role, self.args.expected_nodes),
             tags=self.tags,
             launched_tags=self.launched_tags,
             tags_in_metadata=True,
-            machine_type=self.args.machine_type,
-            opts=pulumi.ResourceOptions(parent=self, ignore_changes=pinned),
+            machine_type=machine_type,
+            opts=pulumi.ResourceOptions(parent=self, ignore_changes=[*pinned_image, *pinned_type]),
         )
 
     def launched_tags(self, kind: str) -> Mapping[str, pulumi.Input[str]]:

@@ -77,6 +77,7 @@ class Monitoring(pulumi.ComponentResource):
         self.create_alarm(f"{name}-certificates", certificate_expiry_alarm(name))
         self.create_alarm(f"{name}-concerns", agent_warning_alarm(name))
         self.create_alarm(f"{name}-outage", outage_alarm(name))
+        self.create_alarm(f"{name}-new-machines", failing_groups_alarm(name))
         create_dashboard(name, args.region, self.graphs(), self.child)
         self.register_outputs({"topicArn": self.topic_arn})
 
@@ -278,6 +279,11 @@ def outage_alarm(cluster: str) -> Alarm:
     """
     description = "controllers, cluster DNS or Services are not working: run kube-ha status"
     return agent_metric_alarm(cluster, "Outages", 2, description)
+
+
+def failing_groups_alarm(cluster: str) -> Alarm:
+    description = "new machines do not start, do not join, or fail the application checks: run kube-ha status"
+    return agent_metric_alarm(cluster, "FailingGroups", 2, description)
 
 
 def agent_series(metric: str, cluster: str) -> list[list[Any]]:

@@ -6,22 +6,28 @@ their pods can run on other workers. Each worker is drained before it terminates
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from typing import Final
+from dataclasses import dataclass, replace
+from typing import Any, Final
 
 import pulumi
 from pulumi_aws import autoscaling, ec2
 
 from kube_ha.components.aws import launching
 from kube_ha.components.aws.policies import CLUSTER_TAG, OWNED, ROLE_TAG, WORKER, kubernetes_tag
-from kube_ha.components.aws.self_managed.machines import METRICS
+from kube_ha.components.aws.self_managed.launch_history import INHERITED, LaunchHistory
+from kube_ha.components.aws.self_managed.machines import LAUNCHING, METRICS, GroupArgs
 from kube_ha.components.aws.sizes import WORKER_GIB
+from kube_ha.components.waiting import after
+from kube_ha.control_plane.machine_progress import WantedGroup
 from kube_ha.control_plane.node_pools import Taint
 from kube_ha.node.addons import autoscaler
+from kube_ha.node.base.timeouts import LAUNCH_SECONDS
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
+from kube_ha.node.platforms.aws import CHECKS_HOOK
 from kube_ha.node.workers.worker_drain import LEAVE_SECONDS, NOTICE_SECONDS, READY_HOOK
 from kube_ha.settings.workers import WorkerGroup as WorkerSettings
 
+TYPE: Final = "kube-ha:aws:WorkerGroup"
 MIN_HEALTHY_PERCENT: Final = 100
 MAX_HEALTHY_PERCENT: Final = 110
 """Largest size of the Auto Scaling group while it replaces machines, as a percentage of its desired size.
@@ -30,7 +36,7 @@ AWS launches new machines before it terminates old machines. With 110, the group
 least one machine.
 """
 
-JOIN_SECONDS: Final = 600
+JOIN_SECONDS: Final = LAUNCH_SECONDS
 """Time limit for a new worker instance to become a Ready Node. Auto Scaling terminates an instance that takes longer.
 
 Keep the value under 15 minutes. Cancelling an instance refresh, as in a rollback, can take as long as this limit. The
@@ -54,7 +60,7 @@ DELETE_TIMEOUT: Final = "30m"
 
 
 @dataclass(frozen=True, kw_only=True)
-class WorkerGroupArgs(launching.LaunchArgs):
+class WorkerGroupArgs(GroupArgs):
     """Inputs of a worker group. `subnets` has one subnet in each of the group's zones."""
 
     group_name: pulumi.Output[str]
@@ -75,10 +81,13 @@ class WorkerGroup(pulumi.ComponentResource):
     """Minimum number of workers."""
 
     def __init__(self, name: str, args: WorkerGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__("kube-ha:aws:WorkerGroup", name, None, opts)
+        super().__init__(TYPE, name, None, opts)
         self.name, self.args = name, args
         self.count, max_size = args.settings.sizes(len(args.subnets))
         is_autoscaled = args.settings.min is not None
+        self.history = LaunchHistory.read(args.deployed, args.cluster, TYPE, name)
+        template = self.create_launch_template()
+        self.launch = self.history.launch(template)
         group = autoscaling.Group(
             name,
             name=args.group_name,
@@ -86,10 +95,10 @@ class WorkerGroup(pulumi.ComponentResource):
             max_size=max_size,
             # The autoscaler owns the size. Setting it here would reset it on every `up`.
             desired_capacity=None if is_autoscaled else max_size,
-            # After a change of the minimum, the provider would wait for exactly the size in its state, and fail.
-            wait_for_capacity_timeout="0" if is_autoscaled else None,
+            # `Rollout` waits instead. The provider would wait for an exact size, which an autoscaler can change.
+            wait_for_capacity_timeout="0",
             vpc_zone_identifiers=args.subnets,
-            mixed_instances_policy=self.mixed_instances_policy(self.create_launch_template()),
+            mixed_instances_policy=self.mixed_instances_policy(template),
             # Replace a Spot instance early when it is at risk of interruption.
             capacity_rebalance=args.settings.spot,
             # Zone rebalancing would terminate Nodes that the autoscaler counts on.
@@ -136,19 +145,34 @@ class WorkerGroup(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=group, retain_on_delete=True),
         )
         # EC2 considers a machine healthy even if it never joins, so without this hook a refresh could replace all
-        # workers with broken machines. The hook is created after the first machines of a fixed-size group, because they
-        # may wait for the control plane or for the user's network plugin.
+        # workers with broken machines. The first machines can precede the hook, so the agents watch those machines.
         autoscaling.LifecycleHook(
             f"{name}-ready",
             name=READY_HOOK,
             autoscaling_group_name=group.name,
-            lifecycle_transition="autoscaling:EC2_INSTANCE_LAUNCHING",
+            lifecycle_transition=LAUNCHING,
             heartbeat_timeout=JOIN_SECONDS,
             default_result="ABANDON",
             opts=pulumi.ResourceOptions(parent=group),
         )
+        # A worker runs pods while it waits for this hook. Without an agent, a Ready worker is admitted at the timeout.
+        autoscaling.LifecycleHook(
+            f"{name}-checks",
+            name=CHECKS_HOOK,
+            autoscaling_group_name=group.name,
+            lifecycle_transition=LAUNCHING,
+            heartbeat_timeout=JOIN_SECONDS,
+            default_result="CONTINUE",
+            opts=pulumi.ResourceOptions(parent=group),
+        )
         self.group_name = group.name
-        self.register_outputs({"groupName": self.group_name})
+        self._group = group
+        self.register_outputs({"groupName": self.group_name, INHERITED: self.history.inherited})
+
+    def wanted(self) -> pulumi.Output[WantedGroup]:
+        # Unlike the arguments, the group's outputs include the changes of the user's transforms.
+        outputs = pulumi.Output.all(self.group_name, self._group.min_size, self._group.mixed_instances_policy)
+        return outputs.apply(lambda values: wanted_workers(*values))
 
     @property
     def tags(self) -> Mapping[str, str]:
@@ -191,7 +215,7 @@ class WorkerGroup(pulumi.ComponentResource):
             launch_template=autoscaling.GroupMixedInstancesPolicyLaunchTemplateArgs(
                 launch_template_specification=(
                     autoscaling.GroupMixedInstancesPolicyLaunchTemplateLaunchTemplateSpecificationArgs(
-                        launch_template_id=template.id, version=template.latest_version.apply(str)
+                        launch_template_id=template.id, version=after(self.launch["version"], self.args.may_change)
                     )
                 ),
                 overrides=[
@@ -202,12 +226,20 @@ class WorkerGroup(pulumi.ComponentResource):
         )
 
     def create_launch_template(self) -> ec2.LaunchTemplate:
+        image, pinned = self.history.choose("imageId", self.args.image, is_chosen=self.args.image_is_chosen)
         return launching.create_launch_template(
             self.name,
-            self.args,
+            replace(self.args, image=image),
             root_gib=self.args.settings.disk_gb or WORKER_GIB,
             more_security_groups=self.args.settings.security_group_ids,
             tags=self.tags,
             launched_tags=self.launched_tags,
-            opts=pulumi.ResourceOptions(parent=self, ignore_changes=None if self.args.image_is_chosen else ["imageId"]),
+            opts=pulumi.ResourceOptions(parent=self, ignore_changes=pinned or None),
         )
+
+
+def wanted_workers(name: str, minimum: int, policy: Mapping[str, Any]) -> WantedGroup:
+    launch = policy["launch_template"]
+    template = "{launch_template_id}:{version}".format_map(launch["launch_template_specification"])
+    types = tuple(filter(None, (entry.get("instance_type") for entry in launch.get("overrides") or ())))
+    return WantedGroup(name, template, minimum=int(minimum), types=types)

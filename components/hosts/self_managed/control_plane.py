@@ -1,5 +1,6 @@
 """Self-managed control plane on the user's own servers."""
 
+import asyncio
 import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -13,13 +14,16 @@ from kube_ha.components.hosts.self_managed import releases
 from kube_ha.components.hosts.self_managed.resources import HOST, ROLLOUT, STORE_OBJECT, HostsResource
 from kube_ha.components.hosts.self_managed.wrapping_keys import WrappingKeys, has_exposed_key
 from kube_ha.components.inputs import unknown
+from kube_ha.components.running_cluster import reveal
 from kube_ha.components.self_managed import SelfManaged
+from kube_ha.components.waiting import after
 from kube_ha.control_plane import downloads, machine_document
 from kube_ha.hosts import fleet, survey
 from kube_ha.hosts.facts import ARCHITECTURES
 from kube_ha.hosts.firewalls import advice
 from kube_ha.hosts.ports import listening_ports
 from kube_ha.hosts.removal import require_healthy_others
+from kube_ha.hosts.rollout import observe
 from kube_ha.hosts.ssh import HostError
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.hosts import layout
@@ -60,8 +64,19 @@ class ControlPlane(SelfManaged):
         listed: pulumi.Output[Any] = pulumi.Output.secret([self.pki.uid, revisions])
         self.inventory = listed.apply(lambda values: self.list_hosts(*values).model_dump_json())
         self.rollout = self.create_rollout(revisions)
+        finished = after(self.inventory, self.rollout.revision).apply(self.await_hosts)
         # Resolve the endpoint and the kubeconfig only after the API responds.
-        self.finish(self.rollout.revision.apply(lambda _: self.host), self.pki.uid.apply(self.backup_location))
+        self.finish(
+            self.rollout.revision.apply(lambda _: self.host),
+            self.pki.uid.apply(self.backup_location),
+            finished=finished,
+        )
+
+    async def await_hosts(self, inventory: str) -> bool:
+        """Wait for unhealthy hosts. The `Rollout` resource does so only in an update that changes it."""
+        pod_network = self.settings.network_plugin is NetworkPlugin.REFERENCE
+        with fleet.Fleet(fleet.Inventory.model_validate_json(inventory)) as hosts:
+            return await self.waiter.until_finished(lambda: asyncio.to_thread(observe, hosts, pod_network=pod_network))
 
     def check_hosts(self) -> dict[str, str]:
         """Check all hosts before any resource changes. Return the CPU architecture of each host that exists already."""
@@ -166,6 +181,7 @@ class ControlPlane(SelfManaged):
             "wrappingKey": pulumi.Output.secret(self.wrapping_keys.shared),
             "locked": self.topology.snapshots.locked,
             "podNetwork": settings.network_plugin is NetworkPlugin.REFERENCE,
+            **({"skipChecks": list(settings.skip_checks)} if settings.skip_checks else {}),
             "firewall": advice.policy(settings).model_dump_json(),
         }
         # A destroy deletes this resource before any host, so protecting it protects the whole cluster.
@@ -180,8 +196,18 @@ class ControlPlane(SelfManaged):
 
     def put_object(self, key: str, content: pulumi.Output[str], opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
         inputs = {"inventory": self.inventory, "key": key, "content": content}
-        after_rollout = pulumi.ResourceOptions(depends_on=[self.rollout])
+        # New settings may be the repair of a rollout that has stopped, so they must not wait for that rollout.
+        after_rollout = pulumi.ResourceOptions(depends_on=[] if self.resumes_rollout() else [self.rollout])
         return HostsResource(STORE_OBJECT, f"{self.name}-{key}", inputs, opts.merge(after_rollout))
+
+    def resumes_rollout(self) -> bool:
+        """Return whether the last update uploaded new releases to the same hosts, but did not finish its rollout."""
+        deployed = self.args.deployed
+        uploaded = {
+            name: deployed.outputs(HOST, f"{self.name}-{name}").get("revision") for name in self.member_addresses
+        }
+        finished = reveal(deployed.outputs(ROLLOUT, self.name).get("revisions", {}))
+        return bool(finished.keys() == uploaded.keys() and finished != reveal(uploaded))
 
     def get_object(self, bucket: str, key: str) -> bytes | None:
         # The key has the form clusters/<uid>/….

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final
 
 import pulumi
@@ -15,13 +16,15 @@ from kube_ha.components.local.self_managed.network import Network, NetworkArgs
 from kube_ha.components.local.self_managed.secrets import Secrets, SecretsArgs
 from kube_ha.components.local.self_managed.workers import Workers, WorkersArgs
 from kube_ha.components.self_managed import SelfManaged
-from kube_ha.control_plane import downloads, machine_document, machine_groups
+from kube_ha.control_plane import downloads, machine_document, machine_groups, machine_progress
 from kube_ha.control_plane.machine_document import Identity, document
 from kube_ha.local.clients.bucket_client import BucketClient
-from kube_ha.local.clients.client import Client
+from kube_ha.local.clients.client import Client, CloudRefusalError, UnreachableError
+from kube_ha.local.provider import progress
 from kube_ha.local.provider import resources as local
 from kube_ha.local.workstation_check import network_policies
 from kube_ha.node.base import size
+from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.files import sha256_of
 from kube_ha.node.base.machine import Balancing, Peer, Proxy, Role
 from kube_ha.node.base.timeouts import API_PORT
@@ -107,8 +110,11 @@ class ControlPlane(SelfManaged):
             opts=pulumi.ResourceOptions(parent=self, depends_on=[*groups, self.pki], protect=True),
         )
 
+        # `Readiness` waits only if its inputs change, which they do not after the revert of a failed update.
+        machines = [machine for group in groups for machine in group.machines]
+        finished = ready.network.apply(lambda network: self.waiter.until_finished(partial(observe, network, machines)))
         # Resolve the endpoint and the kubeconfig only after the API responds.
-        self.finish(ready.network.apply(lambda _: self.host), self.store.url)
+        self.finish(ready.network.apply(lambda _: self.host), self.store.url, finished=finished)
 
     def check_kernel(self) -> None:
         """Refuse a kernel that would ignore NetworkPolicies. The image must exist, because its program decides."""
@@ -223,6 +229,18 @@ class ControlPlane(SelfManaged):
             return cloud_init.render(document(cluster, identity, files, balancing), agent)
 
         return self.pki.uid.apply(render)
+
+
+async def observe(network: str, machines: Sequence[str]) -> machine_progress.Progress:
+    try:
+        views = Client().machines(network=network)
+    except (CloudRefusalError, UnreachableError) as error:
+        raise CloudError(str(error)) from None
+    templates = {view.group: view.desired_template for view in views}
+    reasons = {view.machine: progress.not_ready_reason(view, templates) for view in views}
+    pending = {name: reason for name in machines if (reason := reasons.get(name, "machine not found"))}
+    stopped = [view.machine for view in views if progress.has_stopped_update(view, templates)]
+    return machine_progress.from_reasons(pending, stopped)
 
 
 def load_balancer_files(proxy: Proxy) -> Sequence[artifacts.Artifact]:

@@ -12,6 +12,7 @@ from kube_ha.node.base.cloud import OUTAGES
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.messages import describe_phase
 from kube_ha.node.configuration import RECONFIGURING
+from kube_ha.node.healing.group_report import FAILING
 from kube_ha.node.healing.heartbeat import STALE_SECONDS, Heartbeat
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.verify import roll_state
@@ -43,6 +44,8 @@ NEXT_STEPS: Final = {
     "many-events": "Stop the client that creates the Events. To find the client, run `kubectl get --raw"
     " '/api/v1/events?limit=100'`",
     "many-namespaces": "Stop the client that creates the Namespaces. Find the client in the audit log",
+    FAILING: "Read the instance's console with `kube-ha logs INSTANCE --stack {stack}`. If a change caused this, revert"
+    " it and run `kube-ha up --stack {stack}`",
     "pods-cut-off": "Find the cause with `kube-ha verify --stack {stack} --node NAME`",
     "proof": RETEST,
 }
@@ -59,10 +62,11 @@ def assess(observed: Observations) -> Report:
     heartbeats = {name: observed.heartbeats[name] for name in current}
     workers = [node for node in observed.nodes if managed or not nodes.has_agent(node)]
     problems = [*cluster_problems(observed, machines), *agent_issues(observed.stack, heartbeats, outages=True)]
+    not_joined = workers_without_nodes(observed)
     outdated_workers = [
         instance.machine or instance.id
         for instance in observed.instances or ()
-        if instance.role == WORKER and instance.outdated
+        if instance.role == WORKER and (instance.outdated or instance in not_joined)
     ]
     return Report(
         stack=observed.stack,
@@ -72,7 +76,7 @@ def assess(observed: Observations) -> Report:
         machines=machines,
         managed_parts=observed.parts,
         etcd_members=0 if managed else len(observed.declaration["members"]),
-        workers=len(workers),
+        workers=len(workers) + len(not_joined),
         patches_checked=observed.patches_checked,
         missing_fixes=[f"{entry.name} {entry.fix}" for entry in observed.missing_fixes],
         needs_reboot=[instance.machine for instance in observed.instances or () if instance.reboot_reason],
@@ -90,6 +94,16 @@ def assess(observed: Observations) -> Report:
         problems=problems,
         warnings=[*agent_issues(observed.stack, heartbeats, outages=False), *other_warnings(observed, heartbeats)],
     )
+
+
+def workers_without_nodes(observed: Observations) -> list[Instance]:
+    """Return the workers that have not joined the cluster, as far as the API shows."""
+    known = {identity for node in observed.nodes for identity in (nodes.name(node), nodes.instance(node))} - {""}
+    return [
+        instance
+        for instance in (() if observed.api_error else observed.instances or ())
+        if instance.role == WORKER and not {instance.id, instance.machine} & known
+    ]
 
 
 def is_changing(beat: Heartbeat) -> bool:
@@ -202,12 +216,12 @@ def cluster_problems(observed: Observations, machines: Sequence[MachineStatus]) 
 def agent_issues(stack: str, heartbeats: Mapping[str, Heartbeat], *, outages: bool) -> Iterator[Issue]:
     """Yield an issue for each distinct warning in the node agents' heartbeats.
 
-    With `outages=True`, yield only the warnings that report an outage. With `outages=False`, yield all the others.
+    With `outages=True`, yield only the warnings about an outage or failing machines. Otherwise yield all the others.
     """
     reporters: dict[tuple[str, str], list[str]] = {}
     for machine, beat in heartbeats.items():
         for subject, message in beat.warnings.items():
-            if (subject in OUTAGES) is outages:
+            if (subject in OUTAGES or subject == FAILING) is outages:
                 reporters.setdefault((subject, message), []).append(machine)
     for (subject, message), machines in reporters.items():
         next_step = NEXT_STEPS.get(subject, READ_LOG).format(machine=machines[0], stack=stack)
@@ -244,6 +258,11 @@ def other_warnings(observed: Observations, heartbeats: Mapping[str, Heartbeat]) 
     ]
     if unready:
         yield Issue(f"Nodes are not Ready: {shorten(unready)}", f"Run `kubectl describe node {unready[0]}`")
+    if not_joined := [instance.machine or instance.id for instance in workers_without_nodes(observed)]:
+        yield Issue(
+            f"workers have no Node: {shorten(not_joined)}",
+            f"Joining takes a few minutes. After that, read `kube-ha logs {not_joined[0]} --stack {stack}`",
+        )
     if managed or "bucket" in observed.errors:
         return
     if silent := [name for name in declared_machines(observed.declaration) if name not in observed.heartbeats]:

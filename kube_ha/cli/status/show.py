@@ -82,7 +82,7 @@ def print_report(report: Report) -> None:
 def summary_lines(report: Report) -> Iterator[tuple[str, str]]:
     yield "API", "reachable" if report.api_reachable else "UNREACHABLE"
     if report.api_reachable:
-        versions = f", Kubernetes {' and '.join(report.worker_versions)}"
+        versions = f", Kubernetes {' and '.join(report.worker_versions)}" if report.worker_versions else ""
         yield "workers", f"{report.ready_workers} of {report.workers} Ready{versions}" if report.workers else "none"
     if report.etcd_members:
         members = [machine for machine in report.machines if machine.etcd_role]

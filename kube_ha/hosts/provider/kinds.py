@@ -101,6 +101,7 @@ class RolloutKind(Kind):
             wrapping_key=inputs["wrappingKey"],
             locked=inputs["locked"],
             pod_network=inputs["podNetwork"],
+            skipped_checks=inputs.get("skipChecks", ()),
             firewall=firewall_policy(inputs),
         )
         previous = Inventory.model_validate_json(old["inventory"]).hosts if old else ()

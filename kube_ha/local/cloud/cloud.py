@@ -4,23 +4,31 @@ The `hardware` module makes the matching changes on the host.
 """
 
 import threading
+import time
 from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from kube_ha.local.cloud import specs, state
 from kube_ha.local.cloud.checks import dependents, first_conflict
 from kube_ha.local.cloud.keeper import Keeper, Order
 from kube_ha.local.cloud.objects import Bucket
-from kube_ha.local.cloud.rolling import next_outdated
+from kube_ha.local.cloud.rolling import is_outdated, never_started
 from kube_ha.local.cloud.specs import Kind
 from kube_ha.local.cloud.state import Resource
 from kube_ha.local.cloud.view import MachineView
 from kube_ha.local.linux.cuts import Cut, CutKind, validate_cut
 from kube_ha.local.linux.hardware import Hardware, MissingError
+from kube_ha.local.linux.processors import scale_timeout
 from kube_ha.local.linux.volumes import wipe
 from kube_ha.local.provider.differences import replacement_properties
 from kube_ha.local.provider.outputs import outputs, volume_file
+from kube_ha.node.configuration import DESIRED, Configuration
+
+if TYPE_CHECKING:
+    from kube_ha.local.cloud.worker_update import WorkerUpdate
 
 REMOVAL_TIMEOUT = 60.0
 """Seconds to wait for an old resource to be deleted before its name is reused."""
@@ -42,6 +50,10 @@ class Cloud:
         self.state = state.load(root / "state.json")
         self.hardware = Hardware(root, self.state, self.lock, self.save)
         self._removing: set[str] = set()
+        self._timeout_factor = 1.0
+        with suppress(ValueError):  # The provider reports an invalid factor.
+            self._timeout_factor = scale_timeout(1)
+        self._worker_updates: dict[str, WorkerUpdate] = {}
 
     def adopt(self) -> None:
         """Resume managing the saved resources after the local cloud's daemon restarts.
@@ -201,6 +213,7 @@ class Cloud:
         slot, running, last = keeper.place.slot, keeper.running, keeper.incarnation
         group, _ = self.hardware.slot(name, slot.machine)
         status = keeper.status if running and keeper.phase == "running" else None
+        checks = update.messages.get(slot.machine) if (update := self._worker_updates.get(name)) else None
         return MachineView(
             network=name,
             group=group.name,
@@ -216,7 +229,7 @@ class Cloud:
             quick_deaths=keeper.quick_deaths,
             ready=status.ready if status else False,
             phase=status.phase if status else keeper.phase,
-            message=status.message if status else keeper.message,
+            message=(checks or status.message) if status else keeper.message,
             template=last.template if last else "",
             desired_template=group.template,
             rolling=keeper.rolling,
@@ -224,17 +237,38 @@ class Cloud:
         )
 
     def replace_next_outdated(self) -> None:
-        """Replace at most one outdated machine in each network.
-
-        A machine is outdated if its image or configuration has changed. Only machines without a kube-ha agent, such as
-        workers, are replaced here.
-        """
-        views = self.machines() if any(keeper.rolling for keeper in list(self.hardware.keepers.values())) else []
+        """Replace the machines that cannot request it themselves: outdated workers, and machines that never started."""
+        try:
+            views = self.machines()
+        except MissingError:
+            return  # A machine is being removed.
         for name in {view.network for view in views}:
-            machine = next_outdated([view for view in views if view.network == name])
-            if machine is not None and (keeper := self.hardware.keepers.get((name, machine))):
-                print(f"replacing {machine}: its image, memory or user data is outdated", flush=True)
-                keeper.order(Order.REPLACE)
+            machines = [view for view in views if view.network == name]
+            for machine in never_started(machines, time.time(), self._timeout_factor):
+                self._replace(name, "it has never reported a status", machine)
+            if name not in self._worker_updates and any(view.rolling and is_outdated(view) for view in machines):
+                from kube_ha.local.cloud.worker_update import WorkerUpdate  # noqa: PLC0415 - slow, and rarely needed
+
+                replace = partial(self._replace, name, "its image, memory or user data is outdated")
+                self._worker_updates[name] = WorkerUpdate(replace, partial(self._skipped_checks, name))
+            if update := self._worker_updates.get(name):
+                update.advance(machines)
+        for name in self._worker_updates.keys() - {view.network for view in views}:
+            del self._worker_updates[name]
+
+    def _replace(self, name: str, reason: str, machine: str) -> None:
+        if keeper := self.hardware.keepers.get((name, machine)):
+            print(f"replacing {machine}: {reason}", flush=True)
+            keeper.order(Order.REPLACE)
+
+    def _skipped_checks(self, name: str) -> tuple[str, ...]:
+        """Return the setting `skipChecks` of the cluster in a network."""
+        with self.lock:
+            listed = [resource.spec for resource in self.state.resources.values()]
+        for bucket in (spec.name for spec in listed if isinstance(spec, specs.Bucket) and spec.network == name):
+            with suppress(KeyError, ValueError), self.hardware.buckets[bucket].open(DESIRED)[1] as file:
+                return Configuration.model_validate_json(file.read()).skipped_checks
+        return ()
 
     def cut(self, stack: str, target: str, kind: CutKind) -> None:
         """Disconnect a zone or a machine from the network until `heal` is called.

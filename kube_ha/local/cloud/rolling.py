@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from kube_ha.local.cloud.keeper import POWERING_OFF
 from kube_ha.local.cloud.specs import WORKER
 from kube_ha.local.cloud.view import MachineView
+from kube_ha.node.base.timeouts import LAUNCH_SECONDS, OUTDATED_LAUNCH_SECONDS
 
 
 def next_outdated(machines: Sequence[MachineView]) -> str | None:
@@ -28,6 +29,18 @@ def next_outdated(machines: Sequence[MachineView]) -> str | None:
         return None
     # Prefer a worker that is not ready, because replacing it costs no capacity.
     return min(((view.ready, view.machine) for view in outdated), default=(True, None))[1]
+
+
+def never_started(machines: Sequence[MachineView], now: float, factor: float = 1) -> list[str]:
+    """Return the machines whose agent has not started, and the workers that have not joined a working cluster."""
+    can_join = all(view.ready for view in machines if view.role != WORKER)
+    return [
+        view.machine
+        for view in machines
+        if view.phase == "running" and not view.ready and not view.cuts and view.up_since is not None
+        if view.role != WORKER or (view.rolling and can_join)
+        if now - view.up_since > factor * (OUTDATED_LAUNCH_SECONDS if is_outdated(view) else LAUNCH_SECONDS)
+    ]
 
 
 def is_outdated(machine: MachineView) -> bool:

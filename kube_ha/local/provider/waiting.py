@@ -90,6 +90,7 @@ class MachineWaiter:
 
     def _until(self, urn: str, goal: Goal) -> None:
         start_time, ticks, last_line = time.monotonic(), Ticks.now(), ""
+        earliest_failure = None
         while True:
             views = {view.machine: view for view in self._client.machines(network=goal.network)}
             missing = _missing(goal, views)
@@ -100,9 +101,17 @@ class MachineWaiter:
                 self._log_status(urn, line)
             seconds = time.monotonic() - start_time
             stopped = [name for name, reason in missing.items() if roll_state.has_failed(reason)]
-            if stopped and goal.has_failed(views[stopped[0]]):
+            if earliest_failure is None:
+                # This update may bring the settings that repair the failure of an earlier update.
+                earliest_failure = roll_state.REPAIR_SECONDS if stopped else 0.0
+            failed = [
+                name
+                for name in missing
+                if name in views and goal.has_failed(views[name]) and seconds >= earliest_failure
+            ]
+            if stopped and stopped[0] in failed:
                 raise WaitError(f"{stopped[0]}: {missing[stopped[0]]}\n{roll_state.ADVICE}")
-            if seconds > goal.seconds or any(goal.has_failed(views[name]) for name in missing if name in views):
+            if seconds > goal.seconds or failed:
                 consoles = {name: self._console(goal.network, name) for name in missing if name in views}
                 cpu_usage = Ticks.now().usage_since(ticks)
                 raise WaitError(progress.timeout_message(goal.verb, seconds, missing, consoles, cpu_usage))

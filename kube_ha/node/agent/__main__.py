@@ -8,6 +8,7 @@ python -m kube_ha.node.agent steps               list this machine's steps in or
 import argparse
 import gc
 import os
+import threading
 import time
 from collections.abc import Sequence
 from pathlib import Path
@@ -16,9 +17,10 @@ from pydantic import ValidationError
 
 from kube_ha.node.agent.loop import Loop
 from kube_ha.node.agent.steps import steps_of
-from kube_ha.node.base.cloud import Cloud, CloudError, Instance
+from kube_ha.node.base.cloud import Cloud, CloudError, Instance, LaunchHooks
 from kube_ha.node.base.log import Log
 from kube_ha.node.base.machine import Machine
+from kube_ha.node.base.messages import describe_error
 from kube_ha.node.base.step import Context, Paths, Step
 from kube_ha.node.base.systemd import Systemd
 from kube_ha.node.boot.identity import complete, load_instance
@@ -56,6 +58,9 @@ def create_context(log: Log, paths: Paths) -> Context:
     document = read_document(paths.machine)
     os.environ["PATH"] = f"{paths.binaries}:{os.environ.get('PATH', '')}"
     cloud = connect(document.cloud, document.bucket)
+    if isinstance(cloud, LaunchHooks):
+        # This must not wait for the machine's name, which the previous instance may hold until this one is in service.
+        threading.Thread(target=enter_service, args=(cloud, log), daemon=True).start()
     instance = _wait_for_instance(cloud, log, paths.state)
     machine = complete(document, instance)
     return Context(
@@ -91,6 +96,16 @@ def run_forever(context: Context, steps: Sequence[Step]) -> None:
     # Imported modules are never freed, so the garbage collector can skip them.
     gc.freeze()
     loop.forever(Rolling(context, loop.leave))
+
+
+def enter_service(cloud: LaunchHooks, log: Log) -> None:
+    while True:
+        try:
+            if cloud.enter_service():
+                return
+        except Exception as error:
+            log.changed("launch", f"cannot notify the cloud that the agent has started: {describe_error(error)}")
+        time.sleep(2)
 
 
 def _wait_for_instance(cloud: Cloud, log: Log, state: Path) -> Instance:

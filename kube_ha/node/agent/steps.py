@@ -28,6 +28,7 @@ from kube_ha.node.etcd.slow.slow_link import SlowLink
 from kube_ha.node.etcd.volume import Volume
 from kube_ha.node.healing.cluster_health import ClusterHealth
 from kube_ha.node.healing.diagnosis import Diagnosis
+from kube_ha.node.healing.groups_step import MachineGroups
 from kube_ha.node.healing.healing import Healing
 from kube_ha.node.healing.probe import Probe
 from kube_ha.node.healing.settings_in_force import SettingsInForce
@@ -92,6 +93,7 @@ def all_steps() -> tuple[Step, ...]:
         ServiceAddresses(),  # Assign IPs to LoadBalancer Services if there is no cloud controller manager.
         EndedWorkers(),  # Release the pods and volumes of terminated workers.
         UnreadyWorkers(),  # Replace workers that run but are not ready, which their groups do not detect.
+        MachineGroups(),  # Report and replace instances that never work, and test the first new worker of a group.
         WorkerToken(),  # Keep a valid bootstrap token for new workers in the secret store.
         RestoreDrill(),  # Test a restore of the newest snapshot, daily and on request.
         Undelete(),  # Recover deleted objects from a snapshot, on request.

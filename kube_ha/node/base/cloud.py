@@ -2,6 +2,7 @@
 
 from collections.abc import Collection
 from dataclasses import dataclass
+from enum import StrEnum
 from typing import Final, Protocol, runtime_checkable
 
 OUTAGES: Final = frozenset({"leaders", "dns", "kube-proxy", "pods-cut-off", "checks-failed"})
@@ -70,6 +71,33 @@ class KnownMachine:
     addresses: frozenset[str]
     """IP addresses and DNS names."""
     is_worker: bool
+
+
+class Stage(StrEnum):
+    STARTING = "starting"
+    """The cloud keeps the instance out of service, and terminates it unless it works in time."""
+    SERVING = "serving"
+    LEAVING = "leaving"
+
+
+@dataclass(frozen=True)
+class GroupInstance:
+    id: str
+    stage: Stage
+    is_outdated: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class Group:
+    """A machine group as the cloud describes it."""
+
+    name: str
+    is_workers: bool
+    template: str
+    types: tuple[str, ...] = ()
+    size: int
+    """Desired number of instances."""
+    instances: tuple[GroupInstance, ...]
 
 
 @dataclass(frozen=True)
@@ -207,6 +235,26 @@ class WorkerGroups(Protocol):
 
     def replace_worker(self, instance: str) -> None:
         """Ask a worker's group to terminate the instance and start a new one."""
+
+
+@runtime_checkable
+class LaunchHooks(Protocol):
+    """Optional cloud interface for groups that keep a new instance out of service until it works."""
+
+    def enter_service(self) -> bool:
+        """Notify the cloud that this machine's agent has started. Return False if the call must be repeated."""
+
+    def groups(self) -> list[Group]:
+        """Return all machine groups of the cluster."""
+
+    def hold(self, group: Group, instance: GroupInstance) -> None:
+        """Give a starting worker more time for its application checks."""
+
+    def admit(self, group: Group, instance: GroupInstance, *, without_network: bool = False) -> None:
+        """Let a starting worker enter service. With `without_network`, its Node need not be Ready."""
+
+    def reject(self, group: Group, instance: GroupInstance) -> None:
+        """Replace a starting instance, or a worker in service."""
 
 
 @runtime_checkable

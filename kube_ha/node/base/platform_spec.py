@@ -49,6 +49,8 @@ class Platform:
     """Whether a cloud controller manager initializes Nodes and deletes the Nodes of deleted machines."""
     replaces_workers: bool = False
     """Whether the agent can replace worker machines. If so, its cloud client implements `WorkerGroups`."""
+    has_launch_hooks: bool = False
+    """Whether new instances stay out of service until they work. If so, the cloud client implements `LaunchHooks`."""
     remembers_ended_machines: bool = False
     """Whether the agent can ask the cloud if a machine was terminated (`TerminationLookup`)."""
     lists_machines: bool = False

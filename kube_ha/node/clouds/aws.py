@@ -13,6 +13,7 @@ In a group with several instances, each instance claims a name with a conditiona
 
 import json
 import os
+import threading
 import time
 from base64 import b64encode
 from collections.abc import Collection
@@ -31,10 +32,12 @@ from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.clouds import aws_machines, aws_network, aws_slots
 from kube_ha.node.clouds.aws_circuit_breaker import CircuitBreaker
 from kube_ha.node.clouds.aws_errors import translate_errors
+from kube_ha.node.clouds.aws_groups import Groups, tag, version
 from kube_ha.node.clouds.aws_lifecycle import LEAVE_SECONDS, NO_HOOK_YET, ROLE_TAG, TERMINATED_STATE, Lifecycle  # noqa: F401 - a released name
 from kube_ha.node.clouds.aws_objects import Objects
 from kube_ha.node.clouds.aws_routes import FILTER_VALUES, PodRoutes, filter_chunks, filters  # noqa: F401 - a released name
 from kube_ha.node.clouds.ec2_metadata import Metadata
+from kube_ha.node.healing.group_report import FAILING
 
 CONNECT_SECONDS: Final = 1
 """Timeout for connecting to one IP address of an AWS service.
@@ -84,7 +87,7 @@ def connect(bucket: str) -> Cloud:
     return Aws(bucket)
 
 
-class Aws(Objects, Lifecycle):
+class Aws(Objects, Groups):
     """The `Cloud` adapter for AWS. `run` executes local commands, and `disks` is the directory where volumes appear."""
 
     def __init__(self, bucket: str, run: aws_network.Run = aws_network.run, disks: Path = DISKS) -> None:
@@ -95,6 +98,8 @@ class Aws(Objects, Lifecycle):
         self._metadata = Metadata()
         self._run, self._disks = run, disks
         self._clients: dict[tuple[str, int], Any] = {}
+        self._creating_client = threading.Lock()
+        """A boto3 session must not create clients in two threads at once."""
         self._slot: str | None = None
         self._slot_key: str | None = None
         self._image_created: float | None = None
@@ -182,6 +187,8 @@ class Aws(Objects, Lifecycle):
             if value is not None
             for dimensions in (cluster, cluster + machine)
         ]
+        if FAILING in concerns:
+            data.append({"MetricName": "FailingGroups", "Value": 1.0, "Unit": "None", "Dimensions": cluster})
         if (days := self._image_days()) is not None:
             data.append({"MetricName": "ImageDays", "Value": days, "Unit": "None", "Dimensions": cluster})
         with translate_errors("report"):
@@ -229,6 +236,11 @@ class Aws(Objects, Lifecycle):
             if self._slot_key is not None:
                 aws_slots.mark_serving(self, self._slot_key, self._metadata("instance-id"))
         super().await_drained()
+
+    def _describe_groups(self) -> list[Any]:
+        paginator = self._client("autoscaling", LISTING_SECONDS).get_paginator("describe_auto_scaling_groups")
+        pages = paginator.paginate(Filters=filters({f"tag:{CLUSTER_TAG}": self._cluster}))
+        return [group for page in pages for group in page["AutoScalingGroups"]]
 
     def _machine(self, identity: str, group: Any) -> str:
         self._slot = self._slot or self._metadata.tag(MACHINE_TAG)
@@ -321,24 +333,15 @@ class Aws(Objects, Lifecycle):
 
     def _client(self, service: str, answer_seconds: int = READ_TIMEOUT_SECONDS) -> Any:
         if (service, answer_seconds) not in self._clients:
-            client = boto3.client(
-                service,
-                region_name=self._metadata("placement/region"),
-                config=Config(
-                    connect_timeout=CONNECT_SECONDS,
-                    read_timeout=answer_seconds,
-                    retries={"mode": "standard", "total_max_attempts": 2},
-                ),
+            region = self._metadata("placement/region")
+            config = Config(
+                connect_timeout=CONNECT_SECONDS,
+                read_timeout=answer_seconds,
+                retries={"mode": "standard", "total_max_attempts": 2},
             )
+            with self._creating_client:
+                client = boto3.client(service, region_name=region, config=config)
             if answer_seconds != TRANSFER_SECONDS:
                 CircuitBreaker().watch(client)
             self._clients[service, answer_seconds] = client
         return self._clients[service, answer_seconds]
-
-
-def version(template: Any) -> str:
-    return f"{template['LaunchTemplateId']}:{template['Version']}"
-
-
-def tag(resource: Any, key: str) -> str | None:
-    return next((str(entry["Value"]) for entry in resource.get("Tags", ()) if entry["Key"] == key), None)

@@ -101,7 +101,7 @@ class Lifecycle(ABC):
                 time.sleep(1)
 
     def _hooks(self) -> list[dict[str, str]]:
-        """Return the lifecycle hooks of this instance's Auto Scaling group, each as keyword arguments for boto3."""
+        """Return the termination hooks of this instance's Auto Scaling group, each as keyword arguments for boto3."""
         identity = self._metadata("instance-id")
         group = self._group(identity)["AutoScalingGroupName"]
         with translate_errors(group):
@@ -109,6 +109,7 @@ class Lifecycle(ABC):
         return [
             {"AutoScalingGroupName": group, "LifecycleHookName": hook["LifecycleHookName"], "InstanceId": identity}
             for hook in hooks
+            if hook["LifecycleTransition"].endswith("TERMINATING")
         ]
 
     def _complete_lifecycle_action(self, hook: Mapping[str, str], *, last: bool) -> bool:

@@ -177,6 +177,7 @@ class Keys:
         self.lock: Final = f"{self._prefix}/lock.json"
         self.encrypted: Final = f"{self._prefix}/encrypted.json"
         self.checks: Final = f"{self._prefix}/checks.json"
+        self.groups: Final = f"{self._prefix}/groups.json"
         self.audit: Final = f"{self._prefix}/audit/"
         self.all_settings: Final = f"{self._prefix}/settings/"
 

@@ -23,6 +23,8 @@ class Heartbeat(Stored):
     """Unix time of this status report, on the machine's clock."""
     instance: str
     """The cloud's ID of the instance, which changes when the machine is replaced."""
+    template: str = ""
+    """The boot configuration that the instance started with. Empty for agents of kube-ha 0.4.0 and earlier."""
     ready: bool
     phase: str
     message: str

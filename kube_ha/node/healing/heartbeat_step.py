@@ -49,6 +49,7 @@ class HeartbeatWriter:
         current = heartbeat.Heartbeat(
             time=now,
             instance=status.incarnation,
+            template=status.template,
             ready=status.ready,
             phase=status.phase,
             message=status.message,

@@ -5,6 +5,11 @@ from typing import Final
 from kube_ha.node.base.cloud import Cloud
 from kube_ha.node.base.platform_spec import Platform
 
+START_HOOK: Final = "wait-for-agent"
+"""Name of the Auto Scaling lifecycle hook that keeps a new machine out of service until its agent has started."""
+CHECKS_HOOK: Final = "application-checks"
+"""Name of the lifecycle hook that keeps a new worker out of service until a control plane node admits it."""
+
 
 def connect(bucket: str) -> Cloud:
     from kube_ha.node.clouds import aws
@@ -31,6 +36,7 @@ PROVIDER_ID=aws:///$ZONE/$(cloud-init query instance_id)
     health_check=(5, 2),
     has_cloud_controller=True,
     replaces_workers=True,
+    has_launch_hooks=True,
     remembers_ended_machines=True,
     expires_audit_logs=True,
     has_ebs=True,

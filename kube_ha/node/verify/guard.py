@@ -23,8 +23,10 @@ MAX_FAILURES: Final = 3
 """Number of failed checks that a message names."""
 
 
-def run_checks(context: Context, node: str, skipped: Collection[Check], patience: float) -> list[Result]:
-    """Test `node`, with one other Node as its peer. Raises `ApiError`."""
+def run_checks(
+    context: Context, node: str, skipped: Collection[Check], patience: float, excluded: Collection[str] = ()
+) -> list[Result]:
+    """Test `node`, with one other Node that is not in `excluded` as its peer. Raises `ApiError`."""
     machine, client = context.machine, local_kubectl(context, 10)
 
     target = Target(
@@ -32,6 +34,7 @@ def run_checks(context: Context, node: str, skipped: Collection[Check], patience
         enforces_policies=network_policies.enforced(machine),
         skipped=skipped,
         nodes=[node],
+        excluded=dict.fromkeys(excluded, "the node is new and untested"),
         sample=2,
         api_server=machine.address if node == machine.name else "",
         dns_domain=machine.kubernetes.dns_domain,
@@ -78,6 +81,8 @@ class Guard:
     """The checks that passed before the change."""
     token: str = ""
     """A service account token from before the change."""
+    excluded: frozenset[str] = frozenset()
+    """Nodes that must not serve as the peer, because the same change may have broken them."""
 
     @property
     def has_pods(self) -> bool:
@@ -90,13 +95,13 @@ class Guard:
         results = [review_token(context, self.token)] if self.token and Check.OLD_TOKENS in expected else []
         if self.has_pods and expected - {Check.OLD_TOKENS}:
             try:
-                results += run_checks(context, self.node, set(Check) - expected, patience)
+                results += run_checks(context, self.node, set(Check) - expected, patience, self.excluded)
             except ApiError as error:
                 return f"the API server no longer answers the requests of the application checks: {error}"
         return describe(r for r in results if r.outcome is Outcome.FAILED and r.node in (self.node, ""))
 
 
-def before(context: Context, node: str) -> Guard:
+def before(context: Context, node: str, excluded: Collection[str] = ()) -> Guard:
     """Record which checks pass on a Node now."""
     is_set_up = (context.paths.root / KUBECONFIG).is_file()
     if not is_set_up or not_ready(context.machine.address, context.paths.authority) is not None:
@@ -104,7 +109,7 @@ def before(context: Context, node: str) -> Guard:
     token = issue_token(local_kubectl(context, 10)) if node == context.machine.name else ""
     results = [review_token(context, token)] if token else []
     with suppress(ApiError):
-        results += run_checks(context, node, skipped_checks(context), BEFORE_SECONDS)
+        results += run_checks(context, node, skipped_checks(context), BEFORE_SECONDS, excluded)
     passed = passed_checks(results, node)
     context.log("checks", f"before the change of {node}, these checks pass: {', '.join(sorted(passed)) or 'none'}")
     return Guard(node, passed, token)

@@ -9,6 +9,8 @@ PENDING: Final = "checks-pending"
 FAILED: Final = "checks-failed"
 PENDING_TEXT: Final = "testing whether applications still work on this new machine"
 STOPPED: Final = "the update stopped at this machine"
+REPAIR_SECONDS: Final = 120.0
+"""Time for which an update tolerates a reported failure, because it may still be repairing the cause."""
 ADVICE: Final = "No further machine is replaced. Revert or correct the change, and run `pulumi up` again."
 
 

@@ -50,9 +50,11 @@ def next_to_replace(all_nodes: Sequence[nodes.Node], now: datetime, *, own_plugi
 def responsible_node(all_nodes: Sequence[nodes.Node]) -> str | None:
     """Return the name of the control plane node that handles failed workers, or None.
 
-    The Ready control plane node with the alphabetically first name is chosen.
+    The Ready control plane node with the alphabetically first name is chosen. If none is Ready, a node that only lacks
+    the user's network plugin is chosen.
     """
-    return min((nodes.name(node) for node in all_nodes if nodes.has_agent(node) and nodes.ready(node)), default=None)
+    running = (node for node in filter(nodes.has_agent, all_nodes) if nodes.ready(node) or nodes.lacks_network(node))
+    return min(((not nodes.ready(node), nodes.name(node)) for node in running), default=(True, None))[1]
 
 
 class UnreadyWorkers(PeriodicStep):

@@ -18,6 +18,7 @@ NESTED_EC2_ONLY: Final = (
     "worker_policy_arns",
 )  # fmt: skip
 NESTED_HOSTS_ONLY: Final = ("bucket", "virtual_address", "vxlan_port", "node_port_addresses")
+EC2_ONLY: Final = ("wait_for_machines",)
 HOSTS_ONLY: Final = ("hosts", "ssh", "manage_firewall")
 MANAGED_ONLY: Final = ("nodes", "administrators", "access", "cloud_add_ons", "encryption_key", "maintenance", "dns")
 
@@ -28,12 +29,13 @@ def not_applicable(cloud: Cloud, management: Management) -> tuple[str, tuple[str
     The description is for error messages, such as "a local stack".
     """
     if cloud is Cloud.HOSTS:
-        return "a stack on your own hosts", (*host_rules.INAPPLICABLE, *MANAGED_ONLY)
+        return "a stack on your own hosts", (*host_rules.INAPPLICABLE, *EC2_ONLY, *MANAGED_ONLY)
     if cloud is Cloud.LOCAL:
-        return "a local stack", ("machines", "monitoring", "tags", "debian_snapshot", *MANAGED_ONLY, *HOSTS_ONLY)
+        cloud_only = ("machines", "monitoring", "tags", "debian_snapshot")
+        return "a local stack", (*cloud_only, *EC2_ONLY, *MANAGED_ONLY, *HOSTS_ONLY)
     if management is Management.MANAGED:
         others = ("maintenance",) if cloud is Cloud.AWS else ("dns", "machines")
-        return f"a managed control plane on {cloud}", (*SELF_MANAGED_ONLY, *others, *HOSTS_ONLY)
+        return f"a managed control plane on {cloud}", (*SELF_MANAGED_ONLY, *EC2_ONLY, *others, *HOSTS_ONLY)
     if cloud not in tagging.TAGGING:
         return f"a stack on {cloud}", ("tags", *MANAGED_ONLY, *HOSTS_ONLY)
     return "a self-managed control plane", (*MANAGED_ONLY, *HOSTS_ONLY)

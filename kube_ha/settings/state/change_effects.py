@@ -73,7 +73,7 @@ RULES: Final[Mapping[str, Rule]] = {
     ),
     **rule("kubernetesVersion", ROLL + REFUSED, "An upgrade moves by one minor version.", aws=ROLL, hosts=ROLL),
     **rule("containerdVersion runcVersion debianSnapshot", ROLL),
-    **rule("allowUntestedVersion", IN_PLACE),
+    **rule("allowUntestedVersion waitForMachines", IN_PLACE),
     **rule("allowEndOfLife allowSubstitutes deletionProtection administrators monitoring.emails", IN_PLACE),
     **rule("tags", ROLL, AKS=IN_PLACE),
     **rule("masters etcd.members", ROLL + REFUSED, UNPROTECT_FIRST),

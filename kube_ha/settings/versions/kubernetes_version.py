@@ -65,16 +65,17 @@ def requested_change(settings: Settings, before: SavedSettings) -> str | None:
 def versions_to_deploy(settings: Settings, before: SavedSettings) -> Versions:
     """Return the Kubernetes versions of the control plane and of the workers for this update.
 
-    A kubelet must not be newer than an API server. A minor upgrade therefore changes the control plane in one update
-    and the workers in the next. A downgrade changes the workers first. A local stack upgrades both in one update,
-    because the local provider replaces workers after control plane nodes.
+    A kubelet must not be newer than an API server. An update that waits for its machines upgrades the control plane and
+    then the workers. Otherwise the workers need a second update. A downgrade changes the workers first, which only an
+    update on AWS can do together with the control plane.
     """
     target = settings.kubernetes_version
     running = before.get(VERSION) or target
     current_patch = supported_patch(running)
-    if current_patch and settings.workers and minor(target) < minor(before.get(WORKERS) or running):
+    downgrades_workers = settings.workers and minor(target) < minor(before.get(WORKERS) or running)
+    if current_patch and downgrades_workers and not (settings.cloud is Cloud.AWS and settings.wait_for_machines):
         return Versions(control_plane=current_patch, workers=target)
-    if current_patch and settings.cloud is not Cloud.LOCAL and minor(target) > minor(running):
+    if current_patch and not settings.wait_for_machines and minor(target) > minor(running):
         return Versions(control_plane=target, workers=current_patch)
     return Versions(control_plane=target, workers=target)
 

@@ -21,7 +21,7 @@ from kube_ha.toolchain.machines.artifacts import MissingArtifactsError
 from kube_ha.toolchain.platforms import host_platform
 from kube_ha.toolchain.tools.install_method import InstallMethodError
 from tests.emulation.providers.aws import debian_images
-from tests.emulation.runs import booted, environment, recovery
+from tests.emulation.runs import booted, environment, plain_pulumi, recovery
 from tests.emulation.runs.engine import Engine
 from tests.emulation.runs.lifecycle import EmulatedLifecycle, Lifecycle
 from tests.emulation.runs.project import REPOSITORY, Project
@@ -51,6 +51,9 @@ def main(arguments: Sequence[str]) -> int:
     run.add_argument("--stack", required=True, help="name of a cloud stack, as in stacks/Pulumi.<stack>.yaml")
     run.add_argument("--boot", action="store_true", help="also boot the machines from their user data (requires root)")
     run.add_argument("--recover", action="store_true", help="with --boot: destroy the stack and recover it instead")
+    run.add_argument(
+        "--plain", choices=plain_pulumi.CASES, help="with --boot: run this case with `pulumi` commands only"
+    )
     run.add_argument("--old-image", action="store_true", help="with --boot: start on an old Debian 12 image")
     run.add_argument("--report", type=Path, help="path of the HTML report (default: build/rehearsal/<stack>.html)")
     commands.add_parser("env", help="print shell exports for previewing any Pulumi program with the mock providers")
@@ -61,7 +64,7 @@ def main(arguments: Sequence[str]) -> int:
     report = options.report or REPOSITORY / "build" / "rehearsal" / f"{options.stack}.html"
     try:
         with tempfile.TemporaryDirectory(prefix="kube-ha-rehearsal-") as folder:
-            project = Project(Path(folder) / "project", options.stack)
+            project = Project(Path(folder) / "project", options.stack, has_machines=options.boot)
             if options.old_image:
                 image = debian_images.image_id(12, host_platform().architecture, debian_images.OLD_DAYS)
                 project.configure({"machines": {"image": image}})
@@ -69,7 +72,7 @@ def main(arguments: Sequence[str]) -> int:
             if options.boot and not sandbox.label():
                 booted.prepare(options.stack, project.settings)
                 return sandbox.run(sys.executable, "-m", "tests.emulation.runs", *arguments)
-            return run_emulation(project, report, boot=options.boot, recover=options.recover)
+            return run_emulation(project, report, boot=options.boot, recover=options.recover, plain=options.plain)
     except PREFLIGHT_ERRORS as error:
         print(f"error: {error}", file=sys.stderr)
         return 2
@@ -82,7 +85,9 @@ def exports() -> str:
     return environments.exports(environment.variables(folder / "home", folder / "state"))
 
 
-def run_emulation(project: Project, file: Path, *, boot: bool = False, recover: bool = False) -> int:
+def run_emulation(
+    project: Project, file: Path, *, boot: bool = False, recover: bool = False, plain: str | None = None
+) -> int:
     """Run and print each step, write the HTML report to `file`, and return the exit status."""
     mode = "with booted machines (takes 10 to 60 minutes)" if boot else "without machines (takes a few minutes)"
     print(f"{project.stack}: end-to-end test on an emulated cloud, {mode} …", file=sys.stderr, flush=True)
@@ -93,10 +98,12 @@ def run_emulation(project: Project, file: Path, *, boot: bool = False, recover: 
             life: EmulatedLifecycle = Lifecycle(Engine(project, cloud.environment), cloud)
             return run_steps(life, life.steps(), file)
         with booted.open_region(project, cloud) as (engine, region):
-            if not recover:
+            if not (recover or plain):
                 return booted.run(engine, region, cloud, file)
             checks = booted.BootedChecks(engine, region, cloud)
             life = EmulatedLifecycle(engine, checks, cloud)
+            if plain:
+                return run_steps(life, plain_pulumi.CASES[plain](plain_pulumi.Operator(engine, region)), file)
             return run_steps(life, recovery.steps(life, checks.cluster), file)
 
 

@@ -20,7 +20,7 @@ PROGRAM: Final = ("__main__.py", "kube_ha", "policy", "requirements.lock", "test
 class Project:
     """A directory with everything that Pulumi reads and writes, so that the repository is not modified."""
 
-    def __init__(self, folder: Path, stack: str) -> None:
+    def __init__(self, folder: Path, stack: str, *, has_machines: bool = False) -> None:
         self.folder, self.stack = folder, stack
         self.program, self.home, self.state = folder / "program", folder / "home", folder / "state"
         source = REPOSITORY / "stacks" / f"Pulumi.{stack}.yaml"
@@ -35,7 +35,8 @@ class Project:
         self.copy_program()
         (folder / "Pulumi.yaml").write_text(yaml.safe_dump(settings))
         self.file = folder / "stacks" / source.name
-        self.configure({})
+        is_ec2 = self.config["kube-ha:cloud"] == "aws" and self.config.get("kube-ha:controlPlane") != "managed"
+        self.configure({"waitForMachines": False} if is_ec2 and not has_machines else {})
         environment.install_mock_providers(self.home, self.program / "tests/emulation/providers")
 
     def copy_program(self) -> None:

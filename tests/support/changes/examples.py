@@ -203,6 +203,7 @@ def self_managed(settings, folder):
             kubelet={"maxPods": 50},
             trustedCertificates=[CA],
             skipChecks=["volume"],
+            waitForMachines=False,
             scheduleOnControlPlane=not is_development,
             networkPlugin="none",
             networkPolicies=False,

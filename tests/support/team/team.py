@@ -89,6 +89,7 @@ class Team:
         with self.laptop("founder") as founder:
             founder.run("python -m venv --without-pip ~/tool && ~/tool/bin/python -m pip install kube-ha")
             founder.run(f"~/tool/bin/kube-ha new {self.stack}")
+            self.change(founder, {"waitForMachines": False})  # No machine boots.
             founder.push()
 
     def resources(self):

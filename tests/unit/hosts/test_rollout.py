@@ -86,12 +86,26 @@ def test_a_host_whose_agent_cannot_start_is_switched_from_the_workstation(hosts)
     assert hosts.asked_to("switch") == ["b"]
 
 
-def test_a_host_whose_application_checks_fail_ends_the_rollout_with_the_cause(hosts):
+def test_a_host_whose_application_checks_fail_ends_the_rollout_with_the_cause(hosts, monkeypatch):
+    monkeypatch.setattr(roll_state, "REPAIR_SECONDS", 0)
     hosts.has_store = True
     stopped = {**RUNNING, "agent": {**READY, "message": roll_state.failure_text("DNS is down")}}
     waiting_host = {**RUNNING, "release": "old", "agent": {**READY, "template": "old"}}
     with pytest.raises(HostError, match="a: the update stopped at this machine, because DNS is down"):
         hosts.run(is_first=False, a=stopped, b=waiting_host, c=waiting_host)
+
+
+def test_a_failure_from_an_earlier_update_does_not_end_the_update_that_repairs_it(hosts, monkeypatch):
+    hosts.has_store, call = True, hosts.call
+
+    def repair_soon(name, method):
+        if hosts.requests.count(("a", "status")) > 3:
+            hosts.statuses["a"] = RUNNING
+        return call(name, method)
+
+    monkeypatch.setattr(hosts, "call", repair_soon)
+    hosts.run(is_first=False, a={**RUNNING, "agent": {**READY, "message": roll_state.failure_text("DNS is down")}})
+    assert hosts.statuses["a"] == RUNNING
 
 
 def test_a_blocked_port_stops_the_rollout_before_any_host_starts(hosts, monkeypatch):

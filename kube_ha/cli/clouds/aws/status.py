@@ -6,8 +6,8 @@ from typing import Any, Final
 from kube_ha.cli.base.stack_state import Resource
 from kube_ha.cli.clouds.aws.session import Aws, explain_errors
 from kube_ha.cli.status.model import Instance, ManagedPart
-from kube_ha.components.aws.policies import MACHINE_TAG, ROLE_TAG
-from kube_ha.node.clouds.aws import tag, version
+from kube_ha.components.aws.policies import MACHINE_TAG, ROLE_TAG, WORKER
+from kube_ha.node.clouds.aws_groups import is_outdated, tag
 from kube_ha.policy.clusters import EKS
 
 GROUP: Final = "aws:autoscaling/group:Group"
@@ -27,20 +27,21 @@ def instances(aws: Aws, resources: Sequence[Resource]) -> Iterator[Instance]:
 
 
 def group_instances(group: Mapping[str, Any]) -> Iterator[Instance]:
-    template = (
-        group.get("LaunchTemplate") or group["MixedInstancesPolicy"]["LaunchTemplate"]["LaunchTemplateSpecification"]
-    )
     for entry in group["Instances"]:
         state, health = entry["LifecycleState"], entry["HealthStatus"]
         is_serving = state == "InService" and health.lower() == "healthy"
+        awaits_agent = state == "Pending:Wait" and tag(group, ROLE_TAG) != WORKER
         yield Instance(
             id=entry["InstanceId"],
             machine=tag(group, MACHINE_TAG) or "",
             role=tag(group, ROLE_TAG) or "",
             zone=entry["AvailabilityZone"],
-            outdated="LaunchTemplate" not in entry or version(entry["LaunchTemplate"]) != version(template),
+            outdated=is_outdated(entry, group),
             problem=""
             if is_serving
+            else f"the agent has not started on instance {entry['InstanceId']}. Auto Scaling replaces the instance"
+            " unless the agent starts in time"
+            if awaits_agent
             else f"Auto Scaling reports that instance {entry['InstanceId']} has the state {state} and the health"
             f" status {health}",
         )

@@ -38,7 +38,11 @@ def summary(node: nodes.Node) -> nodes.Node:
             "creationTimestamp": metadata.get("creationTimestamp"),
         },
         "spec": node.get("spec", {}),
-        "status": {"addresses": status.get("addresses", ()), "conditions": conditions},
+        "status": {
+            "addresses": status.get("addresses", ()),
+            "conditions": conditions,
+            "nodeInfo": {"kubeletVersion": status.get("nodeInfo", {}).get("kubeletVersion", "")},
+        },
     }
 
 

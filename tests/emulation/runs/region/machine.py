@@ -16,6 +16,7 @@ from kube_ha.local.linux import cgroups, netns, volumes
 from kube_ha.local.linux.commands import run
 from kube_ha.local.linux.disks import Disk
 from kube_ha.local.linux.processes import POWER_OFF_SIGNAL, Process, arguments, children, process
+from tests.emulation.runs.region import image_faults
 from tests.emulation.runs.region.listing import Instance, Volume
 from tests.emulation.runs.region.sandbox import cgroup_prefix
 from tests.emulation.runs.region.services import RegionError
@@ -74,7 +75,7 @@ class Machine:
         self.started_at = time.monotonic()
         self.attached: dict[str, Attached] = {}
         files = {"root/.aws/config": AWS_SETTINGS, CA_FILE: ca_certificate, "etc/netplan/90-default.yaml": NETPLAN}
-        self.disk.prepare(image, files)
+        self.disk.prepare(image, {**files, **image_faults.files_of(instance.image)})
         self.disk.containerd.mkdir(exist_ok=True)
         self.boot()
 

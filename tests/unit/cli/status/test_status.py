@@ -22,6 +22,7 @@ PLACES = [{"name": name, "zone": "zone-a"} for name in NAMES]
 def node(name, ready="True", message="", *, control_plane=True):
     return {
         "metadata": {"name": name, "labels": {"node-role.kubernetes.io/control-plane": ""} if control_plane else {}},
+        "spec": {"providerID": f"aws:///zone-a/i-{name}"},
         "status": {
             "nodeInfo": {"kubeletVersion": "v1.37.2"},
             "conditions": [{"type": "Ready", "status": ready, "message": message}],
@@ -188,3 +189,13 @@ def test_a_managed_cluster_is_judged_by_its_cloud(observed):
 )
 def test_the_states_of_each_cloud(part, updating, problem):
     assert (part.updating, part.problem) == (updating, problem)
+
+
+def test_worker_that_has_not_joined_is_named_and_becomes_a_problem_when_an_agent_gives_up_on_it(observed):
+    workers = [Instance(identity, "", "worker", "zone-a") for identity in ("i-worker-1", "i-stuck")]
+    observed.instances = [*observed.instances, *workers]
+    report = assess(observed)
+    assert (report.ready_workers, report.workers, report.updating) == (1, 2, ["i-stuck"])
+    assert messages(report.warnings) == ["workers have no Node: i-stuck"]
+    observed.heartbeats["master-1"] = beat("master-1", warnings={"new-machines": "i-stuck does not work"})
+    assert messages(assess(observed).problems) == ["master-1: i-stuck does not work"]

@@ -102,13 +102,22 @@ def test_groups_use_ec2_health_checks_and_no_instance_refresh(stack: str) -> Non
 def test_termination_hook_of_every_group_outlasts_the_grace_period(stack: str) -> None:
     from kube_ha.node.base.timeouts import grace_period_seconds
 
-    hooks = of(stack, "autoscaling.LifecycleHook").values()
+    hooks = [hook for name, hook in of(stack, "autoscaling.LifecycleHook").items() if not name.endswith("-start")]
     assert len(hooks) == len(of(stack, "autoscaling.Group"))
     for hook in hooks:
         assert hook.inputs["lifecycleTransition"] == "autoscaling:EC2_INSTANCE_TERMINATING"
         assert hook.inputs["defaultResult"] == "CONTINUE"
         assert grace_period_seconds("aws") < hook.inputs["heartbeatTimeout"] <= 180
         assert hook.retain_on_delete, "the hook must still exist while its group is deleted"
+
+
+@pytest.mark.parametrize("stack", NAMES)
+def test_instance_without_an_agent_is_abandoned_in_new_and_in_existing_groups(stack: str) -> None:
+    for name, group in of(stack, "autoscaling.Group").items():
+        (initial,) = group.inputs["initialLifecycleHooks"]
+        assert initial["defaultResult"] == "ABANDON"
+        assert initial.items() <= of(stack, "autoscaling.LifecycleHook")[f"{name}-start"].inputs.items()
+        assert "initialLifecycleHooks" in group.ignore_changes, "the provider would replace an existing group"
 
 
 @pytest.mark.parametrize("stack", NAMES)

@@ -89,9 +89,9 @@ def test_launch_is_abandoned_if_the_node_does_not_become_ready(stack: list[Regis
     assert not hook.retain_on_delete, "workers of an older release never complete it"
 
 
-def test_up_does_not_wait_for_the_capacity_of_an_autoscaled_group(stack: list[Registration]) -> None:
+def test_provider_does_not_wait_for_the_capacity_of_a_group(stack: list[Registration]) -> None:
     assert group(stack, "batch").inputs.get("waitForCapacityTimeout") == "0"
-    assert "waitForCapacityTimeout" not in group(stack, "general").inputs
+    assert group(stack, "general").inputs.get("waitForCapacityTimeout") == "0"
 
 
 def test_joining_worker_raises_no_alarm(stack: list[Registration]) -> None:

@@ -3,20 +3,9 @@
 import pytest
 
 from kube_ha.local.cloud.keeper import POWERING_OFF
-from kube_ha.local.cloud.rolling import next_outdated
+from kube_ha.local.cloud.rolling import never_started, next_outdated
 from kube_ha.local.cloud.view import MachineView
-
-
-def machine(
-    name: str, template: str = "new", *, ready: bool = True, phase: str = "Ready", up: bool = True
-) -> MachineView:
-    role = name.partition("-")[0]
-    return MachineView(
-        network="n", group=role, machine=name, role=role, zone="zone-a", address="10.77.1.9", incarnation=1,
-        instance="i", init_pid=1, up_since=1.0 if up else None, started=True, ready=ready, phase=phase, message="",
-        template=template, desired_template="new", rolling=role == "worker", cuts=(),
-    )  # fmt: skip
-
+from tests.support.provider.views import machine
 
 OLD = machine("worker-2", "old")
 
@@ -44,3 +33,14 @@ def test_next_outdated_selects_a_worker_only_when_safe(machines: list[MachineVie
 
 def test_worker_added_by_the_user_is_not_replaced() -> None:
     assert next_outdated([OLD.model_copy(update={"rolling": False})]) is None
+
+
+def test_machine_that_never_reports_is_replaced_and_sooner_after_a_revert() -> None:
+    silent = {"ready": False, "phase": "running"}
+    masters = [machine("master-1", **silent), machine("master-2", "old", **silent), machine("master-3", ready=False)]
+    worker = machine("worker-1", **silent)
+    assert never_started([*masters, worker], 200) == ["master-2"]
+    assert never_started([*masters, worker], 700) == ["master-1", "master-2"]
+    assert never_started([machine("master-1"), worker, machine("worker-2", **silent, cuts=("drop",))], 700) == [
+        "worker-1"
+    ]

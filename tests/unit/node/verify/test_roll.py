@@ -30,7 +30,7 @@ class Cluster:
         for member in MEMBERS:
             self.boot(member.name, "old")
 
-    def run_checks(self, context, node, skipped, patience):
+    def run_checks(self, context, node, skipped, patience, excluded=()):
         self.runs.append(node)
         checks = [check for check in (Check.PODS, Check.DNS, Check.VOLUME) if check not in skipped]
         return [failed(c, node, "no") if c in self.broken else Result(c, node, Outcome.PASSED) for c in checks]

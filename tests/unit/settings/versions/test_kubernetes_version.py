@@ -40,7 +40,9 @@ def test_unsupported_running_version_falls_back_to_the_newest() -> None:
     assert versions.keep_running_version(load(stack()), {"kubernetesVersion": "1.30.1"}).kubernetes_version == NEWEST
 
 
-@pytest.mark.parametrize("overrides", [{}, {"workers": WORKERS}, AWS, {**AWS, "workers": WORKERS}])
+@pytest.mark.parametrize(
+    "overrides", [{}, {"workers": WORKERS}, AWS, {**AWS, "workers": WORKERS, "waitForMachines": False}]
+)
 @pytest.mark.parametrize(("start", "wanted"), [(OLDER, NEWEST), (NEWEST, OLDER)])
 def test_no_kubelet_is_ever_newer_than_an_api_server(start: str, wanted: str, overrides: dict[str, Any]) -> None:
     deployed = successive_updates(wanted, {"kubernetesVersion": start}, **overrides)
@@ -50,6 +52,13 @@ def test_no_kubelet_is_ever_newer_than_an_api_server(start: str, wanted: str, ov
     for before, now in zip([Versions(start, start), *deployed], deployed, strict=False):
         both = before.control_plane != now.control_plane and before.workers != now.workers
         assert not (both and "workers" in overrides) or ("region" not in overrides and wanted == NEWEST)
+
+
+@pytest.mark.parametrize(("start", "wanted"), [(OLDER, NEWEST), (NEWEST, OLDER)])
+def test_update_that_waits_on_aws_declares_both_halves_and_orders_them_itself(start: str, wanted: str) -> None:
+    assert successive_updates(wanted, {"kubernetesVersion": start}, **AWS, workers=WORKERS) == [
+        Versions(wanted, wanted)
+    ]
 
 
 def test_first_update_deploys_one_version_everywhere() -> None:

@@ -10,7 +10,7 @@ from moto.ssm.models import SimpleSystemManagerBackend
 
 from kube_ha.components.aws.images import OWNER
 from tests.emulation.providers.aws.corrections.patching import replace_method
-from tests.emulation.providers.aws.debian_images import NEWEST_DAYS, OLD_DAYS, SUITES, image_id
+from tests.emulation.providers.aws.debian_images import NEWEST_DAYS, OLD_DAYS, SUITES, Fault, image_id
 
 ARCHITECTURES = {"amd64": "x86_64", "arm64": "arm64"}
 
@@ -21,7 +21,7 @@ original_get_parameter = SimpleSystemManagerBackend.get_parameter
 @replace_method(AmiBackend)
 def _load_amis(self: Any) -> None:
     original_load_amis(self)
-    for release, architecture, days in product(SUITES, ARCHITECTURES, (NEWEST_DAYS, OLD_DAYS)):
+    for release, architecture, days in product(SUITES, ARCHITECTURES, (NEWEST_DAYS, OLD_DAYS, *Fault)):
         created, identity = utcnow() - timedelta(days=days), image_id(release, architecture, days)
         self.amis[identity] = Ami(
             self,
