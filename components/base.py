@@ -206,6 +206,12 @@ class ControlPlane(pulumi.ComponentResource):
         """
         return {}
 
+    def before_update(self, operation: Callable[["Cluster"], None]) -> None:
+        """Run an operation now, unless this is a preview. Call this before creating the resources that need it."""
+        if self.args.running_cluster and downloads.is_real_update():
+            with downloads.show_progress():
+                operation(self.args.running_cluster())
+
     def steps_inputs(self) -> tuple[pulumi.Output[str], pulumi.Output[str]]:
         """Return a value that identifies the cluster, and a kubeconfig that resolves when `steps` may start."""
         return self.endpoint, self.kubeconfig

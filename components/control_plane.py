@@ -68,7 +68,6 @@ class Component(pulumi.ComponentResource):
             {f"{NAMESPACE}:{key}": config_text(value) for key, value in inputs.settings.items()},
             Path(pulumi.get_root_directory() or ".") / f"Pulumi.{pulumi.get_stack()}.yaml",
             pulumi.ResourceOptions(parent=self),
-            guard=lambda target: creation.guard_upgrade(target, name),
             inputs=inputs,
             state=state,
             has_transforms=bool(opts.transforms),

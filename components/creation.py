@@ -16,11 +16,11 @@ from kube_ha.components.deployed import Deployed
 from kube_ha.components.inputs import NetworkSource, Resolved, without_secrets
 from kube_ha.components.rotation import guard_rotation
 from kube_ha.components.steps import Steps, StepsArgs
-from kube_ha.control_plane import downloads, resolution
+from kube_ha.control_plane import downloads, own_providers, resolution
 from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.operations import steps
+from kube_ha.operations.stack import final_steps
 from kube_ha.places import adapt_commands
-from kube_ha.platforms import operations
 from kube_ha.platforms.registry import PLATFORMS, Management
 from kube_ha.settings import pod_security
 from kube_ha.settings.rules import stack_name
@@ -33,14 +33,14 @@ if TYPE_CHECKING:
     from kube_ha.operations.cluster import Cluster
 
 
-def guard_upgrade(target: str, component: str = "") -> None:
-    """Check the cluster's health and take a snapshot before a Kubernetes version change, as `kube-ha upgrade` does.
+def prepare_upgrade(cluster: Callable[[], "Cluster"], target: str) -> None:
+    """Check the cluster and take a snapshot before a version change. Raise RunError if either fails."""
+    if base.is_turned_off(kubernetes_version.CHECKS) or downloads.is_mocked():
+        return
+    from kube_ha.operations.upgrades import guard  # noqa: PLC0415 - rarely needed
 
-    Raises:
-        RunError: The check or the snapshot failed.
-    """
-    if not base.is_turned_off(kubernetes_version.CHECKS):
-        operations.guard_upgrade(target, component)
+    with running_cluster.reported(cluster().name):
+        guard.prepare(cluster(), target, running_cluster.report, preview=pulumi.runtime.is_dry_run())
 
 
 def verified_versions(resolved: resolution.Resolution, saved: Mapping[str, Any]) -> StackVersions | None:
@@ -60,7 +60,7 @@ def warn_about_old_packages(settings: Settings) -> None:
         pulumi.warn(adapt_commands(warning))
 
 
-def preview_pod_security(settings: Settings, saved: Mapping[str, Any], component: str) -> None:
+def preview_pod_security(settings: Settings, saved: Mapping[str, Any], cluster: Callable[[], "Cluster"]) -> None:
     """In a preview, list the workloads that a stricter Pod Security level would refuse."""
     is_preview = pulumi.runtime.is_dry_run() and not downloads.is_mocked()
     if (
@@ -68,7 +68,10 @@ def preview_pod_security(settings: Settings, saved: Mapping[str, Any], component
         and (default := settings.pod_security.enforced)
         and pod_security.is_stricter(settings.pod_security, saved)
     ):
-        operations.preview_pod_security(default, component)
+        from kube_ha.operations.checks.pod_security import preview  # noqa: PLC0415 - rarely needed
+
+        with running_cluster.reported(cluster().name):
+            preview(cluster(), default, running_cluster.report)
 
 
 def run_steps(
@@ -76,16 +79,18 @@ def run_steps(
 ) -> None:
     cluster_id, kubeconfig = component.steps_inputs()
     args = StepsArgs(
-        steps=component.steps,
+        steps=[*component.steps, final_steps.application_checks(component.args.saved)],
         recorded=component.args.deployed.outputs(steps.TYPE, component.name),
         cluster=cluster,
         cluster_id=cluster_id,
         kubeconfig=kubeconfig,
         resources=resources,
+        versions=steps.versions_of(component.declared),
     )
     prepared = Steps(component.name, args, component.child).prepared
-    # A stack file has no workloads, and its kubeconfig must be exported even if a step fails.
-    if component.args.parent and any(step.before_workloads for step in component.steps):
+    # A stack file has no workloads, and its kubeconfig must be exported even if a step fails. In a preview, a known
+    # kubeconfig must stay known.
+    if component.args.parent and downloads.is_real_update() and any(step.before_workloads for step in component.steps):
         component.kubeconfig = pulumi.Output.all(component.kubeconfig, prepared).apply(lambda values: str(values[0]))
 
 
@@ -104,7 +109,7 @@ def control_plane(
 
     Args:
         file: The stack file, which specifies how Pulumi encrypts secrets.
-        guard: Function that checks a Kubernetes version change. It runs before the control plane is registered.
+        guard: Function that replaces the checks and the snapshot before a version change.
         inputs: The arguments of the kube-ha component, if a user's program created one. That component is then the
             parent in `opts`.
         state: The stack's resources, if they were already read.
@@ -123,6 +128,7 @@ def control_plane(
             if lines := "\n".join(secret_errors):
                 raise SettingsError(lines)
         downloads.refuse_mock_providers(settings)
+        own_providers.require_provider(settings)
         state = saved_settings.read_state(saved_settings.current_stack()) if state is None else state
         saved = saved_settings.load(name, state)
         target = kubernetes_version.requested_change(settings, saved)
@@ -133,11 +139,11 @@ def control_plane(
         raise pulumi.RunError(adapt_commands(f"stack {name}:\n{error}")) from None
     versions = verified_versions(resolved, saved)
     cluster = cache(partial(running_cluster.from_state, name, resolved.settings, state, saved, opts))
-    if guard and target:
-        guard(target)
+    if target:
+        (guard or partial(prepare_upgrade, cluster))(target)
     warn_about_old_packages(resolved.settings)
     after_rotation = guard_rotation(name, resolved.settings, saved, cluster)
-    preview_pod_security(settings, saved, name if inputs else "")
+    preview_pod_security(settings, saved, cluster)
 
     settings, to_save = resolved.settings, dict(resolved.to_save)
     platform = PLATFORMS[settings.cloud, settings.control_plane]

@@ -2,13 +2,19 @@
 
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from typing import Final
 
 import pulumi
 
 from kube_ha.components.base import ControlPlane, report_settings_errors
+from kube_ha.operations.stack import final_steps
 from kube_ha.places import adapt_commands
 from kube_ha.settings.stack import SettingsError
 from kube_ha.settings.versions import managed_version
+from kube_ha.settings.versions.kubernetes_version import VERSION
+
+POOLS_VERSION: Final = "nodePoolsVersion"
+"""Key under which the saved settings hold the version of the last upgrade that the user asked for."""
 
 
 def report_problems(problems: Iterable[str], *, is_running: bool) -> None:
@@ -39,3 +45,14 @@ def version_to_request(control_plane: ControlPlane, in_state: str | None, look_u
     if version != configured:
         pulumi.warn(adapt_commands(managed_version.describe_overtaken(configured, version)), control_plane)
     return version
+
+
+def upgrade_pools_afterwards(control_plane: ControlPlane) -> None:
+    """Add the step that upgrades the node pools after a change of `kubernetesVersion`.
+
+    Without such a change, pools that lag behind are left to the cloud's maintenance window.
+    """
+    saved, version = control_plane.args.saved, control_plane.settings.managed_version
+    if version and (saved.get(VERSION, version) != version or saved.get(POOLS_VERSION) == version):
+        control_plane.to_save[POOLS_VERSION] = version
+        control_plane.steps.append(final_steps.node_pools(version))

@@ -13,6 +13,7 @@ from kube_ha.components import providers
 from kube_ha.components.deployed import Deployed
 from kube_ha.control_plane import downloads
 from kube_ha.node.base.cloud import CloudError
+from kube_ha.node.base.messages import printable
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.base.stack_state import CONTROL_PLANES, STACK, Resource
 from kube_ha.places import adapt_commands
@@ -21,7 +22,9 @@ from kube_ha.settings.stack import Settings
 from kube_ha.settings.state import rotation_steps
 from kube_ha.settings.text.config_text import config_text
 from kube_ha.settings.versions.kubernetes_version import VERSION
+from kube_ha.toolchain import progress
 from kube_ha.toolchain.tools import plugins
+from kube_ha.toolchain.tools.install_method import InstallMethodError
 
 if TYPE_CHECKING:
     from kube_ha.operations.cluster import Cluster
@@ -92,7 +95,7 @@ def rebuild_declaration(settings: Settings, outputs: Mapping[str, Any], saved: M
     return {
         "cloud": str(settings.cloud),
         "controlPlane": str(settings.control_plane),
-        VERSION: saved.get(VERSION, ""),
+        VERSION: saved.get(VERSION, settings.kubernetes_version),
         **{role: [{"name": machine} for machine in outputs.get(role, ())] for role in ("masters", "members")},
         **json.loads(saved.get(rotation_steps.SAVED, "{}")),
     }
@@ -116,11 +119,23 @@ def reveal(value: Any) -> Any:
     return [reveal(item) for item in value] if isinstance(value, list) else value
 
 
+def report(message: str) -> None:
+    """Show a result, which may quote the cluster. Unlike progress, it stays in Pulumi's output."""
+    pulumi.info(printable(adapt_commands(message)))
+
+
 @contextmanager
 def reported(name: str) -> Iterator[None]:
     """Show an operation's progress in Pulumi's output, and raise its errors as a RunError that names the cluster."""
+
+    def show(message: str) -> None:
+        pulumi.log.info(printable(message), ephemeral=True)
+
+    def warn(message: str) -> None:
+        pulumi.warn(printable(adapt_commands(message)))
+
     try:
-        with downloads.show_progress():
+        with progress.redirect_to(show, warn):
             yield
-    except (RefusedError, CloudError) as error:
-        raise pulumi.RunError(adapt_commands(f"stack {name}:\n{error}")) from None
+    except (RefusedError, CloudError, InstallMethodError) as error:
+        raise pulumi.RunError(printable(adapt_commands(f"stack {name}:\n{error}"))) from None

@@ -9,7 +9,7 @@ import pulumi
 from pulumi.runtime.invoke import invoke_async
 
 from kube_ha.components.inputs import unknown
-from kube_ha.components.running_cluster import reported, reveal
+from kube_ha.components.running_cluster import report, reported, reveal
 from kube_ha.control_plane import downloads
 from kube_ha.operations import steps
 from kube_ha.operations.base.stack_state import Resource
@@ -30,6 +30,7 @@ class StepsArgs:
     kubeconfig: pulumi.Output[str]
     """The Output must get its value only after the machines run what was declared."""
     resources: Sequence[pulumi.Resource]
+    versions: Mapping[str, str]
 
 
 class Steps(pulumi.ComponentResource):
@@ -47,7 +48,8 @@ class Steps(pulumi.ComponentResource):
             self.prepared = self._then_run(planned, [step for step in args.steps if step.before_workloads])
             finished = self._then_run(self.prepared, [step for step in args.steps if not step.before_workloads])
         record = pulumi.Output.unsecret(finished.apply(self._record))
-        self.register_outputs({"cluster": args.cluster_id, "steps": record})
+        versions = pulumi.Output.unsecret(args.kubeconfig.apply(lambda _: args.versions))
+        self.register_outputs({"cluster": args.cluster_id, "steps": record, "versions": versions})
 
     def _plan(self, cluster_id: str) -> dict[str, str]:
         recorded = reveal(self._args.recorded)
@@ -70,7 +72,7 @@ class Steps(pulumi.ComponentResource):
                 return statuses
             with reported(self._name):
                 return statuses | {
-                    step.name: str(await asyncio.to_thread(steps.attempt, step, cluster)) for step in due
+                    step.name: str(await asyncio.to_thread(steps.attempt, step, cluster, report)) for step in due
                 }
 
         return before.apply(run)

@@ -9,11 +9,12 @@ import pulumi
 from pulumi.runtime import config as stack_configuration
 
 from kube_ha.components import base
-from kube_ha.components.creation import control_plane, guard_upgrade
+from kube_ha.components.creation import control_plane
 from kube_ha.control_plane.balancers import citrix, f5
 from kube_ha.control_plane.balancers.front import Front
 from kube_ha.node.base.machine import Peer
 from kube_ha.settings.stack import Settings
+from kube_ha.toolchain.interruption import exit_promptly_on_interrupt
 
 ERROR_SHOWN: Final = 32
 """Exit status that tells Pulumi's language host not to add a line about an unhandled error."""
@@ -24,13 +25,14 @@ def run() -> None:
 
     If the settings are invalid, log the reason and exit.
     """
+    exit_promptly_on_interrupt()
     # The program runs for seconds and leaves only a few MiB of garbage. Scanning the objects of a cloud SDK for that
     # garbage would take up to a second.
     gc.disable()
     stack = pulumi.get_stack()
     file = Path(pulumi.get_root_directory()) / "stacks" / f"Pulumi.{stack}.yaml"
     try:
-        component = control_plane(stack, stack_configuration.CONFIG.get(), file, guard=guard_upgrade)
+        component = control_plane(stack, stack_configuration.CONFIG.get(), file)
     except pulumi.RunError as error:
         pulumi.log.error(str(error))
         sys.exit(ERROR_SHOWN)

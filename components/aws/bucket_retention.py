@@ -1,10 +1,12 @@
 """How long a stack's bucket keeps deleted data, and how much it holds as a result. Makes no API calls."""
 
-import re
 from datetime import timedelta
 from typing import Final
 
+from kube_ha.control_plane.boot_files import is_boot_file
 from kube_ha.settings.plans.scenarios import SnapshotPlan
+
+__all__ = ["is_boot_file"]
 
 AUDIT: Final = "audit"
 BUSY_FOLDERS: Final = ("snapshots", AUDIT, "status", "machines", "settings", "clocks", "brought")
@@ -14,16 +16,7 @@ BUSY_DAYS: Final = 3
 CHANGES_DAYS: Final = 2
 """Days for which S3 keeps a deleted file of the change log. Their delete markers slow down listings."""
 
-BOOT_FILE: Final = re.compile(r"agent/[0-9a-f]{64}\.tar|artifacts/[0-9a-f]{64}/[^/]+")
-BOOT_FILE_DAYS: Final = 30
-"""Days for which a file that machines download is kept after the stack has stopped using it."""
-
 DAY: Final = timedelta(days=1)
-
-
-def is_boot_file(key: str) -> bool:
-    """Return whether an object is a file that machines download at boot, named by its checksum."""
-    return BOOT_FILE.fullmatch(key) is not None
 
 
 def default_days(plan: SnapshotPlan) -> int:

@@ -2,7 +2,9 @@
 
 from typing import Final
 
-CLUSTER_LABEL: Final = "kube-ha-cluster"
+from kube_ha.platforms import gcp
+
+CLUSTER_LABEL: Final = gcp.CLUSTER_LABEL
 
 
 def network_description(stack: str) -> str:

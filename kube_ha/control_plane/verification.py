@@ -12,7 +12,7 @@ from kube_ha.settings.stack import Settings
 VARIABLE: Final = "KUBE_HA_VERIFY"
 """Environment variable. With the value `no`, the first `pulumi up` does not end with the checks."""
 CHECKED: Final = "applicationChecks"
-"""Key in the saved settings. They are saved only after the checks, so the update after a failure runs them again."""
+"""Key in the saved settings. kube-ha 0.4.0 wrote `passed` or `not run` there."""
 
 IMAGES: Final = {
     Cloud.AWS: "public.ecr.aws/docker/library/python:3.13-alpine",

@@ -12,6 +12,8 @@ if TYPE_CHECKING:
     from kube_ha.cli.clouds.cloud_commands import CloudCommands
     from kube_ha.components.base import ControlPlane
 
+CLUSTER_LABEL: Final = "kube-ha-cluster"
+
 
 def managed() -> type[ControlPlane]:
     from kube_ha.components.gcp.managed.control_plane import ControlPlane

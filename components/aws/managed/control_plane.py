@@ -24,6 +24,8 @@ from kube_ha.components.aws.roles import with_permissions_boundary
 from kube_ha.components.base import ControlPlaneArgs, report_settings_errors
 from kube_ha.control_plane import kubeconfig
 from kube_ha.control_plane.node_pools import node_pools
+from kube_ha.operations.clouds.aws import obstacles
+from kube_ha.operations.stack import final_steps
 from kube_ha.settings.plans.managed import MANAGED_PLANS
 
 PRACTICE_OUTCOME_ALARM: Final = "unschedulable"
@@ -51,6 +53,9 @@ class ControlPlane(ControlPlaneOnAws):
         self.plane = MANAGED_PLANS[self.settings.cloud][self.topology.scenario]
         self.availability = AVAILABILITY_SETTINGS[self.topology.scenario]
         self.machine_type, self.worker_types = self.validate_and_select_types()
+        if not self.running:
+            has_metrics = self.availability.container_insights
+            self.before_update(partial(obstacles.remove_old_logs, account=self.account, has_metrics=has_metrics))
 
         self.create_network()
         self.create_cluster()
@@ -223,6 +228,8 @@ class ControlPlane(ControlPlaneOnAws):
             ),
             opts=self.child,
         )
+        if add_ons.enabled(["aws-ebs-csi-driver"]):
+            self.steps.append(final_steps.storage_class())
         self.before_workers = [*prerequisites, *self.nodes.policy_attachments]
         self.ready = [self.nodes.resource, *add_ons.create_after_nodes(self.nodes.resource)]
 

@@ -37,6 +37,8 @@ from kube_ha.node.base.machine import Role
 from kube_ha.node.base.timeouts import API_PORT
 from kube_ha.node.kubernetes.kubelet import Host
 from kube_ha.node.workers import worker
+from kube_ha.operations.clouds.aws import obstacles
+from kube_ha.operations.stack import final_steps
 from kube_ha.settings.self_managed import NetworkPlugin
 from kube_ha.settings.state import immutable
 from kube_ha.settings.workers import WorkerGroup as WorkerSettings
@@ -55,6 +57,9 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         self.member_addresses = self.member_ip_addresses()
         with self.versions.selected():
             self.provide_files()
+
+        self.before_update(obstacles.unlock_removed_balancers)
+        self.steps.append(final_steps.unused_files())
 
         self.create_pki()
         self.create_storage()

@@ -35,12 +35,15 @@ from kube_ha.components.base import ControlPlaneArgs, check_account, provider_op
 from kube_ha.components.deployed import Outputs
 from kube_ha.components.inputs import NetworkSource
 from kube_ha.control_plane.node_pools import node_pools as worker_pools
+from kube_ha.operations.stack import final_steps
 from kube_ha.platforms.registry import Cloud
 from kube_ha.settings import provider as provider_settings
 from kube_ha.settings.plans.managed import MANAGED_PLANS
 
 OBJECT_ID: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}")
 NO_BACKUPS: Final = "none"
+BLOCKS_IDENTITIES: Final = "blocksNodeIdentities"
+"""Key in the saved settings of a cluster that was created by kube-ha 0.5.0 or later."""
 
 
 class ControlPlane(control_plane.ControlPlane):
@@ -103,6 +106,10 @@ class ControlPlane(control_plane.ControlPlane):
         self.kubeconfig = self.user_kubeconfig()
         self.issuer = self.cluster.issuer
         drain_removed_pools(self.cluster, self.kubeconfig, args.deployed)
+        if is_expected := not (args.saved and self.running) or BLOCKS_IDENTITIES in args.saved:
+            self.to_save[BLOCKS_IDENTITIES] = True
+        self.steps.append(final_steps.node_identities(is_expected=is_expected))
+        managed.upgrade_pools_afterwards(self)
         self.complete()
 
     def attachments(self) -> Mapping[str, Any]:

@@ -9,7 +9,8 @@ from kube_ha.components.azure.managed.cluster import Cluster
 from kube_ha.components.base import is_turned_off
 from kube_ha.components.deployed import Deployed
 from kube_ha.control_plane import downloads
-from kube_ha.platforms import operations
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.toolchain.tools.install_method import InstallMethodError
 
 
 def drain_removed_pools(cluster: Cluster, kubeconfig: pulumi.Output[str], deployed: Deployed) -> None:
@@ -28,8 +29,10 @@ def drain_removed_pools(cluster: Cluster, kubeconfig: pulumi.Output[str], deploy
 
 
 def drain(cluster: Cluster, cluster_id: str, kubeconfig: str, pools: Sequence[str]) -> None:
+    from kube_ha.operations.clouds.azure.drain import drain_all  # noqa: PLC0415 - rarely needed
+
     pulumi.info(f"draining the node pools {', '.join(pools)} before they are deleted", cluster)
     try:
-        operations.drain_aks_pools(cluster_id, kubeconfig, pools)
-    except operations.UnavailableError as error:
+        drain_all(cluster_id, kubeconfig, pools)
+    except (RefusedError, InstallMethodError) as error:
         pulumi.warn(f"could not drain the node pools {', '.join(pools)}. They are deleted anyway: {error}", cluster)

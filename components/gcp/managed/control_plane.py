@@ -9,7 +9,7 @@ import pulumi
 import pulumi_gcp as gcp
 
 from kube_ha.components import base as control_plane
-from kube_ha.components import managed, providers
+from kube_ha.components import failed_operations, managed, providers
 from kube_ha.components.base import ControlPlaneArgs, check_account, provider_options, report_settings_errors
 from kube_ha.components.gcp import existing_network
 from kube_ha.components.gcp.existing_network import ExistingNetwork
@@ -25,6 +25,7 @@ from kube_ha.components.gcp.managed.pools import pools
 from kube_ha.components.gcp.network import Network, NetworkArgs
 from kube_ha.components.gcp.ownership import CLUSTER_LABEL
 from kube_ha.components.gcp.services import Services, ServicesArgs
+from kube_ha.operations.stack import final_steps
 from kube_ha.platforms.registry import Cloud
 from kube_ha.settings import provider as provider_settings
 from kube_ha.settings.plans.managed import MANAGED_PLANS
@@ -70,6 +71,7 @@ class ControlPlane(control_plane.ControlPlane):
             extra_options = pulumi.ResourceOptions(
                 transformations=[providers.default_tags(self.labels, "labels", takes_labels)]
             )
+        extra_options = extra_options.merge(failed_operations.require_refresh(f"gcp-{name}", args.deployed))
         super().__init__(name, args, pulumi.ResourceOptions.merge(opts, extra_options))
         self.availability = AVAILABILITY_SETTINGS[self.settings.scenario]
         self.is_development = self.settings.scenario is Scenario.DEVELOPMENT
@@ -105,6 +107,9 @@ class ControlPlane(control_plane.ControlPlane):
         self.kubeconfig = pulumi.Output.secret(rendered)
         self.backups = pulumi.Output.all(*plans.plans.values()).apply(", ".join)
         self.issuer = self.cluster.issuer
+        if not self.is_development:
+            self.steps.append(final_steps.storage_class())
+        managed.upgrade_pools_afterwards(self)
         self.complete()
 
     def attachments(self) -> Mapping[str, Any]:

@@ -10,7 +10,6 @@ from kube_ha.cli.acceptance.engine import RecordingEngine
 from kube_ha.cli.acceptance.lifecycle import Checks
 from kube_ha.cli.acceptance.steps import CheckError, Step, check_step
 from kube_ha.cli.checks import verify
-from kube_ha.cli.stack import add_ons
 from kube_ha.control_plane.verification import target_for
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.settings.stack import Settings
@@ -39,9 +38,6 @@ class ClusterChecks(Checks):
     def after_create(self) -> Iterator[Step]:
         started = time.monotonic()
         observed = self.cluster.wait_until_settled("the new cluster is healthy")
-        # As `kube-ha up` does.
-        if add_ons.create_default_storage_class(self.engine, self.cluster.kubectl):
-            raise CheckError("the default StorageClass could not be created")
         yield check_step("nodes", started, f"the cluster is healthy, and all {len(observed.nodes)} Nodes are Ready")
         yield self.verify()
 

@@ -19,22 +19,25 @@ from kube_ha.cli.backup import restore_plan as plan
 from kube_ha.cli.backup.live_revisions import await_recorded_changes, newest_revision, read_machine_records, revision_at  # noqa: F401 - a released name
 from kube_ha.cli.backup.point_in_time import install_etcd, replay_changes
 from kube_ha.cli.backup.restore_source import Source, source_from_file, source_from_store
-from kube_ha.cli.backup.snapshots import notify_machines
 from kube_ha.cli.base.confirmation import confirm
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.object_store import ClusterStorage, open_storage
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import control_plane_inputs, saved_settings
+from kube_ha.cli.base.object_store import open_storage
 from kube_ha.cli.checks import verify
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.node.backup.change_store import ChangeStore
 from kube_ha.node.backup.restore import Progress, masters
-from kube_ha.node.base import common_objects
 from kube_ha.node.base.cloud import ConflictError, NotFoundError
 from kube_ha.node.etcd.record import Keys, Record, RestoreOrder
+from kube_ha.operations.backup.requests import notify_machines
+from kube_ha.operations.backup.restore_orders import read_last_order, read_progress
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import control_plane_inputs, saved_settings
 from kube_ha.settings.versions.kubernetes_version import VERSION
 from kube_ha.toolchain.progress import console, print_error, print_info, step
 from kube_ha.toolchain.tools.install_method import InstallMethodError
+
+__all__ = ["read_last_order", "read_progress"]
 
 POLL_SECONDS: Final = 0.5
 QUIET_SECONDS: Final = 20.0
@@ -276,15 +279,3 @@ def read_record(storage: ClusterStorage) -> Record:
             " needs the list of etcd members, and that list is written to the bucket only when etcd first"
             " starts. Check the machines with `kube-ha status`"
         ) from None
-
-
-def read_last_order(storage: ClusterStorage) -> tuple[RestoreOrder | None, str | None]:
-    try:
-        content, etag = storage.store.get(Keys(storage.uid).restore)
-    except NotFoundError:
-        return None, None
-    return RestoreOrder.model_validate_json(content), etag
-
-
-def read_progress(storage: ClusterStorage, order: RestoreOrder) -> Progress:
-    return common_objects.read_progress(storage.store, storage.uid, order)

@@ -5,12 +5,14 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Final
 
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.node.backup.restore import Progress
 from kube_ha.node.backup.snapshots import Metadata, Snapshot
 from kube_ha.node.etcd.downgrade import minor
 from kube_ha.node.etcd.record import REVISIONS, Record, RestoreOrder
+from kube_ha.operations.backup.restore_orders import require_no_active_restore
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.releases import RELEASES
+
+__all__ = ["require_no_active_restore"]
 
 MAX_CLOCK_SKEW_SECONDS: Final = 60.0
 """How far a snapshot's timestamp may be ahead of the workstation's clock.
@@ -169,18 +171,6 @@ def lost_revisions(revision: int, newest: int, previous_order: RestoreOrder | No
     # The snapshot is older than the last restore, so count the writes on both sides of that restore's bump.
     began_with = previous_order.begins_at - previous_order.bump
     return newest - previous_order.begins_at + max(began_with - revision, 0) % REVISIONS
-
-
-def require_no_active_restore(progress: Progress | None, now: float) -> None:
-    # An order that no majority can perform is inactive as soon as a member reports that. It has stopped nothing.
-    if progress is None or progress.finished or progress.is_impossible or progress.order.withdrawn:
-        return
-    order = progress.order
-    raise RefusedError(
-        f"a restore of {order.snapshot} started {max(now - order.time, 0):.0f} s ago and is still in"
-        f" progress: {progress.stage()}. Wait for it to finish. To start a new restore in its place, run"
-        " `kube-ha restore` with --supersede"
-    )
 
 
 def revision_bump(revision: int, order: RestoreOrder | None) -> int:

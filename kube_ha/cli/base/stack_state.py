@@ -2,7 +2,6 @@
 
 from kube_ha.operations.base.stack_state import (
     CONTROL_PLANES,
-    DATA_TYPES,
     LOCAL_GROUP,
     LOCAL_PACKAGES,
     STACK,
@@ -23,7 +22,6 @@ from kube_ha.operations.base.stack_state import (
 
 __all__ = [
     "CONTROL_PLANES",
-    "DATA_TYPES",
     "LOCAL_GROUP",
     "LOCAL_PACKAGES",
     "STACK",

@@ -3,75 +3,31 @@
 import json
 import signal
 import sys
-import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, replace
 from typing import Final
 
 from kube_ha.cli.access.api_access import admin_kubectl
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.status.assess import shorten
 from kube_ha.control_plane.verification import target_for
 from kube_ha.node.base.waiting import wait_until_empty
 from kube_ha.node.kubernetes.api import nodes
-from kube_ha.node.verify.results import Check, Outcome, Result
-from kube_ha.node.verify.run import ApiError, Verification
+from kube_ha.node.verify.results import Check, Outcome
 from kube_ha.node.verify.target import Target
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError, UnreachableError
+from kube_ha.operations.checks.applications import Report, conclusion, describe_left_behind, failure_lines, run_checks
 from kube_ha.toolchain.progress import print_info, print_text, step, update_progress, warn
+
+__all__ = ["conclusion", "failure_lines", "run_checks"]
 
 HEARTBEAT_SECONDS: Final = 30.0
 """Time in which every running kubelet renews its Lease, also after it has had to reconnect."""
-
-
-class UnreachableError(RefusedError):
-    """This workstation has no way to the cluster's API."""
-
-
-@dataclass(frozen=True)
-class Report:
-    """The outcome of a run. The field names are the keys of `--json`."""
-
-    passed: bool
-    seconds: float
-    nodes: int
-    tested_nodes: Sequence[str]
-    results: Sequence[Result]
-    left_behind: Sequence[str]
-
-
-def run_checks(kubectl: Kubectl, target: Target, progress: Callable[[str], None], *, waits: bool = True) -> Report:
-    """Run the checks. If `waits` is set, also wait until their objects are gone. Raises `RefusedError`."""
-
-    def run(*arguments: str, stdin: str | None = None) -> str:
-        try:
-            return kubectl.run(*arguments, typed=stdin)
-        except RefusedError as error:
-            raise ApiError(str(error)) from None
-
-    started, verification = time.monotonic(), Verification(run, target, progress)
-    try:
-        results = verification.run()
-    except ApiError as error:
-        raise RefusedError(f"cannot test the cluster: {error}. Check `kube-ha status`") from None
-    except KeyboardInterrupt:
-        if waits and (left := verification.await_deletion()):
-            warn(describe_left_behind(left))
-        raise
-    seconds = round(time.monotonic() - started, 1)
-    left = verification.await_deletion() if waits else []
-    tested = [r.node for r in results if r.check is Check.PODS and r.outcome is not Outcome.NOT_APPLICABLE]
-    passed = all(result.outcome is not Outcome.FAILED for result in results)
-    return Report(passed, seconds, verification.node_count, tested, results, left)
-
-
-def describe_left_behind(names: Sequence[str]) -> str:
-    return f"the test's objects are not deleted yet. Check them with `kubectl describe {' '.join(names)}`"
 
 
 def summary_lines(report: Report) -> Iterator[str]:
@@ -94,20 +50,6 @@ def summary_lines(report: Report) -> Iterator[str]:
         for result in report.results:
             if result.check is Check.PODS and result.outcome is Outcome.NOT_APPLICABLE and result.node:
                 yield f"note: {result.node} was not tested: {result.detail}"
-
-
-def failure_lines(results: Sequence[Result]) -> Iterator[str]:
-    for result in results:
-        if result.outcome is Outcome.FAILED:
-            yield f"problem: {result.describe()}"
-            yield f"  next: {result.next_step}"
-
-
-def conclusion(report: Report) -> str:
-    scope = f"on {len(report.tested_nodes)} of {report.nodes} nodes, in {report.seconds:.0f} s"
-    if not report.passed:
-        return f"applications do not work: tested {scope}"
-    return f"applications work: tested {scope}" if report.tested_nodes else "no node may run a test pod"
 
 
 @contextmanager

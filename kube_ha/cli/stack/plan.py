@@ -7,12 +7,13 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from kube_ha.cli.base.stack_state import DATA_TYPES
+from kube_ha.operations.base.stack_state import DATA_TYPES
+from kube_ha.operations.checks.pod_security import NEEDS_CONFIRMATION
+
+__all__ = ["NEEDS_CONFIRMATION"]
 
 OPERATIONS: Final = ("create", "update", "replace", "delete")
 LISTED_CHANGES: Final = 30
-NEEDS_CONFIRMATION: Final = "the Pod Security level"
-"""Start of the program's warnings that the user must see before the update."""
 COLOUR: Final = re.compile(r"<\{%.*?%\}>|\x1b\[[\d;]*m")
 
 VALUABLE: Final = {
@@ -47,10 +48,17 @@ class Change:
 
 class Plan(list[Change]):
     def __init__(
-        self, changes: Iterable[Change] = (), *, is_unchanged: bool = False, warnings: Sequence[str] = ()
+        self,
+        changes: Iterable[Change] = (),
+        *,
+        is_unchanged: bool = False,
+        warnings: Sequence[str] = (),
+        other_warnings: Sequence[str] = (),
     ) -> None:
         super().__init__(changes)
         self.warnings = warnings
+        self.other_warnings = other_warnings
+        """The warnings that need no confirmation. An update prints them itself."""
         self.is_unchanged = is_unchanged
         """Whether an update would change neither a resource nor anything else in the state."""
 
@@ -72,10 +80,10 @@ def read_changes(event_log: Iterable[str]) -> list[Change]:
     return [change for change in changes if change.operation != "delete" or (change.kind, change.name) not in replaced]
 
 
-def read_warnings(event_log: Iterable[str]) -> list[str]:
+def read_warnings(event_log: Iterable[str], *, need_confirmation: bool = True) -> list[str]:
     events = (json.loads(line).get("diagnosticEvent", {}) for line in event_log)
     messages = (COLOUR.sub("", event["message"]).strip() for event in events if event.get("severity") == "warning")
-    return [message for message in messages if message.startswith(NEEDS_CONFIRMATION)]
+    return [message for message in messages if message.startswith(NEEDS_CONFIRMATION) is need_confirmation]
 
 
 def describe(changes: Sequence[Change]) -> str:

@@ -6,25 +6,26 @@ import re
 import subprocess
 import tempfile
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from kube_ha.cli.access import kubeconfig
 from kube_ha.cli.access.api_access import describe_nodes, explain_remote_kubectl, open_kubeconfig
-from kube_ha.cli.access.kubeconfig import endpoint, kubeconfig_path
+from kube_ha.cli.access.kubeconfig import kubeconfig_path
 from kube_ha.cli.balancers import balancer
 from kube_ha.cli.base import interrupted, stack_state
 from kube_ha.cli.base.confirmation import confirm
 from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.checks import check, verify
-from kube_ha.cli.clouds.azure import node_identities
+from kube_ha.cli.checks import check
 from kube_ha.cli.clouds.local import local_machines
 from kube_ha.cli.keys import key_generations
-from kube_ha.cli.stack import add_ons, leftovers, plan, removed_resources, unchanged
+from kube_ha.cli.stack import leftovers, plan, removed_resources, unchanged
 from kube_ha.cli.upgrades import held_drains
-from kube_ha.cli.upgrades.upgrade_state import require_first_step_done
 from kube_ha.control_plane import verification
+from kube_ha.operations.access.kubeconfig import endpoint
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.steps import are_finished
+from kube_ha.platforms.registry import Cloud
 from kube_ha.settings.stack import SettingsError
 from kube_ha.settings.state import state_secrets
 from kube_ha.toolchain import environment, workstation
@@ -55,45 +56,37 @@ PLAN_ERROR = re.compile(r"resource plan|plan for resource|have a plan|serializ",
 
 def up(engine: Engine, *, yes: bool = False, tests_applications: bool = True) -> int:
     """Deploy the stack. The first deployment ends with the application checks, unless the caller runs them later."""
-    # Unlike the program, this command can open a tunnel for the checks.
-    engine.env[verification.VARIABLE] = "no"
-    tests_applications = tests_applications and verification.is_wanted()
+    if not tests_applications:
+        engine.env[verification.VARIABLE] = "no"
     require_private_passphrase(engine)
     check.require_usable_account(engine)
     interrupted.release_lock(engine)
     engine.select()
     local_machines.require_machines_exist(engine)
     interrupted.clear_pending_creates(engine)
+    interrupted.refresh_failed_resources(engine)
     key_generations.validate_rotation_step(engine)
-    require_first_step_done(engine)
     balancer.print_setup_reminder(engine)
-    previous_resources = engine.resources()
-    if not previous_resources:
+    if not engine.resources():
         warn_about_unshared_state(engine)
     with removed_resources.unprotect_removed_volumes(engine):
         planned = check_policies(engine)
         review_plan(engine, planned, yes=yes)
-        removed_resources.unlock_balancers(engine)
         leftovers.sweep(engine)
-        if not planned.is_unchanged:
-            with held_drains.reported(kubeconfig_path(engine.stack)):
-                engine.run("up", "--yes", "--skip-preview", "--stack", engine.stack)
+        if planned.is_unchanged and not has_work_without_changes(engine.resources()):
+            for warning in planned.other_warnings:
+                warn(warning)
+        else:
+            update(engine)
     local_machines.await_ready(engine)
-    leftovers.delete_unused_files(engine)
     path = kubeconfig_path(engine.stack)
     kubeconfig.save(engine, path)
     address = stack_state.stack_outputs(engine.resources()).get("endpoint")
     address = address if isinstance(address, str) else engine.outputs()["endpoint"]
     print_info(f"\nendpoint    {address}\nkubeconfig  {path}\n")
-    node_identities.block_metadata_access(engine, previous_resources)
-    is_remote = uses_remote_kubectl(engine, path)
-    direct, status = (False, 0) if is_remote else show_nodes(engine, path)
-    # A user's program may export no endpoint, and the first release saved no settings.
-    is_new = not (stack_state.has_endpoint(previous_resources) or stack_state.saved_settings(previous_resources))
-    if tests_applications and status == 0 and is_new:
-        status = test_applications(engine)
-    if is_remote:
-        return status
+    if uses_remote_kubectl(engine, path):
+        return 0
+    direct, status = show_nodes(engine, path)
     resources = engine.resources()
     own_plugin = (stack_state.control_plane_inputs(resources) or {}).get("networkPlugin") == "none"
     steps = next_steps(engine.stack, path, local=stack_state.is_local(resources), direct=direct, own_plugin=own_plugin)
@@ -101,14 +94,27 @@ def up(engine: Engine, *, yes: bool = False, tests_applications: bool = True) ->
     return status
 
 
-def test_applications(engine: Engine) -> int:
+def has_work_without_changes(resources: Sequence[stack_state.Resource]) -> bool:
+    """Return whether the program must retry an open step, or wait for machines.
+
+    This command itself waits for local machines, which is faster than another run of the program.
+    """
+    declaration = stack_state.control_plane_inputs(resources) or {}
+    waits = declaration.get("cloud", Cloud.LOCAL) != Cloud.LOCAL and not stack_state.is_managed(declaration)
+    return waits or not are_finished(resources)
+
+
+def update(engine: Engine) -> None:
+    path = kubeconfig_path(engine.stack)
     try:
-        return verify.conclude(engine)
-    except verify.UnreachableError:
-        print_info(
-            f"applications were not tested. Once the API is reachable, run `kube-ha verify --stack {engine.stack}`"
-        )
-        return 0
+        with held_drains.reported(path):
+            engine.run("up", "--yes", "--skip-preview", "--stack", engine.stack)
+    except EngineError:
+        # The user needs kubectl to find out why a new cluster has failed its checks.
+        with suppress(EngineError):
+            if not path.exists() and stack_state.has_endpoint(engine.resources()):
+                kubeconfig.save(engine, path)
+        raise
 
 
 def warn_about_unshared_state(engine: Engine) -> None:
@@ -145,6 +151,7 @@ def check_policies(engine: Engine) -> plan.Plan:
         plan.read_changes(events),
         is_unchanged=unchanged.is_unchanged(saved_plan, events, engine.resources()),
         warnings=plan.read_warnings(events),
+        other_warnings=plan.read_warnings(events, need_confirmation=False),
     )
 
 
@@ -176,7 +183,7 @@ def uses_remote_kubectl(engine: Engine, path: Path) -> bool:
 
 
 def show_nodes(engine: Engine, path: Path) -> tuple[bool, int]:
-    """Print the Nodes and create the default StorageClass.
+    """Print the Nodes.
 
     Return a pair: whether the API server is reachable without a tunnel, and the exit status for the command.
     """
@@ -187,9 +194,7 @@ def show_nodes(engine: Engine, path: Path) -> tuple[bool, int]:
             if endpoint(working_config)[0].endswith(DNS_ENDPOINT):
                 console.print("access      through GKE's DNS endpoint, controlled by IAM\n")
             nodes = subprocess.run([binary("kubectl"), "--kubeconfig", path, "get", "nodes"], check=False)
-            return working_config == text, nodes.returncode or add_ons.create_default_storage_class(
-                engine, Kubectl(str(path))
-            )
+            return working_config == text, nodes.returncode
     except RefusedError as error:
         # The update itself succeeded, so this is not a failure.
         print_info(f"{describe_nodes(engine)}this workstation cannot reach the API yet: {error}")

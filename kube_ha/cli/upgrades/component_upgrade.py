@@ -5,11 +5,12 @@ The Kubernetes version is set in the user's code, so the user must edit it and r
 
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.upgrades import upgrade, upgrade_settings
 from kube_ha.cli.upgrades.upgrade_rollout import await_first_step, await_machines
-from kube_ha.cli.upgrades.upgrade_state import DesiredVersions, involved_versions, is_unfinished
+from kube_ha.cli.upgrades.upgrade_state import DesiredVersions, involved_versions
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.upgrades.upgrade_state import is_unfinished
 from kube_ha.settings.versions.kubernetes_version import VERSION, version_change_error
 from kube_ha.toolchain.progress import print_info
 
@@ -31,7 +32,7 @@ def run(engine: Engine, to: str) -> int:
         print_info(f"cluster {engine.cluster} runs Kubernetes {target}")
     elif desired.managed:
         upgrade.check_managed(engine, target)
-        print_info(f"{next_step} Then run this `kube-ha upgrade` command again.")
+        print_info(next_step)
     else:
         upgrade_self_managed(engine, desired, target, next_step)
     return 0
@@ -49,7 +50,7 @@ def upgrade_self_managed(engine: Engine, desired: DesiredVersions, target: str, 
             raise RefusedError(f"--to {target}: {upgrade.describe_unfinished(engine, desired, actual)}")
         print_info(
             f"{next_step} The update starts by taking and verifying an etcd snapshot. When `pulumi up` has"
-            " finished, run this `kube-ha upgrade` command again to wait until the machines are upgraded."
+            " finished, run this `kube-ha upgrade` command again to confirm that all machines are upgraded."
         )
     elif desired.control_plane != desired.workers:
         await_first_step(engine, desired, target)

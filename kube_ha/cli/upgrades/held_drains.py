@@ -6,9 +6,9 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.upgrades import evictions
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.upgrades import evictions
 from kube_ha.toolchain.progress import print_info
 
 SUBJECT: Final = "PodDisruptionBudget"

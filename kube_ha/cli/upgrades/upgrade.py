@@ -1,39 +1,34 @@
 """`kube-ha upgrade`: upgrades or downgrades Kubernetes after preflight checks and a verified snapshot."""
 
-import json
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
 from kube_ha.cli.access.api_access import admin_kubectl
-from kube_ha.cli.backup import snapshots
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.finding import Finding
-from kube_ha.cli.base.kubectl import Kubectl
 from kube_ha.cli.base.object_store import open_storage
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.checks import check
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.stack.up import up
-from kube_ha.cli.upgrades import upgrade_checks, upgrade_settings, upgrade_versions
+from kube_ha.cli.upgrades import upgrade_settings, upgrade_versions
 from kube_ha.cli.upgrades.upgrade_rollout import describe_progress, recovery_hint, roll_out, set_version
 from kube_ha.cli.upgrades.upgrade_state import (
     DesiredVersions,
-    NodeVersions,
     absent_workers,
     fetch_node_versions,
     involved_versions,
-    is_unfinished,
     previous_version,
 )
-from kube_ha.node.backup.snapshots import RequestKind
+from kube_ha.operations.base.finding import Finding
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.upgrades import preflight, upgrade_checks
+from kube_ha.operations.upgrades.preflight import UpgradeBlockedError
+from kube_ha.operations.upgrades.upgrade_state import NodeVersions, is_unfinished
 from kube_ha.settings.stack import NAMESPACE, SettingsError
-from kube_ha.settings.versions.kubernetes_version import SKIP_CHECKS_HINT, VERSION, minor, version_change_error
-from kube_ha.toolchain.progress import console, print_info
+from kube_ha.settings.versions.kubernetes_version import VERSION, minor, version_change_error
+from kube_ha.toolchain.progress import console, print_info, print_text
 
-
-class UpgradeBlockedError(RefusedError):
-    """The preflight checks found a problem that blocks the upgrade."""
+__all__ = ["UpgradeBlockedError"]
 
 
 def upgrade(engine: Engine, to: str) -> int:
@@ -127,35 +122,18 @@ def check_self_managed(engine: Engine, desired: DesiredVersions, actual: NodeVer
     with admin_kubectl(engine) as kubectl:
         findings = [
             *upgrade_checks.check_running_operations(storage, desired.declaration),
-            *upgrade_checks.check_agents(kubectl, actual.control_plane, len(desired.declaration["masters"])),
-            *upgrade_checks.check_ungrouped_workers(actual.ungrouped, target),
-            *upgrade_checks.check_cluster(
-                kubectl, target, len(actual.control_plane), drains=bool(actual.grouped), absent=absent
-            ),
+            *preflight.check_self_managed(kubectl, desired.declaration, actual, target, absent),
         ]
     report_findings(engine, findings, desired.control_plane, target)
 
 
 def report_findings(engine: Engine, findings: Sequence[Finding], current: str, target: str) -> None:
-    if not findings:
-        print_info(f"stack {engine.stack}: all checks for Kubernetes {target} passed")
-        return
-    if check.print_findings(engine.stack, list(findings)) != 0:
-        raise UpgradeBlockedError(
-            f"stack {engine.stack} was not changed and still runs {current}. Fix the problems above. To"
-            f" upgrade without the checks and the snapshot, set {NAMESPACE}:{VERSION} to {target} and"
-            f" {SKIP_CHECKS_HINT}"
-        )
+    print_info(preflight.describe(engine.stack, findings, target))
+    preflight.require_no_problem(engine.stack, findings, current, target)
 
 
 def take_verified_snapshot(engine: Engine) -> None:
-    storage = open_storage(engine)
-    console.print("requesting a snapshot …")
-    name = str(snapshots.request_and_wait(storage, RequestKind.SNAPSHOT).snapshot)
-    if snapshots.verify(storage, name) != 0:
-        raise RefusedError(
-            f"the upgrade was not started, because snapshot {name} failed its restore test. See docs/snapshots.md"
-        )
+    print_text(preflight.take_verified_snapshot(open_storage(engine)))
 
 
 def upgrade_managed(engine: Engine, to: str) -> int:
@@ -174,6 +152,7 @@ def upgrade_managed(engine: Engine, to: str) -> int:
     check_managed(engine, target)
     set_version(engine, target)
     status = up(engine)
+    # The update upgrades the pools only after a change of the setting. `--to` may repeat the configured version.
     cloud_commands.for_cloud(configuration.load_settings(engine).cloud).finish_upgrade(engine, target)
     return status
 
@@ -192,13 +171,9 @@ def check_managed(engine: Engine, target: str, *, by_hand: bool = False) -> None
                 f"--to {target}: the cluster already runs {current}, and a managed control plane cannot be downgraded."
                 f" To record that version and upgrade the nodes to it, use `--to {current}`"
             )
-        if reason := version_change_error(target, {VERSION: current}, managed=True):
-            label = f"{NAMESPACE}:{VERSION}" if by_hand else f"--to {target}"
-            raise UpgradeBlockedError(f"{label}: got {reason}")
         if not by_hand or target != current:
-            report_findings(
-                engine, list(upgrade_checks.check_cluster(kubectl, target, 1, drains=True)), current, target
-            )
+            label = f"{NAMESPACE}:{VERSION}" if by_hand else f"--to {target}"
+            report_findings(engine, preflight.check_managed(kubectl, current, target, label), current, target)
 
 
 @contextmanager
@@ -209,5 +184,4 @@ def managed_cluster(engine: Engine) -> Iterator[tuple[Kubectl, str]]:
     """
     remote = cloud_commands.for_cloud(configuration.load_settings(engine).cloud).remote_kubectl(engine)
     with remote or admin_kubectl(engine) as kubectl:
-        major, number = minor(json.loads(kubectl.run("get", "--raw=/version"))["gitVersion"].removeprefix("v"))
-        yield kubectl, f"{major}.{number}"
+        yield kubectl, preflight.minor_version(kubectl)

@@ -8,6 +8,9 @@ from kube_ha.platforms.registry import Cloud, Management
 CONTROL_PLANES: Final = {f"kube-ha:{cloud}:ControlPlane" for cloud in Cloud}
 STACK: Final = "pulumi:pulumi:Stack"
 STASH: Final = "pulumi:index:Stash"
+EKS: Final = "aws:eks/cluster:Cluster"
+AKS: Final = "azure-native:containerservice:ManagedCluster"
+GKE: Final = "gcp:container/cluster:Cluster"
 LOCAL_GROUP: Final = "local:index:MachineGroup"
 LOCAL_PACKAGES = {"pulumi", "kube-ha", "local", "tls", "random"}
 """Pulumi packages that create nothing in a real cloud. Their resources exist only on this host or in the Pulumi state.
@@ -41,7 +44,7 @@ def stack_outputs(resources: Sequence[Resource]) -> dict[str, Any]:
 
 def control_plane_inputs(resources: Sequence[Resource]) -> dict[str, Any] | None:
     """Return the inputs of the ControlPlane component, or None if the stack is not deployed."""
-    return next((resource["inputs"] for resource in resources if resource["type"] in CONTROL_PLANES), None)
+    return next((resource.get("inputs") for resource in resources if resource["type"] in CONTROL_PLANES), None)
 
 
 def deployed_cloud(resources: Sequence[Resource]) -> Cloud | None:

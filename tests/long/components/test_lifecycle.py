@@ -53,6 +53,9 @@ def named(resources, type_, name):
 
 def test_a_self_managed_cluster_in_the_programs_own_vpc(tmp_path, aws):
     program = UserProgram(tmp_path, "python", aws)
+    # No machine boots.
+    source = (program.folder / "__main__.py").read_text()
+    program.write(source.replace("deletion_protection=", "wait_for_machines=False, deletion_protection="))
     resources = create(program, "aws")
 
     assert providers(resources) == {"production"}

@@ -26,7 +26,8 @@ EksControlPlane("shop", scenario="development", region="eu-west-1")
 
 
 def operations(steps):
-    return {step["op"] for step in steps}
+    """Return the kinds of operation, without the creation of the record of final steps, which 0.2.0 lacked."""
+    return {step["op"] for step in steps if "$kube-ha:index:Steps::" not in step["urn"]}
 
 
 @pytest.fixture

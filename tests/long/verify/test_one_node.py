@@ -25,7 +25,7 @@ def stack(clone):
     stack.make("preview")
     try:
         update(stack)
-        assert '"applicationChecks": "passed"' in stack.pulumi("stack", "export").output
+        assert '"application-checks": "done"' in stack.pulumi("stack", "export").output
         stack.up()
         assert read_json(stack, "status", "--wait")[0] == 0
         yield stack

@@ -8,7 +8,6 @@ from functools import partial
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
 from kube_ha.cli.clouds.aws import (
-    boot_files,
     check,
     eks_patch,
     forwarding,
@@ -30,7 +29,7 @@ from kube_ha.operations.access.tunnel import Forwarding
 from kube_ha.operations.base.finding import Finding
 from kube_ha.operations.base.object_store import Store
 from kube_ha.operations.base.stack_state import Resource, outputs_of
-from kube_ha.operations.clouds.aws import plugin
+from kube_ha.operations.clouds.aws import boot_files, plugin
 from kube_ha.operations.clouds.aws.store import AwsStore
 from kube_ha.platforms.registry import Management
 from kube_ha.settings.stack import Settings

@@ -3,17 +3,18 @@
 These are EKS log groups, and the volumes, load balancers and security groups of workloads.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import Resource
 from kube_ha.cli.clouds.aws.restored_volumes import claim_of
-from kube_ha.cli.clouds.aws.session import Aws, explain_errors
 from kube_ha.components.aws.policies import CLUSTER_TAG, OWNED, kubernetes_tag
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import Resource
+from kube_ha.operations.clouds.aws.obstacles import LOGS, log_group, remove_logs
+from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 from kube_ha.policy.clusters import EKS
 
-LOGS: Final = "aws:cloudwatch/logGroup:LogGroup"
+__all__ = ["LOGS", "log_group", "remove_logs"]
 
 BALANCERS: Final = "elasticloadbalancing:loadbalancer"
 
@@ -44,26 +45,6 @@ def sweep(aws: Aws, stack: str, resources: Sequence[Resource]) -> Iterator[str]:
 def pod_volumes(aws: Aws, stack: str) -> Iterator[str]:
     with explain_errors(aws.profile):
         yield from describe_volumes(aws, stack)
-
-
-def log_group(stack: str) -> str:
-    return f"/aws/eks/{stack}/cluster"
-
-
-def remove_logs(client: Callable[[str], Any], stack: str, keep: Sequence[str] = ()) -> None:
-    """Delete the log groups of a deleted EKS cluster's control plane and metrics, except those in `keep`.
-
-    EKS writes logs for a few minutes after the cluster is deleted, which recreates the log group. The next `pulumi up`
-    would then fail because the log group already exists.
-    """
-    eks, logs = client("eks"), client("logs")
-    try:
-        eks.describe_cluster(name=stack)
-    except eks.exceptions.ResourceNotFoundException:
-        for group in (log_group(stack), f"/aws/containerinsights/{stack}/performance"):
-            existing = logs.describe_log_groups(logGroupNamePrefix=group)["logGroups"]
-            if group not in keep and any(entry["logGroupName"] == group for entry in existing):
-                logs.delete_log_group(logGroupName=group)
 
 
 def container_logs(aws: Aws, stack: str) -> list[str]:

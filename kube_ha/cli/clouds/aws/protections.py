@@ -5,12 +5,13 @@ from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import Resource, resource_name
 from kube_ha.cli.clouds.aws import restored_volumes
 from kube_ha.cli.clouds.aws.leftovers import check_balancers, remove_security_groups
-from kube_ha.cli.clouds.aws.session import Aws, explain_errors
 from kube_ha.components.aws.policies import VOLUME_TAG
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import Resource, resource_name
+from kube_ha.operations.clouds.aws.obstacles import unprotect_balancer
+from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 from kube_ha.platforms.registry import Management
 
 CONTROL_PLANE: Final = "kube-ha:aws:ControlPlane"
@@ -64,11 +65,6 @@ def check_keys(aws: Aws, stack: str, resources: Sequence[Resource]) -> Iterator[
                 f" To keep them, run `aws kms cancel-key-deletion --region {aws.region} --key-id {key_id}`, and then"
                 " `aws kms enable-key` with the same options"
             )
-
-
-def unprotect_balancer(aws: Aws, outputs: Mapping[str, Any]) -> None:
-    off = [{"Key": "deletion_protection.enabled", "Value": "false"}]
-    aws.client("elbv2").modify_load_balancer_attributes(LoadBalancerArn=outputs["arn"], Attributes=off)
 
 
 def delete_lifecycle_hook(aws: Aws, outputs: Mapping[str, Any]) -> None:

@@ -6,15 +6,15 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from kube_ha.cli.base.finding import Finding, capacity_findings, note, problem
-from kube_ha.cli.clouds.azure.session import Azure
 from kube_ha.components.azure.needs import CLUSTER_TAG, Pool, Requirements
+from kube_ha.operations.base.finding import Finding, capacity_findings, note, problem
+from kube_ha.operations.clouds.azure.node_pools import AKS_VERSION
+from kube_ha.operations.clouds.azure.session import Azure
 from kube_ha.settings.stack import NAMESPACE
 
 COMPUTE: Final = "/providers/Microsoft.Compute"
 COMPUTE_VERSION: Final = "2024-07-01"
 SKUS_VERSION: Final = "2021-07-01"
-AKS_VERSION: Final = "2025-05-01"
 
 QUOTA_URL: Final = "https://learn.microsoft.com/azure/quotas/quickstart-increase-quota-portal"
 

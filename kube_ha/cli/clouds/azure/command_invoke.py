@@ -16,7 +16,7 @@ from kube_ha.operations.clouds.azure.command_invoke import (
 from kube_ha.policy.clusters import AKS
 from kube_ha.toolchain.progress import print_info, step
 
-__all__ = ["INSTALL_URL", "RemoteKubectl", "parse_cluster_id"]
+__all__ = ["INSTALL_URL"]
 
 
 @contextmanager

@@ -1,15 +1,13 @@
 """Reads the state of an AKS cluster for `kube-ha status`."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import Any
 
-from kube_ha.cli.base.stack_state import Resource
-from kube_ha.cli.clouds.azure.availability import AKS_VERSION
-from kube_ha.cli.clouds.azure.session import Azure, explain_errors
 from kube_ha.cli.status.model import ManagedPart
+from kube_ha.operations.base.stack_state import Resource
+from kube_ha.operations.clouds.azure.node_pools import AKS_VERSION, FAILED
+from kube_ha.operations.clouds.azure.session import Azure, explain_errors
 from kube_ha.policy.clusters import AKS
-
-FAILED: Final = ("Failed", "Canceled", "Deleting")
 
 
 def managed_parts(azure: Azure, resources: Sequence[Resource]) -> Iterator[ManagedPart]:

@@ -5,12 +5,13 @@ from contextlib import contextmanager
 
 from kube_ha.operations.access import kubeconfig
 from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.stack_state import AKS
 from kube_ha.operations.clouds.azure.command_invoke import RemoteKubectl, parse_cluster_id
 from kube_ha.operations.cluster import Cluster
 
 
 def cluster_id(cluster: Cluster) -> str:
-    return str(cluster.outputs("azure-native:containerservice:ManagedCluster")["id"])
+    return str(cluster.outputs(AKS)["id"])
 
 
 class AzureCluster(Cluster):

@@ -2,10 +2,10 @@
 
 import pytest
 
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.stack import refused_workloads
 from kube_ha.node.base.machine import PodSecurity
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.checks import refused_workloads
 from kube_ha.toolchain.cache import binary
 from tests.support import api_server
 

@@ -6,9 +6,10 @@ from typing import Any, Final
 
 import pytest
 
-from kube_ha.cli.base.finding import Kind
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.upgrades import held_drains, upgrade_checks
+from kube_ha.cli.upgrades import held_drains
+from kube_ha.operations.base.finding import Kind
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.upgrades import upgrade_checks
 from kube_ha.releases import NEWEST
 from tests.support import api_server
 

@@ -13,8 +13,8 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from kube_ha.cli.clouds.azure import session
-from kube_ha.cli.clouds.azure.session import Azure
+from kube_ha.operations.clouds.azure import session
+from kube_ha.operations.clouds.azure.session import Azure
 
 SUBSCRIPTION = "00000000-0000-4000-8000-000000000002"
 REGION = "westeurope"

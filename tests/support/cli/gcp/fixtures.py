@@ -11,8 +11,8 @@ from google.auth.credentials import AnonymousCredentials
 from requests import PreparedRequest, Response
 from requests.adapters import BaseAdapter
 
-from kube_ha.cli.clouds.gcp import session
-from kube_ha.cli.clouds.gcp.session import Google
+from kube_ha.operations.clouds.gcp import session
+from kube_ha.operations.clouds.gcp.session import Google
 from tests.emulation.providers.gcp.discovery import Method, check_body, document
 
 NAME = "shop-1234"

@@ -6,10 +6,11 @@ from typing import Any
 import pytest
 import yaml
 
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.stack import add_ons
+from kube_ha.compat.engine_operations import up_steps
 from kube_ha.control_plane.storage_class import gke
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.engines import DeployedEngine, resource
 
 CLUSTER = resource("aws:eks/cluster:Cluster", "dev-eks", encryptionConfig={"provider": {"keyArn": "arn:key"}})
@@ -42,7 +43,7 @@ class FakeKubectl(Kubectl):
 
 
 def create_storage_class(api: FakeKubectl, *resources: dict[str, Any]) -> int:
-    return add_ons.create_default_storage_class(DeployedEngine(*resources), api)
+    return up_steps.create_default_storage_class(DeployedEngine(*resources), api)
 
 
 def test_default_storage_class_encrypts_with_the_stack_key() -> None:

@@ -9,9 +9,9 @@ import pytest
 
 from kube_ha.cli.access import kubeconfig
 from kube_ha.cli.base.engine import EngineError
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.stack import up
 from kube_ha.cli.stack.plan import Plan
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.engines import DeployedEngine, resource
 
 
@@ -42,10 +42,10 @@ PREPARATION_STEPS = (
     "interrupted.release_lock",
     "local_machines.require_machines_exist",
     "interrupted.clear_pending_creates",
+    "interrupted.refresh_failed_resources",
     "key_generations.validate_rotation_step",
     "balancer.print_setup_reminder",
     "check_policies",
-    "removed_resources.unlock_balancers",
     "leftovers.sweep",
 )
 
@@ -76,7 +76,7 @@ def test_up_runs_all_checks_before_it_creates_anything(steps: list[str]) -> None
     with pytest.raises(EngineError, match="up"):
         up.up(engine)
     # Selecting a stack creates it with the current passphrase, so the passphrase check comes first.
-    assert steps == [*PREPARATION_STEPS[:3], "select", *PREPARATION_STEPS[3:-2], "review_plan", *PREPARATION_STEPS[-2:]]
+    assert steps == [*PREPARATION_STEPS[:3], "select", *PREPARATION_STEPS[3:-1], "review_plan", *PREPARATION_STEPS[-1:]]
 
 
 @pytest.mark.parametrize(
@@ -144,12 +144,13 @@ def test_known_passphrase_is_refused_unless_pulumi_cloud_is_the_backend(tmp_path
     up.require_private_passphrase(engine)
 
 
-def test_up_without_changes_skips_only_the_update(steps: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(up, "check_policies", lambda _: Plan(is_unchanged=True))
+def test_up_without_changes_skips_only_the_update(steps: list[str], monkeypatch: pytest.MonkeyPatch, capsys) -> None:
+    monkeypatch.setattr(up, "check_policies", lambda _: Plan(is_unchanged=True, other_warnings=["old keys"]))
     monkeypatch.setattr(up.local_machines, "await_ready", Mock(side_effect=EngineError("waited for the machines")))
     with pytest.raises(EngineError, match="waited for the machines"):
         up.up(FailingEngine())
-    assert steps[-3:] == ["review_plan", *PREPARATION_STEPS[-2:]]
+    assert "warning: old keys" in capsys.readouterr().err
+    assert steps[-2:] == ["review_plan", *PREPARATION_STEPS[-1:]]
 
 
 def test_preview_is_repeated_if_pulumi_cannot_save_its_plan() -> None:
@@ -158,3 +159,23 @@ def test_preview_is_repeated_if_pulumi_cannot_save_its_plan() -> None:
     engine.capture = Mock(side_effect=[failed, subprocess.CompletedProcess([], 0, "", "")])
     assert not up.check_policies(engine).is_unchanged
     assert ["--save-plan" in call.args for call in engine.capture.call_args_list] == [True, False]
+
+
+@pytest.mark.parametrize(
+    ("cloud", "kind", "record", "expected"),
+    [
+        ("aws", "self-managed", {"a": "done"}, "up"),
+        ("hosts", "self-managed", {"a": "done"}, "up"),
+        ("aws", "managed", {"a": "done", "b": "open"}, "up"),
+        ("local", "self-managed", None, "up"),
+        ("aws", "managed", {"a": "done", "b": "skipped"}, "skipped"),
+        ("local", "self-managed", {"a": "done"}, "skipped"),
+    ],
+)
+@pytest.mark.usefixtures("steps")
+def test_unchanged_stack_is_updated_for_open_steps_and_machines(cloud, kind, record, expected, monkeypatch) -> None:
+    monkeypatch.setattr(up, "check_policies", lambda _: Plan(is_unchanged=True))
+    monkeypatch.setattr(up.local_machines, "await_ready", Mock(side_effect=EngineError("skipped")))
+    plane = {**resource(f"kube-ha:{cloud}:ControlPlane", "s"), "inputs": {"cloud": cloud, "controlPlane": kind}}
+    with pytest.raises(EngineError, match=f"^{expected}$"):
+        up.up(FailingEngine(plane, resource("kube-ha:index:Steps", "s", steps=record)))

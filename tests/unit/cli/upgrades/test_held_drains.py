@@ -5,9 +5,10 @@ import json
 import pytest
 
 from kube_ha import label_selectors
-from kube_ha.cli.base.finding import Kind
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.upgrades import evictions, held_drains, upgrade_checks
+from kube_ha.cli.upgrades import held_drains
+from kube_ha.operations.base.finding import Kind
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.upgrades import evictions, upgrade_checks
 
 VIOLATION = "Error from server (TooManyRequests): Cannot evict pod as it would violate the pod's disruption budget."
 NODES = [{"metadata": {"name": "old"}, "spec": {"unschedulable": True}}, {"metadata": {"name": "new"}, "spec": {}}]

@@ -8,10 +8,11 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.cli.base.engine import EngineError
-from kube_ha.cli.base.finding import problem
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.upgrades import upgrade, upgrade_rollout, upgrade_state
+from kube_ha.cli.upgrades import upgrade, upgrade_rollout
+from kube_ha.compat.engine_operations import up_steps
 from kube_ha.node.verify.results import Check, Outcome, Result, failed
+from kube_ha.operations.base.finding import problem
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.settings.versions import kubernetes_version as versions
 from tests.support.cli.upgrade_stacks import NEWEST, OLDER, WORKER, FakeManagedStack, FakeStack, no_machines, node
 
@@ -94,17 +95,17 @@ def test_resumed_upgrade_completes_the_first_step_before_the_second(start: str, 
 def test_second_up_is_refused_until_the_first_step_is_done(start: str, target: str, late: str) -> None:
     stack: Any = FakeStack(start)
     stack.read("config", "set", "kube-ha:kubernetesVersion", target)
-    upgrade_state.require_first_step_done(stack)
+    up_steps.require_first_step_done(stack)
     stack.up()
     with pytest.raises(RefusedError, match=f"{late}.* `kube-ha upgrade --stack s --to {target}`"):
-        upgrade_state.require_first_step_done(stack)
+        up_steps.require_first_step_done(stack)
     stack.config["kubernetesVersion"] = start
     stack.nodes = {name: node(name, start) for name in stack.nodes}
-    upgrade_state.require_first_step_done(stack)  # a rollback is allowed
+    up_steps.require_first_step_done(stack)  # a rollback is allowed
     stack.config["kubernetesVersion"] = target
     for _ in stack.nodes:
         stack.get("nodes")
-    upgrade_state.require_first_step_done(stack)
+    up_steps.require_first_step_done(stack)
 
 
 def test_missing_control_plane_node_does_not_count_as_upgraded(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -233,7 +234,7 @@ def test_managed_control_plane_upgrades_only_to_the_next_minor_version(
     stack: Any = FakeManagedStack()
     items = [problem("webhook guard refuses requests")]
     monkeypatch.setattr(upgrade, "up", lambda engine: engine.up())
-    monkeypatch.setattr("kube_ha.cli.upgrades.upgrade_checks.check_cluster", lambda *_, **__: items)
+    monkeypatch.setattr("kube_ha.operations.upgrades.upgrade_checks.check_cluster", lambda *_, **__: items)
     assert run(stack) == 0
     assert (
         "runs Kubernetes 1.35. To upgrade to the next version, run `kube-ha upgrade --stack s --to 1.36`"

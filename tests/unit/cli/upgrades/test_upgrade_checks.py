@@ -5,14 +5,14 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli.base.finding import Kind
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.keys.key_generations import CERTIFICATE_AUTHORITIES
-from kube_ha.cli.upgrades import upgrade_checks
 from kube_ha.node.base.cloud import Instance
 from kube_ha.node.etcd.lock import ClusterLock
 from kube_ha.node.etcd.record import Keys
+from kube_ha.operations.base.finding import Kind
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.upgrades import upgrade_checks
 from tests.support.agent.memory_cloud import MemoryCloud
 
 

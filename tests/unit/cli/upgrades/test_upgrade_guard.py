@@ -1,13 +1,14 @@
-"""Tests that plain `pulumi up` with a new Kubernetes version runs the checks and snapshot of `kube-ha upgrade`."""
+"""The released upgrade guard, which takes an `Engine`, still runs the checks and takes the snapshot."""
 
 from typing import Any
 from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.cli.base.finding import problem
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.upgrades import upgrade, upgrade_guard
+from kube_ha.cli.upgrades import upgrade
+from kube_ha.compat.engine_operations import upgrade_guard
+from kube_ha.operations.base.finding import problem
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.upgrade_stacks import NEWEST, OLDER, FakeManagedStack, FakeStack, no_machines
 
 __all__ = ["no_machines"]
@@ -53,7 +54,7 @@ def test_managed_cluster_is_checked_only_when_the_version_changes(
 ) -> None:
     stack: Any = FakeManagedStack()
     monkeypatch.setattr(
-        "kube_ha.cli.upgrades.upgrade_checks.check_cluster", lambda *_, **__: [problem("webhook guard refuses")]
+        "kube_ha.operations.upgrades.upgrade_checks.check_cluster", lambda *_, **__: [problem("webhook guard refuses")]
     )
     upgrade_guard.prepare(stack, "1.35", preview=False)
     with pytest.raises(upgrade.UpgradeBlockedError, match="KUBE_HA_UPGRADE_CHECKS=no"):

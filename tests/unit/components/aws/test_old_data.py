@@ -2,9 +2,9 @@
 
 import pytest
 
-from kube_ha.cli.clouds.aws import boot_files
 from kube_ha.components.aws import bucket_retention, needs
 from kube_ha.node.base import size
+from kube_ha.operations.clouds.aws import boot_files
 from kube_ha.settings.plans.scenarios import SHAPES, Scenario
 from tests.support.agent.memory_cloud import MemoryCloud
 from tests.support.aws.stacks import of

@@ -1,13 +1,13 @@
 """Updates of running EKS, AKS and GKE clusters, after the cloud or kube-ha has moved on."""
 
 import json
+from unittest.mock import Mock
 
 import pulumi
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.clouds.azure import node_pools
 from kube_ha.components.deployed import Deployed
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.settings.plans import managed
 from tests.support.changes.examples import NETWORKS, PRINCIPALS
 from tests.support.changes.updates import update
@@ -151,8 +151,8 @@ def test_removed_aks_pools_are_drained_and_a_failure_is_a_warning(monkeypatch):
         drained.append(pools)
         raise RefusedError("no access")
 
-    monkeypatch.setattr("kube_ha.control_plane.downloads.is_real_update", lambda: True)
-    monkeypatch.setattr(node_pools, "drain_all", drain)
+    monkeypatch.setattr("kube_ha.components.azure.managed.drain.downloads", Mock(is_real_update=lambda: True))
+    monkeypatch.setattr("kube_ha.operations.clouds.azure.drain.drain_all", drain)
     larger = {"nodes": {"type": "Standard_D8ds_v5"}}
     second = update("small-aks", larger, update("small-aks"))
     assert update("small-aks", larger, second).inputs == second.inputs

@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 
 from kube_ha.cli.access import connect, kubeconfig
 from kube_ha.cli.base.engine import Engine
@@ -117,28 +116,3 @@ def test_upgrade_checks_run_through_azure(
     (tmp_path / "list").write_text(json.dumps({"exitCode": 0, "logs": '{"items": [{"meta'}))
     with pytest.raises(RefusedError, match="Azure truncated the output"):
         upgrade.upgrade_managed(engine, "1.36")
-
-
-def test_new_cluster_blocks_pod_access_to_node_identities(engine: Any, az: Az, tmp_path: Path) -> None:
-    """The policy must match the one that docs/managed.md gives for existing clusters."""
-    copy_manifest = f"for word; do case $word in /*.json) cp $word {tmp_path}/sent;; esac; done"
-    az_calls = az(f"{copy_manifest}; {invoke_result(0, json.dumps({'items': []}))}")
-    engine.made.clear()
-    assert up.up(engine) == 0
-    assert "--command kubectl apply --filename=typed.json" in az_calls()[0]
-    assert any("kubectl get namespaces --selector=kube-ha/verify" in call for call in az_calls()), "the checks run"
-    sent = json.loads((tmp_path / "sent").read_text())
-    assert sent["spec"]["egressDeny"] == [{"toCIDR": ["169.254.169.254/32"]}]
-    assert sent["spec"]["enableDefaultDeny"] == {"egress": False, "ingress": False}, (
-        "default deny would block all pod traffic"
-    )
-    assert sent == yaml.safe_load((ROOT / "docs/managed.md").read_text().split("```yaml")[1].split("```")[0])
-
-
-def test_failure_to_apply_the_network_policy_is_reported(
-    engine: Any, az: Az, capsys: pytest.CaptureFixture[str]
-) -> None:
-    az(invoke_result(1, "Forbidden"))
-    engine.made.clear()
-    assert up.up(engine) == 0
-    assert "could not block pods from using their nodes' identities" in capsys.readouterr().err

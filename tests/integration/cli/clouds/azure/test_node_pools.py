@@ -2,12 +2,15 @@
 
 import pytest
 
-from kube_ha.cli.access import kubeconfig
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.azure import node_pools, session
+from kube_ha.operations.access import kubeconfig
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.stack import final_steps
+from kube_ha.operations.steps import attempt
 from kube_ha.policy.clusters import AKS
 from tests.support.cli.azure.fixtures import SUBSCRIPTION
 from tests.support.cli.engines import DeployedEngine, resource
+from tests.support.operations import fake_cluster
 
 PATH = "/resourceGroups/shop/providers/Microsoft.ContainerService/managedClusters/shop"
 CLUSTER = f"/subscriptions/{SUBSCRIPTION}{PATH}"
@@ -42,3 +45,19 @@ def test_only_outdated_pools_are_upgraded(azure, subscription, monkeypatch, stat
     else:
         node_pools.upgrade_all(engine, "1.37")
     assert subscription.changed == [("PUT", f"{PATH}/agentPools/zone1")]
+
+
+def test_a_plain_update_needs_a_login_and_resumes_a_running_upgrade(subscription, az):
+    def pool(name, version, state):
+        properties = {"currentOrchestratorVersion": version, "provisioningState": state}
+        return {"id": f"{CLUSTER}/agentPools/{name}", "name": name, "properties": properties}
+
+    subscription.answers = {
+        f"{PATH}/agentPools": {"value": [pool("zone1", "1.36.4", "Upgrading"), pool("zone2", "1.36.4", "Succeeded")]},
+        **{f"{PATH}/agentPools/{name}": pool(name, "1.37.1", "Succeeded") for name in ("zone1", "zone2")},
+    }
+    cluster = fake_cluster("dev-aks", resources=[resource(AKS, "dev-aks", id=CLUSTER)])
+    assert attempt(final_steps.node_pools("1.37"), cluster) == "open"
+    az()
+    assert attempt(final_steps.node_pools("1.37"), cluster) == "done"
+    assert subscription.changed == [("PUT", f"{PATH}/agentPools/zone2")]

@@ -8,9 +8,9 @@ from azure.identity import (
     ManagedIdentityCredential,
 )
 
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.clouds.azure import credentials
-from kube_ha.cli.clouds.azure.session import Azure
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.azure import credentials
+from kube_ha.operations.clouds.azure.session import Azure
 from tests.support.cli.azure.fixtures import REGION, SUBSCRIPTION
 
 APPLICATION = {"ARM_TENANT_ID": SUBSCRIPTION, "ARM_CLIENT_ID": SUBSCRIPTION}

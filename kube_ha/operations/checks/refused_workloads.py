@@ -10,14 +10,14 @@ import secrets
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.base import waiting
 from kube_ha.node.base.machine import PodSecurity
 from kube_ha.node.base.messages import one_line
 from kube_ha.node.kubernetes.api.objects import Object, controller_of, without
 from kube_ha.node.kubernetes.pod_security import SYSTEM
 from kube_ha.node.verify.objects import LABEL
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError
 
 ENFORCE: Final = "pod-security.kubernetes.io/enforce"
 KINDS: Final = "pods,deployments,statefulsets,daemonsets,cronjobs,replicationcontrollers,jobs,replicasets"

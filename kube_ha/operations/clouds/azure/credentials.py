@@ -21,7 +21,7 @@ from azure.identity import (
     ManagedIdentityCredential,
 )
 
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.operations.base.refused import RefusedError
 
 GITHUB: Final = {
     "oidcRequestToken": "ACTIONS_ID_TOKEN_REQUEST_TOKEN",

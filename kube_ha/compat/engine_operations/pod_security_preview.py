@@ -4,12 +4,12 @@ import pulumi
 
 from kube_ha.cli.access.api_access import admin_kubectl
 from kube_ha.cli.base.engine import EngineError
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.stack import refused_workloads
-from kube_ha.cli.stack.plan import NEEDS_CONFIRMATION
-from kube_ha.cli.upgrades import upgrade_guard
+from kube_ha.compat.engine_operations import upgrade_guard
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.machine import PodSecurity
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.checks import refused_workloads
+from kube_ha.operations.checks.pod_security import NEEDS_CONFIRMATION
 from kube_ha.toolchain.tools.install_method import InstallMethodError
 
 

@@ -1,5 +1,7 @@
 """The commands' operations that a Pulumi run needs on a running cluster. Each is imported when it is first called."""
 
+# ruff: noqa: PLC0415
+
 from __future__ import annotations
 
 from collections.abc import Sequence
@@ -16,21 +18,21 @@ class UnavailableError(Exception):
 
 def guard_upgrade(target: str, component: str) -> None:
     """Check the cluster and take a snapshot before an upgrade. Raise RunError if that fails."""
-    from kube_ha.cli.upgrades import upgrade_guard
+    from kube_ha.compat.engine_operations import upgrade_guard
 
     upgrade_guard.guard(target, component)
 
 
 def preview_pod_security(default: PodSecurity, component: str) -> None:
     """Warn about the workloads that a Pod Security level would refuse."""
-    from kube_ha.cli.stack import pod_security_preview
+    from kube_ha.compat.engine_operations import pod_security_preview
 
     pod_security_preview.warn(default, component)
 
 
 def application_failures(kubeconfig: str, target: Target) -> list[str]:
     """Run the application checks, and return the lines that describe the failures."""
-    from kube_ha.cli.checks import first_update
+    from kube_ha.compat.engine_operations import first_update
 
     try:
         return first_update.failures(kubeconfig, target)
@@ -39,8 +41,8 @@ def application_failures(kubeconfig: str, target: Target) -> list[str]:
 
 
 def drain_aks_pools(cluster_id: str, kubeconfig: str, pools: Sequence[str]) -> None:
-    from kube_ha.cli.base.refused import RefusedError
-    from kube_ha.cli.clouds.azure.node_pools import drain_all
+    from kube_ha.operations.base.refused import RefusedError
+    from kube_ha.operations.clouds.azure.drain import drain_all
     from kube_ha.toolchain.tools.install_method import InstallMethodError
 
     try:

@@ -15,16 +15,20 @@ from pulumi.runtime.rpc import unwrap_rpc_secret
 
 from kube_ha.cli.base.component_engine import ComponentEngine
 from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.cli.base.kubectl import install_kubectl
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import CONTROL_PLANES
 from kube_ha.cli.upgrades import upgrade
-from kube_ha.cli.upgrades.upgrade_state import DesiredVersions, is_unfinished, require_first_step_done
+from kube_ha.cli.upgrades.upgrade_state import DesiredVersions
+from kube_ha.compat.engine_operations.up_steps import require_first_step_done
+from kube_ha.components.base import is_turned_off
 from kube_ha.node.base import waiting
 from kube_ha.node.base.cloud import CloudError
+from kube_ha.operations.base.kubectl import install_kubectl
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import CONTROL_PLANES
+from kube_ha.operations.upgrades.preflight import UpgradeBlockedError
+from kube_ha.operations.upgrades.upgrade_state import is_unfinished
 from kube_ha.places import adapt_commands
 from kube_ha.settings.state import saved_settings
-from kube_ha.settings.versions.kubernetes_version import SKIP_CHECKS_HINT
+from kube_ha.settings.versions.kubernetes_version import CHECKS, SKIP_CHECKS_HINT
 from kube_ha.toolchain import workstation
 from kube_ha.toolchain.tools.install_method import InstallMethodError
 
@@ -96,7 +100,7 @@ def guard(target: str, component: str = "") -> None:
         prepare(
             RunningComponent(component) if component else RunningStack(), target, preview=pulumi.runtime.is_dry_run()
         )
-    except upgrade.UpgradeBlockedError as error:
+    except UpgradeBlockedError as error:
         raise pulumi.RunError(adapt_commands(str(error))) from None
     except (RefusedError, EngineError, CloudError) as error:
         raise pulumi.RunError(
@@ -117,7 +121,7 @@ def prepare(engine: Engine, target: str, *, preview: bool) -> None:
     try:
         ensure_kubectl()
         starts_upgrade = run_checks(engine, desired, target)
-    except upgrade.UpgradeBlockedError:
+    except UpgradeBlockedError:
         raise
     except (RefusedError, EngineError, CloudError, InstallMethodError) as error:
         pulumi.warn(adapt_commands(f"skipped the upgrade checks for Kubernetes {target}: {error}"))
@@ -145,3 +149,8 @@ def run_checks(engine: Engine, desired: DesiredVersions, target: str) -> bool:
 
 def ensure_kubectl() -> None:
     install_kubectl(substitutes=workstation.allows_substitutes(pulumi.get_stack()), waiting=pulumi.info)
+
+
+def guard_upgrade(target: str, component: str = "") -> None:
+    if not is_turned_off(CHECKS):
+        guard(target, component)

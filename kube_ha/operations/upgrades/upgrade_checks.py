@@ -7,18 +7,18 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from kube_ha.cli.backup import restore, restore_plan
-from kube_ha.cli.base.finding import Finding, note, problem
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.keys.key_generations import CERTIFICATE_AUTHORITIES, SERVICE_KEYS, describe_generations
-from kube_ha.cli.upgrades import evictions
 from kube_ha.node.base.cloud import NotFoundError
 from kube_ha.node.base.messages import describe_phase
 from kube_ha.node.base.timeouts import AGENT_PORT
 from kube_ha.node.etcd.record import Keys, Lock
 from kube_ha.node.kubernetes.api import nodes
+from kube_ha.operations.backup.restore_orders import read_last_order, read_progress, require_no_active_restore
+from kube_ha.operations.base.finding import Finding, note, problem
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.keys.generations import CERTIFICATE_AUTHORITIES, SERVICE_KEYS, describe_generations
+from kube_ha.operations.upgrades import evictions
 from kube_ha.settings.versions.kubernetes_version import SKEW, minor
 
 REQUESTS_PER_SERVER: Final = 4
@@ -37,9 +37,9 @@ Object = dict[str, Any]
 
 
 def check_running_operations(storage: ClusterStorage, declaration: Mapping[str, Any]) -> Iterator[Finding]:
-    order, _ = restore.read_last_order(storage)
+    order, _ = read_last_order(storage)
     try:
-        restore_plan.require_no_active_restore(restore.read_progress(storage, order) if order else None, time.time())
+        require_no_active_restore(read_progress(storage, order) if order else None, time.time())
     except RefusedError as error:
         yield problem(str(error))
     for key_set in (CERTIFICATE_AUTHORITIES, SERVICE_KEYS):

@@ -3,11 +3,11 @@
 import os
 
 from kube_ha.cli.access import kubeconfig
-from kube_ha.cli.base.kubectl import kubectl_for
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.checks import verify
-from kube_ha.cli.upgrades import upgrade_guard
+from kube_ha.compat.engine_operations import upgrade_guard
 from kube_ha.node.verify.target import Target
+from kube_ha.operations.base.kubectl import kubectl_for
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.environment import no_proxy_variables
 from kube_ha.toolchain.tools.install_method import InstallMethodError
 

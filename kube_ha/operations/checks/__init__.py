@@ -1,0 +1,1 @@
+"""Checks of the applications and workloads on a cluster."""

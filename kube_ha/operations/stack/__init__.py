@@ -1,0 +1,1 @@
+"""The steps that complete an update."""

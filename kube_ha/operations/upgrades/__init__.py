@@ -1,0 +1,1 @@
+"""The checks and the snapshot before a version change."""
