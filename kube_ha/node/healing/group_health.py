@@ -72,7 +72,8 @@ class GroupView:
         group = self.group
         if before is None or (before.template, before.types) != (group.template, group.types):
             before = GroupStatus(template=group.template, types=group.types)
-        relevant = [entry for entry in group.instances if entry.is_outdated or entry.stage is not Stage.LEAVING]
+        draining = (entry for entry in self._at(Stage.LEAVING) if entry.is_outdated and entry.id in self.nodes)
+        relevant = [*self._at(Stage.STARTING), *self._at(Stage.SERVING), *draining]
         # The instances that merely wait for their turn come last.
         relevant.sort(key=lambda entry: (entry.is_outdated and entry.stage is Stage.SERVING, entry.id))
         reasons = {entry: reason for entry in relevant if (reason := self._reason(entry))}

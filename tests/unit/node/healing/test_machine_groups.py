@@ -173,3 +173,10 @@ def test_missing_network_plugin_is_accepted_unless_an_old_worker_has_it():
     assert admitted(new, old, own_plugin=True) == admitted(new, own_plugin=False) == []
     assert responsible_node([node("master-1", master=True, **NO_PLUGIN)]) == "master-1"
     assert responsible_node([node("master-1", master=True, **NO_PLUGIN), node("master-2", master=True)]) == "master-2"
+
+
+def test_terminating_worker_delays_an_update_only_if_it_is_outdated_and_has_a_node(cluster):
+    cluster.launch("i-draining", Stage.LEAVING, outdated=True)
+    cluster.launch("i-abandoned", Stage.LEAVING, outdated=True, joins=False)
+    cluster.launch("i-scaled-in", Stage.LEAVING)
+    assert cluster.after(0).reasons == {"i-draining": "it is being drained"}
