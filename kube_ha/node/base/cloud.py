@@ -250,8 +250,8 @@ class LaunchHooks(Protocol):
     def hold(self, group: Group, instance: GroupInstance) -> None:
         """Give a starting worker more time for its application checks."""
 
-    def admit(self, group: Group, instance: GroupInstance, *, without_network: bool = False) -> None:
-        """Let a starting worker enter service. With `without_network`, its Node need not be Ready."""
+    def admit(self, group: Group, instance: GroupInstance) -> None:
+        """Let a starting worker enter service."""
 
     def reject(self, group: Group, instance: GroupInstance) -> None:
         """Replace a starting instance, or a worker in service."""

@@ -9,6 +9,8 @@ from kube_ha.node.clouds.aws_lifecycle import ROLE_TAG, WORKER, Lifecycle
 from kube_ha.node.platforms.aws import CHECKS_HOOK, START_HOOK
 from kube_ha.node.workers.worker_drain import READY_HOOK
 
+WORKER_HOOKS: Final = (CHECKS_HOOK, READY_HOOK)
+"""A Ready worker completes the second hook itself. The agent signals both, because AWS promises no order of hooks."""
 STAGES: Final = {"Pending": Stage.STARTING, "InService": Stage.SERVING, "Terminating": Stage.LEAVING}
 """Maps the first word of a lifecycle state to its stage. An instance in another state, such as Standby, is ignored."""
 
@@ -37,14 +39,15 @@ class Groups(Lifecycle):
     def hold(self, group: Group, instance: GroupInstance) -> None:
         self._signal(group.name, instance.id, CHECKS_HOOK)
 
-    def admit(self, group: Group, instance: GroupInstance, *, without_network: bool = False) -> None:
-        for hook in (CHECKS_HOOK, *([READY_HOOK] if without_network else [])):
+    def admit(self, group: Group, instance: GroupInstance) -> None:
+        for hook in WORKER_HOOKS:
             self._signal(group.name, instance.id, hook, "CONTINUE")
 
     def reject(self, group: Group, instance: GroupInstance) -> None:
         if instance.stage is Stage.STARTING:
             # Unlike a termination, this has no effect on an instance that has just entered service.
-            self._signal(group.name, instance.id, CHECKS_HOOK if group.is_workers else START_HOOK, "ABANDON")
+            for hook in WORKER_HOOKS if group.is_workers else (START_HOOK,):
+                self._signal(group.name, instance.id, hook, "ABANDON")
         else:
             self.replace_worker(instance.id)
 

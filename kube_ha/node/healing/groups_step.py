@@ -93,7 +93,7 @@ class MachineGroups(PeriodicStep):
                     return status.model_copy(update={"failed_checks": count, "failure": reported})
                 context.log(self.name, f"{name} passes every check that {nodes.name(old)} passes")
                 status = status.model_copy(update={"is_verified": True, "failure": ""})
-            cloud.admit(group, instance, without_network=view.awaits_plugin(instance))
+            cloud.admit(group, instance)
         return status
 
     def _publish(self, context: Context, views: Sequence[GroupView], statuses: Mapping[str, GroupStatus]) -> None:

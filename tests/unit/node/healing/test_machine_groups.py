@@ -71,7 +71,7 @@ class Cluster(MemoryCloud):
     def hold(self, group, instance):
         assert instance.stage is Stage.STARTING
 
-    def admit(self, group, instance, *, without_network=False):
+    def admit(self, group, instance):
         self.members[instance.id] = replace(instance, stage=Stage.SERVING)
 
     def reject(self, group, instance):

@@ -42,9 +42,9 @@ def test_worker_needs_both_of_its_hooks_and_can_be_rejected(machine, world):
     cloud.reject(*find(cloud, "tested", first))
     assert find(cloud, "tested", first)[1].stage is Stage.LEAVING
     (second,) = set(world.instances("tested")) - {first}
-    cloud.admit(*find(cloud, "tested", second))
+    cloud._signal("tested", second, READY_HOOK, "CONTINUE")
     assert find(cloud, "tested", second)[1].stage is Stage.STARTING
-    cloud.admit(*find(cloud, "tested", second), without_network=True)
+    cloud.admit(*find(cloud, "tested", second))
     assert find(cloud, "tested", second)[1].stage is Stage.SERVING
 
 
