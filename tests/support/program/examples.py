@@ -68,7 +68,8 @@ class UserProgram:
             # The package's virtual environment already exists. `pulumi install` must not create or change it.
             (top / "package/requirements.txt").unlink()
             # Pulumi would download the provider of every SDK in that environment, and this SDK has no mock.
-            plugins.folder(top / "home", "hcloud", version("pulumi-hcloud")).mkdir()
+            (unused := plugins.folder(top / "home", "hcloud", version("pulumi-hcloud"))).mkdir()
+            (unused / "pulumi-resource-hcloud").touch(0o755)
             self.pulumi("install", env={"PULUMI_PYTHON_CMD": "true", "PIP_DRY_RUN": "1"})
         self.pulumi("stack", "init", "prod")
         self.policies = ("--policy-pack", str(top / "policy"))
