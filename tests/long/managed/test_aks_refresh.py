@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from kube_ha.components.azure.managed.running import POOL
 from tests.emulation.providers.azure_native.records import CLUSTER
 from tests.emulation.runs.scene import WORKERS
 from tests.support.azure.stacks import NAMES
@@ -49,6 +50,27 @@ def test_a_refresh_changes_nothing_and_hides_no_change(stack, tmp_path):
     run.scale_system_pool_by_hand(nodes + 1)
     run.up("--refresh")
     assert run.system_nodes() == nodes
+
+
+def test_autoscaling_and_an_automatic_upgrade_are_not_undone(tmp_path):
+    run = StrictRun(tmp_path, "dev-aks")
+    run.project.configure({"workers": WORKERS})
+    run.up()
+    ledger, upgraded = run.cloud.ledger, {"orchestratorVersion": "1.37.2"}
+    (cluster,), (pool,) = ledger.entries(CLUSTER), ledger.entries(POOL)
+    cluster.state["agentPoolProfiles"][0] |= upgraded
+    versions = dict.fromkeys(("kubernetesVersion", "currentKubernetesVersion"), "1.37.2")
+    ledger.change(cluster.identity, CLUSTER, cluster.state | versions)
+    ledger.change(pool.identity, POOL, pool.state | upgraded | {"count": 3})
+
+    assert {operation for operation, _, _ in changes(run.up("--refresh"))} <= {"update"}
+    requested = {resource["type"]: resource.get("inputs") for resource in run.engine.resources()}
+    assert not requested[POOL].keys() & {"count", "orchestratorVersion"}
+    version = requested[CLUSTER].get("kubernetesVersion")
+    assert version in (None, "1.37")
+    # AKS rejects a request in which only some pools have a version.
+    assert len({profile.get("orchestratorVersion") for profile in requested[CLUSTER]["agentPoolProfiles"]}) == 1
+    assert run.preview() == set()
 
 
 def test_the_example_survives_a_refresh_a_tag_and_a_transform(tmp_path):

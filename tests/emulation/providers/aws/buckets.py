@@ -123,10 +123,8 @@ def create_object(aws: Aws, request: Request) -> Created:
             else body_parameters(Path(inputs["source"]["path"]))
         ),
     )
-    return Created(
-        f"{inputs['bucket']}/{inputs['key']}",
-        {"etag": response["ETag"].strip('"'), "versionId": response.get("VersionId", "")},
-    )
+    path, etag = f"{inputs['bucket']}/{inputs['key']}", response["ETag"].strip('"')
+    return Created(path, {"arn": f"arn:aws:s3:::{path}", "etag": etag, "versionId": response.get("VersionId", "")})
 
 
 def body_parameters(source: Path) -> dict[str, Any]:

@@ -46,7 +46,7 @@ def put_policy(aws: Aws, request: Request) -> Created:
 def attach_policy(aws: Aws, request: Request) -> Created:
     inputs = request.inputs
     aws("iam", "attach_role_policy", RoleName=inputs["role"], PolicyArn=inputs["policyArn"])
-    return Created(f"{inputs['role']}-{inputs['policyArn']}")
+    return Created(f"{inputs['role']}/{inputs['policyArn']}")
 
 
 def find_attached(aws: Aws, resource_id: str, state: Properties) -> Any:
@@ -83,7 +83,7 @@ def update_key(aws: Aws, resource_id: str, before: Properties, request: Request)
 def create_alias(aws: Aws, request: Request) -> Created:
     inputs = request.inputs
     aws("kms", "create_alias", AliasName=inputs["name"], TargetKeyId=inputs["targetKeyId"])
-    return Created(inputs["name"])
+    return Created(inputs["name"], {"arn": f"arn:aws:kms:{aws.region}:{aws.account}:{inputs['name']}"})
 
 
 def create_secret(aws: Aws, request: Request) -> Created:

@@ -1,0 +1,1 @@
+"""The official AWS provider, run by OpenTofu against the AWS emulator."""
