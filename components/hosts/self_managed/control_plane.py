@@ -173,12 +173,13 @@ class ControlPlane(SelfManaged):
 
     def create_rollout(self, revisions: Mapping[str, pulumi.Output[str]]) -> HostsResource:
         settings, bucket = self.settings, self.settings.backups.bucket
+        wrapping_key: pulumi.Output[str] = pulumi.Output.secret(self.wrapping_keys.shared)
         inputs = {
             "inventory": self.inventory,
             "revisions": revisions,
             "size": machine_document.size(settings, self.topology, self.member_addresses).encode().decode(),
             "bucket": pulumi.Output.secret(Bucket(**bucket.model_dump()).model_dump_json() if bucket else ""),
-            "wrappingKey": pulumi.Output.secret(self.wrapping_keys.shared),
+            "wrappingKey": wrapping_key,
             "locked": self.topology.snapshots.locked,
             "podNetwork": settings.network_plugin is NetworkPlugin.REFERENCE,
             **({"skipChecks": list(settings.skip_checks)} if settings.skip_checks else {}),
