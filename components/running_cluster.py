@@ -84,7 +84,7 @@ def control_plane_outputs(state: Mapping[str, Any], name: str) -> Mapping[str, A
             parents = (
                 item for key, item in state.items() if (key.endswith(suffix) if parent_type else item["type"] == STACK)
             )
-            return resource.get("outputs") or next(parents, {}).get("outputs") or {}
+            return next((item["outputs"] for item in (resource, *parents) if item.get("outputs")), {})
     return {}
 
 

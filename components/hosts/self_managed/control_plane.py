@@ -64,7 +64,7 @@ class ControlPlane(SelfManaged):
         listed: pulumi.Output[Any] = pulumi.Output.secret([self.pki.uid, revisions])
         self.inventory = listed.apply(lambda values: self.list_hosts(*values).model_dump_json())
         self.rollout = self.create_rollout(revisions)
-        finished = after(self.inventory, self.rollout.revision).apply(self.await_hosts)
+        finished: pulumi.Output[bool] = after(self.inventory, self.rollout.revision).apply(self.await_hosts)
         # Resolve the endpoint and the kubeconfig only after the API responds.
         self.finish(
             self.rollout.revision.apply(lambda _: self.host),

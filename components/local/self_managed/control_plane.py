@@ -112,7 +112,9 @@ class ControlPlane(SelfManaged):
 
         # `Readiness` waits only if its inputs change, which they do not after the revert of a failed update.
         machines = [machine for group in groups for machine in group.machines]
-        finished = ready.network.apply(lambda network: self.waiter.until_finished(partial(observe, network, machines)))
+        finished: pulumi.Output[bool] = ready.network.apply(
+            lambda network: self.waiter.until_finished(partial(observe, network, machines))
+        )
         # Resolve the endpoint and the kubeconfig only after the API responds.
         self.finish(ready.network.apply(lambda _: self.host), self.store.url, finished=finished)
 

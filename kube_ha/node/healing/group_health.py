@@ -8,6 +8,7 @@ from kube_ha.node.base.cloud import Group, GroupInstance, Stage
 from kube_ha.node.base.timeouts import LAUNCH_SECONDS, OUTDATED_LAUNCH_SECONDS
 from kube_ha.node.healing.group_report import GroupStatus
 from kube_ha.node.kubernetes.api import nodes
+from kube_ha.node.kubernetes.api.nodes import Node
 
 OVERDUE_SECONDS: Final = LAUNCH_SECONDS - 120
 """Time after which a new instance is reported as failed. The cloud has not terminated the instance yet."""
@@ -17,7 +18,7 @@ MAX_REASONS: Final = 5
 @dataclass(frozen=True)
 class GroupView:
     group: Group
-    nodes: Mapping[str, nodes.Node]
+    nodes: Mapping[str, Node]
     """Maps instance IDs to Nodes."""
     own_plugin: bool = False
     """Whether the user installs the network plugin, which a worker may then lack."""
@@ -39,7 +40,7 @@ class GroupView:
         """Return whether a worker lacks the user's network plugin, and would not replace a worker that has it."""
         return self.own_plugin and nodes.lacks_network(self.nodes[instance.id]) and self.predecessor() is None
 
-    def predecessor(self) -> nodes.Node | None:
+    def predecessor(self) -> Node | None:
         """Return the Ready Node of an outdated worker, which shows the checks that passed before the update."""
         old = (self.nodes.get(entry.id) for entry in self._at(Stage.SERVING) if entry.is_outdated)
         return next((node for node in old if node and nodes.ready(node)), None)
