@@ -6,9 +6,8 @@ A template ignores changes of the defaults for its image and its instance type. 
 
 import hashlib
 import json
-from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any, Final, Self
+from typing import Final, Self
 
 import pulumi
 from pulumi_aws import ec2
@@ -52,11 +51,15 @@ class LaunchHistory:
 
     def launch(self, template: ec2.LaunchTemplate) -> pulumi.Output[dict[str, str]]:
         """Return the description of the version that the group must launch."""
-        names = (name for name, member in vars(ec2.LaunchTemplate).items() if isinstance(member, property))
-        properties = pulumi.Output.all(id=template.id, **{name: getattr(template, name) for name in names})
-        return pulumi.Output.unsecret(properties.apply(self._describe))
+        described: pulumi.Output[dict[str, str]] = pulumi.Output.all(template.id, template.latest_version).apply(
+            lambda _: self._describe(template)
+        )
+        return described
 
-    def _describe(self, properties: Mapping[str, Any]) -> dict[str, str]:
+    async def _describe(self, template: ec2.LaunchTemplate) -> dict[str, str]:
+        names = ["id", *(name for name, member in vars(ec2.LaunchTemplate).items() if isinstance(member, property))]
+        # In a preview, a property that the state lacks is unknown. It must not make the version unknown.
+        properties = {name: await getattr(template, name).future() for name in names}
         versioned = {name: value for name, value in properties.items() if value and name not in UNVERSIONED}
         digest = hashlib.sha256(json.dumps(versioned, sort_keys=True, default=str).encode()).hexdigest()
         identity, latest, working = properties["id"], str(properties["latest_version"]), self.working
