@@ -9,7 +9,6 @@ from pathlib import Path
 
 from kube_ha.bench import cloud_program, program, replacement, scale, side_by_side, spread, usage
 from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.drills.clients.api import ApiError
 from kube_ha.drills.errors import DrillError
 from kube_ha.local.clients.client import CloudRefusalError, UnreachableError, root
@@ -18,6 +17,7 @@ from kube_ha.local.cloud.ownership import OwnershipError, check_ownership, curre
 from kube_ha.local.cloud.view import MachineView
 from kube_ha.local.linux.commands import CommandError
 from kube_ha.local.linux.processes import descendants
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain import environment
 from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.progress import print_error, print_table, step

@@ -9,8 +9,8 @@ from typing import Final
 
 from kube_ha.bench import usage
 from kube_ha.bench.samples import PROGRAM, TOTAL, Values
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.local.linux import cgroups, processes
+from kube_ha.operations.base.refused import RefusedError
 
 SETTLE_SECONDS: Final = 60.0
 WINDOW_SECONDS: Final = 60.0

@@ -11,7 +11,6 @@ from typing import Any, Final
 from kube_ha.bench import idle, plain_kubeadm
 from kube_ha.bench.checkout import STACK, Checkout
 from kube_ha.bench.samples import DRILL, FAILED, LOST, OUTAGE, PROGRAM, Values
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.drills import fault
 from kube_ha.drills.clients import kubeconfig
 from kube_ha.drills.clients.api import Api, ApiError
@@ -19,6 +18,7 @@ from kube_ha.drills.results import store
 from kube_ha.drills.results.summary import summarize
 from kube_ha.local.cloud.view import MachineView
 from kube_ha.node.base.waiting import retry_call, wait_until
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.machines import clone, configuring, steady_writer
 from tests.support.machines.stack import Stack
 

@@ -9,7 +9,6 @@ from typing import Any, Final
 
 import yaml
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.drills import kubeadm_reference
 from kube_ha.drills.clients.api import Api, ApiError
 from kube_ha.drills.clouds.local import PATH_VARIABLE
@@ -28,6 +27,7 @@ from kube_ha.node.kubernetes import shutdown_unit as shutdown
 from kube_ha.node.kubernetes.api.objects import conditions
 from kube_ha.node.kubernetes.static_pods import MANIFESTS
 from kube_ha.node.workers import draining, specification
+from kube_ha.operations.base.refused import RefusedError
 
 TIMEOUT_SECONDS: Final = 600.0
 KEPT_UNITS: Final = (etcd.UNIT, haproxy.UNIT, keepalived.UNIT, shutdown.UNIT, specification.PREPARE_UNIT, draining.UNIT)

@@ -5,11 +5,11 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import cycle, islice
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.local.clients.faults import Faults
 from kube_ha.local.cloud.view import MachineView
 from kube_ha.node.base.messages import describe_phase
 from kube_ha.node.base.waiting import attempts
+from kube_ha.operations.base.refused import RefusedError
 
 POLL_SECONDS = 0.1
 TIMEOUT_SECONDS = 300.0

@@ -8,8 +8,8 @@ from typing import Final
 
 from pydantic import BaseModel, ValidationError
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.drills.reports.comparison import RESOLUTION
+from kube_ha.operations.base.refused import RefusedError
 
 FILE: Final = "samples.jsonl"
 

@@ -16,7 +16,6 @@ from kube_ha.cli.access.kubeconfig import kubeconfig_path
 from kube_ha.cli.backup import snapshots
 from kube_ha.cli.base.engine import Engine
 from kube_ha.cli.base.object_store import open_storage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.drills.clients import kubeconfig
 from kube_ha.drills.clients.api import Api, ApiError
 from kube_ha.local.clients.faults import Faults
@@ -28,6 +27,7 @@ from kube_ha.node.base.waiting import wait_until_empty
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.network import route_conditions
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.progress import print_info, step
 
 WINDOW_SECONDS: Final = 60

@@ -17,10 +17,10 @@ from kube_ha.bench import checkout, idle, samples, server_rows
 from kube_ha.bench.checkout import Checkout
 from kube_ha.bench.local_rows import WITHOUT_CLUSTER, LocalRows
 from kube_ha.bench.samples import Sample, Side, Values
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.drills import fault
 from kube_ha.drills.clients.api import ApiError
 from kube_ha.local.linux.commands import CommandError
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain import environment
 from kube_ha.toolchain.progress import print_error, print_info, print_table, step
 

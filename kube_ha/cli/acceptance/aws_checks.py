@@ -12,13 +12,13 @@ from kube_ha.cli.acceptance.cluster_checks import ClusterChecks
 from kube_ha.cli.acceptance.engine import RecordingEngine
 from kube_ha.cli.acceptance.steps import CheckError, Step, check_step
 from kube_ha.cli.acceptance.traffic import traffic
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws import session, status
 from kube_ha.cli.status.assess import WORKER, find_instance
 from kube_ha.cli.status.model import Instance, Observations
 from kube_ha.components.aws.policies import MACHINE_TAG
 from kube_ha.drills.clouds import aws_cut
 from kube_ha.node.kubernetes.api import nodes
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.settings.stack import Settings
 
 CUT_SECONDS: Final = 30.0

@@ -8,14 +8,14 @@ from typing import Any, Final
 
 from kube_ha.cli.acceptance.steps import CheckError
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import is_managed
 from kube_ha.cli.status.assess import WORKER, assess, current_heartbeat, declared_machines, shorten
 from kube_ha.cli.status.collect import Collector
 from kube_ha.cli.status.model import Observations
 from kube_ha.node.base.machine import Role
 from kube_ha.node.kubernetes.api import nodes
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import is_managed
 from kube_ha.toolchain.progress import print_info
 
 WAIT_SECONDS: Final = 900.0

@@ -19,10 +19,10 @@ from kube_ha.cli.acceptance.steps import CheckError, Step
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.confirmation import confirm
 from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.checks import check
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.control_plane.bill import HOURS_PER_MONTH
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Cloud, Management
 from kube_ha.settings.stack import NAMESPACE, Settings, load
 from kube_ha.settings.text.config_text import config_text

@@ -12,10 +12,10 @@ from kube_ha.cli.acceptance.lifecycle import OUTPUT_CHARACTERS, SKIP_PREVIEW
 from kube_ha.cli.acceptance.steps import Step, check_step
 from kube_ha.cli.access.kubeconfig import write_private
 from kube_ha.cli.base.engine import EngineError
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import LOCAL_PACKAGES, Resource, resource_name
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.stack import down
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import LOCAL_PACKAGES, Resource, resource_name
 
 BUCKET: Final = "aws:s3/bucket:Bucket"
 FORCE_DESTROY: Final = (BUCKET, "aws:backup/vault:Vault")

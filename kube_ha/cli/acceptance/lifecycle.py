@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from kube_ha.cli.acceptance.engine import RecordingEngine
 from kube_ha.cli.acceptance.steps import CheckError, Outcome, Step, TypeCoverage
-from kube_ha.cli.base.stack_state import Resource
+from kube_ha.operations.base.stack_state import Resource
 
 SKIP_PREVIEW: Final = ("--skip-preview",)
 OUTPUT_CHARACTERS: Final = 6000

@@ -6,7 +6,6 @@ from contextlib import ExitStack, contextmanager
 from typing import Final
 
 from kube_ha.cli.access import kubeconfig
-from kube_ha.cli.base import stack_state
 from kube_ha.cli.base.engine import Engine
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.operations.access.tunnel import (
@@ -14,12 +13,13 @@ from kube_ha.operations.access.tunnel import (
     Tunnel,
     preferred_port,
 )
+from kube_ha.operations.base import stack_state
 from kube_ha.operations.base.kubectl import Kubectl, kubectl_for
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Cloud
 from kube_ha.toolchain.environment import no_proxy_variables
 
-__all__ = ["Forwarding", "Tunnel", "preferred_port"]
+__all__ = ["Tunnel", "preferred_port"]
 
 QUICK_SECONDS: Final = 0.3
 """Time for a direct connection to an API server that needed a tunnel last time. Most firewalls do not answer."""

@@ -3,8 +3,9 @@
 import threading
 
 from kube_ha.cli.access import kubeconfig
-from kube_ha.cli.access.api_access import Tunnel, explain_remote_kubectl, forwarding, is_local, preferred_port
+from kube_ha.cli.access.api_access import explain_remote_kubectl, forwarding, is_local
 from kube_ha.cli.base.engine import Engine
+from kube_ha.operations.access.tunnel import Tunnel, preferred_port
 from kube_ha.toolchain.progress import console, print_info
 
 

@@ -19,10 +19,10 @@ from kube_ha.cli.access import kubeconfig
 from kube_ha.cli.access.api_access import admin_kubectl
 from kube_ha.cli.base import time_parsing
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import control_plane_inputs, is_managed
 from kube_ha.node.base.waiting import wait_until
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import control_plane_inputs, is_managed
 from kube_ha.toolchain.progress import print_info
 
 DEFAULT_DURATION: Final = "8h"

@@ -15,10 +15,10 @@ from datetime import datetime
 from typing import Any, Final
 
 from kube_ha.cli.backup.stored import Name
-from kube_ha.cli.base.object_store import ClusterStorage, Store
 from kube_ha.node.backup.cluster_inventory import DAY_SECONDS, utc_date
 from kube_ha.node.base.cloud import NotFoundError
 from kube_ha.node.etcd.record import Keys
+from kube_ha.operations.base.object_store import ClusterStorage, Store
 
 WRITES: Final = frozenset({"create", "update", "patch"})
 DELETIONS: Final = frozenset({"delete", "deletecollection"})

@@ -5,10 +5,10 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.node.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Cloud
 from kube_ha.releases import ETCD, NEWEST_ETCD
 

@@ -9,14 +9,14 @@ from typing import Final
 from kube_ha.cli.backup import audit_trail, resource_names
 from kube_ha.cli.backup.audit_trail import AuditTrail
 from kube_ha.cli.backup.history import History, matches_object
-from kube_ha.cli.backup.snapshots import request_and_wait
 from kube_ha.cli.backup.stored import Name, has_kind, last_manager, parse_key
 from kube_ha.cli.base import time_parsing
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.backup.change_store import BrokenSegmentError
 from kube_ha.node.backup.changes import Change
 from kube_ha.node.backup.snapshots import RequestKind
+from kube_ha.operations.backup.requests import request_and_wait
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.progress import console, print_json, print_table, print_text, step
 
 NOISY_RESOURCES: Final = frozenset(

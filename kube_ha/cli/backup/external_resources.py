@@ -16,12 +16,12 @@ from kube_ha.cli.backup.history import History
 from kube_ha.cli.backup.point_in_time import download_snapshot, format_time
 from kube_ha.cli.backup.restore_source import Source
 from kube_ha.cli.backup.stored import text_field
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.backup.change_store import BrokenSegmentError, ChangeStore
 from kube_ha.node.backup.changes import following
 from kube_ha.node.backup.snapshots import SnapshotKeys
 from kube_ha.node.base.cloud import CloudError
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 
 VOLUMES, BALANCERS, NODES = "volumes", "load balancers", "Nodes"
 PREFIXES: Final = {

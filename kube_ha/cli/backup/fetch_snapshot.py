@@ -3,10 +3,10 @@
 from pathlib import Path
 
 from kube_ha.cli.backup.snapshots import find_snapshot, format_bytes
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.backup.snapshot_file import DamagedError, verify_checksum
 from kube_ha.node.backup.snapshot_store import SnapshotStore
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.progress import print_info
 
 

@@ -5,11 +5,11 @@ from contextlib import suppress
 from itertools import takewhile
 
 from kube_ha.cli.backup.stored import Name, has_kind, is_terminating, parse_key
-from kube_ha.cli.base.object_store import ClusterStorage
 from kube_ha.node.backup.change_store import PARALLEL_DOWNLOADS, BrokenSegmentError, ChangeStore
 from kube_ha.node.backup.changes import Change, following, last_reachable_revision
 from kube_ha.node.backup.snapshot_store import SnapshotStore
 from kube_ha.node.backup.snapshots import Snapshot
+from kube_ha.operations.base.object_store import ClusterStorage
 
 
 class History:

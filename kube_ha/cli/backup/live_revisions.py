@@ -6,12 +6,12 @@ from functools import partial
 from http.client import HTTPException
 from typing import Any, Final
 
-from kube_ha.cli.base.object_store import ClusterStorage
 from kube_ha.node.backup.changes import LAG_SECONDS
 from kube_ha.node.base.parallel import parallel_map
 from kube_ha.node.base.timeouts import AGENT_PORT
 from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.etcd.etcd import metrics_url
+from kube_ha.operations.base.object_store import ClusterStorage
 from kube_ha.operations.keys.generations import read_machine_records as read_machine_records  # noqa: PLC0414 - other commands import it from here
 
 POLL_SECONDS: Final = 0.25

@@ -9,9 +9,6 @@ from itertools import takewhile
 from pathlib import Path
 
 from kube_ha.cli.backup.restore_source import Source, etcd_minor_version
-from kube_ha.cli.base.kubectl import install_missing
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.backup.change_store import BrokenSegmentError, ChangeStore
 from kube_ha.node.backup.changes import Change, Segment, following
 from kube_ha.node.backup.replay import ReplayError, Tools, replay
@@ -19,6 +16,9 @@ from kube_ha.node.backup.snapshot_file import TookTooLongError
 from kube_ha.node.backup.snapshots import SnapshotKeys
 from kube_ha.node.backup.throwaway import ThrowawayError
 from kube_ha.node.base.files import sha256_of
+from kube_ha.operations.base.kubectl import install_missing
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.cache import MissingToolError, binary
 from kube_ha.toolchain.progress import step
 from kube_ha.toolchain.tools import versions

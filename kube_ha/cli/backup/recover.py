@@ -14,13 +14,14 @@ from kube_ha.cli.backup.restore_plan import parse_timestamp, require_compatible_
 from kube_ha.cli.backup.restore_source import source_from_store
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.object_store import ClusterStorage, open_storage
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.cli.base.object_store import open_storage
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.stack import up as deployment
 from kube_ha.control_plane import recovery
 from kube_ha.node.backup.snapshots import SnapshotKeys
 from kube_ha.node.base.waiting import wait_until
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Management
 from kube_ha.releases import default_version
 from kube_ha.settings.component_tables.tables import minor

@@ -7,13 +7,13 @@ from pathlib import Path
 
 from kube_ha.cli.access.kubeconfig import write_private
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.keys.key_generations import write_generations as write_settings
 from kube_ha.control_plane import recovery
 from kube_ha.control_plane.recovery import COPIED
 from kube_ha.node.backup.snapshots import SnapshotKeys
 from kube_ha.node.keys.encryption import KEY_BYTES
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.keys.generations import SERVICE_KEYS
 from kube_ha.settings.authorities import FIRST, AuthoritySettings
 from kube_ha.settings.text import text_files

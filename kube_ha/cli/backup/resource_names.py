@@ -10,9 +10,9 @@ from typing import Final
 from kube_ha.cli.backup.etcd_file import DatabaseError, newest_first
 from kube_ha.cli.backup.history import History
 from kube_ha.cli.backup.stored import SHORT_NAMES, is_kind
-from kube_ha.cli.base.object_store import ClusterStorage
 from kube_ha.node.backup.snapshots import SnapshotKeys
 from kube_ha.node.kubernetes.api.objects import is_named
+from kube_ha.operations.base.object_store import ClusterStorage
 
 DEFINITIONS: Final = b"/registry/apiextensions.k8s.io/customresourcedefinitions/"
 BUILT_IN: Final = frozenset(

@@ -37,7 +37,7 @@ from kube_ha.settings.versions.kubernetes_version import VERSION
 from kube_ha.toolchain.progress import console, print_error, print_info, step
 from kube_ha.toolchain.tools.install_method import InstallMethodError
 
-__all__ = ["read_last_order", "read_progress"]
+__all__ = ["read_last_order"]
 
 POLL_SECONDS: Final = 0.5
 QUIET_SECONDS: Final = 20.0

@@ -11,8 +11,6 @@ from kube_ha.cli.backup import recovery_keys
 from kube_ha.cli.backup import restore_plan as plan
 from kube_ha.cli.backup.etcd_file import DatabaseError, Summary, summarize
 from kube_ha.cli.backup.snapshots import describe_test_result, format_bytes, format_duration
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.keys import secretbox
 from kube_ha.control_plane import recovery
 from kube_ha.node.backup.snapshot_file import DamagedError, TookTooLongError, inspect, is_bare
@@ -24,6 +22,8 @@ from kube_ha.node.etcd.record import REVISIONS, RestoreOrder
 from kube_ha.node.keys import encryption
 from kube_ha.node.network import failover
 from kube_ha.operations.base.names import format_names
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.releases import ETCD
 from kube_ha.settings.versions.etcd_version import LEGACY_VERSION
 from kube_ha.toolchain.cache import binary

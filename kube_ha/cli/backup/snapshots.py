@@ -8,14 +8,13 @@ from rich.table import Column
 from kube_ha.node.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.node.backup.snapshots import Proof, RequestKind, Snapshot
 from kube_ha.operations.backup.requests import (
-    notify_machines,
     request_and_wait,
 )
 from kube_ha.operations.base.object_store import ClusterStorage
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.progress import console, print_json, print_table, print_text
 
-__all__ = ["notify_machines", "request_and_wait"]
+__all__ = ["request_and_wait"]
 
 UNITS = (("d", 86400), ("h", 3600), ("min", 60))
 

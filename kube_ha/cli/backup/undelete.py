@@ -7,16 +7,18 @@ from kube_ha.cli.backup import resource_names, restore_plan
 from kube_ha.cli.backup.changes import format_time
 from kube_ha.cli.backup.history import History, find_deletion, recent_changes
 from kube_ha.cli.backup.live_revisions import await_recorded_changes
-from kube_ha.cli.backup.snapshots import format_duration, notify_machines, request_and_wait
+from kube_ha.cli.backup.snapshots import format_duration
 from kube_ha.cli.backup.stored import ENCRYPTED, is_kind
 from kube_ha.cli.base.confirmation import confirm
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.object_store import ClusterStorage, open_storage
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.cli.base.object_store import open_storage
 from kube_ha.node.backup.objects import object_recovery
 from kube_ha.node.backup.objects.outcome import FAILURES
 from kube_ha.node.backup.snapshot_store import SnapshotStore
 from kube_ha.node.backup.snapshots import RequestKind, Response, Snapshot
+from kube_ha.operations.backup.requests import notify_machines, request_and_wait
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.progress import console, print_info, step
 
 

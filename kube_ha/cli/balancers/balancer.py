@@ -7,11 +7,11 @@ from typing import Final
 
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.control_plane.balancers import citrix, envoy, f5, haproxy, nginx
 from kube_ha.control_plane.balancers.front import Front
 from kube_ha.node.base.machine import Peer
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Cloud
 from kube_ha.settings.load_balancer import is_ip_address
 from kube_ha.settings.stack import NAMESPACE, Settings

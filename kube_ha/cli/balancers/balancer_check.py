@@ -16,9 +16,9 @@ import yaml
 
 from kube_ha import cluster_tls
 from kube_ha.cli.access import kubeconfig
-from kube_ha.cli.base.finding import Finding, fact, note, problem
 from kube_ha.node.base.machine import Peer
 from kube_ha.node.base.timeouts import API_PORT
+from kube_ha.operations.base.finding import Finding, fact, note, problem
 
 TIMEOUT_SECONDS: Final = 5.0
 TRIES: Final = 3

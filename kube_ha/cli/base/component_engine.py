@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from kube_ha.cli.base import component_state
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.stack_state import CONTROL_PLANES, Resource
+from kube_ha.operations.base.stack_state import CONTROL_PLANES, Resource
 from kube_ha.places import FILE
 from kube_ha.settings.keys import NAMESPACE
 from kube_ha.settings.text.config_text import config_text

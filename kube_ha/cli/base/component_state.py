@@ -7,8 +7,8 @@ import json
 from collections.abc import Sequence
 from typing import Any, Final
 
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import CONTROL_PLANES, STASH, Resource, resource_name
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import CONTROL_PLANES, STASH, Resource, resource_name
 from kube_ha.settings.keys import SETTINGS
 from kube_ha.settings.text.config_text import config_text
 

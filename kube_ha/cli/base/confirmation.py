@@ -2,7 +2,7 @@
 
 import sys
 
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.operations.base.refused import RefusedError
 
 
 def confirm(stack: str, action: str, without_terminal: str = "To confirm without a prompt, add --yes") -> None:

@@ -5,10 +5,10 @@ import os
 import socket
 from pathlib import Path
 
-from kube_ha.cli.base import stack_state
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.local.linux import processes
+from kube_ha.operations.base import stack_state
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.progress import console
 
 

@@ -4,11 +4,9 @@ from typing import Final
 
 from kube_ha.cli.base.engine import Engine, EngineError
 from kube_ha.cli.clouds import cloud_commands
-from kube_ha.operations.base.object_store import ClusterStorage, LocalStore, Store
+from kube_ha.operations.base.object_store import ClusterStorage
 from kube_ha.operations.base.stack_state import control_plane_inputs, is_managed
 from kube_ha.platforms.registry import Cloud
-
-__all__ = ["ClusterStorage", "LocalStore", "Store"]
 
 MANAGED_ALTERNATIVES: Final = {
     Cloud.AWS: ("AWS Backup (aws backup start-restore-job)", "the audit log in CloudWatch Logs"),

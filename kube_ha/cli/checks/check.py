@@ -7,9 +7,9 @@ from kube_ha.cli.access import kubeconfig
 from kube_ha.cli.balancers import balancer, balancer_check
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.finding import Finding, Kind, note
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds import cloud_commands
+from kube_ha.operations.base.finding import Finding, Kind, note
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Cloud
 from kube_ha.policy.clusters import MANAGED
 from kube_ha.settings.stack import Settings

@@ -5,13 +5,14 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.object_store import ClusterStorage, open_storage
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import Resource, control_plane_inputs
+from kube_ha.cli.base.object_store import open_storage
 from kube_ha.cli.checks.cis_table import CHECKS, Check, Facts
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.etcd.record import Keys
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import Resource, control_plane_inputs
 from kube_ha.toolchain.progress import print_json, print_table, step
 
 STALE_SECONDS: Final = 7200.0

@@ -10,19 +10,19 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING
 
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import CLOUDS, Cloud
 
 if TYPE_CHECKING:
-    from kube_ha.cli.access.api_access import Forwarding
     from kube_ha.cli.base.engine import Engine
-    from kube_ha.cli.base.finding import Finding
-    from kube_ha.cli.base.kubectl import Kubectl
-    from kube_ha.cli.base.object_store import Store
-    from kube_ha.cli.base.stack_state import Resource
     from kube_ha.cli.status.machine_logs import Shell
     from kube_ha.cli.status.model import Instance, ManagedPart
     from kube_ha.cli.upgrades.machine_images import Image
+    from kube_ha.operations.access.tunnel import Forwarding
+    from kube_ha.operations.base.finding import Finding
+    from kube_ha.operations.base.kubectl import Kubectl
+    from kube_ha.operations.base.object_store import Store
+    from kube_ha.operations.base.stack_state import Resource
     from kube_ha.settings.stack import Settings
 
 

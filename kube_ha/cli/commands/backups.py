@@ -24,7 +24,7 @@ from kube_ha.cli.commands.base import (
 )
 
 if TYPE_CHECKING:
-    from kube_ha.cli.base.object_store import ClusterStorage
+    from kube_ha.operations.base.object_store import ClusterStorage
 
 Snapshot = Annotated[str | None, Parameter(help="Snapshot name as in `kube-ha snapshots`. Default: the newest.")]
 Bucket = Annotated[

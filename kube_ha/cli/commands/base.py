@@ -127,7 +127,7 @@ def open_stack(stack: str) -> "Engine":
     """
     from kube_ha.cli.base.component_engine import is_own_program
     from kube_ha.cli.base.engine import Engine
-    from kube_ha.cli.base.refused import RefusedError
+    from kube_ha.operations.base.refused import RefusedError
     from kube_ha.toolchain.environment import REPOSITORY
 
     if is_own_program(REPOSITORY):
@@ -147,8 +147,8 @@ def open_cluster(stack: str, cluster: str, *, kubectl: bool = False) -> "Engine"
     """
     from kube_ha.cli.base.component_engine import ComponentEngine, is_own_program
     from kube_ha.cli.base.engine import Engine
-    from kube_ha.cli.base.kubectl import install_kubectl
-    from kube_ha.cli.base.refused import RefusedError
+    from kube_ha.operations.base.kubectl import install_kubectl
+    from kube_ha.operations.base.refused import RefusedError
     from kube_ha.toolchain.environment import REPOSITORY
 
     if not is_own_program(REPOSITORY):

@@ -53,8 +53,8 @@ def stack_kubeconfig(stack: str) -> Path:
 def is_on_hosts(stack: str, cluster: str) -> bool:
     from kube_ha.cli.base.component_engine import is_own_program
     from kube_ha.cli.base.engine import EngineError
-    from kube_ha.cli.base.refused import RefusedError
-    from kube_ha.cli.base.stack_state import control_plane_inputs
+    from kube_ha.operations.base.refused import RefusedError
+    from kube_ha.operations.base.stack_state import control_plane_inputs
     from kube_ha.toolchain import workstation
     from kube_ha.toolchain.environment import REPOSITORY
 

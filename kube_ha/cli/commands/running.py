@@ -24,7 +24,7 @@ INSTEAD_OF_STACK: Final = ("bucket", "inventory")
 """Options with which a command needs no stack."""
 EXPECTED_ERRORS: Final = (
     ("kube_ha.cli.base.engine", "EngineError"),
-    ("kube_ha.cli.base.refused", "RefusedError"),
+    ("kube_ha.operations.base.refused", "RefusedError"),
     ("kube_ha.local.clients.client", "CloudRefusalError"),
     ("kube_ha.local.clients.client", "UnreachableError"),
     ("kube_ha.local.clients.faults", "NotRunningError"),

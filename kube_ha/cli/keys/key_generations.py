@@ -9,7 +9,7 @@ from typing import Any
 
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.stack_state import control_plane_inputs
+from kube_ha.operations.base.stack_state import control_plane_inputs
 from kube_ha.operations.keys.generations import CERTIFICATE_AUTHORITIES, SERVICE_KEYS, KeySet, require_single_step
 from kube_ha.platforms.registry import Management
 from kube_ha.settings.authorities import AuthoritySettings

@@ -7,8 +7,8 @@ from typing import Final
 
 from kube_ha.cli.access.api_access import admin_kubectl
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.object_store import ClusterStorage
 from kube_ha.cli.keys.rotation import Rotation
+from kube_ha.operations.base.object_store import ClusterStorage
 from kube_ha.operations.keys import client_checks, reencryption
 from kube_ha.operations.keys.generations import SERVICE_KEYS
 from kube_ha.settings.authorities import FIRST, AuthoritySettings

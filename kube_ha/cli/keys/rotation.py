@@ -14,11 +14,12 @@ from kube_ha.cli.base import configuration
 from kube_ha.cli.base.component_engine import ComponentEngine
 from kube_ha.cli.base.confirmation import confirm
 from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.cli.base.object_store import ClusterStorage, open_storage
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.cli.base.object_store import open_storage
 from kube_ha.cli.keys import pod_trust
 from kube_ha.cli.keys.key_generations import deployed_declaration, write_generations
 from kube_ha.cli.stack.up import up
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.keys import client_checks
 from kube_ha.operations.keys.generations import (
     CERTIFICATE_AUTHORITIES,

@@ -3,9 +3,9 @@
 import sys
 from pathlib import Path
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.kubeadm_import import output, reading
 from kube_ha.cli.kubeadm_import.fields import convert
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.settings.text import text_files
 
 

@@ -6,11 +6,12 @@ from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
-from kube_ha.cli.base import configuration, stack_state
+from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.control_plane import resolution
 from kube_ha.control_plane.stack_versions import StackVersions
+from kube_ha.operations.base import stack_state
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Cloud, Management
 from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.downloads import archive, sources

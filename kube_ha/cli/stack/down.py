@@ -5,14 +5,15 @@ import sys
 
 from kube_ha.cli.access.kubeconfig import digest_path, kubeconfig_path
 from kube_ha.cli.backup import bare_bucket
-from kube_ha.cli.base import configuration, interrupted, stack_state
+from kube_ha.cli.base import configuration, interrupted
 from kube_ha.cli.base.confirmation import confirm
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.stack import leftovers, provider_guards
 from kube_ha.local.clients.client import root
 from kube_ha.local.cloud import ownership
+from kube_ha.operations.base import stack_state
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.progress import console, print_info
 
 

@@ -10,9 +10,9 @@ from contextlib import chdir, suppress
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.cli.base import stack_state
 from kube_ha.cli.base.component_engine import is_own_program
 from kube_ha.cli.base.engine import Engine, EngineError
+from kube_ha.operations.base import stack_state
 from kube_ha.places import FILE
 from kube_ha.platforms.platform_spec import UNKNOWN
 from kube_ha.settings.rules import stack_name

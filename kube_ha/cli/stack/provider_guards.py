@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.stack_state import Resource
+from kube_ha.operations.base.stack_state import Resource
 from kube_ha.policy.clusters import GKE
 
 GUARDS: Final[Mapping[str, str]] = {GKE: "deletionProtection"}

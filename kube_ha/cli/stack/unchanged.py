@@ -7,7 +7,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from kube_ha.cli.base.stack_state import Resource
+from kube_ha.operations.base.stack_state import Resource
 
 OPTIONS: Final = ("parent", "provider", "protect", "ignoreChanges", "additionalSecretOutputs", "customTimeouts")
 """Resource options that have the same name in a plan and in the state."""

@@ -13,7 +13,7 @@ from kube_ha.cli.access import kubeconfig
 from kube_ha.cli.access.api_access import describe_nodes, explain_remote_kubectl, open_kubeconfig
 from kube_ha.cli.access.kubeconfig import kubeconfig_path
 from kube_ha.cli.balancers import balancer
-from kube_ha.cli.base import interrupted, stack_state
+from kube_ha.cli.base import interrupted
 from kube_ha.cli.base.confirmation import confirm
 from kube_ha.cli.base.engine import Engine, EngineError
 from kube_ha.cli.checks import check
@@ -23,6 +23,7 @@ from kube_ha.cli.stack import leftovers, plan, removed_resources, unchanged
 from kube_ha.cli.upgrades import held_drains
 from kube_ha.control_plane import verification
 from kube_ha.operations.access.kubeconfig import endpoint
+from kube_ha.operations.base import stack_state
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.steps import are_finished
 from kube_ha.platforms.registry import Cloud

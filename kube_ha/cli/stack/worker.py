@@ -8,11 +8,7 @@ import yaml
 
 from kube_ha.cli.access import kubeconfig
 from kube_ha.cli.access.api_access import admin_kubectl
-from kube_ha.cli.base import stack_state
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.kubectl import run
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import Resource, is_managed
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.clouds.aws import workers
 from kube_ha.node.base.machine import Artifact
@@ -21,6 +17,10 @@ from kube_ha.node.keys.certificates import public_key_hash
 from kube_ha.node.kubernetes.api.nodes import CONTROL_PLANE
 from kube_ha.node.kubernetes.kubelet import REGION_LABEL, ZONE_LABEL, Host
 from kube_ha.node.workers import bootstrap_token, draining, specification, worker
+from kube_ha.operations.base import stack_state
+from kube_ha.operations.base.kubectl import run
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import Resource, is_managed
 from kube_ha.platforms.registry import Cloud
 from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 

@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from kube_ha.cli.base.stack_state import is_managed
 from kube_ha.cli.status.model import Instance, Issue, MachineStatus, Observations, Report
 from kube_ha.cli.upgrades import held_drains
 from kube_ha.components.aws.images import OLD_IMAGE_DAYS
@@ -16,6 +15,7 @@ from kube_ha.node.healing.group_report import FAILING
 from kube_ha.node.healing.heartbeat import STALE_SECONDS, Heartbeat
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.verify import roll_state
+from kube_ha.operations.base.stack_state import is_managed
 
 WORKER: Final = "worker"
 MAX_NAMES: Final = 5

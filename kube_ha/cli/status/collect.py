@@ -13,10 +13,7 @@ from pydantic import ValidationError
 
 from kube_ha.cli.access.api_access import admin_kubectl
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.object_store import ClusterStorage, open_storage
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import control_plane_inputs, is_managed, saved_settings
+from kube_ha.cli.base.object_store import open_storage
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.status.assess import WORKER, declared_machines
 from kube_ha.cli.status.model import Observations
@@ -27,6 +24,10 @@ from kube_ha.node.backup.snapshot_store import BrokenSnapshotError, SnapshotStor
 from kube_ha.node.base.cloud import CloudError, NotFoundError
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.healing import heartbeat
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import control_plane_inputs, is_managed, saved_settings
 from kube_ha.settings.versions import program_versions
 
 

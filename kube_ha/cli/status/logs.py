@@ -12,8 +12,6 @@ from typing import Final, NoReturn
 
 from kube_ha.cli.base.engine import Engine
 from kube_ha.cli.base.object_store import open_storage
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import is_managed
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.clouds.cloud_commands import CloudCommands
 from kube_ha.cli.status import machine_logs
@@ -21,6 +19,8 @@ from kube_ha.cli.status.assess import WORKER, declared_machines, find_instance
 from kube_ha.cli.status.collect import read_heartbeats, record_error
 from kube_ha.cli.status.model import Instance, Observations
 from kube_ha.cli.upgrades.upgrade_state import DesiredVersions
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import is_managed
 from kube_ha.toolchain.progress import print_info, print_text
 
 AGENT_LINE: Final = re.compile(r"(?:\d{4}-\d\d-\d\dT[\d:.]+Z )?kube-ha [\w -]+: .*")

@@ -24,8 +24,6 @@ from kube_ha.cli.access import kubeconfig
 from kube_ha.cli.access.api_access import admin_kubectl
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.status.monitoring import dump_documents
 from kube_ha.components.local.self_managed import addresses
 from kube_ha.monitoring import alerts, grafana, objects, scraping
@@ -36,6 +34,8 @@ from kube_ha.node.balancers import haproxy
 from kube_ha.node.base.machine import Proxy
 from kube_ha.node.base.timeouts import AGENT_PORT
 from kube_ha.node.base.waiting import attempts
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Cloud
 from kube_ha.settings.stack import Settings
 from kube_ha.toolchain import environment

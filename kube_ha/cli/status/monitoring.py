@@ -8,9 +8,9 @@ import yaml
 
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.monitoring import alerts, cloud_monitoring, grafana, objectives, objects, scraping
 from kube_ha.monitoring.dashboards import dashboards, managed_dashboard
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Cloud
 from kube_ha.toolchain.progress import print_info
 

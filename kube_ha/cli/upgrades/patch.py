@@ -9,8 +9,6 @@ from typing import Final
 
 from kube_ha.cli.base.component_engine import ComponentEngine
 from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import is_managed
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.clouds.cloud_commands import CloudCommands
 from kube_ha.cli.clouds.hosts import patch as hosts
@@ -20,6 +18,8 @@ from kube_ha.cli.upgrades.machine_images import Image
 from kube_ha.cli.upgrades.upgrade_state import DesiredVersions
 from kube_ha.components.aws.images import RELEASES
 from kube_ha.hosts.patch import Request
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import is_managed
 from kube_ha.settings.stack import NAMESPACE
 from kube_ha.toolchain.progress import print_info
 

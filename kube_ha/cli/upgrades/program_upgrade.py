@@ -10,14 +10,15 @@ from pydantic.alias_generators import to_snake
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.component_engine import ComponentEngine
 from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.stack.up import up
 from kube_ha.cli.status.assess import assess, shorten
 from kube_ha.cli.status.collect import Collector
 from kube_ha.cli.status.show import wait_until_settled
 from kube_ha.cli.upgrades import upgrade, upgrade_rollout, upgrade_versions
-from kube_ha.cli.upgrades.upgrade_state import DesiredVersions, is_unfinished
+from kube_ha.cli.upgrades.upgrade_state import DesiredVersions
 from kube_ha.control_plane import resolution
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.upgrades.upgrade_state import is_unfinished
 from kube_ha.releases import minor_of
 from kube_ha.settings.stack import NAMESPACE, SettingsError
 from kube_ha.settings.versions import etcd_version, program_versions

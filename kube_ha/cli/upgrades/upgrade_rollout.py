@@ -8,12 +8,13 @@ from typing import Any, Final
 
 from kube_ha.cli.access.api_access import admin_kubectl
 from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.checks import verify
 from kube_ha.cli.stack.up import up
-from kube_ha.cli.upgrades.upgrade_state import DesiredVersions, NodeVersions, absent_workers, fetch_node_versions
+from kube_ha.cli.upgrades.upgrade_state import DesiredVersions, absent_workers, fetch_node_versions
 from kube_ha.node.verify import roll_state
 from kube_ha.node.verify.results import Result, regressions
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.upgrades.upgrade_state import NodeVersions
 from kube_ha.settings.stack import NAMESPACE
 from kube_ha.settings.versions.kubernetes_version import CHECKS, VERSION
 from kube_ha.toolchain.progress import print_info

@@ -5,10 +5,10 @@ from contextlib import chdir
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.component_engine import ComponentEngine
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.upgrades import upgrade_versions
 from kube_ha.cli.upgrades.upgrade_state import DesiredVersions
 from kube_ha.control_plane.configuration import build
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.settings.stack import Settings, SettingsError
 
 

@@ -8,11 +8,9 @@ from kube_ha.cli.base.engine import Engine
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.base.stack_state import control_plane_inputs, saved_settings
-from kube_ha.operations.upgrades.upgrade_state import DeclaredVersions, NodeVersions, is_unfinished
+from kube_ha.operations.upgrades.upgrade_state import DeclaredVersions, NodeVersions
 from kube_ha.platforms.registry import Cloud
 from kube_ha.settings.versions.kubernetes_version import VERSION
-
-__all__ = ["NodeVersions", "is_unfinished"]
 
 
 class DesiredVersions(DeclaredVersions):

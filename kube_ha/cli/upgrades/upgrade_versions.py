@@ -4,9 +4,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from kube_ha import releases
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.control_plane import downloads, resolution
 from kube_ha.control_plane.stack_versions import StackVersions
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.releases import minor_of, order
 from kube_ha.settings.stack import NAMESPACE, Settings
 from kube_ha.settings.versions import kubernetes_version, program_versions

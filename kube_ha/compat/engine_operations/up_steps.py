@@ -4,13 +4,14 @@ import json
 from collections.abc import Sequence
 from typing import Final
 
-from kube_ha.cli.base import configuration, stack_state
+from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
 from kube_ha.cli.checks import verify
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.clouds.azure import command_invoke
 from kube_ha.cli.upgrades.upgrade_state import DesiredVersions, fetch_node_versions
 from kube_ha.node.base.cloud import CloudError
+from kube_ha.operations.base import stack_state
 from kube_ha.operations.base.kubectl import Kubectl
 from kube_ha.operations.base.refused import RefusedError, UnreachableError
 from kube_ha.operations.base.stack_state import (

@@ -12,7 +12,7 @@ from typing import Final
 from kube_ha.cli.acceptance import command
 from kube_ha.cli.acceptance.report import Report
 from kube_ha.cli.acceptance.steps import Step
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.settings.plans.topology import TopologyError
 from kube_ha.settings.stack import SettingsError
 from kube_ha.toolchain import environment as environments

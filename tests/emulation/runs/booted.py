@@ -16,9 +16,9 @@ from kube_ha.cli.acceptance.aws_checks import SelfManagedAwsChecks
 from kube_ha.cli.acceptance.cluster import Cluster, is_ready
 from kube_ha.cli.acceptance.engine import RecordingEngine
 from kube_ha.cli.acceptance.steps import CheckError, Step, check_step
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.stack import worker as workers
 from kube_ha.node.kubernetes.api import nodes
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Cloud, Management
 from kube_ha.settings.plans.topology import Topology
 from kube_ha.settings.stack import Settings

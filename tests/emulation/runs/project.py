@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import yaml
 
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.settings.rules import stack_name
 from kube_ha.settings.stack import Settings, load
 from tests.emulation.runs import environment

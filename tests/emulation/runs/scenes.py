@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from importlib import import_module
 from typing import Any, Final
 
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Cloud, Management
 from kube_ha.settings.stack import Settings
 from tests.emulation.runs.project import Project

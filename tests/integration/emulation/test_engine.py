@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.settings.plans.topology import TopologyError
 from tests.emulation.runs.project import Project
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kube_ha.cli.base import stack_state
+from kube_ha.operations.base import stack_state
 from tests.support.machines.stack import Stack
 
 pytestmark = pytest.mark.timeout(900)

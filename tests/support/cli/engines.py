@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, ClassVar
 
-from kube_ha.cli.base.finding import Finding, Kind
+from kube_ha.operations.base.finding import Finding, Kind
 
 
 def resource(kind: str, name: str, /, *, protect: bool = False, kept: bool = False, **outputs: Any) -> dict[str, Any]:

@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from kube_ha.cli.base.object_store import LocalStore
 from kube_ha.local.clients.bucket_client import BucketClient
 from kube_ha.local.clients.client import Client
 from kube_ha.node.backup.changes import Segment
+from kube_ha.operations.base.object_store import LocalStore
 from tests.support.machines.stack import Stack
 
 DROP_RULES = "table ip bucket { chain out { type filter hook output priority 0; ip daddr 169.254.169.254 drop; }; }"

@@ -13,14 +13,15 @@ import pytest
 
 from kube_ha.cli.backup import restore as command
 from kube_ha.cli.backup import restore_plan as plan
-from kube_ha.cli.backup.restore import RestoreOptions, read_progress
-from kube_ha.cli.base.object_store import ClusterStorage
+from kube_ha.cli.backup.restore import RestoreOptions
 from kube_ha.local.cloud.objects import Bucket
 from kube_ha.node.backup.restore import Progress
 from kube_ha.node.backup.snapshot_store import SnapshotStore
 from kube_ha.node.backup.snapshots import Snapshot, SnapshotKeys
 from kube_ha.node.base.cloud import Instance
 from kube_ha.node.etcd.record import Keys, RestoreOrder
+from kube_ha.operations.backup.restore_orders import read_progress
+from kube_ha.operations.base.object_store import ClusterStorage
 from tests.support.agent.memory_cloud import SOMEWHERE
 from tests.support.agent.processes import eventually
 from tests.support.healing.machines import Machines

@@ -8,8 +8,8 @@ import pytest
 
 from kube_ha.bench import replacement, spread, usage
 from kube_ha.bench.__main__ import positive_int
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.local.cloud.view import MachineView
+from kube_ha.operations.base.refused import RefusedError
 
 
 def view(machine: str, incarnation: int, *, ready: bool) -> MachineView:

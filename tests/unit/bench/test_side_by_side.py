@@ -8,8 +8,8 @@ import yaml
 from kube_ha.bench import checkout, idle, plain_kubeadm, samples, side_by_side
 from kube_ha.bench.local_rows import LocalRows
 from kube_ha.bench.samples import FAILED, OUTAGE, SECONDS, TOTAL, Sample, Side
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.commands import drills, running
+from kube_ha.operations.base.refused import RefusedError
 
 THIS, OTHER = Side.THIS, Side.OTHER
 

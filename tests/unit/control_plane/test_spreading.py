@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 import yaml
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.stack import add_ons
 from kube_ha.control_plane.spreading import ADD_ONS, manifests
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import OFFERS, Cloud, Management
 from kube_ha.policy.properties import Properties
 from kube_ha.policy.resources import Resource, Stack

@@ -5,10 +5,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.stack import plan, up
 from kube_ha.control_plane.configuration.build import build
 from kube_ha.node.kubernetes.pod_security import first_configuration
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.settings import pod_security
 from kube_ha.settings.stack import SettingsError
 from tests.support.program.configuration import configured

@@ -8,12 +8,12 @@ from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.cli.base.finding import Finding, Kind, fact, note, problem, run_checks
 from kube_ha.cli.clouds.aws import eks_patch, quotas
-from kube_ha.cli.clouds.aws.session import Aws
 from kube_ha.components.aws import prices
 from kube_ha.components.aws.managed.availability_settings import AVAILABILITY_SETTINGS
 from kube_ha.components.aws.needs import Requirements
+from kube_ha.operations.base.finding import Finding, Kind, fact, note, problem, run_checks
+from kube_ha.operations.clouds.aws.session import Aws
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 WITHOUT_EKS: Final = frozenset({"use1-az3", "usw1-az2", "cac1-az3"})

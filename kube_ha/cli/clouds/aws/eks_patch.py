@@ -7,10 +7,10 @@ from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.cli.base.finding import Finding, note
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.clouds.aws.session import Aws, explain_errors
 from kube_ha.components.aws.policies import CLUSTER_TAG
+from kube_ha.operations.base.finding import Finding, note
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 from kube_ha.settings.stack import Settings
 from kube_ha.toolchain.progress import print_info, step
 

@@ -10,11 +10,11 @@ from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.cli.base.finding import Finding, note, problem
 from kube_ha.cli.clouds.aws import quotas
-from kube_ha.cli.clouds.aws.session import Aws
 from kube_ha.components.aws import addresses
 from kube_ha.components.aws.policies import CLUSTER_TAG
+from kube_ha.operations.base.finding import Finding, note, problem
+from kube_ha.operations.clouds.aws.session import Aws
 from kube_ha.settings.plans.topology import Topology
 from kube_ha.settings.stack import NAMESPACE, Settings
 

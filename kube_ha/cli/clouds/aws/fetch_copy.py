@@ -11,11 +11,12 @@ from kube_ha.cli.access.kubeconfig import write_private
 from kube_ha.cli.backup.point_in_time import download_snapshot, replay_changes
 from kube_ha.cli.backup.restore_plan import parse_timestamp
 from kube_ha.cli.backup.restore_source import source_from_store
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.clouds.aws.session import Aws, explain_errors
-from kube_ha.cli.clouds.aws.store import AwsStore, list_clusters
+from kube_ha.cli.clouds.aws.store import list_clusters
 from kube_ha.components.aws.policies import COPIED_RECOVERY_KEYS
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.aws.session import Aws, explain_errors
+from kube_ha.operations.clouds.aws.store import AwsStore
 from kube_ha.toolchain.progress import print_info
 
 

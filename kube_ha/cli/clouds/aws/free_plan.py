@@ -4,9 +4,9 @@ from collections.abc import Iterator, Mapping
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from kube_ha.cli.base.finding import Finding, problem
-from kube_ha.cli.clouds.aws.session import Aws
 from kube_ha.components.aws.sizes import MIN_NODE_MEMORY_MIB
+from kube_ha.operations.base.finding import Finding, problem
+from kube_ha.operations.clouds.aws.session import Aws
 from kube_ha.settings.stack import NAMESPACE
 
 

@@ -4,10 +4,10 @@ from collections.abc import Collection, Sequence
 from datetime import datetime
 from typing import Final
 
-from kube_ha.cli.base.stack_state import Resource
-from kube_ha.cli.clouds.aws.session import Aws, explain_errors
 from kube_ha.cli.upgrades.machine_images import Image
 from kube_ha.components.aws import images
+from kube_ha.operations.base.stack_state import Resource
+from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 
 TEMPLATE: Final = "aws:ec2/launchTemplate:LaunchTemplate"
 

@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from ipaddress import IPv4Network
 
-from kube_ha.cli.clouds.aws.session import Aws, explain_errors
 from kube_ha.components.aws import addresses
+from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 from kube_ha.settings.stack import Settings
 
 

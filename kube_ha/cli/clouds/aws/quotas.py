@@ -8,10 +8,10 @@ from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.cli.base.finding import Finding, note, problem
-from kube_ha.cli.clouds.aws.session import Aws
 from kube_ha.components.aws.needs import Requirements
 from kube_ha.components.aws.policies import CLUSTER_TAG
+from kube_ha.operations.base.finding import Finding, note, problem
+from kube_ha.operations.clouds.aws.session import Aws
 
 STANDARD: Final = re.compile(r"(a|c|d|h|i|im|is|m|r|t|z)\d")
 """Instance types that share the "Standard" vCPU quota: families A, C, D, H, I, M, R, T and Z."""

@@ -4,8 +4,8 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from kube_ha.cli.clouds.aws.session import Aws, explain_errors
 from kube_ha.components.aws.policies import CLUSTER_TAG, OWNED, VOLUME_TAG, kubernetes_tag
+from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 
 VOLUME_ID: Final = re.compile(r"vol-[0-9a-f]+$")
 FILTER_VALUES: Final = 200

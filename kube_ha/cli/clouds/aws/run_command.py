@@ -6,8 +6,8 @@ import time
 from contextlib import suppress
 from typing import Any, Final
 
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.clouds.aws.session import Aws, explain_errors
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 from kube_ha.toolchain.progress import print_info
 
 MAX_OUTPUT: Final = 23_000

@@ -7,7 +7,7 @@ from kube_ha.operations.clouds.aws.session import (
     explain_errors,
 )
 
-__all__ = ["Aws", "explain_errors"]
+__all__ = ["explain_errors"]
 
 
 def for_stack(engine: Engine) -> Aws:

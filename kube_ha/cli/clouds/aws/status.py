@@ -3,11 +3,11 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from kube_ha.cli.base.stack_state import Resource
-from kube_ha.cli.clouds.aws.session import Aws, explain_errors
 from kube_ha.cli.status.model import Instance, ManagedPart
 from kube_ha.components.aws.policies import MACHINE_TAG, ROLE_TAG, WORKER
 from kube_ha.node.clouds.aws_groups import is_outdated, tag
+from kube_ha.operations.base.stack_state import Resource
+from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 from kube_ha.policy.clusters import EKS
 
 GROUP: Final = "aws:autoscaling/group:Group"

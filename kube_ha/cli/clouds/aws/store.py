@@ -10,8 +10,6 @@ from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 from kube_ha.operations.clouds.aws.store import AwsStore
 
-__all__ = ["AwsStore"]
-
 
 def open_bucket(name: str, provider: Mapping[str, str]) -> tuple[AwsStore, list[str]]:
     """Return a client for a bucket in any region, and the IDs of the clusters that have data in it."""

@@ -5,10 +5,10 @@ import shlex
 from collections.abc import Sequence
 from typing import Final
 
-from kube_ha.cli.base.stack_state import Resource
 from kube_ha.components.aws.policies import CLUSTER_TAG, OWNED, kubernetes_tag
 from kube_ha.components.aws.sizes import ROOT_DEVICE, ROOT_GIB
 from kube_ha.node.base.machine import Role
+from kube_ha.operations.base.stack_state import Resource
 
 TEMPLATE: Final = "aws:ec2/launchTemplate:LaunchTemplate"
 GROUP: Final = "aws:ec2/securityGroup:SecurityGroup"

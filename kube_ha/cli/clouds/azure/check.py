@@ -6,12 +6,12 @@ from typing import Final
 
 from azure.core.exceptions import HttpResponseError
 
-from kube_ha.cli.base.finding import Finding, cost_findings, fact, note, problem, run_checks
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.azure import availability, existing_network
-from kube_ha.cli.clouds.azure.session import Azure, error_code, explain_errors
 from kube_ha.components.azure import needs
 from kube_ha.components.azure.managed.availability_settings import AVAILABILITY_SETTINGS
+from kube_ha.operations.base.finding import Finding, cost_findings, fact, note, problem, run_checks
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.azure.session import Azure, error_code, explain_errors
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 ASSIGN_ROLES_ACTION: Final = "Microsoft.Authorization/roleAssignments/write"

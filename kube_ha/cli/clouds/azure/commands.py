@@ -6,12 +6,12 @@ from contextlib import AbstractContextManager
 from kube_ha.cli.access import kubeconfig as kubeconfigs
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.finding import Finding
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.stack_state import Resource
 from kube_ha.cli.clouds.azure import check, command_invoke, node_pools, protections, session, status
 from kube_ha.cli.clouds.cloud_commands import CloudCommands, require_program
 from kube_ha.cli.status.model import ManagedPart
+from kube_ha.operations.base.finding import Finding
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.stack_state import Resource
 from kube_ha.settings.stack import Settings
 
 

@@ -7,8 +7,6 @@ from typing import Final
 
 from azure.core.exceptions import HttpResponseError
 
-from kube_ha.cli.base.finding import Finding, fact, problem
-from kube_ha.cli.clouds.azure.session import Azure
 from kube_ha.components.azure.virtual_network import (
     KEY,
     Outbound,
@@ -19,6 +17,8 @@ from kube_ha.components.azure.virtual_network import (
     route_table,
 )
 from kube_ha.components.azure.virtual_network import outbound_type as outbound
+from kube_ha.operations.base.finding import Finding, fact, problem
+from kube_ha.operations.clouds.azure.session import Azure
 from kube_ha.settings.rules.existing_network import NODES
 from kube_ha.settings.stack import Settings
 

@@ -5,9 +5,9 @@ from typing import Any, Final
 
 from azure.core.exceptions import HttpResponseError
 
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import Resource
-from kube_ha.cli.clouds.azure.session import Azure, error_code, explain_errors
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import Resource
+from kube_ha.operations.clouds.azure.session import Azure, error_code, explain_errors
 from kube_ha.toolchain.progress import print_info
 
 GROUP: Final = "azure-native:resources:ResourceGroup"

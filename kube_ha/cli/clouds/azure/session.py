@@ -4,12 +4,8 @@ from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
 from kube_ha.operations.clouds.azure.session import (
     Azure,
-    error_code,
-    explain_errors,
 )
 from kube_ha.platforms.registry import Cloud
-
-__all__ = ["Azure", "error_code", "explain_errors"]
 
 
 def for_stack(engine: Engine) -> Azure:

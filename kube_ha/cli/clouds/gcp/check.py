@@ -4,10 +4,7 @@ import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from kube_ha.cli.base.finding import Finding, capacity_findings, cost_findings, fact, note, problem, run_checks
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.gcp import existing_network, quotas
-from kube_ha.cli.clouds.gcp.session import ApiError, Google
 from kube_ha.components.gcp import needs
 from kube_ha.components.gcp.apis import APIS, PREREQUISITE_APIS
 from kube_ha.components.gcp.managed.availability_settings import release_channel
@@ -15,6 +12,9 @@ from kube_ha.components.gcp.managed.kubeconfig import INSTALL_HINT, PLUGIN
 from kube_ha.components.gcp.managed.pools import pools
 from kube_ha.components.gcp.needs import Requirements
 from kube_ha.components.gcp.permissions import roles
+from kube_ha.operations.base.finding import Finding, capacity_findings, cost_findings, fact, note, problem, run_checks
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.gcp.session import ApiError, Google
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 CONSOLE: Final = "https://console.cloud.google.com"

@@ -4,11 +4,11 @@ from collections.abc import Mapping, Sequence
 
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.finding import Finding
-from kube_ha.cli.base.stack_state import Resource
 from kube_ha.cli.clouds.cloud_commands import CloudCommands, require_program
 from kube_ha.cli.clouds.gcp import check, leftovers, node_pools, protections, session, status
 from kube_ha.cli.status.model import ManagedPart
+from kube_ha.operations.base.finding import Finding
+from kube_ha.operations.base.stack_state import Resource
 from kube_ha.settings.stack import Settings
 
 

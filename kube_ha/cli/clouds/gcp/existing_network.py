@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from kube_ha.cli.base.finding import Finding, note, problem
-from kube_ha.cli.clouds.gcp.session import ApiError, Google
 from kube_ha.components.gcp.vpc_network import KEY, find_problems, host_project, subnetworks
+from kube_ha.operations.base.finding import Finding, note, problem
+from kube_ha.operations.clouds.gcp.session import ApiError, Google
 from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.rules.existing_network import NODES
 from kube_ha.settings.stack import Settings

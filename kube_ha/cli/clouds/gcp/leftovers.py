@@ -3,11 +3,11 @@
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import Resource
-from kube_ha.cli.clouds.gcp.session import ApiError, Google
 from kube_ha.components.gcp.ownership import CLUSTER_LABEL
 from kube_ha.node.base.waiting import wait_until_empty
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import Resource
+from kube_ha.operations.clouds.gcp.session import ApiError, Google
 from kube_ha.policy.clusters import GKE
 
 DELETE_SECONDS: Final = 120

@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import Resource
-from kube_ha.cli.clouds.gcp.session import ApiError, Google
 from kube_ha.node.base.waiting import attempts
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import Resource
+from kube_ha.operations.clouds.gcp.session import ApiError, Google
 from kube_ha.policy.clusters import GKE
 from kube_ha.toolchain.progress import step
 

@@ -5,10 +5,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from kube_ha.cli.base.finding import Finding, note, problem
-from kube_ha.cli.clouds.gcp.session import Google
 from kube_ha.components.gcp.needs import Machine, Requirements
 from kube_ha.components.gcp.ownership import network_description
+from kube_ha.operations.base.finding import Finding, note, problem
+from kube_ha.operations.clouds.gcp.session import Google
 
 GLOBAL_CPUS: Final = "CPUS_ALL_REGIONS"
 SPOT: Final = "PREEMPTIBLE_CPUS"

@@ -3,13 +3,11 @@
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
 from kube_ha.operations.clouds.gcp.session import (
-    VARIABLES,
-    ApiError,
     Google,
     credentials,
 )
 
-__all__ = ["VARIABLES", "ApiError", "Google", "credentials"]
+__all__ = ["credentials"]
 
 
 def for_stack(engine: Engine) -> Google:

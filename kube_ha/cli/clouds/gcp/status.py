@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.clouds.gcp.session import ApiError, Google
 from kube_ha.cli.status.model import ManagedPart
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.gcp.session import ApiError, Google
 
 UPDATING: Final = ("PROVISIONING", "RECONCILING")
 

@@ -6,12 +6,12 @@ import sys
 from collections.abc import Mapping
 from typing import Final
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.backup import sealing
 from kube_ha.node.backup.snapshot_store import SnapshotStore
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.hosts.release import Bucket
 from kube_ha.node.hosts.s3 import S3Bucket
+from kube_ha.operations.base.refused import RefusedError
 
 PASSPHRASE: Final = "KUBE_HA_BACKUP_PASSPHRASE"  # noqa: S105 - the name of a variable
 

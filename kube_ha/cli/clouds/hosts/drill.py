@@ -9,7 +9,6 @@ from pathlib import Path
 from kube_ha.cli.access.kubeconfig import save as save_kubeconfig
 from kube_ha.cli.base.confirmation import confirm
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.hosts.state import open_fleet
 from kube_ha.cli.status.assess import WORKER, assess
 from kube_ha.cli.status.collect import Collector
@@ -22,6 +21,7 @@ from kube_ha.hosts.fleet import Fleet
 from kube_ha.node.base.parallel import parallel_map
 from kube_ha.node.base.timeouts import AGENT_PORT, API_PORT
 from kube_ha.node.etcd.etcd import METRICS_PORT
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.progress import print_info, step
 
 

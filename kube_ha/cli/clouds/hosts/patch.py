@@ -4,8 +4,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.checks import verify
 from kube_ha.cli.clouds.hosts.state import open_fleet
 from kube_ha.cli.status.assess import shorten
@@ -14,6 +12,8 @@ from kube_ha.hosts.session import Session
 from kube_ha.hosts.ssh import HostError
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.node.base.cloud import CloudError
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.progress import print_info, print_table, warn
 
 

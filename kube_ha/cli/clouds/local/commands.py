@@ -8,9 +8,6 @@ from typing import TYPE_CHECKING
 
 from kube_ha.cli.backup.bare_bucket import cluster_ids
 from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.cli.base.object_store import LocalStore, Store
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import LOCAL_GROUP, outputs_of
 from kube_ha.cli.clouds.cloud_commands import CloudCommands
 from kube_ha.cli.status.machine_logs import Shell
 from kube_ha.cli.status.model import Instance
@@ -22,6 +19,9 @@ from kube_ha.local.cloud.rolling import is_outdated
 from kube_ha.local.cloud.specs import WORKER, Bucket
 from kube_ha.local.cloud.view import MachineView
 from kube_ha.local.provider.progress import describe_status
+from kube_ha.operations.base.object_store import LocalStore, Store
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import LOCAL_GROUP, outputs_of
 
 if TYPE_CHECKING:
     from kube_ha.settings.stack import Settings

@@ -4,8 +4,6 @@ import time
 from typing import Final
 
 from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.cli.base.refused import RefusedError
-from kube_ha.cli.base.stack_state import LOCAL_GROUP, resource_name
 from kube_ha.local.clients.client import Client, root
 from kube_ha.local.cloud import state
 from kube_ha.local.cloud.specs import Kind, Readiness, parse
@@ -13,6 +11,8 @@ from kube_ha.local.linux.processors import scale_timeout
 from kube_ha.local.provider import progress
 from kube_ha.node.etcd.membership import NO_QUORUM
 from kube_ha.node.verify import roll_state
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import LOCAL_GROUP, resource_name
 from kube_ha.toolchain.progress import step, update_progress
 
 GROUP: Final = LOCAL_GROUP

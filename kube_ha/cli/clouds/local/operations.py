@@ -9,7 +9,6 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final, NoReturn
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.local.clients.client import Client
 from kube_ha.local.clients.faults import MACHINE_PATH, Faults
 from kube_ha.local.clients.purge import purge as purge_stack
@@ -19,6 +18,7 @@ from kube_ha.local.cloud.specs import WORKER
 from kube_ha.local.cloud.view import MachineView
 from kube_ha.local.linux.cuts import CutKind
 from kube_ha.node.base.messages import display_name
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.progress import print_json, print_table
 
 COLUMNS: Final = ("machine", "role", "zone", "address", "incarnation", "up since", "ready", "phase", "message")

@@ -8,12 +8,12 @@ from typing import Any, Final
 from kube_ha import releases
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.upgrades.outdated import report as reports
 from kube_ha.cli.upgrades.outdated.report import NEWER_KUBE_HA, Behind, Report
 from kube_ha.cli.upgrades.upgrade_state import DesiredVersions
 from kube_ha.control_plane import resolution
 from kube_ha.control_plane.stack_versions import StackVersions
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.releases import minor_of, order
 from kube_ha.settings.versions import program_versions
 from kube_ha.settings.versions.program_versions import DEBIAN

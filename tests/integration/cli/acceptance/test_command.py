@@ -6,9 +6,9 @@ import pytest
 
 from kube_ha.cli.acceptance import command, stack_copy
 from kube_ha.cli.acceptance.steps import CheckError
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws.commands import AwsCommands
 from kube_ha.components.aws.policies import kubernetes_tag
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.environment import LOCAL_PASSPHRASE
 from tests.support.cli.aws.fixtures import tagged
 from tests.support.emulation.acceptance import account, failing_with

@@ -9,9 +9,9 @@ import pytest
 from cryptography import x509
 
 from kube_ha.cli.access import kubeconfig, user_access
-from kube_ha.cli.base.kubectl import Kubectl, kubectl_for
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.commands import access, running
+from kube_ha.operations.base.kubectl import Kubectl, kubectl_for
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.cache import binary
 from tests.support import api_server
 from tests.support.cli.engines import DeployedEngine

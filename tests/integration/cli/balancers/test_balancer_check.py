@@ -14,11 +14,11 @@ from pathlib import Path
 import pytest
 
 from kube_ha.cli.balancers import balancer, balancer_check
-from kube_ha.cli.base.finding import Kind
 from kube_ha.control_plane.balancers.front import Front
 from kube_ha.node.backup.throwaway import free_ports
 from kube_ha.node.base.timeouts import API_PORT
 from kube_ha.node.keys.certificates import Request, parse_ca
+from kube_ha.operations.base.finding import Kind
 from tests.support.agent.cas import ca_secret
 from tests.support.agent.processes import eventually
 from tests.support.cli.api_nodes import Node, Nodes, running_api_nodes

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from kube_ha.cli.base import interrupted
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.base import waiting
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.engines import LOCAL_RESOURCES, resource
 from tests.support.toolchain.language_host import PULUMI, Project
 

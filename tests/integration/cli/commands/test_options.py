@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from kube_ha.cli.base.confirmation import confirm
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.commands import UsageError, backups, base, running
+from kube_ha.operations.base.refused import RefusedError
 
 
 def test_a_file_in_a_missing_directory_is_refused(tmp_path: Path) -> None:

@@ -14,11 +14,11 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.backup.throwaway import free_ports
 from kube_ha.node.keys import encryption
 from kube_ha.node.kubernetes.api.kubectl import Kubectl as AgentKubectl
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.keys import reencryption, tokens
 from kube_ha.toolchain import cache
 from tests.support import api_server

@@ -11,12 +11,12 @@ import boto3
 import pytest
 from botocore.stub import Stubber
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws import run_command
 from kube_ha.cli.clouds.hosts import commands as hosts
 from kube_ha.cli.status import logs, machine_logs
 from kube_ha.cli.status.model import Instance
 from kube_ha.hosts.ssh import HostError
+from kube_ha.operations.base.refused import RefusedError
 
 JOURNALCTL = """#!/bin/sh
 cd "$(dirname "$0")/journal"

@@ -8,11 +8,11 @@ from typing import Any, cast
 import pytest
 
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.kubectl import Kubectl
 from kube_ha.cli.stack import worker
 from kube_ha.components.aws.self_managed.user_data import AUTOSCALER
 from kube_ha.node.boot import packages
 from kube_ha.node.boot.cloud_init import LIMIT_BYTES
+from kube_ha.operations.base.kubectl import Kubectl
 from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 from tests.support.aws.stacks import ARTIFACTS, NAMES, built, documents, machine_documents, of, register, user_data
 from tests.support.cli.joining import ANSWERS, KUBECONFIG

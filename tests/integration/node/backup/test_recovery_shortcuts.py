@@ -8,7 +8,6 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.cli.backup.history import History
-from kube_ha.cli.base.object_store import ClusterStorage
 from kube_ha.node.backup import change_writer, replay, restored_leases
 from kube_ha.node.backup.objects import discovery, listing, recreation
 from kube_ha.node.backup.objects.direct_requests import DirectClient
@@ -18,6 +17,7 @@ from kube_ha.node.backup.snapshots import Request
 from kube_ha.node.etcd.record import RestoreOrder
 from kube_ha.node.kubernetes.api.kubectl import Kubectl, ReadError
 from kube_ha.node.kubernetes.api.objects import identity
+from kube_ha.operations.base.object_store import ClusterStorage
 from tests.support.agent.processes import eventually
 from tests.support.snapshots import shop
 from tests.support.snapshots.applications import HOLD, manifest

@@ -7,9 +7,9 @@ import pytest
 
 from kube_ha.cli.backup.history import History
 from kube_ha.cli.backup.undelete import UndeleteOptions, select_state
-from kube_ha.cli.base.object_store import ClusterStorage
 from kube_ha.node.backup.objects import deleted, undelete
 from kube_ha.node.backup.snapshots import Request, RequestKind
+from kube_ha.operations.base.object_store import ClusterStorage
 from tests.support.snapshots import shop
 from tests.support.snapshots.live_cluster import LiveCluster, live, stored
 from tests.support.snapshots.uploading import uploading

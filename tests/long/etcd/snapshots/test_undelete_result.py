@@ -10,9 +10,9 @@ import pytest
 
 from kube_ha.cli.backup.history import History
 from kube_ha.cli.backup.undelete import UndeleteOptions, preview_recovery
-from kube_ha.cli.base.object_store import ClusterStorage
 from kube_ha.node.backup.objects import discovery, outcome, undelete
 from kube_ha.node.backup.snapshots import Request
+from kube_ha.operations.base.object_store import ClusterStorage
 from tests.support.agent.processes import eventually
 from tests.support.snapshots import shop
 from tests.support.snapshots.applications import GROUP, HOLD, POD, deployment, manifest, reference

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from kube_ha.cli.clouds.aws import check
-from kube_ha.cli.clouds.aws.session import Aws
+from kube_ha.operations.clouds.aws.session import Aws
 from tests.emulation.providers.aws.kind import tag_list, tag_specification
 
 SessionFactory = Callable[..., Aws]

@@ -7,9 +7,9 @@ import pytest
 
 from kube_ha.cli.acceptance.cluster import UNINITIALIZED, Cluster, is_ready, unsettled
 from kube_ha.cli.acceptance.steps import CheckError
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.status.assess import assess
 from kube_ha.cli.status.model import Instance, Observations
+from kube_ha.operations.base.refused import RefusedError
 from tests.unit.cli.status import test_status as status
 
 UNREACHABLE = "node.kubernetes.io/unreachable"

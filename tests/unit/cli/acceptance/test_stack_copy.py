@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kube_ha.cli.acceptance import command, stack_copy
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Cloud
 from tests.support.control_planes import IN_A_CLOUD, register
 from tests.support.program.stacks import as_engine_config, config_of, settings_of

@@ -9,15 +9,7 @@ from typing import Any
 import pytest
 
 from kube_ha.cli.backup import snapshots as commands
-from kube_ha.cli.backup.snapshots import (
-    describe_test_result,
-    find_snapshot,
-    format_duration,
-    print_snapshots,
-    request_and_wait,
-)
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.cli.backup.snapshots import describe_test_result, find_snapshot, format_duration, print_snapshots
 from kube_ha.local.cloud.objects import Bucket
 from kube_ha.node.backup.snapshot_store import SnapshotStore
 from kube_ha.node.backup.snapshots import (
@@ -30,6 +22,9 @@ from kube_ha.node.backup.snapshots import (
     Snapshot,
     SnapshotKeys,
 )
+from kube_ha.operations.backup.requests import request_and_wait
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.agent.memory_cloud import SOMEWHERE
 from tests.support.snapshots.bucket_cloud import BucketCloud
 

@@ -13,14 +13,14 @@ from kube_ha.cli.backup.audit_trail import AuditTrail, read
 from kube_ha.cli.backup.changes import ChangesOptions, Row, build_rows, parse_object, parse_since
 from kube_ha.cli.backup.history import find_deletion
 from kube_ha.cli.backup.stored import Name, is_kind, is_terminating, last_manager, parse_key
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.local.cloud.objects import Bucket
 from kube_ha.node.backup.changes import Change
 from kube_ha.node.backup.cluster_inventory import utc_date
 from kube_ha.node.backup.objects.differences import differences
 from kube_ha.node.etcd.client.protobuf import field
 from kube_ha.node.etcd.record import Keys
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.agent.memory_cloud import SOMEWHERE
 from tests.support.snapshots.bucket_cloud import BucketCloud
 

@@ -10,12 +10,12 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.cli.backup import recovery_keys
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.keys import secretbox
 from kube_ha.control_plane import recovery
 from kube_ha.node.backup.recovery_keys import SECRETS
 from kube_ha.node.keys import encryption
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.restore.machines import UID
 from tests.support.restore.other_stack import BOX, BOX_KEY, KEYS
 

@@ -17,14 +17,14 @@ from kube_ha.cli.backup import restore_plan as plan
 from kube_ha.cli.backup.etcd_file import Entry
 from kube_ha.cli.backup.stored import PROTOBUF
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.backup.restore import Ended, Finished, Preparation, Progress, RestoreKeys, masters
 from kube_ha.node.backup.snapshot_file import Contents
 from kube_ha.node.backup.snapshots import Metadata, Reason, Snapshot
 from kube_ha.node.base.size import KEY, Size
 from kube_ha.node.etcd.client.protobuf import field
 from kube_ha.node.etcd.record import REVISIONS, Record, RestoreOrder, State
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.releases import ETCD
 from tests.support.agent.memory_cloud import MemoryCloud
 from tests.support.cli.engines import DeployedEngine

@@ -5,7 +5,7 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.cli.backup import bare_bucket, recover
-from kube_ha.cli.base.refused import RefusedError
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.settings.stack import load
 
 SETTINGS = load({"kube-ha:cloud": "local", "kube-ha:scenario": "development", "kube-ha:kubernetesVersion": "1.36.4"})

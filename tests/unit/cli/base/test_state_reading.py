@@ -9,9 +9,9 @@ import pytest
 
 from kube_ha.cli.access import api_access, kubeconfig
 from kube_ha.cli.base import file_backend
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.stack import unchanged
 from kube_ha.control_plane.kubeconfig import render
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.engines import DeployedEngine, resource
 
 CHECKPOINT = json.dumps({"version": 3, "checkpoint": {"latest": {"resources": []}}})

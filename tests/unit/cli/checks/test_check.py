@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli.base.finding import Finding, fact, problem
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.checks import check
+from kube_ha.operations.base.finding import Finding, fact, problem
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.program.stacks import ROOT
 
 

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.checks import cis
 from kube_ha.cli.checks.cis_table import CHECKS, Check, FileRule, SettingRule
 from kube_ha.node.base.cloud import Instance
 from kube_ha.node.etcd.record import Keys
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.agent.memory_cloud import MemoryCloud
 from tests.support.control_planes import built
 

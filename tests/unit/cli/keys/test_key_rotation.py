@@ -10,13 +10,13 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.keys import key_generations, key_rotation
 from kube_ha.cli.keys.key_rotation import ServiceKeyRotation
 from kube_ha.node.base.common_objects import read_encrypted
 from kube_ha.node.etcd.record import Encrypted, Keys, RestoreOrder
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.keys import reencryption
 from kube_ha.settings.authorities import AuthoritySettings
 from tests.support.agent.memory_cloud import MemoryCloud

@@ -8,9 +8,9 @@ from unittest.mock import Mock
 import pytest
 import yaml
 
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.keys.pod_trust import wait_for_ca_bundle, workers_with_old_bundle
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.keys import pod_trust
 from tests.support.agent.cas import generate_ca
 

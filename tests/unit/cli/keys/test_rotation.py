@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from kube_ha.cli.base import configuration
-from kube_ha.cli.base.object_store import ClusterStorage
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.keys import key_generations, pod_trust, rotation
 from kube_ha.node.etcd.record import Keys
+from kube_ha.operations.base.object_store import ClusterStorage
+from kube_ha.operations.base.refused import RefusedError
 
 STACK = {"cloud": "local", "scenario": "production"}
 NAMES = ("master-1", "master-2", "master-3")

@@ -8,14 +8,14 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli.base import stack_state
 from kube_ha.cli.base.engine import EngineError
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws import leftovers as aws_leftovers
 from kube_ha.cli.clouds.aws import session as aws_session
 from kube_ha.cli.commands import clusters, running
 from kube_ha.cli.stack import down
 from kube_ha.compat import old_forms
+from kube_ha.operations.base import stack_state
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.engines import LOCAL_RESOURCES, DeployedEngine, resource
 
 

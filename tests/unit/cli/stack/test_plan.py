@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.stack import plan, up
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.engines import LOCAL_RESOURCES, DeployedEngine, resource
 
 POOL, ALARM, BUCKET = "aws:eks/nodeGroup:NodeGroup", "aws:cloudwatch/metricAlarm:MetricAlarm", "aws:s3/bucket:Bucket"

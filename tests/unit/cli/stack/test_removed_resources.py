@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 from kube_ha.cli.base.engine import EngineError
-from kube_ha.cli.base.stack_state import resource_name
 from kube_ha.cli.stack import removed_resources
+from kube_ha.operations.base.stack_state import resource_name
 from tests.support.aws.published.variants import CERTIFICATE
 from tests.support.cli.engines import DeployedEngine, resource
 from tests.support.program.stacks import settings_of

@@ -11,10 +11,10 @@ import yaml
 from botocore import xform_name
 
 from kube_ha.cli.base.engine import EngineError
-from kube_ha.cli.base.kubectl import Kubectl
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws import workers
 from kube_ha.cli.stack import worker
+from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.engines import resource
 from tests.support.cli.joining import ANSWERS, KUBECONFIG, TOKEN
 

@@ -8,10 +8,11 @@ from pulumi.runtime.rpc import _special_secret_sig, _special_sig_key
 
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.component_engine import ComponentEngine, is_own_program
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.upgrades import component_upgrade, upgrade, upgrade_settings
-from kube_ha.cli.upgrades.upgrade_state import DesiredVersions, NodeVersions
+from kube_ha.cli.upgrades.upgrade_state import DesiredVersions
 from kube_ha.compat.cli_main import main
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.upgrades.upgrade_state import NodeVersions
 
 OLD, NEW = "1.36.4", "1.37.2"
 

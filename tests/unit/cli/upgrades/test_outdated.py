@@ -5,11 +5,11 @@ from contextlib import ExitStack
 
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.status import collect, show
 from kube_ha.cli.status.assess import assess
 from kube_ha.cli.upgrades.outdated import command
 from kube_ha.control_plane.stack_versions import StackVersions
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.releases import NEWEST, minor_of
 from kube_ha.settings.stack import load
 from kube_ha.toolchain.debian import debian_index, debian_lock

@@ -6,10 +6,10 @@ from types import SimpleNamespace
 import pytest
 
 from kube_ha.cli.base.engine import EngineError
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.upgrades import program_upgrade, upgrade, upgrade_rollout
 from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.node.verify.results import Check, Outcome, Result, failed
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.releases import NEWEST, NEXT_MINOR, minor_of
 from kube_ha.settings.stack import load
 from kube_ha.settings.versions import program_versions

@@ -7,10 +7,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.upgrades import component_upgrade, upgrade, upgrade_settings
 from kube_ha.components.inputs import without_secrets
 from kube_ha.control_plane.configuration import build
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.releases import KUBERNETES
 from kube_ha.settings.stack import load
 from tests.support.cli.upgrade_stacks import FakeStack, no_machines

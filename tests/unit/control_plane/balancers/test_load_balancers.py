@@ -8,9 +8,9 @@ import pytest
 import yaml
 
 from kube_ha.cli.balancers import balancer
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.control_plane.balancers import citrix, f5
 from kube_ha.node.base.timeouts import ETCD_READY_SECONDS, shutdown_delay_seconds
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.program.stacks import settings_of
 from tests.support.rendering.load_balancers import ADDRESS, external_settings, render_default, text
 

@@ -6,8 +6,6 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.cli.backup import live_revisions
-from kube_ha.cli.backup.snapshots import notify_machines, request_and_wait
-from kube_ha.cli.base.object_store import ClusterStorage
 from kube_ha.node.backup import restore_step as restore
 from kube_ha.node.backup.changes import LAG_SECONDS, Change
 from kube_ha.node.backup.merged_changes import MARKER, Merger
@@ -18,6 +16,8 @@ from kube_ha.node.base import notice_watch, requests
 from kube_ha.node.base.background import Background
 from kube_ha.node.base.notice_watch import NoticeWatch
 from kube_ha.node.etcd.record import Keys, RestoreOrder
+from kube_ha.operations.backup.requests import notify_machines, request_and_wait
+from kube_ha.operations.base.object_store import ClusterStorage
 from tests.support.agent.recorded import first_master
 
 KEYS = SnapshotKeys("u1")

@@ -13,7 +13,6 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from kube_ha.cli.backup import changes, etcd_file, stored
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.drills.clients import http2, record
 from kube_ha.node.addons import addons
 from kube_ha.node.backup.changes import Segment, read_segment
@@ -23,6 +22,7 @@ from kube_ha.node.etcd import defragmentation
 from kube_ha.node.etcd.client import grpc
 from kube_ha.node.etcd.client.protobuf import field
 from kube_ha.node.etcd.slow import sync_times
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.settings import load_balancer
 from kube_ha.settings.stack import Settings, SettingsError, load
 from kube_ha.settings.text.errors import fields, group_at

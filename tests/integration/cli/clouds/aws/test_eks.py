@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli.base.finding import Finding, Kind
 from kube_ha.cli.clouds.aws import check, eks, quotas
-from kube_ha.cli.clouds.aws.session import Aws
 from kube_ha.components.aws import needs
+from kube_ha.operations.base.finding import Finding, Kind
+from kube_ha.operations.clouds.aws.session import Aws
 from tests.support.cli.aws.fixtures import replace_client
 from tests.support.cli.engines import finding_texts
 from tests.support.program.stacks import settings_of, workers

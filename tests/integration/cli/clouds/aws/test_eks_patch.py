@@ -5,8 +5,8 @@ from datetime import UTC, datetime
 import pytest
 from botocore.stub import Stubber
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws import eks_patch
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.aws.fixtures import replace_client
 from tests.support.program.stacks import settings_of
 

@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli.base.finding import Kind
 from kube_ha.cli.clouds.aws import check, existing_network, quotas
-from kube_ha.cli.clouds.aws.session import Aws
+from kube_ha.operations.base.finding import Kind
+from kube_ha.operations.clouds.aws.session import Aws
 from kube_ha.settings.stack import Settings
 from tests.support.cli.aws.fixtures import new_subnet, tagged
 from tests.support.program.stacks import settings_of

@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 
 from kube_ha.cli.backup.bare_bucket import open_bucket
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws.fetch_copy import fetch_copy
-from kube_ha.cli.clouds.aws.session import Aws
-from kube_ha.cli.clouds.aws.store import AwsStore
 from kube_ha.components.aws.policies import COPIED_RECOVERY_KEYS
 from kube_ha.node.backup.snapshots import Metadata, Reason, Snapshot, SnapshotKeys
 from kube_ha.node.base import size
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.aws.session import Aws
+from kube_ha.operations.clouds.aws.store import AwsStore
 from kube_ha.releases import NEWEST_ETCD
 
 REGION, UID, DATA = "eu-north-1", "0123456789abcdef", b"snapshot"

@@ -7,9 +7,9 @@ from unittest.mock import Mock, patch
 import pytest
 from botocore.exceptions import ClientError, EndpointConnectionError
 
-from kube_ha.cli.base.finding import Kind
 from kube_ha.cli.clouds.aws import check, quotas
-from kube_ha.cli.clouds.aws.session import Aws
+from kube_ha.operations.base.finding import Kind
+from kube_ha.operations.clouds.aws.session import Aws
 from tests.support.cli.aws.fixtures import replace_client
 from tests.support.cli.engines import finding_texts
 from tests.support.program.stacks import settings_of

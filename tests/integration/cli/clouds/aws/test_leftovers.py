@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws import leftovers
-from kube_ha.cli.clouds.aws.session import Aws
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.aws.session import Aws
 from kube_ha.policy.clusters import EKS
 from tests.support.cli.aws.fixtures import new_balancer, tagged
 from tests.support.cli.engines import resource

@@ -1,7 +1,7 @@
 """Tests of the control plane node addresses that are given to an external load balancer on AWS."""
 
 from kube_ha.cli.clouds.aws import nodes
-from kube_ha.cli.clouds.aws.session import Aws
+from kube_ha.operations.clouds.aws.session import Aws
 from tests.support.aws.stacks import documents
 from tests.support.program.stacks import settings_of
 

@@ -6,11 +6,11 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.cli.base.component_engine import ComponentEngine
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws import machine_images, session
 from kube_ha.cli.status.assess import other_warnings
 from kube_ha.cli.status.model import Observations
 from kube_ha.cli.upgrades import patch
+from kube_ha.operations.base.refused import RefusedError
 from tests.emulation.providers.aws.debian_images import OLD_DAYS, image_id
 from tests.support.cli.engines import DeployedEngine, resource
 

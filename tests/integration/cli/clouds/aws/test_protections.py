@@ -2,9 +2,9 @@
 
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws import protections
-from kube_ha.cli.clouds.aws.session import Aws
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.aws.session import Aws
 from tests.support.cli.aws.fixtures import new_balancer, new_subnet, tagged
 from tests.support.cli.engines import resource
 

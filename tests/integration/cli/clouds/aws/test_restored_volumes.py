@@ -2,9 +2,9 @@
 
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws import protections, restored_volumes
 from kube_ha.components.aws.policies import CLUSTER_TAG, VOLUME_TAG
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.aws.fixtures import REGION, launch, tagged
 from tests.support.cli.engines import resource
 

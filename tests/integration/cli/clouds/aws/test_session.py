@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from botocore.exceptions import ClientError
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws import session
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.aws.fixtures import SessionFactory
 
 ROLE = "arn:aws:iam::123456789012:role/deployer"

@@ -6,12 +6,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.aws import session, status
 from kube_ha.cli.status import collect, logs
 from kube_ha.cli.status.show import show_status
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.healing import heartbeat
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.policy.clusters import EKS
 from tests.support.cli.aws.fixtures import new_subnet, replace_client
 from tests.support.cli.engines import DeployedEngine, resource

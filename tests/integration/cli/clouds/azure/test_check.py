@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli.base.finding import Finding, Kind
 from kube_ha.cli.clouds.azure import check
+from kube_ha.operations.base.finding import Finding, Kind
 from tests.support.cli.azure.fixtures import REGION, SUBSCRIPTION, Subscription
 from tests.support.cli.engines import finding_texts
 from tests.support.program.stacks import settings_of, workers

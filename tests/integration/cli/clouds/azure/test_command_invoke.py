@@ -9,10 +9,10 @@ import pytest
 
 from kube_ha.cli.access import connect, kubeconfig
 from kube_ha.cli.base.engine import Engine
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.stack import up
 from kube_ha.cli.stack.plan import Plan
 from kube_ha.cli.upgrades import upgrade
+from kube_ha.operations.base.refused import RefusedError
 from kube_ha.policy.clusters import AKS
 from kube_ha.settings.state.saved_settings import STACK
 from tests.support.cli.azure.fixtures import SUBSCRIPTION, Az

@@ -4,10 +4,10 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.azure import protections
 from kube_ha.cli.clouds.azure.protections import GROUP, INSTANCE, LOCKS
-from kube_ha.cli.clouds.azure.session import Azure
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.azure.session import Azure
 from tests.support.cli.azure.fixtures import SUBSCRIPTION, Subscription
 from tests.support.cli.engines import resource
 

@@ -8,8 +8,9 @@ import boto3
 import pytest
 
 from kube_ha.cli.base.engine import EngineError
-from kube_ha.cli.base.object_store import ClusterStorage, open_storage
+from kube_ha.cli.base.object_store import open_storage
 from kube_ha.node.base.cloud import ConflictError, NotFoundError
+from kube_ha.operations.base.object_store import ClusterStorage
 from tests.support.aws.agent.fixtures import Machine
 from tests.support.aws.agent.world import BUCKET, REGION, UID
 from tests.support.program.stacks import ROOT

@@ -7,11 +7,11 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.backup.snapshot_store import SnapshotStore
 from kube_ha.node.backup.snapshots import SnapshotKeys
 from kube_ha.node.base.cloud import AccessDeniedError, CloudError
 from kube_ha.node.etcd.record import Keys
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.agent.processes import eventually
 from tests.support.restore.case import restoring
 from tests.support.restore.machines import UID, Restorable

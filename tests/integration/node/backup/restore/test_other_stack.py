@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from kube_ha.cli.backup.fetch_snapshot import fetch
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.backup.snapshots import SnapshotKeys
 from kube_ha.node.etcd.etcd import client_url
 from kube_ha.node.etcd.member import cluster
 from kube_ha.node.etcd.record import Keys
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.restore.case import restoring
 from tests.support.restore.machines import UID, Restorable
 from tests.support.restore.other_stack import BOX, BOX_KEY, KEYS

@@ -7,9 +7,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.node.backup import change_writer
 from kube_ha.node.backup.changes import ChangeKeys, Segment
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.agent.processes import eventually
 from tests.support.restore.machines import UID, Restorable
 from tests.support.snapshots.uploading import uploading

@@ -7,8 +7,8 @@ from unittest.mock import ANY, MagicMock
 import pytest
 
 from kube_ha.cli.access import api_access, kubeconfig
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.components.gcp.managed.kubeconfig import PLUGIN, render
+from kube_ha.operations.base.refused import RefusedError
 
 NAME = "gke-1a2b.europe-west1.gke.goog"
 KUBECONFIG = render("prod-gke", f"https://{NAME}", None)

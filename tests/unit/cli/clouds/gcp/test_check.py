@@ -5,10 +5,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.cli.base.finding import Finding, Kind
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.gcp import check
 from kube_ha.components.gcp.permissions import ROLES
+from kube_ha.operations.base.finding import Finding, Kind
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.engines import finding_texts
 from tests.support.cli.gcp.fixtures import NAME, REGION, Project, error_body
 from tests.support.program.stacks import settings_of, workers

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.gcp import leftovers, protections
-from kube_ha.cli.clouds.gcp.session import Google
 from kube_ha.cli.stack import provider_guards
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.gcp.session import Google
 from kube_ha.policy.clusters import GKE
 from tests.support.cli.engines import resource
 from tests.support.cli.gcp.fixtures import NAME, Project, error_body

@@ -8,9 +8,9 @@ import google.auth
 import pytest
 from google.auth.exceptions import DefaultCredentialsError, RefreshError
 
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.gcp import session
-from kube_ha.cli.clouds.gcp.session import VARIABLES, Google
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.gcp.session import VARIABLES, Google
 from tests.support.cli.gcp.fixtures import NAME, REGION, Project
 
 USER = {"type": "authorized_user", "client_id": "1", "client_secret": "2", "refresh_token": "3"}

@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 
 from kube_ha.cli.base.engine import EngineError
-from kube_ha.cli.base.refused import RefusedError
 from kube_ha.cli.clouds.local import local_machines
 from kube_ha.local.cloud import state
 from kube_ha.local.cloud.specs import Kind, parse
 from kube_ha.local.cloud.state import Owner, Resource, State
 from kube_ha.node.etcd.membership import NO_QUORUM
+from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.engines import DeployedEngine, resource
 
 OLD, NEW = "0" * 64, "1" * 64
