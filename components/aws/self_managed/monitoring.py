@@ -77,7 +77,7 @@ class Monitoring(pulumi.ComponentResource):
         self.create_alarm(f"{name}-certificates", certificate_expiry_alarm(name))
         self.create_alarm(f"{name}-concerns", agent_warning_alarm(name))
         self.create_alarm(f"{name}-outage", outage_alarm(name))
-        self.create_alarm(f"{name}-new-machines", failing_groups_alarm(name))
+        self.create_alarm(f"{name}-launches", failing_groups_alarm(name))
         create_dashboard(name, args.region, self.graphs(), self.child)
         self.register_outputs({"topicArn": self.topic_arn})
 

@@ -4,8 +4,7 @@ from typing import Any, NoReturn
 
 import grpc
 from google.protobuf import any_pb2
-from google.rpc import status_pb2
-from pulumi.runtime.proto import provider_pb2
+from pulumi.runtime.proto import provider_pb2, status_pb2
 
 from kube_ha.offline.plugins.messages import to_struct
 from kube_ha.offline.plugins.mock_provider import Properties

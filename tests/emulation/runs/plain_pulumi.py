@@ -91,7 +91,7 @@ class Operator:
     def require_alarm(self) -> None:
         """Require data for the alarm about new machines. The emulator does not evaluate alarms."""
         aws = self.region.aws
-        (alarm,) = (a for a in aws("cloudwatch", "describe_alarms")["MetricAlarms"] if "new-machines" in a["AlarmName"])
+        (alarm,) = (a for a in aws("cloudwatch", "describe_alarms")["MetricAlarms"] if "-launches" in a["AlarmName"])
         metric: dict[str, Any] = {key: alarm[key] for key in ("Namespace", "MetricName", "Dimensions")}
         require(bool(aws("cloudwatch", "list_metrics", **metric)["Metrics"]), "no agent has raised the alarm")
 

@@ -37,7 +37,7 @@ class FakeStack:
     repository = Path()
 
     def __init__(self, version: str, *, cloud: str = "aws") -> None:
-        region = {"region": "eu-west-1", "waitForMachines": False} if cloud == "aws" else {}
+        region = {"region": "eu-west-1", "waitForMachines": "false"} if cloud == "aws" else {}
         self.config = {"cloud": cloud, "scenario": "production", "workers": json.dumps([{"name": "general"}]), **region}
         self.before: dict[str, Any] = {"kubernetesVersion": version}
         self.declaration = version

@@ -42,6 +42,8 @@ def test_component_creates_the_same_resources_as_a_stack() -> None:
     )
     assert set(from_component) - set(from_stack) == {
         ("kube-ha:index:ControlPlane", "local"),
+        ("kube-ha:index:Declaration", "local"),
+        ("kube-ha:index:Steps", "local"),
         ("pulumi:index:Stash", "local"),
     }
     assert set(from_stack) <= set(from_component)

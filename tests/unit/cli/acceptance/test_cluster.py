@@ -74,7 +74,7 @@ def test_a_worker_without_a_node_an_update_and_an_unreadable_source_are_obstacle
     observed.errors["bucket"] = "denied"
     assert list(unsettled(observed)) == [
         "cannot read the bucket: denied",
-        "updating master-3",
+        "updating master-3, i-worker",
         "instance i-worker has no Ready Node",
     ]
 

@@ -109,7 +109,12 @@ def test_attached_policy_keeps_its_resource_when_the_list_changes(monkeypatch: p
         attachments = [item for item in found if item.type.endswith(":RolePolicyAttachment")]
         assert {item.inputs["role"] for item in attachments} == {"dev-aws-worker"}
         state.clear()
-        state.update({f"urn:pulumi:s::p::{item.type}::{item.name}": {"outputs": item.inputs} for item in attachments})
+        state.update(
+            {
+                f"urn:pulumi:s::p::{item.type}::{item.name}": {"type": item.type, "outputs": item.inputs}
+                for item in attachments
+            }
+        )
         return {item.inputs["policyArn"]: item.name for item in attachments}
 
     first = deploy(A, B)

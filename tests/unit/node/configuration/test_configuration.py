@@ -258,7 +258,7 @@ def guard_with(monkeypatch, is_broken, has_pods=lambda node: True):
     """Replace the application checks. Return the list of the nodes on which they ran after a change."""
     tested = []
 
-    def run_checks(context, node, skipped, patience):
+    def run_checks(context, node, skipped, patience, excluded=()):
         tested.append(node)
         return [failed(Check.DNS, node, "no answer")] if is_broken(node) else []
 

@@ -6,8 +6,8 @@ from unittest import mock
 
 import grpc
 import pytest
-from google.rpc.status_pb2 import Status
 from pulumi.runtime.proto import provider_pb2 as rpc
+from pulumi.runtime.proto.status_pb2 import Status
 
 from kube_ha.offline.plugins.messages import to_dict, to_struct
 from kube_ha.offline.plugins.mock_provider import UNKNOWN, Plugin, changed_inputs, diff_response
