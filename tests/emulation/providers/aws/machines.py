@@ -4,7 +4,7 @@ from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
-from tests.emulation.providers.aws.capacity import await_capacity, drain
+from tests.emulation.providers.aws.capacity import await_capacity, drain, wait
 from tests.emulation.providers.aws.connection import Aws
 from tests.emulation.providers.aws.kind import (
     Created,
@@ -155,12 +155,28 @@ def update_group(aws: Aws, resource_id: str, before: Properties, request: Reques
         aws("autoscaling", "create_or_update_tags", Tags=group_tags(inputs))
     update_set(aws, "targetGroupArns", before, inputs)
     if (refresh := inputs.get("instanceRefresh")) and changed.keys() & {"launchTemplate", "mixedInstancesPolicy"}:
-        aws("autoscaling", "start_instance_refresh", AutoScalingGroupName=resource_id, **to_pascal_case(refresh))
+        start_refresh(aws, resource_id, refresh)
     if changed.keys() & {"minSize", "desiredCapacity"}:
         await_capacity(aws, {"desiredCapacity": before.get("desiredCapacity"), **inputs}, exactly=True)
     update_set(aws, "enabledMetrics", before, inputs)
     update_set(aws, "suspendedProcesses", before, inputs)
     return read_group(find_group(aws, resource_id, inputs))
+
+
+def start_refresh(aws: Aws, group: str, refresh: Properties) -> None:
+    """Like the official provider, cancel a running refresh first, and wait up to 15 minutes for that."""
+
+    def obstacle() -> str:
+        try:
+            aws("autoscaling", "start_instance_refresh", AutoScalingGroupName=group, **to_pascal_case(refresh))
+        except ClientError as error:
+            if error.response["Error"]["Code"] != "InstanceRefreshInProgress":
+                raise
+            aws("autoscaling", "cancel_instance_refresh", AutoScalingGroupName=group)
+            return "Cancelling"
+        return ""
+
+    wait(obstacle, 900, f"waiting for Auto Scaling Group ({group}) instance refresh cancel")
 
 
 def delete_group(aws: Aws, resource_id: str, state: Properties) -> None:

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Any
 
-from moto.autoscaling.exceptions import ValidationError
+from moto.autoscaling.exceptions import AutoscalingClientError, ValidationError
 from moto.autoscaling.responses import AutoScalingResponse
 from moto.core.responses import ActionResult
 from moto.moto_api._internal import mock_random
@@ -12,17 +12,34 @@ from tests.emulation.providers.aws.corrections import hooks
 from tests.emulation.providers.aws.corrections.patching import add_method
 
 
+def requested_group(request: Any) -> Any:
+    name = request._get_param("AutoScalingGroupName")
+    if name not in request.autoscaling_backend.autoscaling_groups:
+        raise ValidationError(f"AutoScalingGroup name not found - AutoScalingGroup '{name}' not found")
+    return request.autoscaling_backend.autoscaling_groups[name]
+
+
 @add_method(AutoScalingResponse)
 def start_instance_refresh(self: Any) -> Any:
-    name = self._get_param("AutoScalingGroupName")
-    if name not in self.autoscaling_backend.autoscaling_groups:
-        raise ValidationError(f"AutoScalingGroup name not found - AutoScalingGroup '{name}' not found")
-    self.autoscaling_backend.autoscaling_groups[name].refreshes = True
+    group = requested_group(self)
+    if getattr(group, "refreshes", False):
+        raise AutoscalingClientError("InstanceRefreshInProgress", "An Instance Refresh is already in progress")
+    group.is_cancelling, group.refreshes = False, True
+    return ActionResult({"InstanceRefreshId": str(mock_random.uuid4())})
+
+
+@add_method(AutoScalingResponse)
+def cancel_instance_refresh(self: Any) -> Any:
+    requested_group(self).is_cancelling = True
     return ActionResult({"InstanceRefreshId": str(mock_random.uuid4())})
 
 
 def surge_capacity(group: Any, serving: Sequence[Any]) -> int:
-    return int(getattr(group, "refreshes", False) and bool(outdated(group, serving)))
+    """Return 1 while a refresh runs. Even a cancelled refresh first waits for the hooks of its new instance."""
+    if not getattr(group, "refreshes", False):
+        return 0
+    is_launching = any(state.lifecycle_state == hooks.PENDING for state in group.instance_states)
+    return int(is_launching or (not group.is_cancelling and bool(outdated(group, serving))))
 
 
 def advance_refresh(group: Any, serving: Sequence[Any]) -> None:

@@ -98,6 +98,8 @@ def test_refresh_keeps_the_old_instance_if_the_launch_is_abandoned(region: Regio
             lambda: sorted(region.states(group).values()) == ["InService", "Pending:Wait"], "an instance is pending"
         )
         (new,) = region.states(group).keys() - {old}
+        with pytest.raises(ClientError, match="InstanceRefreshInProgress"):
+            region.aws("autoscaling", "start_instance_refresh", **named)
         region.aws("autoscaling", "complete_lifecycle_action", **hook, InstanceId=new, LifecycleActionResult=result)
     assert region.await_successor(group, old) == new
 
