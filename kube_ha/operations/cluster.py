@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from kube_ha.node.base import waiting
+from kube_ha.operations import older_platforms
 from kube_ha.operations.access import kubeconfig
 from kube_ha.operations.access.tunnel import Forwarding, Tunnel, preferred_port
 from kube_ha.operations.base.kubectl import Kubectl, install_kubectl, kubectl_for
@@ -49,7 +50,7 @@ class Cluster:
         return outputs_of(self.resources, resource_type, self.name)
 
     def store(self) -> Store | None:
-        return None
+        return older_platforms.store(self.settings.cloud, self.stack, self.name, self.resources)
 
     def forwarding(self, host: str, port: int) -> Forwarding:
         """Return an object that opens tunnels to a private API server."""

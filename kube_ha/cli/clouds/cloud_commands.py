@@ -37,6 +37,8 @@ class CloudCommands:
     """Whether `check_account` applies."""
     has_existing_machines = False
     """Whether the user supplies the machines and their operating system. Updates then change workers in place."""
+    rotates_worker_groups = False
+    """Whether each step of a CA rotation replaces the workers in groups. Read only for a cloud without a `Cluster`."""
 
     def check_machines(self, engine: Engine, settings: Settings) -> list[Finding]:
         """Return the problems of machines that the user supplies. The program repeats these checks in each preview."""

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator
 from datetime import UTC, datetime
 from typing import Final
 
+from kube_ha.operations import older_platforms
 from kube_ha.operations.base.kubectl import Kubectl
 from kube_ha.operations.base.names import format_names
 from kube_ha.operations.keys import tokens
@@ -18,7 +19,10 @@ REPLACES_WORKER_GROUPS: Final = {Cloud.LOCAL}
 
 def worker_risks(find_workers: Callable[..., list[str]], cloud: Cloud, current: AuthoritySettings) -> Iterator[str]:
     """`find_workers` takes the argument `with_groups`, and returns the workers that joined before the current step."""
-    if cloud not in UPDATES_ALL_WORKERS and (workers := find_workers(with_groups=cloud not in REPLACES_WORKER_GROUPS)):
+    older = older_platforms.commands_of(cloud)
+    updates_all = older.has_existing_machines if older else cloud in UPDATES_ALL_WORKERS
+    replaces_groups = older.rotates_worker_groups if older else cloud in REPLACES_WORKER_GROUPS
+    if not updates_all and (workers := find_workers(with_groups=not replaces_groups)):
         is_retiring = current.signing == current.trusted[-1]
         reason = "have certificates from the old CAs" if is_retiring else "do not trust the new CAs"
         yield (
