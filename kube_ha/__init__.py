@@ -2,7 +2,7 @@
 
 from kube_ha.compat import old_members, old_names
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 
 old_names.install({**old_names.RELEASE_0_2, **old_members.MODULES})
 old_members.install()

@@ -1,5 +1,5 @@
 description: Refuses a stack whose control plane would lose its availability, its data or its privacy
-version: 0.4.0
+version: 0.5.0
 runtime:
   name: python
   options:

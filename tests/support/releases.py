@@ -18,7 +18,7 @@ from tests.support.machines.fixtures import destroyed_afterwards
 from tests.support.machines.roles import Role
 from tests.support.machines.stack import Stack
 
-COMMITS = {"0.1.0": "64b13f2", "0.2.0": "da19e69", "0.3.0": "41d7be7a"}
+COMMITS = {"0.1.0": "64b13f2", "0.2.0": "da19e69", "0.3.0": "41d7be7a", "0.4.0": "9657b062"}
 PREVIOUS = COMMITS["0.3.0"]
 KEPT = (".state", ".venv", "stacks")
 BUILD_SECONDS = 3000

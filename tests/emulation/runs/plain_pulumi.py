@@ -22,10 +22,12 @@ from tests.emulation.providers.aws import debian_images
 from tests.emulation.providers.aws.debian_images import Fault
 from tests.emulation.runs import booted
 from tests.emulation.runs.engine import Engine
+from tests.emulation.runs.project import REPOSITORY
 from tests.emulation.runs.region.loop import Region
 
 OLDER, NEWER = sorted(releases.KUBERNETES.values(), key=releases.order)[-2:]
 WORKER: Final = {"workers[0].name": "general", "workers[0].count": "1"}
+RELEASE_0_4: Final = "9657b062"
 SILENT: Final = "no agent is reporting"
 
 
@@ -171,9 +173,30 @@ def versions(operator: Operator) -> Iterator[Step]:
         yield update.result()
 
 
+def previous_release(operator: Operator) -> Iterator[Step]:
+    """The agents of 0.4.0 know neither the launch hooks nor the reports, and its key must stay in use."""
+    engine = operator.engine
+    folder, file = engine.repository / "released", engine.repository / "Pulumi.yaml"
+    folder.mkdir()
+    archive = subprocess.check_output(["git", "archive", RELEASE_0_4], cwd=REPOSITORY)
+    subprocess.run(["tar", "--extract"], cwd=folder, input=archive, check=True)
+    file.write_text((current := file.read_text()).replace(str(engine.project.program), str(folder)))
+    operator.set(WORKER)
+    status, output = operator.pulumi("up")
+    require(status == 0 and "Rollout" not in output, output[-9000:])
+    with closing(Cluster(engine)) as cluster:
+        cluster.wait_until_settled("the cluster of the previous release is healthy")
+        cluster.kubectl.run("create", "secret", "generic", "old", "--from-literal=word=open")
+    file.write_text(current)
+    yield operator.up("update")
+    with closing(Cluster(engine)) as cluster:
+        require(cluster.kubectl.get("secret", "old")["data"] == {"word": "b3Blbg=="}, "the Secret has changed")
+
+
 CASES: Final[Mapping[str, Callable[[Operator], Iterator[Step]]]] = {
     "control-plane": control_plane,
     "workers": workers,
     "dead-creation": dead_creation,
     "versions": versions,
+    "previous-release": previous_release,
 }

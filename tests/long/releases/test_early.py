@@ -1,4 +1,4 @@
-"""A running cluster of each early release moves to this release, with its data and its snapshots."""
+"""A running cluster of an earlier release moves to this release, with its data and its snapshots."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from tests.support.machines import clone as clones
 pytestmark = pytest.mark.timeout(3600)
 
 
-@pytest.mark.parametrize("version", ["0.1.0", "0.2.0"])
+@pytest.mark.parametrize("version", ["0.1.0", "0.2.0", "0.4.0"])
 def test_the_update_keeps_the_data_and_the_snapshots(clone, version):
     with releases.running(clone, clones.DEVELOPMENT, releases.COMMITS[version]) as stack:
         token = releases.create_data(stack)
