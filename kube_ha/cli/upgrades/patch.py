@@ -74,7 +74,7 @@ def replace_machines(engine: Engine, cloud: CloudCommands, debian: int | None, *
     elif isinstance(engine, ComponentEngine):
         print_info(
             f'In your program, set the component\'s argument `machines={{"image": "{newest.id}"}}`. Then run `pulumi up'
-            f" --stack {engine.stack}` and `kube-ha status --stack {engine.stack} --wait`"
+            f" --stack {engine.stack}`"
         )
         return 0
     else:

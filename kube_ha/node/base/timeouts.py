@@ -146,7 +146,7 @@ Kubernetes default is 50 s. With it, losing one of a Service's two pods made hal
 LAUNCH_SECONDS: Final = 600
 """Time in which a new cloud instance must start its agent, or become a Ready worker. Otherwise it is replaced."""
 OUTDATED_LAUNCH_SECONDS: Final = 180
-"""The same time for an instance whose template is already outdated, as after the revert of a bad image."""
+"""Time in which an instance must start if its template is already outdated, as after the revert of a bad image."""
 
 NODE_GONE_SECONDS: Final = 3600
 """Time without a heartbeat before a control plane Node's machine is considered permanently lost."""
