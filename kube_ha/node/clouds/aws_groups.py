@@ -6,8 +6,7 @@ from typing import Any, Final
 from kube_ha.node.base.cloud import CloudError, Group, GroupInstance, Stage
 from kube_ha.node.clouds.aws_errors import translate_errors
 from kube_ha.node.clouds.aws_lifecycle import ROLE_TAG, WORKER, Lifecycle
-from kube_ha.node.platforms.aws import CHECKS_HOOK, START_HOOK
-from kube_ha.node.workers.worker_drain import READY_HOOK
+from kube_ha.node.platforms.aws import CHECKS_HOOK, READY_HOOK, START_HOOK
 
 WORKER_HOOKS: Final = (CHECKS_HOOK, READY_HOOK)
 """A Ready worker completes the second hook itself. The agent signals both, because AWS promises no order of hooks."""

@@ -63,10 +63,10 @@ class Operator:
         self.region.check()
         return process.returncode, "".join(lines)
 
-    def up(self, title: str, *, error: str = "", interrupt_at: str = "") -> Step:
+    def up(self, title: str, *, error: str = "", interrupt_at: str = "", policies: bool = True) -> Step:
         """Run `pulumi up`. It must fail with `error`, or leave all machines ready and up to date."""
         started = time.monotonic()
-        status, output = self.pulumi("up", "--policy-pack", "policy", interrupt_at=interrupt_at)
+        status, output = self.pulumi("up", *(["--policy-pack=policy"] if policies else []), interrupt_at=interrupt_at)
         diagnostics = output.rpartition("Diagnostics:")[2]
         require(
             (status != 0) == bool(error) and error in diagnostics, f"{title}: exit status {status}\n{output[-9000:]}"
@@ -99,7 +99,8 @@ class Operator:
 
     def destroy(self) -> Iterator[Step]:
         self.set({"deletionProtection": "false"})
-        yield self.up("unprotect")
+        # The policy pack refuses a stack without deletion protection.
+        yield self.up("unprotect", policies=False)
         started = time.monotonic()
         status, output = self.pulumi("destroy")
         require(status == 0, output[-9000:])
@@ -142,6 +143,7 @@ def workers(operator: Operator) -> Iterator[Step]:
     operator.revert_image()
     yield operator.up("revert")
     require(operator.instances(workers=True) == first, "the working worker must outlive the bad images")
+    yield from operator.destroy()
 
 
 def dead_creation(operator: Operator) -> Iterator[Step]:

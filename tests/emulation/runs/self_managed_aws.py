@@ -16,6 +16,7 @@ from tests.emulation.runs import coverage
 from tests.emulation.runs.emulated_aws import EmulatedAws
 from tests.emulation.runs.emulation import emulator
 from tests.emulation.runs.inspection import Inspection
+from tests.emulation.runs.pending_instances import put_in_service
 from tests.emulation.runs.project import Project
 
 MORE_MASTERS: Final[Mapping[Scenario, int]] = {Scenario.CRITICAL: 4, Scenario.PRODUCTION: 5}
@@ -59,6 +60,8 @@ class SelfManagedAws(EmulatedAws):
         return str(self.aws("acm", "request_certificate", DomainName="api.example.com")["CertificateArn"])
 
     def inspect(self) -> list[str]:
+        if not self.settings.wait_for_machines:
+            put_in_service(self.aws)
         zones = self.settings.topology.zones
         workers = sum(group.sizes(len(group.zones or zones))[0] for group in self.settings.workers)
         return Inspection(self.aws, self.settings.topology, workers)()

@@ -13,7 +13,14 @@ pytestmark = pytest.mark.timeout(3600)
 
 def test_images_that_break_workers_fail_the_update_and_cost_no_worker(tmp_path):
     steps = run_case("dev-aws", "workers", tmp_path)
-    assert steps == [("create", True), ("broken logs", False), ("no join", False), ("revert", True)]
+    assert steps == [
+        ("create", True),
+        ("broken logs", False),
+        ("no join", False),
+        ("revert", True),
+        ("unprotect", True),
+        ("destroy", True),
+    ]
 
 
 def test_cluster_that_never_started_an_agent_is_repaired_by_a_revert(tmp_path):

@@ -12,6 +12,7 @@ from kube_ha.node.base.machine import Role
 from kube_ha.node.clouds.aws import tag
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.healing.heartbeat import Heartbeat
+from tests.emulation.runs.pending_instances import put_in_service
 
 
 class Agents:
@@ -37,6 +38,7 @@ class Agents:
         )
 
     def report_ready(self):
+        put_in_service(self.aws)
         for name, (_, instance) in self.instances().items():
             heartbeat = Heartbeat(time=time.time(), instance=instance, ready=True, phase="ready", message="")
             self.put(Keys(self.uid).heartbeat(name), heartbeat)
