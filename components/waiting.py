@@ -54,7 +54,7 @@ class Waiter:
             await asyncio.sleep(poll_seconds)
         self.is_waiting = False
         if shown:
-            pulumi.log.info("the machines are ready", self._resource, ephemeral=True)
+            pulumi.log.info("these machines are ready", self._resource, ephemeral=True)
         return True
 
     def error(self, message: str) -> pulumi.RunError:
