@@ -114,7 +114,11 @@ def test_lifecycle_action_is_retried_while_the_load_balancer_drains(
         """Fake Auto Scaling client that fails until the load balancer has drained the machine."""
 
         def describe_lifecycle_hooks(self, **_: str) -> dict[str, Any]:
-            return {"LifecycleHooks": [{"LifecycleHookName": "leave"}]}
+            return {
+                "LifecycleHooks": [
+                    {"LifecycleHookName": "leave", "LifecycleTransition": "autoscaling:EC2_INSTANCE_TERMINATING"}
+                ]
+            }
 
         def complete_lifecycle_action(self, **_: str) -> None:
             if (code := answers.pop(0)) != "Success":
