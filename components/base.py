@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import pulumi
 
-from kube_ha.components import protection
+from kube_ha.components import debug_log, protection
 from kube_ha.components.deployed import Deployed
 from kube_ha.components.inputs import NetworkSource, wait
 from kube_ha.control_plane import downloads
@@ -136,6 +136,7 @@ class ControlPlane(pulumi.ComponentResource):
     application: pulumi.Output[str]
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        debug_log.hide_secret_outputs()
         settings, topology = args.settings, args.topology
         if not settings.deletion_protection:
             opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(transformations=[protection.unprotect]))
