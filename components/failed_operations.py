@@ -40,6 +40,11 @@ def require_refresh(name: str, deployed: Deployed) -> pulumi.ResourceOptions:
                 f"an earlier update of {args.name} failed, but Pulumi's state already has the new values. Run"
                 " `pulumi up --refresh` to read the real values and repeat the change."
             )
+        if adds_saved_values(old, new, outputs):
+            pulumi.warn(
+                f"{args.name}: Pulumi's state already has the values that this update adds, so the provider does not"
+                " send them. If an earlier update of this resource failed, run `pulumi up --refresh`."
+            )
 
     hooks = pulumi.ResourceHookBinding(before_update=[pulumi.ResourceHook(f"{name}-check-state", check_state)])
 
@@ -56,14 +61,33 @@ def require_refresh(name: str, deployed: Deployed) -> pulumi.ResourceOptions:
 
 
 def is_failed_update(old: Outputs, new: Outputs, outputs: Outputs) -> bool:
-    """Return whether the outputs contradict the saved inputs `old`, and already have every change of the inputs `new`.
+    """Return whether the outputs contradict the saved inputs `old`, and already have a change of the inputs `new`.
 
-    A refresh copies the outputs to the saved inputs, so the result is false afterwards. An update that only added a
-    property or an item is not recognized, because a correct state can look the same.
+    A refresh copies the outputs to the saved inputs, so the result is false afterwards.
     """
+    saved, requested = changes(old, new)
+    return (includes(outputs, requested) and not includes(outputs, saved)) or has_replaced_value(old, new, outputs)
+
+
+def has_replaced_value(old: Any, new: Any, output: Any) -> bool:
+    """Return whether any property has its new value instead of its old value. A missing property proves nothing."""
+    if all(isinstance(value, Mapping) for value in (old, new, output)):
+        return any(has_replaced_value(old.get(name), new[name], output.get(name)) for name in new)
+    return None not in (old, new, output) and includes(output, new) and not includes(output, old)
+
+
+def adds_saved_values(old: Outputs, new: Outputs, outputs: Outputs) -> bool:
+    """Return whether the update only adds values that the outputs already have.
+
+    Either that addition has failed before, or the inputs adopt values that the cloud chose.
+    """
+    saved, requested = changes(old, new)
+    return includes(requested, saved) and not includes(saved, requested) and includes(outputs, requested)
+
+
+def changes(old: Outputs, new: Outputs) -> tuple[Outputs, Outputs]:
     changed = [name for name in {*old, *new} if old.get(name) != new.get(name)]
-    saved, requested = ({name: inputs.get(name) for name in changed} for inputs in (old, new))
-    return includes(outputs, requested) and not includes(outputs, saved)
+    return {name: old.get(name) for name in changed}, {name: new.get(name) for name in changed}
 
 
 def includes(output: Any, value: Any) -> bool:
