@@ -136,7 +136,13 @@ class Order(Enum):
 
 
 def order(
-    control_plane: str, workers: str, *, servers: Sequence[str], kubelets: Sequence[str], is_api_up: bool
+    control_plane: str,
+    workers: str,
+    *,
+    servers: Sequence[str],
+    kubelets: Sequence[str],
+    is_api_up: bool,
+    rotates_cas: bool = False,
 ) -> Order:
     """Return the order of an update in which no kubelet has a newer minor version than an API server.
 
@@ -144,9 +150,10 @@ def order(
         control_plane, workers: The Kubernetes versions that the update declares.
         servers, kubelets: The versions that API servers and workers may run now.
         is_api_up: Without an API server, workers cannot be replaced, and the downgrade may be the repair.
+        rotates_cas: A worker that joins during a step of a CA rotation may distrust the old API servers.
     """
     if any(minor(version) < minor(workers) for version in servers):
         return Order.CONTROL_PLANE_FIRST
     if is_api_up and any(minor(version) > minor(control_plane) for version in kubelets):
         return Order.WORKERS_FIRST
-    return Order.TOGETHER
+    return Order.CONTROL_PLANE_FIRST if rotates_cas else Order.TOGETHER

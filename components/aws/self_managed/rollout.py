@@ -20,6 +20,7 @@ from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.healing.group_report import GroupReport
 from kube_ha.node.healing.heartbeat import STALE_SECONDS, Heartbeat
+from kube_ha.settings.state import rotation_steps
 from kube_ha.settings.versions.kubernetes_version import VERSION, WORKERS
 
 Report = TypeVar("Report", Heartbeat, GroupReport)
@@ -112,13 +113,14 @@ class Rollout(pulumi.ComponentResource):
         # Until the workers have been upgraded, a silent control plane node may still have their version.
         servers = [*map(args.saved.get, (VERSION, WORKERS)), *(beat.kubernetes_version for beat in beats.values())]
         kubelets = [args.saved.get(WORKERS), *(report.worker_versions if report else ())]
-        version = plane.settings.kubernetes_version
+        version, rotated = plane.settings.kubernetes_version, rotation_steps.changed(plane.settings, args.saved)
         order = machine_progress.order(
             version,
             args.workers_version or version,
             servers=list(filter(None, servers)),
             kubelets=list(filter(None, kubelets)),
             is_api_up=is_api_up,
+            rotates_cas=plane.settings.wait_for_machines and "authorities" in rotated,
         )
         if order is Order.WORKERS_FIRST and beats and not any(beat.template for beat in beats.values()):
             raise plane.waiter.error(

@@ -99,3 +99,9 @@ def test_failure_ends_the_wait_only_after_the_repair_had_its_time():
 )
 def test_no_kubelet_overtakes_an_api_server(target, servers, kubelets, is_api_up, expected):
     assert machine_progress.order(target, target, servers=servers, kubelets=kubelets, is_api_up=is_api_up) is expected
+
+
+def test_workers_join_only_after_the_control_plane_has_rotated_its_cas():
+    same = ["1.37.3"]
+    order = machine_progress.order(*same, *same, servers=same, kubelets=same, is_api_up=True, rotates_cas=True)
+    assert order is Order.CONTROL_PLANE_FIRST
