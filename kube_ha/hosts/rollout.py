@@ -50,6 +50,7 @@ class Goal:
     pod_network: bool = True
     skipped_checks: Sequence[str] = ()
     firewall: Policy = field(default_factory=Policy)
+    kubernetes_version: str = ""
 
 
 class Rollout:
@@ -87,6 +88,10 @@ class Rollout:
                 " hosts that are down. If they were reinstalled, run `kube-ha restore`, which recovers the cluster from"
                 " the remaining hosts. If no host has data, see `kube-ha recover` in docs/hosts.md"
             )
+        goal = self._goal
+        workers = WorkerRollout(fleet, self._reporter, pod_network=goal.pod_network, skipped_checks=goal.skipped_checks)
+        if not is_first and goal.kubernetes_version:
+            workers.downgrade(goal.kubernetes_version)
         roster = self._publish()
         fleet.each((host for host in new if host not in fleet.workers), lambda host: fleet[host].call("switch"))
         self._reporter.wait(self._pending_agents, READ_LOG)
@@ -98,9 +103,7 @@ class Rollout:
         if roster.lost:
             # A restore may have brought back an older list.
             Nodes(fleet).refuse(roster.lost)
-        WorkerRollout(
-            fleet, self._reporter, pod_network=self._goal.pod_network, skipped_checks=self._goal.skipped_checks
-        ).run()
+        workers.run()
         if roster.leaving:
             lost = removal.finish(fleet, roster.leaving, previous, self._reporter, roster.lost)
             self._distribute(fleet.inventory.roster.model_copy(update={"lost": lost}))

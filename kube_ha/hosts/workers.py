@@ -17,6 +17,7 @@ from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.node.verify import roll_state
 from kube_ha.node.verify.run import ApiError
 from kube_ha.node.verify.worker_checks import WorkerChecks
+from kube_ha.settings.versions.kubernetes_version import minor
 
 ADVICE: Final = "Read that host's log with `kube-ha logs HOST`, then run `pulumi up` again."
 
@@ -29,23 +30,34 @@ class WorkerRollout:
         self._nodes = Nodes(fleet)
         self._checks = WorkerChecks(self._kubectl, skipped_checks, own_network=pod_network)
 
-    def run(self) -> None:
-        fleet = self._fleet
-        if not fleet.workers:
+    def downgrade(self, version: str) -> None:
+        """Update the workers whose kubelet would be newer than API servers of this Kubernetes version."""
+        try:
+            registered = self._nodes.all() if self._fleet.workers else {}
+        except HostError:
+            # Without an API server, workers cannot be updated, and the downgrade may be the repair.
             return
-        statuses, registered = fleet.each(fleet.workers, lambda host: fleet[host].call("status")), self._nodes.all()
+        running = {name: nodes.version(node).removeprefix("v") for name, node in registered.items()}
+        self._run([host for host in self._fleet.workers if minor(running.get(host.name) or version) > minor(version)])
+
+    def run(self) -> None:
+        self._run(self._fleet.workers)
+
+    def _run(self, workers: Sequence[Host]) -> None:
+        fleet = self._fleet
+        if not workers:
+            return
+        statuses, registered = fleet.each(workers, lambda host: fleet[host].call("status")), self._nodes.all()
         # A worker that has not joined serves nothing, so it need not wait for its turn.
-        idle = [host for host in fleet.workers if not statuses[host.name]["joined"]]
-        outdated = [
-            host for host in fleet.workers if host not in idle and statuses[host.name]["release"] != host.release
-        ]
+        idle = [host for host in workers if not statuses[host.name]["joined"]]
+        outdated = [host for host in workers if host not in idle and statuses[host.name]["release"] != host.release]
         broken = [host for host in outdated if node_problem(registered.get(host.name), self._pod_network)]
         # A worker may have missed a change of the settings while it was down.
         for key in (host_configuration.DESIRED, host_configuration.WORKING):
             with suppress(NotFoundError):
-                give(fleet, fleet.workers, key, fleet.store.get(key)[0])
+                give(fleet, workers, key, fleet.store.get(key)[0])
         self._switch([*idle, *broken])
-        self._await([host for host in fleet.workers if host in broken or host not in outdated])
+        self._await([host for host in workers if host in broken or host not in outdated])
         try:
             self._update([host for host in outdated if host not in broken])
         except ApiError as error:

@@ -177,6 +177,7 @@ class ControlPlane(SelfManaged):
         inputs = {
             "inventory": self.inventory,
             "revisions": revisions,
+            "kubernetesVersion": settings.kubernetes_version,
             "size": machine_document.size(settings, self.topology, self.member_addresses).encode().decode(),
             "bucket": pulumi.Output.secret(Bucket(**bucket.model_dump()).model_dump_json() if bucket else ""),
             "wrappingKey": wrapping_key,

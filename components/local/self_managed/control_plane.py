@@ -1,5 +1,6 @@
 """Self-managed control plane on this host, with the same parts as a control plane in a cloud."""
 
+import json
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
@@ -15,11 +16,15 @@ from kube_ha.components.local.self_managed.machines import MachineGroup, Machine
 from kube_ha.components.local.self_managed.network import Network, NetworkArgs
 from kube_ha.components.local.self_managed.secrets import Secrets, SecretsArgs
 from kube_ha.components.local.self_managed.workers import Workers, WorkersArgs
+from kube_ha.components.running_cluster import DECLARATION
 from kube_ha.components.self_managed import SelfManaged
+from kube_ha.components.waiting import after
 from kube_ha.control_plane import downloads, machine_document, machine_groups, machine_progress
 from kube_ha.control_plane.machine_document import Identity, document
 from kube_ha.local.clients.bucket_client import BucketClient
 from kube_ha.local.clients.client import Client, CloudRefusalError, UnreachableError
+from kube_ha.local.cloud.rolling import is_outdated
+from kube_ha.local.cloud.specs import WORKER
 from kube_ha.local.provider import progress
 from kube_ha.local.provider import resources as local
 from kube_ha.local.workstation_check import network_policies
@@ -31,6 +36,7 @@ from kube_ha.node.base.timeouts import API_PORT
 from kube_ha.node.boot import cloud_init
 from kube_ha.releases import NEWEST, NEWEST_ETCD, release
 from kube_ha.settings.self_managed import NetworkPlugin
+from kube_ha.settings.versions.kubernetes_version import VERSION, WORKERS, minor
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.debian import debian_nginx
 from kube_ha.toolchain.image import build, catalogue
@@ -93,8 +99,14 @@ class ControlPlane(SelfManaged):
         self.store = Backups(name, BackupsArgs(network=self.network.id, uploads=self.uploads()), opts=self.child)
         self.needs = [secrets, *self.store.uploads]
 
-        control_plane_groups = [self.create_machine_group(group) for group in machine_groups.groups(self.topology)]
-        workers = self.create_workers(control_plane_groups).groups
+        planned = machine_groups.groups(self.topology)
+        if self.downgrades_workers():
+            workers = self.create_workers(()).groups
+            first = self.wait_for(workers, self.network.id)
+            control_plane_groups = [self.create_machine_group(group, first) for group in planned]
+        else:
+            control_plane_groups = [self.create_machine_group(group) for group in planned]
+            workers = self.create_workers(control_plane_groups).groups
         groups = [*control_plane_groups, *self.balancer_groups(), *workers]
         seconds = max(READY_SECONDS, MACHINE_SECONDS * sum(len(group.machines) for group in control_plane_groups))
         ready = local.Readiness(
@@ -111,12 +123,27 @@ class ControlPlane(SelfManaged):
         )
 
         # `Readiness` waits only if its inputs change, which they do not after the revert of a failed update.
-        machines = [machine for group in groups for machine in group.machines]
-        finished: pulumi.Output[bool] = ready.network.apply(
-            lambda network: self.waiter.until_finished(partial(observe, network, machines))
-        )
+        finished = self.wait_for(groups, ready.network)
         # Resolve the endpoint and the kubeconfig only after the API responds.
         self.finish(ready.network.apply(lambda _: self.host), self.store.url, finished=finished)
+
+    def wait_for(self, groups: Sequence[MachineGroup], network: pulumi.Output[str]) -> pulumi.Output[bool]:
+        machines = [machine for group in groups for machine in group.machines]
+        updated = after(network, *(group.template for group in groups))
+        return updated.apply(lambda name: self.waiter.until_finished(partial(observe, name, machines)))
+
+    def downgrades_workers(self) -> bool:
+        """Return whether the workers must change first, because a kubelet must not be newer than an API server."""
+        args, version = self.args, self.settings.kubernetes_version
+        # After a failed upgrade, only the declaration has the newer version.
+        attempted = json.loads(args.deployed.outputs(DECLARATION, self.name).get("json", "{}")).get(VERSION)
+        is_downgrade = any(minor(old) > minor(version) for old in (attempted, args.saved.get(WORKERS)) if old)
+        if is_downgrade and not downloads.is_mocked():
+            with suppress(CloudRefusalError, UnreachableError):
+                # Otherwise the workers cannot be replaced now, and the downgrade may be the repair.
+                others = [view for view in Client().machines(network=self.name) if view.role != WORKER]
+                return bool(others) and all(view.ready and not is_outdated(view) for view in others)
+        return False
 
     def check_kernel(self) -> None:
         """Refuse a kernel that would ignore NetworkPolicies. The image must exist, because its program decides."""
@@ -146,7 +173,7 @@ class ControlPlane(SelfManaged):
             },
         }
 
-    def create_machine_group(self, group: machine_groups.Group) -> MachineGroup:
+    def create_machine_group(self, group: machine_groups.Group, may_change: pulumi.Input[bool] = True) -> MachineGroup:
         reserved = self.addresses.machines
         return MachineGroup(
             f"{self.name}-{group.name}",
@@ -154,7 +181,7 @@ class ControlPlane(SelfManaged):
                 network=self.network.id,
                 role=group.role,
                 image=self.image,
-                user_data=self.user_data(group.identity(reserved)),
+                user_data=after(self.user_data(group.identity(reserved)), may_change),
                 slots=[
                     Slot(machine=machine.name, zone=machine.zone, address=reserved[machine.name])
                     for machine in group.machines

@@ -103,6 +103,7 @@ class RolloutKind(Kind):
             pod_network=inputs["podNetwork"],
             skipped_checks=inputs.get("skipChecks", ()),
             firewall=firewall_policy(inputs),
+            kubernetes_version=inputs.get("kubernetesVersion", ""),
         )
         previous = Inventory.model_validate_json(old["inventory"]).hosts if old else ()
         with FLEETS.borrow(inputs["inventory"]) as fleet:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from kube_ha import releases
-from kube_ha.platforms.registry import Cloud, Management
+from kube_ha.platforms.registry import Management
 
 if TYPE_CHECKING:
     from kube_ha.settings.stack import Settings
@@ -65,18 +65,16 @@ def requested_change(settings: Settings, before: SavedSettings) -> str | None:
 def versions_to_deploy(settings: Settings, before: SavedSettings) -> Versions:
     """Return the Kubernetes versions of the control plane and of the workers for this update.
 
-    A kubelet must not be newer than an API server. An update that waits for its machines upgrades the control plane and
-    then the workers. Otherwise the workers need a second update. A downgrade changes the workers first, which only an
-    update on AWS can do together with the control plane.
+    A kubelet must not be newer than an API server, so an upgrade changes the control plane first, and a downgrade the
+    workers. An update that waits for its machines keeps that order itself. Otherwise each half needs its own update.
     """
     target = settings.kubernetes_version
     running = before.get(VERSION) or target
-    current_patch = supported_patch(running)
-    downgrades_workers = settings.workers and minor(target) < minor(before.get(WORKERS) or running)
-    if current_patch and downgrades_workers and not (settings.cloud is Cloud.AWS and settings.wait_for_machines):
-        return Versions(control_plane=current_patch, workers=target)
-    if current_patch and not settings.wait_for_machines and minor(target) > minor(running):
-        return Versions(control_plane=target, workers=current_patch)
+    if not settings.wait_for_machines and supported_patch(running):
+        if settings.workers and minor(target) < minor(before.get(WORKERS) or running):
+            return Versions(control_plane=running, workers=target)
+        if minor(target) > minor(running):
+            return Versions(control_plane=target, workers=running)
     return Versions(control_plane=target, workers=target)
 
 

@@ -44,8 +44,12 @@ def test_up_with_an_etcd_disk_that_must_be_blank(cluster, backups):
 
 
 def test_kubernetes_goes_back_and_forward_by_a_minor_version(cluster):
-    for version in (OLDER, NEWEST.kubernetes):
+    def kubelet_start(name):
+        return int(cluster[name].shell("cut -d ' ' -f 22 /proc/$(systemctl show --value -p MainPID kubelet)/stat"))
+
+    for version, first in ((OLDER, "w"), (NEWEST.kubernetes, "a")):
         cluster.cli("upgrade", f"--to={version}")
+        assert min("aw", key=kubelet_start) == first, "a kubelet was newer than an API server"
         assert versions(cluster) == [f"v{version}"] * 2
         assert cluster.nodes() == dict.fromkeys("aw", "Ready")
         application.assert_connected(cluster)

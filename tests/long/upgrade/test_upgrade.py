@@ -18,7 +18,7 @@ def roles_by_age(stack: Stack) -> list[str]:
 
 
 @pytest.mark.parametrize("run", range(RUNS))
-def test_plain_pulumi_up_checks_and_upgrades_and_the_command_goes_back(stack: Stack, run: int) -> None:
+def test_plain_pulumi_up_checks_and_upgrades_and_goes_back(stack: Stack, run: int) -> None:
     stack.kubectl("create", "poddisruptionbudget", CLIENT, f"--selector=app={CLIENT}", "--min-available=1")
     stack.pulumi("config", "set", "kube-ha:kubernetesVersion", NEWEST.kubernetes)
     refused = stack.pulumi("up", "--yes", "--skip-preview", fails=True).output
@@ -34,5 +34,9 @@ def test_plain_pulumi_up_checks_and_upgrades_and_the_command_goes_back(stack: St
     stack.verify()
 
     with under_load(stack, f"to {OLDER.kubernetes}"):
+        stack.pulumi("config", "set", "kube-ha:kubernetesVersion", OLDER.kubernetes)
+        stack.run("pulumi", "up", "--yes", "--skip-preview", "--stack", stack.name, timeout=UP_SECONDS)
+        running = stack.kubectl("get", "nodes", "--output=jsonpath={.items[*].status.nodeInfo.kubeletVersion}")
+        assert set(running.split()) == {f"v{OLDER.kubernetes}"}
         upgrade_to(stack, OLDER)
     assert roles_by_age(stack)[-4] == "worker", "a kubelet was newer than an API server"

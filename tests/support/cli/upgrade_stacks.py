@@ -81,6 +81,9 @@ class FakeStack:
             WORKER: self.before.get("workersVersion", self.declaration),
         }
         outdated = [name for name, version in running.items() if version != f"v{desired[name]}"]
+        if "waitForMachines" not in self.config and running[WORKER] > f"v{desired[WORKER]}":
+            # An update that waits downgrades the workers first. The long group `upgrade` tests that on machines.
+            outdated = [WORKER]
         if outdated and outdated[0] != self.stuck:
             self.nodes[outdated[0]] = node(outdated[0], desired[outdated[0]])
         return {"items": nodes}

@@ -40,23 +40,22 @@ def test_unsupported_running_version_falls_back_to_the_newest() -> None:
     assert versions.keep_running_version(load(stack()), {"kubernetesVersion": "1.30.1"}).kubernetes_version == NEWEST
 
 
-@pytest.mark.parametrize(
-    "overrides", [{}, {"workers": WORKERS}, AWS, {**AWS, "workers": WORKERS, "waitForMachines": False}]
-)
+@pytest.mark.parametrize("overrides", [{}, AWS, {**AWS, "workers": WORKERS, "waitForMachines": False}])
 @pytest.mark.parametrize(("start", "wanted"), [(OLDER, NEWEST), (NEWEST, OLDER)])
 def test_no_kubelet_is_ever_newer_than_an_api_server(start: str, wanted: str, overrides: dict[str, Any]) -> None:
     deployed = successive_updates(wanted, {"kubernetesVersion": start}, **overrides)
     assert deployed[-1] == Versions(wanted, wanted)
     assert all(minor(update.workers) <= minor(update.control_plane) for update in deployed)
-    # Control plane nodes and workers that change in one update change concurrently, except in a local upgrade.
+    # Without a wait, control plane nodes and workers that change in one update change concurrently.
     for before, now in zip([Versions(start, start), *deployed], deployed, strict=False):
         both = before.control_plane != now.control_plane and before.workers != now.workers
-        assert not (both and "workers" in overrides) or ("region" not in overrides and wanted == NEWEST)
+        assert not (both and "workers" in overrides)
 
 
 @pytest.mark.parametrize(("start", "wanted"), [(OLDER, NEWEST), (NEWEST, OLDER)])
-def test_update_that_waits_on_aws_declares_both_halves_and_orders_them_itself(start: str, wanted: str) -> None:
-    assert successive_updates(wanted, {"kubernetesVersion": start}, **AWS, workers=WORKERS) == [
+@pytest.mark.parametrize("cloud", [{}, AWS])
+def test_update_that_waits_declares_both_halves_and_orders_them_itself(start: str, wanted: str, cloud) -> None:
+    assert successive_updates(wanted, {"kubernetesVersion": start}, **cloud, workers=WORKERS) == [
         Versions(wanted, wanted)
     ]
 
