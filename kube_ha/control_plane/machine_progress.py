@@ -16,6 +16,8 @@ STALL_SECONDS: Final = 1200.0
 """Time without progress after which an update fails. Replacing an instance that never started can take 15 minutes."""
 MAX_REASONS: Final = 8
 WAITING: Final = "waiting for its turn"
+CALLER_WAITS: Final = "KUBE_HA_CALLER_WAITS"
+"""Environment variable that a command sets if it waits for the machines on AWS itself, with its own time limit."""
 
 
 @dataclass(frozen=True)

@@ -1,5 +1,6 @@
 """Order the updates of the Auto Scaling groups, and wait for their machines, using the reports in the bucket."""
 
+import os
 import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
@@ -142,7 +143,7 @@ class Rollout(pulumi.ComponentResource):
 
         async def wait(bucket: str, uid: str, _: bool, *wanted: WantedGroup) -> bool:
             look = partial(observe, Reports(partial(plane.get_object, bucket), uid), wanted)
-            if plane.settings.wait_for_machines:
+            if plane.settings.wait_for_machines and (holds_back or machine_progress.CALLER_WAITS not in os.environ):
                 return await plane.waiter.until_finished(look, ADVICE, poll_seconds=POLL_SECONDS)
             if holds_back and (lines := (await waiting.read_progress(look)).lines()):
                 heading = f"this update did not change {holds_back}, because {SKEW}. These machines must finish first:"

@@ -251,8 +251,8 @@ def patch(
     dry_run
         Only show the age of the current and the newest image, or the order of your own hosts.
     timeout
-        Seconds to wait for the replacements, 14400 by default. They continue after that, and the exit code is 3. On
-        your own hosts: seconds to wait for a rebooted host, 900 by default.
+        Seconds to wait for the replacements. They continue after that, and the exit code is 3. Default: until they
+        finish or fail. On your own hosts: seconds to wait for a rebooted host, 900 by default.
     command
         On your own hosts: shell command that updates a host as root. Default: all updates of apt, dnf or zypper.
     reboot
@@ -262,14 +262,14 @@ def patch(
     batch
         On your own hosts: number of workers to patch at once. Default: a tenth of the workers.
     """
-    from kube_ha.cli.upgrades.patch import patch
+    from kube_ha.cli.upgrades.patch import DEFAULT_SECONDS, patch
     from kube_ha.hosts.patch import BOOT_SECONDS, Request
 
     request = Request(
         command=command, always_reboot=reboot, names=host, batch=batch, boot_seconds=timeout or BOOT_SECONDS
     )
     engine = open_cluster(stack, cluster, kubectl=True)
-    return patch(engine, debian=debian, dry_run=dry_run, timeout=timeout or 14_400, on_hosts=request)
+    return patch(engine, debian=debian, dry_run=dry_run, timeout=timeout or DEFAULT_SECONDS, on_hosts=request)
 
 
 @command(CLUSTERS, exports=True)

@@ -17,6 +17,7 @@ from kube_ha.cli.status.show import show_status
 from kube_ha.cli.upgrades.machine_images import Image
 from kube_ha.cli.upgrades.upgrade_state import DesiredVersions
 from kube_ha.components.aws.images import RELEASES
+from kube_ha.control_plane.machine_progress import CALLER_WAITS
 from kube_ha.hosts.patch import Request
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.base.stack_state import is_managed
@@ -24,6 +25,8 @@ from kube_ha.settings.stack import NAMESPACE
 from kube_ha.toolchain.progress import print_info
 
 SETTING: Final = f"{NAMESPACE}:machines.image"
+DEFAULT_SECONDS: Final = 14_400
+"""Default of `--timeout`. The update itself then waits, which reports a bad image sooner."""
 
 
 def patch(engine: Engine, *, debian: int | None, dry_run: bool, timeout: int, on_hosts: Request | None = None) -> int:
@@ -78,6 +81,8 @@ def replace_machines(engine: Engine, cloud: CloudCommands, debian: int | None, *
         )
         return 0
     else:
+        if timeout != DEFAULT_SECONDS:
+            engine.env[CALLER_WAITS] = "yes"
         deploy(engine, newest, current[0])
     return show_status(engine, wait_seconds=timeout, as_json=False)
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Any, ClassVar
+from typing import Any
 
 from kube_ha.operations.base.finding import Finding, Kind
 
@@ -32,10 +32,10 @@ class DeployedEngine:
     """Fake engine for a deployed stack. It records the commands that it receives."""
 
     repository = Path()
-    env: ClassVar[dict[str, str]] = {"PULUMI_BACKEND_URL": "file:///nowhere"}
 
     def __init__(self, *resources: dict[str, Any]) -> None:
         self.stack = "prod-aws"
+        self.env = {"PULUMI_BACKEND_URL": "file:///nowhere"}
         self.found = list(resources)
         self.commands: list[str] = []
 

@@ -3,6 +3,7 @@
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from kube_ha.control_plane.machine_progress import CALLER_WAITS
 from kube_ha.node.clouds.aws_groups import tag, to_group
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.healing.group_report import GroupReport, GroupStatus
@@ -100,3 +101,7 @@ def test_dead_cluster_fails_every_update_and_a_revert_returns_to_the_working_tem
         assert stack.templates() == working
         unchanged = stack.engine.operate("preview", "--expect-no-changes")
         assert unchanged.ok, unchanged.output
+
+        project.configure({"machines": {"image": faulty_image_id(Fault.NO_JOIN)}})
+        stack.engine.env |= {CALLER_WAITS: "yes", "STALL_SECONDS": "3"}
+        assert stack.engine.operate("up", "--skip-preview").ok, "`kube-ha patch --timeout` waits by itself"

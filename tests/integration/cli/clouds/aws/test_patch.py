@@ -56,6 +56,12 @@ def test_newest_image_of_the_release_is_set_deployed_and_awaited(calls, current,
     )
 
 
+@pytest.mark.parametrize(("timeout", "update_waits"), [(60, False), (patch.DEFAULT_SECONDS, True)])
+def test_update_does_not_wait_past_the_users_time_limit(calls, timeout, update_waits):
+    patch.patch(engine := stack(OLD), debian=None, dry_run=False, timeout=timeout)
+    assert (patch.CALLER_WAITS not in engine.env) is update_waits
+
+
 def test_dry_run_shows_both_ages_and_changes_nothing(calls, capsys):
     run(stack(OLD), dry_run=True)
     shown = capsys.readouterr().err
