@@ -10,16 +10,13 @@ from kube_ha.node.backup.snapshots import Proof, Request, RequestKind, Response,
 from kube_ha.node.base.cloud import NotFoundError
 from kube_ha.operations.base.stack_state import outputs_of
 from kube_ha.operations.clouds.aws import boot_files, obstacles
-from kube_ha.operations.clouds.aws.session import Aws
 from kube_ha.operations.clouds.aws.store import AwsStore
-from tests.emulation.providers.aws.connection import ENDPOINT_VARIABLE
 from tests.support.cli.upgrade_stacks import NEWEST, OLDER
-from tests.support.emulation.plain_updates import STACK_FILE, recorded, up, write_program
+from tests.support.emulation.plain_updates import STACK_FILE, log_in, recorded, up, write_program
 from tests.support.emulation.strict import strict_engine
 
 pytestmark = pytest.mark.timeout(1800)
 
-CREDENTIALS = {"accessKey": "testing", "secretKey": "testing"}
 WITH_FAKE_API = """
 import contextlib, json, pulumi
 from unittest.mock import Mock
@@ -28,17 +25,6 @@ from kube_ha.operations.clouds.aws.cluster import AwsCluster
 api = Mock(get=lambda _: {"items": []}, create=lambda manifest: pulumi.info(json.dumps(manifest["parameters"])))
 AwsCluster.kubectl = lambda _: contextlib.nullcontext(api)
 """
-
-
-def log_in(engine, monkeypatch):
-    """Give credentials only to the stack's provider, as secrets. Return a session for the test."""
-    variables = {"AWS_ENDPOINT_URL": engine.env[ENDPOINT_VARIABLE], "AWS_EC2_METADATA_DISABLED": "true"}
-    engine.env |= variables
-    for name, value in variables.items():
-        monkeypatch.setenv(name, value)
-    config = {f"aws:{name}": value for name, value in CREDENTIALS.items()}
-    engine.write_config(config, secret=config)
-    return Aws(engine.settings.region, CREDENTIALS)
 
 
 @contextmanager

@@ -9,16 +9,19 @@ from kube_ha.operations.base.stack_state import outputs_of
 from tests.emulation.runs.engine import Engine
 from tests.emulation.runs.scenes import scene
 from tests.support.emulation.artifacts import made
+from tests.support.emulation.plain_updates import log_in, write_program
 from tests.support.emulation.previewing import project
 
 __all__ = ["made"]
 
 
 @pytest.mark.timeout(1500)
-def test_a_step_stays_open_and_blocks_the_next_until_the_machine_has_it(made, tmp_path):
+def test_a_step_stays_open_and_blocks_the_next_until_the_machine_has_it(made, tmp_path, monkeypatch):
     stack = project(tmp_path, "dev-aws")
     with scene(stack, stack.settings) as stage:
         engine = Engine(stack, stage.environment)
+        write_program(engine)
+        log_in(engine, monkeypatch)
 
         def up(signing, *trusted, ok=True):
             engine.configure(

@@ -2,7 +2,10 @@
 
 from kube_ha.operations import steps
 from kube_ha.operations.base.stack_state import outputs_of
+from kube_ha.operations.clouds.aws.session import Aws
+from tests.emulation.providers.aws.connection import ENDPOINT_VARIABLE
 
+CREDENTIALS = {"accessKey": "testing", "secretKey": "testing"}
 PRELUDE = """\
 import os, sys
 
@@ -20,6 +23,17 @@ from kube_ha.operations.access import kubeconfig
 kubeconfig.is_api_reachable = lambda *_: False
 """
 STACK_FILE = "from kube_ha.program import run\nrun()\n"
+
+
+def log_in(engine, monkeypatch):
+    """Give credentials only to the stack's provider, as secrets. Return a session for the test."""
+    variables = {"AWS_ENDPOINT_URL": engine.env[ENDPOINT_VARIABLE], "AWS_EC2_METADATA_DISABLED": "true"}
+    engine.env |= variables
+    for name, value in variables.items():
+        monkeypatch.setenv(name, value)
+    config = {f"aws:{name}": value for name, value in CREDENTIALS.items()}
+    engine.write_config(config, secret=config)
+    return Aws(engine.settings.region, CREDENTIALS)
 
 
 def write_program(engine, text=STACK_FILE):

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from moto.autoscaling.models import AutoScalingBackend
 from moto.elbv2.exceptions import ELBClientError
 from moto.elbv2.models import ELBv2Backend, FakeHealthStatus, FakeTargetGroup
 
@@ -41,6 +42,17 @@ def deregister(group: Any, instance: str) -> float:
     if LatestReport.report is None:
         return 0
     return max((float(entry.attributes["deregistration_delay.timeout_seconds"]) for entry in registered_in), default=0)
+
+
+@replace_method(AutoScalingBackend)
+def detach_load_balancer_target_groups(self: Any, group_name: str, target_group_arns: list[str]) -> None:
+    """Accept a group with an instance that is no target yet. moto raises an error that this request lacks on AWS."""
+    group = self.autoscaling_groups[group_name]
+    instances = {state.instance.id for state in group.instance_states}
+    for target_group in target_groups_of(group):
+        if target_group.arn in target_group_arns:
+            target_group.deregister([{"Id": instance} for instance in instances & target_group.targets.keys()])
+    group.target_group_arns = [arn for arn in group.target_group_arns if arn not in target_group_arns]
 
 
 def target_groups_of(group: Any) -> list[Any]:
