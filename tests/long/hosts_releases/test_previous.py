@@ -3,7 +3,6 @@
 Each attempt of the threat model succeeds on the previous release, and fails after the update. The tests run in order.
 """
 
-import json
 import shlex
 from contextlib import suppress
 
@@ -16,6 +15,7 @@ from kube_ha.node.hosts.layout import WORKER_OBJECTS
 from kube_ha.node.hosts.release import JOIN_TOKEN_KEY
 from tests.support import releases
 from tests.support.hosts import application, clients
+from tests.support.hosts.exposed_keys import assert_rotation_ends_exposure
 from tests.support.hosts.fixtures import add_three
 from tests.support.hosts.site import PREFIX, VIRTUAL
 from tests.support.machines.roles import Role
@@ -170,19 +170,4 @@ def test_the_previous_release_takes_the_cluster_back(released, token):
 
 
 def test_a_rotation_replaces_the_exposed_keys_and_the_previous_release_then_refuses_the_stack(released, token):
-    def wrapping_key():
-        return json.loads(released["a"].shell("cat /opt/kube-ha/current/release.json"))["secrets"]["wrapping-key"]
-
-    exposed = wrapping_key()
-    switch(released, token)
-    assert "exposed keys" in released.up().output
-    for _ in range(3):
-        assert "exposed keys" in released.cli("status", "--wait").output
-        released.cli("rotate-keys", "--yes", "--now")
-    assert "exposed keys" not in released.cli("status", "--wait").output + released.up().output
-    assert wrapping_key() != exposed
-    assert released.kubectl("get", "secret/kept", "--output=jsonpath={.data.word}") == "b3Blbg=="
-    released.cli("recovery-keys", f"--file={released.clone}/keys.json")
-    assert {"key1", "key2"} <= json.loads((released.clone / "keys.json").read_text())["encryption-at-rest"].keys()
-    releases.check_out(released.clone, releases.PREVIOUS)
-    assert "need kube-ha 0.5.0 or later" in " ".join(released.up(fails=True).output.split())
+    assert_rotation_ends_exposure(released, lambda: switch(released, token), releases.PREVIOUS)
