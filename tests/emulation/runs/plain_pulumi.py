@@ -182,6 +182,8 @@ def previous_release(operator: Operator) -> Iterator[Step]:
     folder.mkdir()
     archive = subprocess.check_output(["git", "archive", RELEASE_0_4], cwd=REPOSITORY)
     subprocess.run(["tar", "--extract"], cwd=folder, input=archive, check=True)
+    # This entry point adapts the workers to containers.
+    (folder / "__main__.py").write_text((engine.project.program / "__main__.py").read_text())
     file.write_text((current := file.read_text()).replace(str(engine.project.program), str(folder)))
     operator.set(WORKER)
     status, output = operator.pulumi("up")

@@ -1,0 +1,21 @@
+"""Change the versions of `dev-aws` with a booted worker, using only `pulumi` commands."""
+
+import pytest
+
+from kube_ha.releases import NEWEST_ETCD
+from kube_ha.toolchain.tools import versions
+from tests.emulation.runs import self_managed_aws
+from tests.emulation.runs.plain_pulumi import OLDER
+from tests.support.emulation.plain_pulumi import run_case
+
+pytestmark = pytest.mark.timeout(3600)
+
+
+def test_one_update_changes_the_minor_version_in_a_safe_order(tmp_path):
+    with versions.use_release(OLDER, NEWEST_ETCD):
+        self_managed_aws.prepare()
+    assert run_case("dev-aws", "versions", tmp_path) == [("create", True), ("upgrade", True), ("downgrade", True)]
+
+
+def test_cluster_of_the_previous_release_is_updated_and_keeps_its_secrets(tmp_path):
+    assert run_case("dev-aws", "previous-release", tmp_path) == [("update", True)]
