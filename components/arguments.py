@@ -270,6 +270,26 @@ class PodSecuritySettings(TypedDict, total=False):
     """Users who may create any pod. This does not cover the pods of their Deployments, which a controller creates."""
 
 
+class OverloadSettings(TypedDict, total=False):
+    """Protection of the control plane from its own clients."""
+
+    protect: bool
+    """Refuse the growth of the data at its limit, and slow down a client whose lists overload the API. Without this,
+    kube-ha only warns. Default: false."""
+    data_limit_mb: int
+    """Limit for the data in etcd, in MiB. It never exceeds 80% of etcd's quota. Default: follows the memory of the
+    control plane nodes."""
+
+
+class ClusterDnsSettings(TypedDict, total=False):
+    """Size of CoreDNS."""
+
+    replicas: int
+    """Number of pods. Default: one for every 16 nodes, and at least two with several control plane nodes."""
+    memory_mb: int
+    """Memory limit of each pod in MiB. Default: 170, and more above 31,000 pods and Services."""
+
+
 class AuthoritySettings(TypedDict, total=False):
     """Progress of the rotation of one set of keys: the four CAs, or the keys for service accounts and Secrets."""
 
@@ -418,6 +438,17 @@ class MaintenanceSettings(TypedDict, total=False):
     `stable` in the critical scenario."""
 
 
+class LocalMemorySettings(TypedDict, total=False):
+    """Memory of a local stack's machines."""
+
+    control_plane_mb: int
+    """Memory of each control plane node in MiB. `expectedNodes` adds 4 MiB for each node. Default: 2048."""
+    etcd_mb: int
+    """Memory of each etcd machine in MiB. `expectedNodes` adds 1 MiB for each node. Default: 512."""
+    worker_mb: int
+    """Memory of each worker in MiB. Default: 1024."""
+
+
 class HostSettings(TypedDict, total=False):
     """A Linux server that kube-ha reaches through SSH."""
 
@@ -546,6 +577,10 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     """User authentication, in addition to the administrator's kubeconfig."""
     pod_security: PodSecuritySettings
     """Default Pod Security level, and its exemptions (docs/security.md)."""
+    overload: OverloadSettings
+    """Protection of the control plane from its own clients (docs/overload.md)."""
+    cluster_dns: ClusterDnsSettings
+    """Size of CoreDNS."""
     authorities: AuthoritySettings
     """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
     this setting (docs/security.md)."""
@@ -812,6 +847,12 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     """User authentication, in addition to the administrator's kubeconfig."""
     pod_security: PodSecuritySettings
     """Default Pod Security level, and its exemptions (docs/security.md)."""
+    overload: OverloadSettings
+    """Protection of the control plane from its own clients (docs/overload.md)."""
+    cluster_dns: ClusterDnsSettings
+    """Size of CoreDNS."""
+    local_memory: LocalMemorySettings
+    """Memory of a local stack's machines."""
     authorities: AuthoritySettings
     """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
     this setting (docs/security.md)."""
@@ -907,6 +948,10 @@ class HostsControlPlaneArgs(TypedDict, total=False):
     """User authentication, in addition to the administrator's kubeconfig."""
     pod_security: PodSecuritySettings
     """Default Pod Security level, and its exemptions (docs/security.md)."""
+    overload: OverloadSettings
+    """Protection of the control plane from its own clients (docs/overload.md)."""
+    cluster_dns: ClusterDnsSettings
+    """Size of CoreDNS."""
     authorities: AuthoritySettings
     """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
     this setting (docs/security.md)."""

@@ -81,6 +81,7 @@ class SelfManaged(ControlPlane):
             settings=self.settings,
             topology=self.topology,
             first_pod_security=self.first_pod_security,
+            first_protection=self.settings.overload.first_protection(self.args.saved),
         )
 
     def put_object(self, key: str, content: pulumi.Output[str], opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
@@ -97,13 +98,15 @@ class SelfManaged(ControlPlane):
         Return None if the stack has only ever used the configuration with which its machines boot.
         """
         args, applied = self.args, self.args.saved.get(APPLIED, "")
+        protect = self.settings.overload.first_protection(args.saved)
         first = UserConfiguration(
-            first_configuration(self.first_pod_security), pod_security=args.configuration.pod_security
+            first_configuration(self.first_pod_security, protect=protect), pod_security=args.configuration.pod_security
         )
         # A caller that builds this class from settings alone passes an empty configuration, and keeps its level.
         has_first_level = self.settings.pod_security.enforced == self.first_pod_security
         if (
             has_first_level
+            and self.settings.overload.protect == protect
             and args.configuration in (first, UserConfiguration())
             and not (applied or args.attempted_revision)
         ):

@@ -3,6 +3,7 @@ config:
   kube-ha:cloud: hosts
   kube-ha:scenario: production
   kube-ha:podSecurity: {level: baseline}
+  kube-ha:overload: {protect: true}
   kube-ha:hosts:
     - {name: a, address: 192.0.2.11}
     - {name: b, address: 192.0.2.12}

@@ -2,6 +2,7 @@ config:
   kube-ha:cloud: local
   kube-ha:scenario: production
   kube-ha:podSecurity: {level: baseline}
+  kube-ha:overload: {protect: true}
   kube-ha:workers:
     - name: general
       count: 1

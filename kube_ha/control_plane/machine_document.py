@@ -44,6 +44,7 @@ class Cluster:
     settings: Settings
     topology: Topology
     first_pod_security: PodSecurity | None = None
+    first_protection: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -100,6 +101,7 @@ def document(
             autoscaler=settings.add_ons.autoscaler,
             cloud_controller=cloud_controller(settings, identity),
             oidc=oidc(settings),
+            first_protection=cluster.first_protection and identity.role is Role.MASTER,
             first_pod_security=cluster.first_pod_security if identity.role is Role.MASTER else None,
         ),
         authorities=authorities(settings, identity),

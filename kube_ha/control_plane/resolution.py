@@ -8,6 +8,7 @@ from kube_ha.control_plane.configuration import build
 from kube_ha.places import adapt_commands
 from kube_ha.platforms.registry import Management
 from kube_ha.settings import pod_security
+from kube_ha.settings.capacity import FIRST_PROTECTION
 from kube_ha.settings.plans.topology import Topology
 from kube_ha.settings.rules import cluster_size
 from kube_ha.settings.stack import NAMESPACE, Settings
@@ -58,6 +59,7 @@ def resolve(settings: Settings, saved: Mapping[str, Any], warn: Callable[[str], 
         to_save |= kubernetes_version.versions_to_save(versions, saved)
         to_save[cluster_size.MOST_WORKERS] = cluster_size.most_workers(settings)
         to_save |= pod_security.to_save(settings.pod_security, saved)
+        to_save |= {FIRST_PROTECTION: "true"} if settings.overload.first_protection(saved) else {}
         to_save |= rotation_steps.to_save(settings, saved)
         configuration = build.build(settings, workers_version)
         build.reject_change_during_upgrade(settings, configuration, saved)

@@ -73,7 +73,7 @@ class Alterer:
                 self._wait_for_redundancy()
 
     def _names(self) -> list[str]:
-        return [machine.name for machine in self._cluster.machines]
+        return [machine.name for machine in self._cluster.machines if machine.role != "worker"]
 
     def _document(self, name: str) -> Machine:
         """Read a machine's configuration file, and fill in the machine's name, zone and address.

@@ -34,6 +34,7 @@ from kube_ha.drills.results.latency import Latency
 from kube_ha.drills.results.outage import Mark, MarkKind, StreamResult
 from kube_ha.drills.results.server_latency import Served
 from kube_ha.drills.targets import resolve_target
+from kube_ha.drills.tenants.scene import Scene
 from kube_ha.local.linux.processors import Ticks
 from kube_ha.node.base.waiting import wait_until, wait_until_empty
 from kube_ha.toolchain.progress import heartbeat
@@ -84,6 +85,11 @@ class Trace:
     """Longest time in seconds by which a test request was sent later than scheduled."""
     taken: float = 0.0
     """CPU utilization of the host before the fault, from 0 to 1."""
+
+    @property
+    def recovery_seconds(self) -> float | None:
+        """Time to full redundancy from the end of the last step, instead of from its start."""
+        return self.redundancy_seconds and self.redundancy_seconds - (self.marks[-1].done - self.marks[-1].at)
 
 
 @dataclass(frozen=True)
@@ -154,7 +160,10 @@ class Drill:
         trace, records, load = Trace(), folder / "records.jsonl", folder / "load.jsonl"
         for old in (records, load):
             old.unlink(missing_ok=True)
+        scene = Scene(self.cluster, self.kubeconfig, fault.overload, self.log) if fault.overload else None
         with ExitStack() as stack:
+            if scene:
+                stack.enter_context(scene.prepared())
             deployed = application.NOT_DEPLOYED
             if fault.clients == APPLICATION:
                 deployed = stack.enter_context(application.deployed(self.cluster, self.log))
@@ -167,9 +176,10 @@ class Drill:
             trace.taken = Ticks.now().usage_since(ticks)
             try:
                 for step in fault.steps:
-                    self._run_step(step, fault, trace)
+                    self._run_step(step, fault, trace, scene)
                 self._wait_for_recovery(trace, fault)
                 trace.end = time.monotonic()
+                tenant = scene.finish(trace.recovery_seconds) if scene else None
                 # Give the last requests time to finish.
                 time.sleep(TIMEOUTS[Connection.NEW])
                 # Heal after the measurement, because the CPU load of healing would affect clients.
@@ -181,7 +191,7 @@ class Drill:
         usage = json.loads(prober.stdout)
         trace.probe_cpu, trace.probe_late = usage["cpu"], usage["late_seconds"]
         served = server_latency.served_between(counters_before, self.cluster.request_counters())
-        run = self._result(trace, records, load, served)
+        run = replace(self._result(trace, records, load, served), tenant=tenant)
         for step in fault.steps:
             if isinstance(step, faults.Configure):
                 run = replace(run, rollout_problems=tuple(self.injector.rollout_problems(broken=step.broken)))
@@ -239,7 +249,7 @@ class Drill:
         self.log(f"{activity}, {seconds:g} s")
         time.sleep(seconds)
 
-    def _run_step(self, step: AnyStep, fault: Fault, trace: Trace) -> None:
+    def _run_step(self, step: AnyStep, fault: Fault, trace: Trace, scene: Scene | None = None) -> None:
         match step:
             case faults.Wait():
                 self._sleep(step.seconds, "waiting")
@@ -253,6 +263,8 @@ class Drill:
                 targets = resolve_target(step.target, self.cluster.view(), self.rng)
                 trace.targets.append(" and ".join(targets))
                 action = partial(inject_step, step, targets, self.injector, self.cluster.api)
+                if scene and isinstance(step, faults.Overload):
+                    action = partial(scene.run, targets[0])
                 self._mark(trace, MarkKind.FAULT, step_label(step, targets), action)
 
     def _heal(self, fault: Fault) -> None:
@@ -332,6 +344,8 @@ class Drill:
     def _streams(self, fault: Fault, deployed: application.Application) -> tuple[probe.Stream, ...]:
         access, pace = self.cluster.access, self.injector.probe_pace * self.pace
         endpoint = (access.host, access.port)
+        if fault.overload:
+            return probe.streams(endpoint, {}, pace * BACKGROUND_API_PACE)
         if fault.clients == APPLICATION:
             # Keep slower API streams to verify that no writes are lost.
             api_streams = probe.streams(endpoint, {}, pace * BACKGROUND_API_PACE)

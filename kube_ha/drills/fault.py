@@ -141,6 +141,14 @@ class Define(Inject):
     count: int = Field(gt=0)
 
 
+class Overload(Inject):
+    """Let a tenant send requests, or run a pod on the target, for `seconds`. A fault can have one such step."""
+
+    do: Literal["overload"]
+    how: Literal["lists", "large-objects", "small-objects", "memory", "processors", "disk"]
+    seconds: float = Field(gt=0, le=1800)
+
+
 class Configure(Inject):
     """Change an API server flag in place, and wait until all nodes run it or one has rejected it."""
 
@@ -169,7 +177,21 @@ class Wait(Step):
 
 
 AnyStep = Annotated[
-    Kill | PowerOff | Drain | Roll | Cut | Isolate | Signal | Wipe | Fill | Slow | Define | Configure | Heal | Wait,
+    Kill
+    | PowerOff
+    | Drain
+    | Roll
+    | Cut
+    | Isolate
+    | Signal
+    | Wipe
+    | Fill
+    | Slow
+    | Define
+    | Overload
+    | Configure
+    | Heal
+    | Wait,
     Field(discriminator="do"),
 ]
 
@@ -237,6 +259,10 @@ class Fault(Declared):
         """
         targets = {step.target for step in self.steps if isinstance(step, Inject)}
         return APPLICATION if targets & WORKER_TARGETS else ENDPOINT
+
+    @property
+    def overload(self) -> Overload | None:
+        return next((step for step in self.steps if isinstance(step, Overload)), None)
 
     @property
     def changes_flags(self) -> bool:

@@ -16,6 +16,7 @@ from kube_ha.drills.fault import (
     Inject,
     Isolate,
     Kill,
+    Overload,
     PowerOff,
     Signal,
     Slow,
@@ -37,6 +38,8 @@ def step_label(step: Inject, targets: Sequence[str]) -> str:
             return f"{count} CustomResourceDefinitions"
         case Configure(broken=broken):
             return "set a broken flag" if broken else "change a flag"
+        case Overload(how=load):
+            action = f"a tenant's load ({load}) on"
         case Fill():
             action = "fill the disk of"
         case _:

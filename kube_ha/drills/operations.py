@@ -26,7 +26,7 @@ from kube_ha.drills.reports.table import table
 from kube_ha.drills.results import fired_alerts, store
 from kube_ha.drills.results.judge import Verdict
 from kube_ha.drills.results.store import StoreError
-from kube_ha.drills.results.summary import rollout_lines, summarize
+from kube_ha.drills.results.summary import rollout_lines, summarize, tenant_lines
 from kube_ha.drills.results.thresholds import slo_limits
 from kube_ha.toolchain.progress import print_json
 
@@ -146,6 +146,10 @@ def reference(
         stopped = False
     results = [store.load(output_dir / kind) for kind in ("ours", "usual")]
     console.print(comparison.table(list(comparison.compare(selected, *results))))
+    for label, stored in zip(("kube-ha", "kubeadm"), results, strict=True):
+        for name, runs in stored.items():
+            for tenant in filter(None, (result.run.tenant for result in runs)):
+                console.print(f"{name}, {label}: {tenant.describe()}", soft_wrap=True, markup=False)
     sys.exit(EXIT_INCONCLUSIVE if stopped else 0)
 
 
@@ -220,7 +224,7 @@ def _write_reports(output_dir: Path) -> int:
     page.write_text(pages.page(results, summaries, newest.conditions.stack, newest.scenario, limit), encoding="utf-8")
     (output_dir / "report.md").write_text(markdown.page(summaries), encoding="utf-8")
     console.print(table(summaries, console.width))
-    for line in rollout_lines(summaries):
+    for line in (*rollout_lines(summaries), *tenant_lines(summaries)):
         console.print(line, soft_wrap=True, markup=False)
     for summary in summaries:
         for finding in summary.findings:

@@ -11,6 +11,7 @@ from kube_ha.monitoring import objectives
 from kube_ha.monitoring.dashboards import ZONE_TRAFFIC
 from kube_ha.monitoring.scraping import FAST_INTERVAL
 from kube_ha.node.base.cloud import OUTAGES
+from kube_ha.node.overload.subjects import CAUSES
 from kube_ha.settings.plans.topology import Topology
 
 RUNBOOK_PAGE: Final = "docs/on-call.md"
@@ -110,6 +111,15 @@ SELF_MANAGED: Final = (
         runbook_anchor="kubernetes",
     ),
     Alert(
+        name="ControlPlaneOverloaded",
+        expression=warning_query(CAUSES),
+        pending_for="1m",
+        severity=WARNING,
+        summary="{{ $labels.subject }}: the data nears its limit, or a client or pod overloads the control plane."
+        " `kube-ha status` names the cause",
+        runbook_anchor="when-the-api-is-overloaded-by-its-own-objects",
+    ),
+    Alert(
         name="MachineNotReady",
         expression="kube_ha_ready == 0",
         pending_for="10m",
@@ -119,7 +129,7 @@ SELF_MANAGED: Final = (
     ),
     Alert(
         name="MachineHasAConcern",
-        expression=f'kube_ha_concern{{subject!~"{"|".join(sorted({*OUTAGES, *DEGRADED_SUBJECTS}))}"}} == 1',
+        expression=f'kube_ha_concern{{subject!~"{"|".join(sorted({*OUTAGES, *DEGRADED_SUBJECTS, *CAUSES}))}"}} == 1',
         pending_for="30m",
         severity=WARNING,
         summary="{{ $labels.machine }} reports a warning: {{ $labels.subject }}. Run `kube-ha status`"

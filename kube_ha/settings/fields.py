@@ -10,6 +10,7 @@ from kube_ha.platforms.registry import REGIONS, Cloud, Management
 from kube_ha.releases import RELEASES
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.backups import BackupSettings
+from kube_ha.settings.capacity import ClusterDnsSettings, LocalMemorySettings, OverloadSettings
 from kube_ha.settings.components import (
     ApiServerSettings,
     ControllerManagerSettings,
@@ -152,6 +153,12 @@ class SettingFields(Group):
     """User authentication, in addition to the administrator's kubeconfig."""
     pod_security: PodSecuritySettings = PodSecuritySettings()
     """Default Pod Security level, and its exemptions (docs/security.md)."""
+    overload: OverloadSettings = OverloadSettings()
+    """Protection of the control plane from its own clients (docs/overload.md)."""
+    cluster_dns: ClusterDnsSettings = ClusterDnsSettings()
+    """Size of CoreDNS."""
+    local_memory: LocalMemorySettings = LocalMemorySettings()
+    """Memory of a local stack's machines."""
     authorities: AuthoritySettings = AuthoritySettings()
     """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
     this setting (docs/security.md).

@@ -37,6 +37,7 @@ class ApiServer:
     url: str
     kubectl: Kubectl
     """kubectl with the administrator's credentials."""
+    etcd_port: int = 0
 
     def kubeconfig(self, user: Mapping[str, str]) -> Path:
         """Write a kubeconfig for another user, and return its path."""
@@ -90,7 +91,7 @@ def running(folder: Path) -> Iterator[ApiServer]:
         (folder / "kubeconfig").write_text(json.dumps(kubeconfig(folder, url, administrator)))
         kubectl = Kubectl(cache.binary("kubectl"), folder / "kubeconfig", url, tls=lambda: admin_tls(folder))
         eventually(lambda: is_ready(server, kubectl), f"the API server answers; see {folder / 'api.log'}")
-        yield ApiServer(folder, url, kubectl)
+        yield ApiServer(folder, url, kubectl, client)
 
 
 def is_ready(server: subprocess.Popen[bytes], kubectl: Kubectl) -> bool:

@@ -78,6 +78,7 @@ class Monitoring(pulumi.ComponentResource):
         self.create_alarm(f"{name}-concerns", agent_warning_alarm(name))
         self.create_alarm(f"{name}-outage", outage_alarm(name))
         self.create_alarm(f"{name}-launches", failing_groups_alarm(name))
+        self.create_alarm(f"{name}-overload", overload_alarm(name))
         create_dashboard(name, args.region, self.graphs(), self.child)
         self.register_outputs({"topicArn": self.topic_arn})
 
@@ -284,6 +285,11 @@ def outage_alarm(cluster: str) -> Alarm:
 def failing_groups_alarm(cluster: str) -> Alarm:
     description = "new machines do not start, do not join, or fail the application checks: run kube-ha status"
     return agent_metric_alarm(cluster, "FailingGroups", 2, description)
+
+
+def overload_alarm(cluster: str) -> Alarm:
+    description = "the data nears its limit, or a client or pod overloads the control plane: run kube-ha status"
+    return agent_metric_alarm(cluster, "Overload", 2, description)
 
 
 def agent_series(metric: str, cluster: str) -> list[list[Any]]:

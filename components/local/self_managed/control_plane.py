@@ -12,7 +12,7 @@ from kube_ha.components.base import ControlPlaneArgs
 from kube_ha.components.local.self_managed import addresses
 from kube_ha.components.local.self_managed.backups import Backups, BackupsArgs, Upload
 from kube_ha.components.local.self_managed.load_balancer import LoadBalancer, LoadBalancerArgs
-from kube_ha.components.local.self_managed.machines import MachineGroup, MachineGroupArgs, Slot
+from kube_ha.components.local.self_managed.machines import MEMORY_MB, MachineGroup, MachineGroupArgs, Slot
 from kube_ha.components.local.self_managed.network import Network, NetworkArgs
 from kube_ha.components.local.self_managed.secrets import Secrets, SecretsArgs
 from kube_ha.components.local.self_managed.workers import Workers, WorkersArgs
@@ -175,6 +175,8 @@ class ControlPlane(SelfManaged):
 
     def create_machine_group(self, group: machine_groups.Group, may_change: pulumi.Input[bool] = True) -> MachineGroup:
         reserved = self.addresses.machines
+        memory = self.settings.local_memory
+        chosen_mb = (memory.control_plane_mb if group.role is Role.MASTER else memory.etcd_mb) - MEMORY_MB[group.role]
         return MachineGroup(
             f"{self.name}-{group.name}",
             MachineGroupArgs(
@@ -187,7 +189,7 @@ class ControlPlane(SelfManaged):
                     for machine in group.machines
                 ],
                 durable=group.durable,
-                more_memory_mb=MEMORY_MB_PER_NODE[group.role] * (self.settings.expected_nodes or 0),
+                more_memory_mb=chosen_mb + MEMORY_MB_PER_NODE[group.role] * (self.settings.expected_nodes or 0),
                 volume_mb=self.settings.etcd.volume_gb(self.settings.cloud) * 1024,
                 needs=self.needs,
             ),

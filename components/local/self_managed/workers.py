@@ -8,7 +8,7 @@ from pathlib import Path
 import pulumi
 
 from kube_ha.components.local.self_managed.addresses import Worker
-from kube_ha.components.local.self_managed.machines import MachineGroup, MachineGroupArgs, Slot
+from kube_ha.components.local.self_managed.machines import MEMORY_MB, MachineGroup, MachineGroupArgs, Slot
 from kube_ha.control_plane import worker_groups
 from kube_ha.local.cloud.specs import MASTER, WORKER
 from kube_ha.local.provider import resources as local
@@ -89,6 +89,7 @@ class Workers(pulumi.ComponentResource):
                     Slot(machine=worker.name, zone=worker.zone, address=worker.address)
                     for worker in args.machines[group.name]
                 ],
+                more_memory_mb=args.settings.local_memory.worker_mb - MEMORY_MB[WORKER],
                 needs=[self.token, *args.control_plane],
             ),
             opts=self.child,

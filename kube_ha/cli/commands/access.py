@@ -11,6 +11,7 @@ from kube_ha.cli.commands.base import (
     MONITORING,
     Cluster,
     File,
+    Flag,
     Stack,
     Text,
     UsageError,
@@ -54,6 +55,35 @@ def kubeconfig(
     except ValueError as error:
         raise UsageError(str(error)) from None
     return user_access.print_kubeconfig(open_cluster(stack, cluster, kubectl=True), user, group, lifetime)
+
+
+@command(ACCESS)
+def throttle(
+    *, user: str, resource: Text = "", undo: Flag = False, stack: Stack = DEFAULT_STACK, cluster: Cluster = ""
+) -> int:
+    """Slow down a client that overloads the API, with Kubernetes' priority and fairness.
+
+    Parameters
+    ----------
+    user
+        Name of the user, such as system:serviceaccount:NAMESPACE:NAME. `kube-ha status` names a busy client.
+    resource
+        Slow down only the requests for this resource, such as configmaps or jobs.batch. Without it, the client may
+        also be too slow to renew its Leases.
+    undo
+        End all throttling of this user that this command started.
+    """
+    from kube_ha.cli.access import api_access, throttle
+    from kube_ha.node.overload.clients import RESOURCE
+
+    if (user := user.strip()) in ("", "*"):
+        raise UsageError("--user must name one user, such as system:serviceaccount:NAMESPACE:NAME")
+    if resource and not RESOURCE.fullmatch(resource):
+        raise UsageError(f"--resource is {resource!r}. Use a plural name in lower case, such as jobs.batch")
+    engine = open_cluster(stack, cluster, kubectl=True)
+    with api_access.commands(engine).remote_kubectl(engine) or api_access.admin_kubectl(engine) as kubectl:
+        throttle.undo(kubectl, user) if undo else throttle.start(kubectl, user, resource)
+    return 0
 
 
 @command(ACCESS)

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from kube_ha.cli.status import causes
 from kube_ha.cli.status.model import Instance, Issue, MachineStatus, Observations, Report
 from kube_ha.cli.upgrades import held_drains
 from kube_ha.components.aws.images import OLD_IMAGE_DAYS
@@ -14,11 +15,15 @@ from kube_ha.node.configuration import RECONFIGURING
 from kube_ha.node.healing.group_report import FAILING
 from kube_ha.node.healing.heartbeat import STALE_SECONDS, Heartbeat
 from kube_ha.node.kubernetes.api import nodes
+from kube_ha.node.overload.subjects import CAUSES, STRAINED
 from kube_ha.node.verify import roll_state
 from kube_ha.operations.base.stack_state import is_managed
 
 WORKER: Final = "worker"
 MAX_NAMES: Final = 5
+PRESSURES: Final = {"MemoryPressure": "memory", "DiskPressure": "disk space", "PIDPressure": "process IDs"}
+VICTIMS: Final = ("aggregated-apis", "leaders", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
+"""Subjects of the warnings that an overload also causes. Their usual advice would then mislead."""
 
 READ_LOG: Final = "Read the agent's log: `kube-ha logs {machine} --stack {stack}`"
 LIST_PODS: Final = "Check `kubectl get pods --namespace kube-system`"
@@ -36,6 +41,9 @@ NEXT_STEPS: Final = {
     "disk-speed": "Check what else writes to the disk of {machine}, and the disk's IOPS limit",
     "configuration-rejected": "Correct or revert the settings, then run `kube-ha up --stack {stack}`",
     "dns": LIST_PODS,
+    "dns-memory": "Raise kube-ha:clusterDns.memoryMb, then run `kube-ha up --stack {stack}`",
+    "stray-manifest": "Move the file out of that directory on {machine}. The pod then restarts",
+    "unreadable-object": "Delete the key from etcd, and create the object again (docs/on-call.md#an-unreadable-object)",
     "kube-proxy": LIST_PODS,
     "leaders": "Check `kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations` for a webhook that"
     " does not respond",
@@ -62,6 +70,7 @@ def assess(observed: Observations) -> Report:
     heartbeats = {name: observed.heartbeats[name] for name in current}
     workers = [node for node in observed.nodes if managed or not nodes.has_agent(node)]
     problems = [*cluster_problems(observed, machines), *agent_issues(observed.stack, heartbeats, outages=True)]
+    overload = list(causes.find(observed.stack, heartbeats))
     not_joined = workers_without_nodes(observed)
     outdated_workers = [
         instance.machine or instance.id
@@ -92,7 +101,12 @@ def assess(observed: Observations) -> Report:
             *(part.name for part in observed.parts if part.updating),
         ],
         problems=problems,
-        warnings=[*agent_issues(observed.stack, heartbeats, outages=False), *other_warnings(observed, heartbeats)],
+        causes=overload,
+        warnings=[
+            *overload,
+            *agent_issues(observed.stack, heartbeats, outages=False),
+            *other_warnings(observed, heartbeats),
+        ],
     )
 
 
@@ -181,7 +195,11 @@ def machine_problem(
     if instance and (instance.problem or instance.ready):
         return instance.problem
     if beat and not beat.ready:
-        return describe_phase(beat.phase, beat.message)
+        # The agent appends its warnings, which the report lists once for all machines.
+        message = beat.message
+        for warning in beat.warnings.values() if is_overloaded({"": beat}) else ():
+            message = message.replace(f"; {warning}", "")
+        return describe_phase(beat.phase, message)
     if node and not nodes.ready(node) and not nodes.lacks_network(node):
         return f"Node is not Ready: {nodes.why_not_ready(node)}"
     # Agents of releases before 0.3.0 write no heartbeat.
@@ -221,11 +239,17 @@ def agent_issues(stack: str, heartbeats: Mapping[str, Heartbeat], *, outages: bo
     reporters: dict[tuple[str, str], list[str]] = {}
     for machine, beat in heartbeats.items():
         for subject, message in beat.warnings.items():
-            if (subject in OUTAGES or subject == FAILING) is outages:
+            if subject not in CAUSES and (subject in OUTAGES or subject == FAILING) is outages:
                 reporters.setdefault((subject, message), []).append(machine)
     for (subject, message), machines in reporters.items():
         next_step = NEXT_STEPS.get(subject, READ_LOG).format(machine=machines[0], stack=stack)
+        if subject in VICTIMS and is_overloaded(heartbeats):
+            next_step = causes.AFTER_CAUSE
         yield Issue(f"{', '.join(machines)}: {message}", next_step)
+
+
+def is_overloaded(heartbeats: Mapping[str, Heartbeat]) -> bool:
+    return any(STRAINED.intersection(beat.warnings) for beat in heartbeats.values())
 
 
 def other_warnings(observed: Observations, heartbeats: Mapping[str, Heartbeat]) -> Iterator[Issue]:
@@ -251,18 +275,7 @@ def other_warnings(observed: Observations, heartbeats: Mapping[str, Heartbeat]) 
     if fixes := [f"{entry.name} {entry.fix}" for entry in observed.missing_fixes if entry.is_installable]:
         yield Issue(f"newer patches are published: {shorten(fixes)}", f"Run `kube-ha outdated --stack {stack}`")
     managed = is_managed(observed.declaration)
-    unready = [
-        nodes.name(node)
-        for node in observed.nodes
-        if not nodes.ready(node) and (managed or not nodes.has_agent(node) or nodes.lacks_network(node))
-    ]
-    if unready:
-        yield Issue(f"Nodes are not Ready: {shorten(unready)}", f"Run `kubectl describe node {unready[0]}`")
-    if not_joined := [instance.machine or instance.id for instance in workers_without_nodes(observed)]:
-        yield Issue(
-            f"workers have no Node: {shorten(not_joined)}",
-            f"Joining takes a few minutes. After that, read `kube-ha logs {not_joined[0]} --stack {stack}`",
-        )
+    yield from node_warnings(observed)
     if managed or "bucket" in observed.errors:
         return
     if silent := [name for name in declared_machines(observed.declaration) if name not in observed.heartbeats]:
@@ -275,6 +288,28 @@ def other_warnings(observed: Observations, heartbeats: Mapping[str, Heartbeat]) 
         yield Issue("there is no snapshot yet", f"Run `kube-ha snapshot --stack {stack}`")
     if observed.proof and not observed.proof.proven and not any("proof" in b.warnings for b in heartbeats.values()):
         yield Issue(f"the newest restore test failed: {observed.proof.message}", RETEST.format(stack=stack))
+
+
+def node_warnings(observed: Observations) -> Iterator[Issue]:
+    stack, managed = observed.stack, is_managed(observed.declaration)
+    unready = [
+        nodes.name(node)
+        for node in observed.nodes
+        if not nodes.ready(node) and (managed or not nodes.has_agent(node) or nodes.lacks_network(node))
+    ]
+    if unready:
+        yield Issue(f"Nodes are not Ready: {shorten(unready)}", f"Run `kubectl describe node {unready[0]}`")
+    for condition, resource in PRESSURES.items():
+        if names := [nodes.name(node) for node in observed.nodes if nodes.condition_status(node, condition) == "True"]:
+            yield Issue(
+                f"Nodes are short of {resource} ({condition}), so they evict and refuse pods: {shorten(names)}",
+                f"Run `kubectl describe node {names[0]}`, then free {resource} or use larger machines",
+            )
+    if not_joined := [instance.machine or instance.id for instance in workers_without_nodes(observed)]:
+        yield Issue(
+            f"workers have no Node: {shorten(not_joined)}",
+            f"Joining takes a few minutes. After that, read `kube-ha logs {not_joined[0]} --stack {stack}`",
+        )
 
 
 def shorten(names: Sequence[str]) -> str:

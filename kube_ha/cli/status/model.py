@@ -116,3 +116,5 @@ class Report:
     patches_checked: float | None = None
     missing_fixes: Sequence[str] = ()
     needs_reboot: Sequence[str] = ()
+    causes: Sequence[Issue] = ()
+    """The warnings about overload, which can explain the other issues. They are also the first of `warnings`."""

@@ -58,6 +58,8 @@ def to_json(report: Report) -> dict[str, Any]:
 
 def print_report(report: Report) -> None:
     print(f"stack {report.stack}: {'healthy' if report.healthy else 'NOT HEALTHY'}\n")
+    for cause in report.causes:
+        print_text(f"cause: {one_line(cause.message)}\n  {one_line(cause.next_step)}\n")
     if report.machines:
         rows = (
             (
@@ -74,7 +76,7 @@ def print_report(report: Report) -> None:
         print()
     for label, text in summary_lines(report):
         print_text(f"{label:14}{one_line(text)}")
-    for label, issues in (("problem", report.problems), ("warning", report.warnings)):
+    for label, issues in (("problem", report.problems), ("warning", report.warnings[len(report.causes) :])):
         for issue in issues:
             print_text(f"\n{label}: {one_line(issue.message)}\n  {issue.next_step}")
 

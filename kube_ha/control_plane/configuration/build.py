@@ -10,7 +10,7 @@ from kube_ha.control_plane import machine_document
 from kube_ha.control_plane.configuration import cluster_rules, containerd, hosts, static_pods, user_files
 from kube_ha.control_plane.configuration.documents import configures_pod_security
 from kube_ha.control_plane.configuration.problems import Problems
-from kube_ha.node.configuration import Component, Configuration, Part, document_name
+from kube_ha.node.configuration import ClusterDns, Component, Configuration, Overload, Part, document_name
 from kube_ha.node.configuration.user_additions import SECTIONS
 from kube_ha.node.kubernetes import pod_security
 from kube_ha.platforms.platform_spec import UNKNOWN
@@ -92,6 +92,8 @@ def build(settings: Settings, workers_version: str = "") -> UserConfiguration:
             certificate_names=settings.api_server.cert_sans,
             etcd_options=etcd_options(settings.etcd, etcd_flags),
             host_files=host_files,
+            overload=Overload(**dict(settings.overload)),
+            cluster_dns=ClusterDns(**dict(settings.cluster_dns)),
             skipped_checks=settings.skip_checks,
             snapshots=None if is_default_plan else machine_document.snapshots(plan, changes=True),
         ),

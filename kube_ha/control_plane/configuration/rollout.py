@@ -36,8 +36,9 @@ def revision(configuration: UserConfiguration, secret: str, *, attempted: str, a
     workers = {"files": configuration.worker_files, "groups": configuration.group_files}
     workers_digest = digest(json.dumps(workers, sort_keys=True)) if any(workers.values()) else DEFAULT
     control_plane = configuration.control_plane.model_copy(update={"workers": workers_digest})
-    # Without an empty list of checks, the revisions of release 0.3.0 keep their names.
-    fields = control_plane.model_dump(mode="json", exclude=None if control_plane.skipped_checks else {"skipped_checks"})
+    # Without the newer fields that have their defaults, the revisions of earlier releases keep their names.
+    unused = {"skipped_checks", "overload", "cluster_dns"} - control_plane.model_dump(exclude_defaults=True).keys()
+    fields = control_plane.model_dump(mode="json", exclude=unused)
     content = digest(json.dumps(fields, sort_keys=True))
     number, _, attempted_content = (attempted or applied or "0").partition("-")
     is_applied = attempted_content == content and attempted in ("", applied)

@@ -21,7 +21,19 @@ from kube_ha.drills.clients.api import Api, ApiError
 from kube_ha.drills.clouds import aws_cut
 from kube_ha.drills.clouds.aws_cut import DRILL_TAG, tags
 from kube_ha.drills.clouds.injector import InjectionError
-from kube_ha.drills.fault import Configure, Cut, Define, Drain, Inject, Kill, Machine, PowerOff, Roll, TargetSelector
+from kube_ha.drills.fault import (
+    Configure,
+    Cut,
+    Define,
+    Drain,
+    Inject,
+    Kill,
+    Machine,
+    Overload,
+    PowerOff,
+    Roll,
+    TargetSelector,
+)
 from kube_ha.drills.results.conditions import user_data_hash
 from kube_ha.node.clouds.aws import CLUSTER_TAG, MACHINE_TAG
 from kube_ha.node.clouds.aws_routes import filters, node_address
@@ -108,7 +120,7 @@ class AwsInjector:
 
     def unsupported_reason(self, step: Inject) -> str | None:
         match step:
-            case Kill() | PowerOff() | Roll() | Drain() | Define():
+            case Kill() | PowerOff() | Roll() | Drain() | Define() | Overload():
                 return None
             case Cut(how="silent", target=target) if target in ZONE_TARGETS:
                 return None

@@ -5,7 +5,19 @@ from functools import cached_property
 from typing import Any, Final
 
 from kube_ha.drills.clouds.injector import InjectionError
-from kube_ha.drills.fault import Cut, Fault, Inject, Isolate, Kill, Machine, PowerOff, Roll, Signal, TargetSelector
+from kube_ha.drills.fault import (
+    Cut,
+    Fault,
+    Inject,
+    Isolate,
+    Kill,
+    Machine,
+    Overload,
+    PowerOff,
+    Roll,
+    Signal,
+    TargetSelector,
+)
 from kube_ha.drills.results.conditions import releases_hash
 from kube_ha.hosts.fleet import Fleet
 from kube_ha.hosts.ssh import HostError
@@ -67,6 +79,8 @@ class HostsInjector:
             case Cut(how="silent") | Isolate() if self._old_kernels:
                 return f"needs Linux 5.16 or newer on {', '.join(self._old_kernels)}"
             case Kill() | PowerOff() | Roll() | Cut() | Isolate() | Signal():
+                return None
+            case Overload(how=how) if not how.endswith("objects"):
                 return None
             case _:
                 return "changes data, settings or Kubernetes objects that a host cannot restore by itself"

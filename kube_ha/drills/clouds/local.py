@@ -184,9 +184,10 @@ class LocalInjector:
         if not buckets:
             raise InjectionError(f"stack {self._stack} has no bucket. Run `kube-ha up --stack {self._stack}` first.")
         machines = [machine for machine in self.machines() if machine.role in {"master", "member"}]
-        documents = (document for group in groups for document in machine_documents(group["userData"]))
+        documents = [document for group in groups for document in machine_documents(group["userData"])]
+        protect = any(document["kubernetes"].get("first_protection") for document in documents)
         level = next(filter(None, (document["kubernetes"].get("first_pod_security") for document in documents)), None)
-        first = first_configuration(PodSecurity.model_validate(level) if level else None)
+        first = first_configuration(PodSecurity.model_validate(level) if level else None, protect=protect)
         return Deployer(BucketClient(self._client, self._stack, buckets[0]["name"]), uid, machines, first)
 
     def _specs(self, kind: Kind) -> list[dict[str, Any]]:

@@ -6,7 +6,7 @@ from typing import Final
 from kube_ha.drills.clients.record import Operation
 from kube_ha.drills.results.judge import Verdict
 from kube_ha.drills.results.outage import MarkKind
-from kube_ha.drills.results.summary import Row, Spread, Summary, format_run_count, rollout_lines
+from kube_ha.drills.results.summary import Row, Spread, Summary, format_run_count, rollout_lines, tenant_lines
 
 COLUMNS: Final = (
     "fault",
@@ -102,7 +102,7 @@ def _summary_lines(summaries: Sequence[Summary]) -> Iterator[str]:
     runs, inconclusive = sum(summary.runs for summary in summaries), sum(summary.inconclusive for summary in summaries)
     lost, acknowledged = sum(summary.lost for summary in summaries), sum(summary.acknowledged for summary in summaries)
     yield f"{runs} valid runs, {inconclusive} inconclusive. {lost} of {acknowledged} acknowledged writes were lost."
-    yield from (f"\n{line}" for line in rollout_lines(summaries))
+    yield from (f"\n{line}" for line in (*rollout_lines(summaries), *tenant_lines(summaries)))
     for verdict, title in (
         (Verdict.FAILED, "Violated SLOs"),
         (Verdict.VOID, "Inconclusive runs"),

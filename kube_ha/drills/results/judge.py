@@ -14,6 +14,7 @@ from kube_ha.drills.results.journal import Durability
 from kube_ha.drills.results.latency import SLO_SECONDS, WINDOW_SECONDS, Latency
 from kube_ha.drills.results.outage import Mark, MarkKind, StreamResult, Window, achieved_rates
 from kube_ha.drills.results.server_latency import BUCKET_SECONDS, Served, merge_runs
+from kube_ha.drills.results.tenant_result import TenantResult
 from kube_ha.drills.results.thresholds import (
     MAX_CPU_UTILIZATION,
     MAX_LATE_SECONDS,
@@ -81,6 +82,7 @@ class Run:
     """Requests that the API servers handled during the drill, by verb."""
     rollout_problems: tuple[str, ...] = ()
     """Ways in which the rollout of a changed flag went wrong."""
+    tenant: TenantResult | None = None
 
     def windows(self, via: str, connection: str, operation: str) -> tuple[Window, ...]:
         """Return the request statistics of one test client, with one item per period of the drill.
@@ -126,7 +128,7 @@ def judge(fault: Fault, runs: Sequence[Run], floor: SloLimits | None) -> list[Fi
     conclusive = [run for run in runs if not is_inconclusive(run)]
     if fault.clients == APPLICATION and conclusive:
         findings += _check_targets(fault, conclusive)
-    elif floor and not fault.outage and conclusive:
+    elif floor and not fault.outage and not fault.overload and conclusive:
         findings += _check_targets(fault, conclusive)
         findings += _check_drill_latency(conclusive)
         findings += _check_server_latency(conclusive)
@@ -153,6 +155,9 @@ def _check_run(fault: Fault, run: Run, floor: SloLimits | None) -> Iterator[Find
     for problem in run.missing:
         yield Finding(Verdict.FAILED, f"the control plane did not fully recover: {problem}")
     yield from (Finding(Verdict.FAILED, problem) for problem in run.rollout_problems)
+    if run.tenant:
+        yield from (Finding(Verdict.FAILED, problem) for problem in run.tenant.failures())
+        return
     # Skip the outage limits if requests already failed before the fault. Lost writes always count.
     if floor and not fault.outage and fault.clients == ENDPOINT and not problems:
         yield from _check_slos(run, floor)
@@ -163,6 +168,8 @@ def is_inconclusive(run: Run) -> bool:
 
 
 def inconclusive_findings(run: Run) -> Iterator[Finding]:
+    if run.tenant:
+        return  # The load saturates the host on purpose, and the bystander's requests decide.
     if run.baseline_seconds < MIN_BASELINE_SECONDS:
         yield Finding(
             Verdict.VOID,

@@ -10,6 +10,7 @@ from kube_ha.drills.fault import Configure, Fault, Roll
 from kube_ha.drills.results.judge import Finding, Run, Verdict, common_label, is_inconclusive, judge, worst_verdict
 from kube_ha.drills.results.outage import MarkKind, Window, percentile
 from kube_ha.drills.results.server_latency import Served, merge_runs
+from kube_ha.drills.results.tenant_result import TenantResult
 from kube_ha.drills.results.thresholds import SloLimits
 
 
@@ -114,6 +115,7 @@ class Summary:
     """
     rollout: Spread | None = None
     """Seconds that a whole roll took, or until a flag was applied everywhere or rolled back. None for other faults."""
+    tenants: tuple[TenantResult, ...] = ()
 
     @property
     def p99(self) -> float:
@@ -141,6 +143,7 @@ def summarize(fault: Fault, runs: Sequence[Run], floor: SloLimits | None) -> Sum
         served=merge_runs(run.served for run in measured_runs),
         redundancy=spread(times) if len(times) == len(measured_runs) else None,
         rollout=spread([run.marks[-1].done - run.marks[0].at for run in measured_runs]) if has_rollout else None,
+        tenants=tuple(run.tenant for run in runs if run.tenant),
     )
 
 
@@ -154,6 +157,10 @@ def rollout_lines(summaries: Sequence[Summary]) -> list[str]:
         for summary in summaries
         if summary.rollout
     ]
+
+
+def tenant_lines(summaries: Sequence[Summary]) -> list[str]:
+    return [f"{summary.fault.name}: {result.describe()}" for summary in summaries for result in summary.tenants]
 
 
 def _latency(runs: Sequence[Run]) -> Iterator[tuple[str, Spread, Spread]]:

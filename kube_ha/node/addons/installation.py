@@ -10,6 +10,7 @@ from kube_ha.node.addons import (
     autoscaler,
     aws_addons,
     cloud_controller,
+    dns_size,
     dns_version,
     ebs,
     external_addresses,
@@ -31,6 +32,7 @@ from kube_ha.node.kubernetes import api_endpoint, kubeadm, kubelet
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.kubernetes.api.kubectl import Kubectl
 from kube_ha.node.kubernetes.phases import kubeadm_init
+from kube_ha.node.overload import fairness
 from kube_ha.node.verify import watch
 
 STEP: Final = "addons"
@@ -82,6 +84,7 @@ def manifests(machine: Machine) -> list[dict[str, Any]]:
         *addons.manifests(machine.kubernetes),
         *cloud_controller.manifests(machine),
         *external_addresses.manifests(),
+        *fairness.manifests(),
         *network_policies.manifests(machine),
         *monitoring.manifests(machine),
         *watch.manifests(machine),
@@ -122,6 +125,7 @@ def install(context: Context, kubectl: Kubectl, token: str, expected_fingerprint
     dns_tag = images.bundled_tag(context, dns_version.NAME)
     write(configuration, kubeadm.render(context.machine, host.detect(context.paths.root), dns_tag=dns_tag).encode())
     try:
+        dns_size.keep_during_update(context, kubectl)
         dns_version.prepare_downgrade(context, kubectl, configuration)
         for phase in (*PHASES, ("addon", "coredns" if proxy_replaced(kubectl, context.machine) else "all")):
             if phase == kubeadm_objects.JOINING:

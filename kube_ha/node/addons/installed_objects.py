@@ -17,9 +17,10 @@ from kube_ha.node.base.step import Context
 from kube_ha.node.kubernetes.api.kubectl import CACHED, Kubectl, KubectlError, ReadError, local_kubectl
 from kube_ha.node.kubernetes.api.objects import Identity, Object, full_title, identity
 from kube_ha.node.network.routes import raise_errors
+from kube_ha.node.overload import fairness
 
 CHECK_SECONDS: Final = 30.0
-ADMINISTRATORS: Final = "kubeadm:cluster-admins"
+ADMINISTRATORS: Final = fairness.ADMINISTRATORS
 """Name of the admin group and of its ClusterRoleBinding. The user in the output of `kube-ha kubeconfig` belongs to this
 group.
 """

@@ -1,6 +1,7 @@
 """The ordered list of the agent's steps."""
 
 from kube_ha.node.addons.addons_step import Addons
+from kube_ha.node.addons.dns_size import DnsSize
 from kube_ha.node.addons.installed_objects import InstalledObjects
 from kube_ha.node.backup.changes_step import Changes
 from kube_ha.node.backup.objects.undelete import Undelete
@@ -38,10 +39,13 @@ from kube_ha.node.kubernetes.api.node_watch import NodeWatch
 from kube_ha.node.kubernetes.audit_log import AuditLog
 from kube_ha.node.kubernetes.leaders import Leaders
 from kube_ha.node.kubernetes.master import Kubernetes
+from kube_ha.node.kubernetes.startup_gate import StartupGate
 from kube_ha.node.network.failover_step import Failover
 from kube_ha.node.network.network_repair import NetworkRepair
 from kube_ha.node.network.routes import Routes
 from kube_ha.node.network.service_addresses import ServiceAddresses
+from kube_ha.node.overload.busy_clients import BusyClients
+from kube_ha.node.overload.data_limit import DataLimit
 from kube_ha.node.verify.pod_traffic import PodTraffic
 from kube_ha.node.verify.roll import RollChecks
 from kube_ha.node.workers.departed import Departed
@@ -58,6 +62,7 @@ def all_steps() -> tuple[Step, ...]:
         NetworkRepair(),  # Restore kernel settings, nftables rules and the pod bridge if they are removed.
         Healing(),  # Monitor later steps: restart components, set Node conditions, replace the machine.
         Diagnosis(),  # Name the cause of a failure: a full disk, a component that exits, a wrong clock.
+        StartupGate(),  # Keep clients away from an API server that cannot authorize them yet.
         Volume(),  # Attach, check and mount the volume. This proves that the previous instance is off.
         Identity(),  # Take over the IP address of the previous instance.
         Secrets(),  # Fetch the etcd CAs with the machine's own role.
@@ -76,6 +81,8 @@ def all_steps() -> tuple[Step, ...]:
         Probe(),  # Run the user's health probe script.
         LeaderCheck(),  # Fail load balancer checks if the probe fails or etcd has no leader here.
         AuditLog(),  # Upload the API server's audit log, including entries written during shutdown.
+        DataLimit(),  # Warn about too much data, and refuse its growth. The data may keep the API server from starting.
+        BusyClients(),  # Name the clients that overload the API server, and slow down their lists.
         Kubernetes(),  # Run the kubeadm phases and the kubelet until this node is ready.
         Failover(),  # Move in-cluster clients away from a failed API server.
         Leaders(),  # Warn if no controller can become leader, for example because of a stale webhook.
@@ -85,6 +92,7 @@ def all_steps() -> tuple[Step, ...]:
         KubeletCertificates(),  # Approve the kubelets' serving certificates.
         ClusterHealth(),  # Report broken or deleted add-ons, and recreate them if possible.
         InstalledObjects(),  # Restore the add-ons, roles, bindings and ConfigMaps of kube-ha and kubeadm.
+        DnsSize(),  # Scale CoreDNS with the cluster.
         PodTraffic(),  # Name the nodes whose pods have lost the network, Services or DNS.
         LeaseRequests(),  # Leave the controllers' Leases to a node that is being tested.
         RollChecks(),  # Test that applications work on the first new node of a rolling update.

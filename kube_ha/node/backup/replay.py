@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.backup.changes import EMPTY, Change
-from kube_ha.node.backup.snapshot_file import append_checksum, timeout_for_size
+from kube_ha.node.backup.snapshot_file import append_checksum, raise_if_machine_fault, timeout_for_size
 from kube_ha.node.backup.throwaway import ThrowawayError, log_tail, restore
 from kube_ha.node.base.programs import output_of
 from kube_ha.node.etcd.client.grpc import Connection, GrpcError, RefusedCallError
@@ -208,6 +208,8 @@ def run_etcd(tools: Tools, data: Path, work_dir: Path, size: int) -> Iterator[Co
         etcd.send_signal(signal.SIGTERM)
         etcd.wait(timeout_for_size(size, STOP_SECONDS))
     except (GrpcError, ConnectionError) as error:
+        with suppress(subprocess.TimeoutExpired):
+            raise_if_machine_fault("the temporary etcd", etcd.wait(0.5), log_tail(log))
         raise ThrowawayError(f"etcd: {error}: {log_tail(log)}") from None
     except subprocess.TimeoutExpired:
         raise ThrowawayError(
@@ -227,6 +229,7 @@ def _wait_for_connection(etcd: "subprocess.Popen[bytes]", work_dir: Path, log: P
         except OSError as error:
             unix_socket.close()
             if etcd.poll() is not None or time.monotonic() > deadline:
+                raise_if_machine_fault("the temporary etcd", etcd.poll(), log_tail(log))
                 raise ThrowawayError(f"the temporary etcd did not start: {log_tail(log) or error}") from None
             time.sleep(0.05)
         else:

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from kube_ha.node.backup.changes_verification import verify_change_log
 from kube_ha.node.backup.objects.comparison import LIST_PATHS, Comparison, compare, list_items
-from kube_ha.node.backup.snapshot_file import DamagedError, TookTooLongError, inspect
+from kube_ha.node.backup.snapshot_file import CouldNotRunError, DamagedError, TookTooLongError, inspect
 from kube_ha.node.backup.snapshot_store import BrokenSnapshotError
 from kube_ha.node.backup.snapshots import Catalogue, Metadata, Proof, RequestKind, drill_due
 from kube_ha.node.backup.state import downloaded_snapshot
@@ -96,7 +96,9 @@ class RestoreDrill(Step):
             publish(context, proof)
         interval = DRILL_SECONDS if proof is None or proof.proven else FIRST_SECONDS
         test_times = [proof.time] if proof else []
-        if drill_due(test_times, catalogue.snapshots, interval, FIRST_SECONDS, time.time()):
+        if not context.is_overloaded and drill_due(
+            test_times, catalogue.snapshots, interval, FIRST_SECONDS, time.time()
+        ):
             with lock.hold_while_alive(PURPOSE, LOCK_SECONDS):
                 if last_proof(context, store(context).catalogue()) == proof:
                     drill(context, None)
@@ -122,6 +124,8 @@ def drill(context: Context, name: str | None) -> str:
         check_etcd_version(context, metadata)
         comparison = compare_with_live(context, name, metadata)
         proven, message = comparison.passed, comparison.message
+    except CouldNotRunError as error:
+        raise NotYetError(f"the restore test of {name} could not run. Try again later: {error}") from None
     except (TookTooLongError, KubectlTimeoutError) as error:
         raise NotYetError(
             f"the restore test is inconclusive, because reading snapshot {name} timed out: {describe_error(error)}"

@@ -23,7 +23,7 @@ from kube_ha.node.etcd.cluster import SERVING_PATH, responds_ok
 from kube_ha.node.etcd.etcd import client_url, metrics_url
 from kube_ha.node.etcd.record import Keys, RestoreOrder, Stored
 from kube_ha.node.keys.master_keys import write_encryption_configuration
-from kube_ha.node.kubernetes import kubelet
+from kube_ha.node.kubernetes import kubelet, stray_manifests
 from kube_ha.node.kubernetes.static_pods import API_SERVER, ELECTED, MANIFESTS, processes, terminate
 
 ORDER_SECONDS: Final = 11.0
@@ -245,6 +245,7 @@ def stop(context: Context) -> None:
     """
     disabled_dir = context.paths.root / DISABLED_MANIFESTS
     disabled_dir.mkdir(parents=True, exist_ok=True)
+    stray_manifests.set_aside(context)
     for manifest in (context.paths.root / MANIFESTS).glob("*.yaml"):
         manifest.rename(disabled_dir / manifest.name)
     for component in ELECTED:

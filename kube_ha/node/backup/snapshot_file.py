@@ -6,6 +6,8 @@ checksum that etcd appends to each snapshot.
 
 import hashlib
 import json
+import re
+import signal
 import subprocess
 from dataclasses import dataclass
 from pathlib import Path
@@ -29,6 +31,13 @@ MIN_BYTES_PER_SECOND: Final = 2 * 1024**2
 LOW_PRIORITY: Final = ("nice", "-n", "19", "ionice", "-c", "3")
 """Command prefix that keeps backup work from slowing down the live cluster."""
 
+NOT_EXECUTED: Final = (126, 127)
+"""Exit statuses of nice, ionice and choom if they cannot start the program."""
+MACHINE_FAULT: Final = re.compile(
+    "no space left on device|disk quota exceeded|cannot allocate memory|out of memory|too many open files"
+    "|address already in use|read-only file system|resource temporarily unavailable|context deadline exceeded"
+)
+
 
 class DamagedError(Exception):
     """The file is not a complete, valid snapshot."""
@@ -36,6 +45,18 @@ class DamagedError(Exception):
 
 class TookTooLongError(Exception):
     """An operation timed out. The machine may be busy, and the data may still be valid."""
+
+
+class CouldNotRunError(TookTooLongError):
+    """A program was killed, or lacked something on this machine. The data may still be valid."""
+
+
+def raise_if_machine_fault(program: str, status: int | None, output: str) -> None:
+    """Raise `CouldNotRunError` if the end of a program says nothing about the data that it read."""
+    if status in (-signal.SIGKILL, -signal.SIGTERM):
+        raise CouldNotRunError(f"{program} was killed, probably for lack of memory")
+    if status and (status in NOT_EXECUTED or MACHINE_FAULT.search(output)):
+        raise CouldNotRunError(f"{program} cannot run on this machine now: {output.strip()[-300:]}")
 
 
 def timeout_for_size(size: float, minimum: float = BASE_TIMEOUT_SECONDS) -> float:
@@ -73,6 +94,7 @@ def inspect(etcdutl: Path, path: Path, *, bare: bool = False) -> Contents:
             f"cannot verify {path.name}, because `etcdutl snapshot status` took longer than {seconds:.0f} s. The"
             " machine may be busy, so try again later"
         ) from None
+    raise_if_machine_fault("etcdutl", result.returncode, result.stderr)
     if result.returncode != 0:
         raise DamagedError(
             f"{path.name} is not a valid snapshot. `etcdutl snapshot status` failed: {result.stderr.strip()[-300:]}"

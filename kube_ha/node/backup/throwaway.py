@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from kube_ha.node.backup.snapshot_file import LOW_PRIORITY, TookTooLongError, timeout_for_size
+from kube_ha.node.backup.snapshot_file import LOW_PRIORITY, TookTooLongError, raise_if_machine_fault, timeout_for_size
 from kube_ha.node.base.files import write
 from kube_ha.node.keys.certificates import KeyPair, Request, issue
 from kube_ha.node.kubernetes.api.kubectl import Kubectl, KubectlError, ReadError
@@ -99,6 +99,7 @@ def restore(etcdutl: Path, snapshot: Path, data: Path, prefix: Sequence[str] = L
             f"cannot open the snapshot, because `etcdutl snapshot restore` took longer than {seconds:.0f} s. The"
             " machine may be busy, so try again later"
         ) from None
+    raise_if_machine_fault("etcdutl", result.returncode, result.stderr)
     if result.returncode != 0:
         raise ThrowawayError(f"etcdutl snapshot restore: {result.stderr.strip()[-300:]}")
 
@@ -195,6 +196,11 @@ def process(name: str, command: list[str], folder: Path) -> Iterator[subprocess.
         )
     try:
         yield child
+    except Exception:
+        # Whatever failed meanwhile may be only a result of this process's end.
+        with suppress(subprocess.TimeoutExpired):
+            raise_if_machine_fault(f"the temporary {name}", child.wait(0.5), log_tail(folder / f"{name}.log"))
+        raise
     finally:
         child.kill()
         child.wait()

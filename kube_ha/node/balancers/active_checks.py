@@ -1,12 +1,13 @@
 """Backend health logic for proxies without their own checks. It follows HAProxy's rules and does no I/O."""
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from typing import Final
 
 from kube_ha.node.balancers.dead_sessions import (
     BACKOFF_SECONDS,
     FINISH_MILLISECONDS,
     MAX_BACKOFF_SECONDS,
+    MAX_BUSY_MILLISECONDS,
     RETURN_MILLISECONDS,
 )
 from kube_ha.node.base.timeouts import FRONT
@@ -22,6 +23,8 @@ class BackendHealth:
 
     def __init__(self) -> None:
         self.leaderless = False
+        self.is_busy = False
+        """Whether the last check timed out, although the node still sends data."""
         self._ready: bool | None = None
         self._contrary_results = 0
         self._connects = False
@@ -68,7 +71,8 @@ class DisconnectSchedule:
     It follows the same rules as the HAProxy script in `dead_sessions.py`.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, is_busy: Callable[[str], bool] = lambda name: False) -> None:
+        self._is_busy = is_busy
         self._down: dict[str, float] = {}
         self._last_closed: dict[str, float] = {}
         self._backoff: dict[str, float] = {}
@@ -84,7 +88,12 @@ class DisconnectSchedule:
             return []
         self._down = {name: self._down.get(name, now) for name in masters if name not in up}
         due = {name: since + FINISH_MILLISECONDS / 1000 * (name in alive) for name, since in self._down.items()}
-        return [name for name, at in due.items() if now >= at and self._should_close(name, now)]
+        busy = [
+            name
+            for name in alive
+            if now - self._down.get(name, now) < MAX_BUSY_MILLISECONDS / 1000 and self._is_busy(name)
+        ]
+        return [name for name, at in due.items() if now >= at and name not in busy and self._should_close(name, now)]
 
     def _should_close(self, name: str, now: float) -> bool:
         since = now - self._last_closed.get(name, float("-inf"))

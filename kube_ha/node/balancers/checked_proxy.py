@@ -11,6 +11,7 @@ from contextlib import suppress
 from functools import cache
 from typing import ClassVar, Final
 
+from kube_ha.node.balancers import activity
 from kube_ha.node.balancers.active_checks import BackendHealth, DisconnectSchedule
 from kube_ha.node.base import sock_diag
 from kube_ha.node.base.background import Background
@@ -44,7 +45,7 @@ class AgentCheckedProxy(ABC):
         self._context = context
         self._verdicts = {master.name: BackendHealth() for master in masters}
         self._addresses = {master.name: master.address for master in masters}
-        self._endings = DisconnectSchedule()
+        self._endings = DisconnectSchedule(lambda name: self._verdicts[name].is_busy)
         self._leads_to: Collection[str] | None = None
         self._lock = threading.Lock()
         self._checks = [
@@ -139,7 +140,11 @@ class AgentCheckedProxy(ABC):
         verdict = self._verdicts[master.name]
 
         def probe() -> None:
-            verdict.record(ready(master.address))
+            started = time.monotonic()
+            verdict.record(result := ready(master.address))
+            # A stopping server also sends data, but fails its check at once.
+            is_late = result is False and not verdict.up and time.monotonic() - started >= HANDSHAKE_SECONDS
+            verdict.is_busy = is_late and activity.is_sending(master.address, API_PORT)
             time.sleep(verdict.pause_seconds)
 
         return probe

@@ -7,11 +7,15 @@ HAProxy's `on-marked-down shutdown-sessions` has three problems:
 - It closes connections each time a busy server responds late. An API server that loses its etcd connections reads
   everything again, which delays the next check. A cluster with 800 small CustomResourceDefinitions does not recover
   from this loop.
+
+Before it closes the connections of a server whose checks time out, the script therefore asks the local agent whether
+the server still sends data (`activity.py`).
 """
 
 from typing import Final
 
-from kube_ha.node.base.timeouts import FRONT
+from kube_ha.node.balancers import activity
+from kube_ha.node.base.timeouts import AGENT_PORT, FRONT
 
 SCRIPT: Final = "/etc/kube-ha/dead-sessions.lua"
 """Path of the Lua script that closes connections to failed servers. HAProxy's `lua-load` accepts only files."""
@@ -45,8 +49,21 @@ time, which lets an overloaded server recover. It does not affect a dead server,
 
 MAX_BACKOFF_SECONDS: Final = 640
 
+BUSY_MILLISECONDS: Final = 2000
+"""Time for which a server counts as busy after it was seen sending data."""
+MAX_BUSY_MILLISECONDS: Final = 120_000
+"""Time after which even a busy server loses its connections, if another server has been up all along."""
+SLOW_ETCD_MILLISECONDS: Final = 5000
+"""Extra delay for an API server that answers its health check, but waits for etcd."""
 
-def render(backend: str, *, connecting: int = FRONT.timeout_connect, finishing: int = FINISH_MILLISECONDS) -> str:
+
+def render(
+    backend: str,
+    *,
+    connecting: int = FRONT.timeout_connect,
+    finishing: int = FINISH_MILLISECONDS,
+    agent_port: int = AGENT_PORT,
+) -> str:
     """Render the HAProxy Lua script that closes connections to failed servers. The defaults suit a load balancer.
 
     Args:
@@ -54,9 +71,25 @@ def render(backend: str, *, connecting: int = FRONT.timeout_connect, finishing: 
         connecting: Delay in milliseconds, so that connection attempts can first be retried on another server.
         finishing: Extra delay in milliseconds for a server that fails its check but still accepts TCP connections.
             It does not apply if HAProxy's `agent-check` reports the server as down.
+        agent_port: Port of the agent on this machine.
     """
+    slow_etcd = SLOW_ETCD_MILLISECONDS if finishing else 0
     return f"""\
-local down, ended, patience = {{}}, {{}}, {{}}
+local down, ended, patience, busy = {{}}, {{}}, {{}}, {{}}
+
+-- Whether a server still sends data. An agent that answers late shows that this whole machine is busy.
+local function is_busy(name, server)
+  if down[name] > {MAX_BUSY_MILLISECONDS} then return false end
+  if down[name] < (busy[name] or 0) then return true end
+  local agent = core.tcp()
+  agent:settimeout(3)
+  local sending = agent:connect("127.0.0.1", {agent_port})
+    and agent:send("GET {activity.PATH}" .. server:get_addr() .. " HTTP/1.0\\r\\n\\r\\n")
+    and (agent:receive("*l") or " 200 "):find(" 200 ")
+  agent:close()
+  busy[name] = sending and down[name] + {BUSY_MILLISECONDS} or nil
+  return sending
+end
 
 -- Whether the connections to a server that is down end now: those that are still being made come a moment later.
 local function ends(name, now)
@@ -74,16 +107,20 @@ local function look(servers, active)
     local stats = server:get_stats()
     local status = stats.status
     if active == 0 then
-      down[name] = -{RETURN_MILLISECONDS}
+      down[name], busy[name] = -{RETURN_MILLISECONDS}, nil
     elseif status:find("^DOWN") and not status:find("/") then -- "DOWN 1/2" has answered again
       down[name] = (down[name] or 0) + {POLL_MILLISECONDS}
-      local alive = not status:find("agent") and (stats.check_status or ""):find("L[67]")
-      if down[name] > {connecting} + (alive and {finishing} or 0) and ends(name, core.now().sec) then
+      local check = not status:find("agent") and stats.check_status or ""
+      local wait = (check:find("L[67]") and {finishing} or 0) + (check:find("L7RSP") and {slow_etcd} or 0)
+      local clients = stats.scur + servers[name .. "{UNCHECKED_SUFFIX}"]:get_stats().scur
+      local due = down[name] > {connecting} + wait
+      local late = clients > 0 and check:find("L[67]TOUT")
+      if due and not (late and is_busy(name, server)) and ends(name, core.now().sec) then
         server:shut_sess()
         servers[name .. "{UNCHECKED_SUFFIX}"]:shut_sess()
       end
     else
-      down[name] = 0
+      down[name], busy[name] = 0, nil
     end
   end
 end
@@ -96,7 +133,7 @@ core.register_task(function()
     if active < most then
       look(backend.servers, active)
     else
-      down = {{}}
+      down, busy = {{}}, {{}}
     end
     core.msleep({POLL_MILLISECONDS})
   end

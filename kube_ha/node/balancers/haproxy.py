@@ -7,6 +7,7 @@ from kube_ha.node.balancers import dead_sessions
 from kube_ha.node.balancers.dead_sessions import UNCHECKED_SUFFIX
 from kube_ha.node.base.machine import Machine, Peer, Role
 from kube_ha.node.base.timeouts import API_PORT, FRONT, LEADER_CHECK_MILLISECONDS, LEADER_PORT, Haproxy
+from kube_ha.node.overload.budget import AHEAD_OF_PODS
 
 METRICS_PORT: Final = 8405
 UNIT: Final = "kube-ha-balancer.service"
@@ -86,6 +87,9 @@ backend {BACKEND}
   balance roundrobin
   # `etcd-readiness` asks etcd as well: a master whose member has no leader answers after one timeout, not after two.
   option httpchk GET /readyz?exclude=etcd
+  http-check expect error-status L7STS ! string [-]shutdown
+  # The script that closes connections is more patient with an API server that waits for etcd.
+  http-check expect error-status L7RSP ! string [-]etcd-readiness
   http-check expect status 200
   # The check asks whether a master is ready, not who it is: clients verify the API server's certificate end to end.
   default-server check check-ssl verify none {server_defaults(FRONT)}
@@ -125,6 +129,7 @@ ExecReload=/usr/bin/env haproxy -c -q -f {configuration}
 ExecReload=/bin/kill -USR2 $MAINPID
 {extra}# A check that is late because this is busy would be taken for a server that is.
 Nice=-10
+{AHEAD_OF_PODS}OOMScoreAdjust=-999
 KillMode=mixed
 SuccessExitStatus=143
 Restart=always

@@ -8,6 +8,7 @@ from kube_ha.node.balancers.haproxy import UNIT as HAPROXY_UNIT
 from kube_ha.node.balancers.haproxy import unit
 from kube_ha.node.base.machine import Balancing, Machine, Role
 from kube_ha.node.base.timeouts import VRRP_ADVERTISEMENT_SECONDS
+from kube_ha.node.overload.budget import AHEAD_OF_PODS
 
 UNIT: Final = "kube-ha-address.service"
 CONFIGURATION: Final = "/etc/kube-ha/address.conf"
@@ -265,6 +266,7 @@ SuccessExitStatus=SIGKILL
 KillMode=mixed
 TimeoutStopSec={STOP_TIMEOUT_SECONDS}
 Nice=-10
+{AHEAD_OF_PODS}OOMScoreAdjust=-999
 Restart=always
 RestartSec=100ms
 

@@ -37,3 +37,14 @@ def sync_folder(folder: Path) -> None:
 def sha256_of(path: Path) -> str:
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+def read_tail(path: Path, size: int = 65_536) -> str:
+    """Return the last `size` bytes of a file as text, or "" if the file cannot be read."""
+    try:
+        with path.open("rb") as file:
+            if (start := os.fstat(file.fileno()).st_size - size) > 0:
+                file.seek(start)
+            return file.read(size).decode(errors="replace")
+    except OSError:
+        return ""

@@ -98,6 +98,8 @@ class Kubernetes(Document):
     oidc: "Oidc | None" = None
     first_pod_security: "PodSecurity | None" = None
     """Level with which the cluster was created. The cluster configuration replaces it."""
+    first_protection: bool = False
+    """Value of `overload.protect` with which the cluster was created. The cluster configuration replaces it."""
     node_port_addresses: tuple[str, ...] = ()
 
 

@@ -30,6 +30,7 @@ _MESSAGE: Final = struct.Struct("=BBBB48s20x")
 _ATTRIBUTE: Final = struct.Struct("=HH")
 _LAST_DATA_RECEIVED: Final = struct.Struct("=52xI")
 _BYTES_ACKED: Final = struct.Struct("=120xQ")
+_BYTES_RECEIVED: Final = struct.Struct("=128xQ")
 _SMOOTHED_ROUND_TRIP: Final = struct.Struct("=68xI")
 _DATA_SEGMENTS_SENT: Final = struct.Struct("=156xI")
 _OWN, _PEER = slice(4, 8), slice(20, 24)
@@ -52,6 +53,7 @@ class Connection:
 
     It does not depend on the speed of the remote process, because the remote kernel sends the acknowledgements.
     """
+    received_bytes: int = 0
 
     @property
     def own(self) -> str:
@@ -118,7 +120,8 @@ def parse_connection(body: bytes) -> Connection:
             (acked,) = _BYTES_ACKED.unpack_from(info)
             (segments,) = _DATA_SEGMENTS_SENT.unpack_from(info)
             (microseconds,) = _SMOOTHED_ROUND_TRIP.unpack_from(info)
-            return Connection(identity, milliseconds / 1000, acked, segments, microseconds / 1_000_000)
+            (received,) = _BYTES_RECEIVED.unpack_from(info)
+            return Connection(identity, milliseconds / 1000, acked, segments, microseconds / 1_000_000, received)
         # Attributes are aligned to four bytes.
         offset += max(length + 3 & ~3, _ATTRIBUTE.size)
     raise ValueError(

@@ -15,6 +15,7 @@ from kube_ha.node.base.systemd import Services
 from kube_ha.node.configuration import Configuration
 from kube_ha.node.etcd.lock import ClusterLock
 from kube_ha.node.etcd.record import Keys
+from kube_ha.node.overload.subjects import STRAINED
 
 
 class StepError(Exception):
@@ -86,6 +87,8 @@ class Context:
     metrics: Metrics = field(default_factory=Metrics)
     warnings: dict[str, str] = field(default_factory=dict)
     """Current warning messages, by a short key such as `disk`. Warnings do not affect the machine's readiness."""
+    culprits: dict[str, tuple[str, str]] = field(default_factory=dict)
+    """The user and the resource behind a warning about overload, by the warning's key."""
     booted: bool = False
     """Whether every agent step has completed at least once. Until then, an unhealthy component may still be starting.
     """
@@ -120,6 +123,21 @@ class Context:
     def __post_init__(self) -> None:
         self.booted_with = self.machine
         self.lock = ClusterLock(self.cloud, Keys(self.machine.uid).lock, self.machine.name)
+
+    def set_warning(self, subject: str, message: str, culprit: tuple[str, str] | None = None) -> None:
+        """Raise a warning, or end it if `message` is empty."""
+        if message and culprit:
+            self.culprits[subject] = culprit
+        else:
+            self.culprits.pop(subject, None)
+        if message:
+            self.warnings[subject] = message
+        else:
+            self.warnings.pop(subject, None)
+
+    @property
+    def is_overloaded(self) -> bool:
+        return any(subject in self.warnings for subject in STRAINED)
 
 
 class Step:

@@ -113,6 +113,7 @@ ExecStartPre={BOOTSTRAP}
 ExecStart=/usr/bin/env PYTHONPATH={AGENT}:{libraries} /usr/bin/python3 -m kube_ha.node.agent run
 # What the agent starts, as mounts and pods, outlives it.
 KillMode=process
+OOMScoreAdjust=-998
 TimeoutStartSec=120
 Restart=always
 RestartSec=1

@@ -1,5 +1,6 @@
 """Detect the host's properties, and apply the kernel settings that pods need."""
 
+import os
 import pwd
 import subprocess
 from pathlib import Path
@@ -7,6 +8,7 @@ from pathlib import Path
 from kube_ha.node.base.files import write
 from kube_ha.node.base.log import Log
 from kube_ha.node.base.step import Context, Step
+from kube_ha.node.configuration.host_configuration import machine_memory_mib, show_container_memory
 from kube_ha.node.etcd import etcd
 from kube_ha.node.kubernetes.kubelet import Host
 from kube_ha.node.network.kernel import MODULES, SYSCTLS
@@ -31,7 +33,14 @@ def detect(root: Path = Path("/")) -> Host:
         container=(root / "run/systemd/container").exists(),
         cgroup_v1=not (root / "sys/fs/cgroup/cgroup.controllers").exists(),
         swap=swaps.is_file() and len(swaps.read_text().splitlines()) > 1,
+        memory_mib=memory_mib(root),
+        processors=os.cpu_count() or 1,
     )
+
+
+def memory_mib(root: Path) -> int:
+    """Return the machine's memory, or 0 if it is unknown. It is rounded, because it varies a little between boots."""
+    return machine_memory_mib(root) // 64 * 64
 
 
 def container() -> Host:
@@ -43,6 +52,7 @@ def prepare(host: Host, log: Log) -> None:
     """Apply the kernel settings. In a container, also remount the paths that the kubelet and runc write to."""
     if host.container:
         _remount_writable(Path("/proc/self/mounts").read_text())
+        show_container_memory()
     for module in MODULES:
         subprocess.run(["modprobe", "--quiet", module], check=False, capture_output=True)
     lines = []

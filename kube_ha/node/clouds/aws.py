@@ -38,6 +38,7 @@ from kube_ha.node.clouds.aws_objects import Objects
 from kube_ha.node.clouds.aws_routes import FILTER_VALUES, PodRoutes, filter_chunks, filters  # noqa: F401 - a released name
 from kube_ha.node.clouds.ec2_metadata import Metadata
 from kube_ha.node.healing.group_report import FAILING
+from kube_ha.node.overload.subjects import CAUSES
 
 CONNECT_SECONDS: Final = 1
 """Timeout for connecting to one IP address of an AWS service.
@@ -189,6 +190,8 @@ class Aws(Objects, Groups):
         ]
         if FAILING in concerns:
             data.append({"MetricName": "FailingGroups", "Value": 1.0, "Unit": "None", "Dimensions": cluster})
+        if set(concerns).intersection(CAUSES):
+            data.append({"MetricName": "Overload", "Value": 1.0, "Unit": "None", "Dimensions": cluster})
         if (days := self._image_days()) is not None:
             data.append({"MetricName": "ImageDays", "Value": days, "Unit": "None", "Dimensions": cluster})
         with translate_errors("report"):

@@ -56,6 +56,16 @@ class Component(Stored):
         return f"{FILES}/{part}-{digest[:12]}"
 
 
+class Overload(Stored):
+    protect: bool = False
+    data_limit_mb: int | None = None
+
+
+class ClusterDns(Stored):
+    replicas: int | None = None
+    memory_mb: int | None = None
+
+
 class Configuration(Stored):
     """One revision of the cluster configuration. The default values change nothing."""
 
@@ -71,6 +81,8 @@ class Configuration(Stored):
     """Digest of the workers' configuration, which is a separate object because workers may not read this one."""
     skipped_checks: tuple[str, ...] = ()
     """Names of the application checks that must not stop a change."""
+    overload: Overload = Overload()
+    cluster_dns: ClusterDns = ClusterDns()
 
     def component(self, part: str) -> Component:
         return self.components.get(part, Component())

@@ -186,6 +186,24 @@ def kubelet_is_healthy() -> bool:
         connection.close()
 
 
+def machine_memory_mib(root: Path = Path("/")) -> int:
+    """Return the machine's memory, or 0 if it is unknown."""
+    with suppress(OSError):
+        return int((root / "proc/meminfo").read_text().split()[1]) >> 10
+    return 0
+
+
+def show_container_memory(root: Path = Path("/")) -> None:
+    """On a machine that is a container, put its memory limit into /proc/meminfo, where the kubelet reads it."""
+    files = ("memory.max", "memory/memory.limit_in_bytes") if (root / "run/systemd/container").exists() else ()
+    for name in files:
+        with suppress(OSError, ValueError):  # Only one of the files exists, and it can say "max".
+            if (kib := int((root / "sys/fs/cgroup" / name).read_text()) >> 10) >> 10 < machine_memory_mib(root):
+                shown, real = root / "run/kube-ha-meminfo", root / "proc/meminfo"
+                write(shown, re.sub(r"(?m)^(Mem\w+: +)\d+", rf"\g<1>{kib}", real.read_text()), 0o644)
+                run("mount", "--bind", str(shown), str(real))
+
+
 def reserved(memory_mib: int, cpus: int) -> dict[str, str]:
     """Return the memory and CPU that a worker keeps from pods. The shares are those of GKE and AKS."""
 
@@ -252,7 +270,8 @@ class Worker:
         # If the download fails, the label shows the default digest, and a control plane node asks for an update.
         if not self._working.is_file() and (working := self.download(WORKING)):
             write(self._working, json.dumps(working))
-        memory_mib = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20
+        show_container_memory(self._root)
+        memory_mib = machine_memory_mib(self._root)
         reservation = {**KUBELET_HEADER, "kubeReserved": reserved(memory_mib, os.cpu_count() or 1)}
         write(self._root / DROP_INS.lstrip("/") / "10-reserved.conf", json.dumps(reservation))
         if self.settings["ecr"]:

@@ -18,7 +18,7 @@ from kube_ha.node.etcd.cluster import responds_ok
 from kube_ha.node.etcd.etcd import UNIT, metrics_url
 from kube_ha.node.etcd.member import cluster
 from kube_ha.node.healing.component_checks import check_controller
-from kube_ha.node.kubernetes import elections, node_lease, phases
+from kube_ha.node.kubernetes import elections, node_lease, phases, stray_manifests
 from kube_ha.node.kubernetes.api.kubectl import ReadError, local_kubectl
 from kube_ha.node.kubernetes.api_server import not_ready
 from kube_ha.node.kubernetes.leaders import lease_write_error
@@ -90,6 +90,7 @@ def _replace_static_pod(context: Context, part: Part, *, testing: bool) -> str |
     # If the kubelet sees the new pod before the old pod is gone, it tries again only every 10 to 15 s.
     path.unlink(missing_ok=True)
     try:
+        stray_manifests.set_aside(context, (part,))
         if is_api_server:
             # The controllers use only this API server, and would need half a minute to catch up after its restart.
             leadership.hand_back(context, ELECTED, HAND_OVER_SECONDS)

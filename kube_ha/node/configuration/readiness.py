@@ -1,6 +1,6 @@
 """Decide whether this machine may restart some of its parts now."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from kube_ha.node.backup.restore_step import Orders
 from kube_ha.node.base.machine import Role
@@ -35,7 +35,29 @@ def reason_to_wait(context: Context, parts: Sequence[Part]) -> str:
             return reason
         if Part.ETCD not in parts and _needs_repair(context):
             return ""
-    return other_machines.describe_unhealthy(context)
+    is_full = Part.ETCD in parts and _is_full(context)
+    return _quorum_reason(context, serving) if is_full else other_machines.describe_blocking(context)
+
+
+def _quorum_reason(context: Context, serving: Mapping[str, bool]) -> str:
+    """Judge the quorum alone. A full etcd makes every machine unhealthy, and a larger quota is its remedy."""
+    down = [
+        member.name
+        for member in context.machine.etcd.members
+        if not (serving[member.name] and responds_ok(metrics_url(member.address, "/readyz/non_learner"), timeout=2))
+    ]
+    can_spare_one = len(serving) - len(down) - 1 > len(serving) // 2
+    return "" if can_spare_one else ", ".join(f"etcd member {name} is down or still a learner" for name in down)
+
+
+def _is_full(context: Context) -> bool:
+    """Return whether the NOSPACE alarm is the only fault of this machine's etcd member."""
+    own = next(member for member in context.machine.etcd.members if member.name == context.machine.name)
+    health = metrics_url(own.address, "/health")
+    return all(
+        not responds_ok(health, timeout=2) and responds_ok(f"{health}?exclude=NOSPACE", timeout=2)
+        for _ in range(2)  # An election can also end between two requests.
+    )
 
 
 def _needs_repair(context: Context) -> bool:

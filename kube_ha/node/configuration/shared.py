@@ -19,7 +19,9 @@ def read_configuration(context: Context, key: str) -> Configuration | None:
 
 
 def working_configuration(context: Context) -> Configuration:
-    return read_configuration(context, WORKING) or first_configuration(context.machine.kubernetes.first_pod_security)
+    kubernetes = context.machine.kubernetes
+    first = first_configuration(kubernetes.first_pod_security, protect=kubernetes.first_protection)
+    return read_configuration(context, WORKING) or first
 
 
 def read_progress(context: Context, revision: str) -> Progress:

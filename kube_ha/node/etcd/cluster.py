@@ -28,6 +28,7 @@ from kube_ha.node.etcd.etcd import UNIT, Files, Start, client_url, configuration
 from kube_ha.node.etcd.folders import SET_ASIDE, Folders
 from kube_ha.node.etcd.membership import Data, Quorum, Voter
 from kube_ha.node.etcd.record import RestoreOrder, Static
+from kube_ha.node.overload.budget import Budget
 
 WAL_TIMEOUT_SECONDS: Final = 30.0
 """Time to wait for a new etcd member to create its write-ahead log. It includes time to fetch the member list first."""
@@ -100,6 +101,7 @@ class EtcdCluster:
     hand_over: str
     fetch_health: Callable[[str], bool] = field(default=lambda url: responds_ok(url, HEALTH_SECONDS))
     _endpoints: tuple[str, ...] = ()
+    budget: Budget | None = None
 
     @property
     def etcdctl(self) -> Etcdctl:
@@ -140,7 +142,7 @@ class EtcdCluster:
         check_corruption = has_log and existing
         changed = self._configure(Start.with_log(path, compares=check_corruption) if has_log else first)
         changed |= self.services.install(
-            UNIT, unit(self.binaries / "etcd", self.files, self.volume, path, self.hand_over)
+            UNIT, unit(self.binaries / "etcd", self.files, self.volume, path, self.hand_over, budget=self.budget)
         )
         # A running member keeps its options until the machine is replaced. Stop it only if it gets a new identity.
         if changed and not has_log and self.services.active(UNIT):
@@ -164,7 +166,9 @@ class EtcdCluster:
     def _configure(self, start: Start) -> bool:
         """Write the configuration file and return whether it changed."""
         return write(
-            self.files.configuration, configuration(self.me, self.etcd, self.files, start).encode(), mode=0o640
+            self.files.configuration,
+            configuration(self.me, self.etcd, self.files, start, self.budget).encode(),
+            mode=0o640,
         )
 
     def stop(self) -> None:

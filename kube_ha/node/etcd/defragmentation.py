@@ -35,6 +35,7 @@ class Size:
     file_bytes: float
     used_bytes: float
     leader: bool
+    quota_bytes: float = 0
 
     @property
     def fragmented(self) -> bool:
@@ -55,7 +56,7 @@ class Defragmentation:
         local_size = database_size(context.machine.address)
         context.metrics.set("etcd_database_bytes", local_size.file_bytes)
         context.metrics.set("etcd_database_used_bytes", local_size.used_bytes)
-        if local_size.fragmented:
+        if local_size.fragmented and not context.is_overloaded:
             self._defragment(context, cluster, lock)
 
     @staticmethod
@@ -115,10 +116,11 @@ def parse(lines: Iterable[str]) -> Size:
         "etcd_mvcc_db_total_size_in_bytes": 0.0,
         "etcd_mvcc_db_total_size_in_use_in_bytes": 0.0,
         "etcd_server_is_leader": 0.0,
+        "etcd_server_quota_backend_bytes": 0.0,
     }
     for line in lines:
         name, _, value = line.partition(" ")
         if name in gauges:
             gauges[name] = float(value)
-    file_bytes, used_bytes, leader = gauges.values()
-    return Size(file_bytes, used_bytes, leader=bool(leader))
+    file_bytes, used_bytes, leader, quota_bytes = gauges.values()
+    return Size(file_bytes, used_bytes, leader=bool(leader), quota_bytes=quota_bytes)

@@ -8,6 +8,7 @@ from typing import Any, Final, Self
 from kube_ha.node.base import machine
 from kube_ha.node.etcd.record import PEER_PORT
 from kube_ha.node.keys.certificates import Request
+from kube_ha.node.overload.budget import AHEAD_OF_PODS, Budget
 
 CLIENT_PORT: Final = 2379
 METRICS_PORT: Final = 2381
@@ -90,7 +91,9 @@ def metrics_url(address: str, path: str) -> str:
     return f"http://{address}:{METRICS_PORT}{path}"
 
 
-def configuration(member: machine.Peer, etcd: machine.Etcd, files: Files, start: Start) -> str:
+def configuration(
+    member: machine.Peer, etcd: machine.Etcd, files: Files, start: Start, budget: Budget | None = None
+) -> str:
     """Render etcd's configuration file.
 
     Clients are served only on the machine's own address, because the local etcd proxy uses 127.0.0.1:2379.
@@ -113,6 +116,7 @@ def configuration(member: machine.Peer, etcd: machine.Etcd, files: Files, start:
         "auto-compaction-mode": "periodic",
         "auto-compaction-retention": COMPACTION_RETENTION,
         "snapshot-count": SNAPSHOT_COUNT,
+        **({"snapshot-catchup-entries": budget.catch_up_entries} if budget else {}),
         # A learner that never returns must not block the next learner.
         "max-learners": 2,
         "strict-reconfig-check": True,
@@ -133,12 +137,13 @@ def configuration(member: machine.Peer, etcd: machine.Etcd, files: Files, start:
     return json.dumps(options, indent=1, sort_keys=True) + "\n"
 
 
-def unit(etcd: Path, files: Files, volume: Path, data: Path, hand_over: str) -> str:
+def unit(etcd: Path, files: Files, volume: Path, data: Path, hand_over: str, *, budget: Budget | None = None) -> str:
     """Render etcd's systemd unit. `hand_over` is the command that transfers leadership before etcd stops.
 
     The unit's ExecCondition prevents etcd from starting on a wiped disk, where it would vote again under its old ID.
     etcd may start on an empty data directory only if the agent has created the marker file `<data>.nonce`.
     """
+    memory = f"Environment=GOMEMLIMIT={budget.etcd_mib}MiB\nMemoryLow={budget.etcd_mib}M\n" if budget else ""
     return f"""[Unit]
 Description=etcd
 After=network-online.target
@@ -169,7 +174,7 @@ Nice=-10
 IOSchedulingClass=best-effort
 IOSchedulingPriority=0
 OOMScoreAdjust=-999
-
+{AHEAD_OF_PODS}{memory}
 [Install]
 WantedBy=multi-user.target
 """

@@ -9,9 +9,10 @@ from kube_ha.node.backup.restore_step import MemberRestore
 from kube_ha.node.backup.take_snapshot import snapshot_before_change
 from kube_ha.node.base import size
 from kube_ha.node.base.cloud import CloudError
-from kube_ha.node.base.machine import Machine
+from kube_ha.node.base.machine import Machine, Role
 from kube_ha.node.base.standalone import command
 from kube_ha.node.base.step import Context, NotYetError, Step
+from kube_ha.node.boot import host
 from kube_ha.node.etcd import downgrade_step as downgrade
 from kube_ha.node.etcd import reserve
 from kube_ha.node.etcd.client.etcdctl import EtcdctlError
@@ -28,6 +29,7 @@ from kube_ha.node.etcd.resizing import Resizing
 from kube_ha.node.healing import exits
 from kube_ha.node.healing.rolling import PURPOSE as REPLACEMENT
 from kube_ha.node.keys.secrets import local_peer
+from kube_ha.node.overload.budget import Budget
 
 RECONSIDER_SECONDS: Final = 10.0
 """Time that the local etcd member may be unhealthy before the agent checks its cluster membership. It is much longer
@@ -192,6 +194,7 @@ def _generation(context: Context) -> int:
 
 def cluster(context: Context) -> EtcdCluster:
     paths = context.paths
+    memory_mib, is_stacked = host.memory_mib(paths.root), context.machine.role is Role.MASTER
     return EtcdCluster(
         me=local_peer(context.machine),
         etcd=context.machine.etcd,
@@ -203,6 +206,7 @@ def cluster(context: Context) -> EtcdCluster:
         services=context.services,
         cloud=context.cloud,
         hand_over=command("etcd.hand_over", paths.binaries / "etcdctl", paths.etcd_configuration),
+        budget=Budget(memory_mib, has_api_server=is_stacked) if memory_mib else None,
     )
 
 

@@ -13,7 +13,7 @@ from kube_ha.node.base.step import Context, NotYetError
 from kube_ha.node.configuration.host_configuration import error_line
 from kube_ha.node.etcd.client.etcdctl import Alarm, AlarmKind
 from kube_ha.node.etcd.cluster import EtcdCluster
-from kube_ha.node.etcd.defragmentation import database_size, defragment
+from kube_ha.node.etcd.defragmentation import Size, database_size, defragment
 from kube_ha.node.etcd.downgrade_step import was_downgraded_too_early
 from kube_ha.node.etcd.etcd import UNIT, client_url
 from kube_ha.node.etcd.folders import Folders
@@ -65,6 +65,8 @@ def find_corruption_error(output: str) -> str | None:
 class Repair:
     def __init__(self, create_joining: Callable[[Context], Joining]) -> None:
         self._joining = create_joining
+        self._compacted = self._defragmented = 0
+        """Revisions at which a full etcd was last compacted and defragmented. A repetition would free nothing."""
         self._rebuilt = 0.0
         """Monotonic time of the last rebuild of the etcd member's data. Corruption errors logged before this time are
         ignored. The systemd journal uses the same clock.
@@ -161,22 +163,25 @@ class Repair:
         etcd.etcdctl.disarm((endpoint,))
         return "cleared the CORRUPT alarm of an etcd member that was already removed"
 
-    @staticmethod
-    def _free_space(context: Context, etcd: EtcdCluster, endpoint: str) -> str:
-        """Compact and defragment the local etcd member. Clear the NOSPACE alarm once all members have free space."""
-        limit = etcd.etcd.quota_bytes * FULL_SHARE
-        with context.lock.hold("making room in etcd", REPAIR_SECONDS):
-            local_size = database_size(context.machine.address)
-            others = [
-                database_size(member.address) for member in etcd.etcd.members if member.name != context.machine.name
-            ]
-            if local_size.file_bytes > limit:
-                if local_size.leader and any(other.file_bytes > limit for other in others):
-                    return (
-                        "etcd is full. This member is the leader, and waits for the other members to free space first"
-                    )
-                etcd.etcdctl.compact(endpoint, etcd.etcdctl.status(endpoint).revision)
-                if local_size.leader:
+    def _free_space(self, context: Context, etcd: EtcdCluster, endpoint: str) -> str:
+        """Compact etcd, and defragment this member if that makes room. Clear the alarm once all members have room."""
+
+        def limit(size: Size) -> float:
+            # The members get a new quota one at a time.
+            return (size.quota_bytes or etcd.etcd.quota_bytes) * FULL_SHARE
+
+        local = database_size(context.machine.address)
+        if local.file_bytes > limit(local) and (revision := etcd.etcdctl.status(endpoint).revision) != self._compacted:
+            etcd.etcdctl.compact(endpoint, revision)
+            etcd.etcdctl.refresh_sizes(endpoint)
+            self._compacted, local = revision, database_size(context.machine.address)
+        others = [database_size(member.address) for member in etcd.etcd.members if member.name != context.machine.name]
+        full_others = [other for other in others if other.file_bytes > limit(other)]
+        if local.used_bytes <= limit(local) < local.file_bytes and self._defragmented != self._compacted:
+            if local.leader and any(other.used_bytes <= limit(other) for other in full_others):
+                return "etcd is full. This member is the leader, and waits for the other members to free space first"
+            with context.lock.hold("making room in etcd", REPAIR_SECONDS):
+                if local.leader:
                     context.log(
                         "etcd", f"transferring leadership before defragmentation: {hand_over(etcd.etcdctl, endpoint)}"
                     )
@@ -185,14 +190,14 @@ class Repair:
                 )
                 context.lock.confirm()
                 defragment(context, etcd.etcdctl)
-                local_size = database_size(context.machine.address)
-            if local_size.file_bytes > limit:
-                return (
-                    f"etcd is full: {local_size.used_bytes:.0f} of {etcd.etcd.quota_bytes} bytes are in use after"
-                    " compaction and defragmentation. Delete objects to free space"
-                )
-            if any(other.file_bytes > limit for other in others):
-                return "etcd is full. This member has free space, and waits for the other members to free space too"
-            etcd.etcdctl.disarm((endpoint,))
-            context.log("etcd", "cleared the NOSPACE alarm")
+            self._defragmented, local = self._compacted, database_size(context.machine.address)
+        if local.file_bytes > limit(local):
+            return (
+                f"etcd is full: {local.used_bytes / 2**20:.0f} of {etcd.etcd.quota_bytes / 2**20:.0f} MiB are in use"
+                " after compaction. Delete objects to free space, or raise etcd.quotaGb"
+            )
+        if full_others:
+            return "etcd is full. This member has free space, and waits for the other members to free space too"
+        etcd.etcdctl.disarm((endpoint,))
+        context.log("etcd", "cleared the NOSPACE alarm")
         return "etcd was full and now has free space again"

@@ -6,8 +6,9 @@ moved if its Nodes are unreachable.
 """
 
 from collections import Counter, deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
+from datetime import UTC, datetime, timedelta
 from typing import Any, Final, NamedTuple
 
 from kube_ha.node.addons import installed_objects, kubeadm_objects, metrics, stranded_add_ons
@@ -35,6 +36,9 @@ DNS, PROXY, APIS = SUBJECTS = ("dns", "kube-proxy", "aggregated-apis")
 ADMINISTRATORS: Final = installed_objects.ADMINISTRATORS
 ADD_ONS: Final = {DNS: kubeadm_objects.DNS, PROXY: kubeadm_objects.PROXY}
 """Maps the key of a warning to the kubeadm phase that installs the add-on."""
+
+DNS_MEMORY: Final = "dns-memory"
+RECENT_KILL: Final = timedelta(minutes=10)
 
 MAX_CAUSE_LENGTH: Final = 200
 """Maximum number of characters that a warning quotes from a pod status or an Event."""
@@ -101,6 +105,8 @@ class ClusterHealth(PeriodicStep):
                     context.warnings[subject] = current_problems[subject]
                 else:
                     context.warnings.pop(subject, None)
+            dns_pods = kubectl.read_items(f"/api/v1/{SYSTEM}/pods", labelSelector="k8s-app=kube-dns", **CACHED)
+            context.set_warning(DNS_MEMORY, dns_memory_problem(dns_pods, datetime.now(UTC)))
             recreate_deleted(context, kubectl, current_problems)
             for message in stranded_add_ons.move(kubectl, dict(context.watched_nodes or {})):
                 context.log(self.name, message)
@@ -207,11 +213,31 @@ def cause(kubectl: Kubectl, app: str) -> str:
     return reasons[0].removeprefix("(combined from similar events): ")[:MAX_CAUSE_LENGTH]
 
 
+def last_termination(container: Mapping[str, Any]) -> Mapping[str, Any]:
+    return container["state"].get("terminated") or container.get("lastState", {}).get("terminated") or {}
+
+
+def dns_memory_problem(pods: Iterable[Object], now: datetime) -> str:
+    """Return a warning if a CoreDNS pod recently ran out of memory, even if it runs again."""
+    for pod in pods:
+        for ended in map(last_termination, pod.get("status", {}).get("containerStatuses", ())):
+            finished = datetime.fromisoformat(ended["finishedAt"]) if ended.get("finishedAt") else now
+            is_killed = ended.get("reason") == "OOMKilled" or "OOM-killed" in ended.get("message", "")
+            if is_killed and now - finished < RECENT_KILL:
+                limit = pod["spec"]["containers"][0].get("resources", {}).get("limits", {}).get("memory", "none")
+                return f"CoreDNS ran out of memory (OOMKilled). Its limit is {limit}"
+    return ""
+
+
 def pod_problems(pod: Mapping[str, Any]) -> Iterator[str]:
     status = pod.get("status", {})
     for container in status.get("containerStatuses", ()):
         if (waiting := container["state"].get("waiting")) is not None and "message" in waiting:
-            yield f"{pod['metadata']['name']}: {waiting['reason']}: {waiting['message']}"
+            ended = last_termination(container)
+            last = f" after {ended.get('reason', 'an error')} (exit code {ended['exitCode']})" if ended else ""
+            yield f"{pod['metadata']['name']}: {waiting['reason']}{last}: {waiting['message']}"
+        elif ended := container["state"].get("terminated"):
+            yield f"{pod['metadata']['name']}: {ended.get('reason', 'Error')} (exit code {ended['exitCode']})"
     for condition in status.get("conditions", ()):
         if condition["type"] == "PodScheduled" and condition["status"] == "False":
             yield f"{pod['metadata']['name']}: {condition.get('message', 'not scheduled')}"

@@ -9,6 +9,10 @@ from kube_ha.node.base.store_clock import store_time
 from kube_ha.node.healing.clock import ClockCheck
 from kube_ha.node.healing.exits import Exits
 from kube_ha.node.healing.healing import check_disks
+from kube_ha.node.healing.unreadable_objects import UnreadableObjects
+from kube_ha.node.kubernetes import stray_manifests
+from kube_ha.node.overload.busy_pods import BusyPods
+from kube_ha.node.overload.memory_kills import MemoryKills
 
 ROUND_SECONDS: Final = 2.0
 
@@ -24,10 +28,16 @@ class Diagnosis(Step):
 
     def run(self, context: Context) -> None:
         exits, clock = Exits(), ClockCheck(store_time)
+        kills, pods, unreadable = MemoryKills(), BusyPods(), UnreadableObjects()
 
         def check_machine() -> None:
             check_disks(context)
             exits.check(context)
+            kills.check(context)
+            if context.machine.role is Role.MASTER:
+                pods.check(context)
+                unreadable.check(context)
+                stray_manifests.check(context)
 
         # The clock has its own thread, because a request to the bucket can hang.
         self._threads = self._threads or [

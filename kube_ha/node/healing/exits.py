@@ -5,6 +5,7 @@ import time
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.base.files import read_tail
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.step import Context
 from kube_ha.node.configuration.host_configuration import FATAL, error_line
@@ -66,9 +67,7 @@ def newest_pod_log(root: Path, component: str) -> str:
     """Return the end of the log of a static pod's last start, or "" if there is no log."""
     try:
         logs = (root / "var/log/pods").glob(f"kube-system_{component}-*/{component}/*.log")
-        with max(logs, key=lambda log: log.stat().st_mtime).open("rb") as file:
-            file.seek(max(0, file.seek(0, 2) - TAIL_BYTES))
-            text = file.read().decode(errors="replace")
+        text = read_tail(max(logs, key=lambda log: log.stat().st_mtime), TAIL_BYTES)
     except (OSError, ValueError):
         return ""
     return static_pods.without_prefixes(text)

@@ -83,7 +83,9 @@ class Healing(Step):
                 continue
             since = self._unhealthy_since.setdefault(part, now)
             restarted = [now - restarted_at for restarted_at in self._restarted[part]]
-            decision = decide(part, now - since, restarted, etcd_serves=etcd_serves)
+            decision = decide(
+                part, now - since, restarted, etcd_serves=etcd_serves, is_overloaded=context.is_overloaded
+            )
             if context.booted or decision.remedy is not Remedy.WAIT:
                 context.warnings[part] = f"{part} failed its health check ({problem}): {decision.reason}"
             if decision.remedy is Remedy.RESTART:

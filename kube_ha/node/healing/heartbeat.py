@@ -30,6 +30,8 @@ class Heartbeat(Stored):
     message: str
     warnings: dict[str, str] = {}  # noqa: RUF012 - pydantic copies defaults
     """The agent's current warnings. Maps the subject of each warning to its message."""
+    culprits: dict[str, tuple[str, str]] = {}  # noqa: RUF012 - as above
+    """Maps the subject of a warning about overload to the user and the resource behind it."""
     kubernetes_version: str = ""
     etcd: EtcdMember | None = None
     """Version and role of the machine's etcd member. None if the machine has no member, or if it does not respond."""

@@ -54,6 +54,7 @@ class HeartbeatWriter:
             phase=status.phase,
             message=status.message,
             warnings=dict(context.warnings),
+            culprits=dict(context.culprits),
             kubernetes_version=machine.kubernetes.version.removeprefix("v") if machine.role is Role.MASTER else "",
             etcd=read_member(machine.address) if machine.carries_member else None,
             certificate_expiry=min(expiry_times(context.paths.root).values(), default=None),

@@ -2,6 +2,7 @@
 
 import json
 import urllib.request
+from collections.abc import Mapping
 from typing import Any
 
 from kube_ha.node.base import size
@@ -12,6 +13,7 @@ from kube_ha.node.base.timeouts import AGENT_PORT
 from kube_ha.node.etcd.cluster import responds_ok
 from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.etcd.record import Keys
+from kube_ha.node.overload.subjects import ETCD_FULL, LACK_OF_MEMORY
 
 
 def describe_unhealthy(context: Context) -> str:
@@ -43,6 +45,44 @@ def describe_unhealthy(context: Context) -> str:
         if stays and not is_healthy_voter(moved.get(member.name, member.address)):
             problems.append(f"etcd member {member.name} is unhealthy or still a learner")
     return ", ".join(problems)
+
+
+def describe_blocking(context: Context) -> str:
+    """Like `describe_unhealthy`, but let machines go ahead that would wait for each other because of a common fault.
+
+    The change may be the remedy, such as a larger machine or a corrected health check script.
+    """
+    problems = describe_unhealthy(context)
+    lacks_memory = problems and any(subject in context.warnings for subject in LACK_OF_MEMORY)
+    if not problems or not (lacks_memory or context.probe_failure):
+        return problems
+    name = context.machine.name
+    statuses = {
+        entry["machine"]: _status(entry["address"])
+        for entry in _registrations(context, None)
+        if entry["role"] != Role.BALANCER
+    }
+    voters = {member.name: is_healthy_voter(member.address) for member in context.machine.etcd.members}
+    # A full etcd fails the health check, but needs a larger quota first. No new machine could become ready.
+    return "" if ETCD_FULL not in context.warnings and shares_fault(name, statuses, voters) else problems
+
+
+def shares_fault(name: str, statuses: Mapping[str, Mapping[str, Any]], voters: Mapping[str, bool]) -> bool:
+    """Return whether a machine can stop without making a common fault worse.
+
+    Args:
+        name: The machine's name.
+        statuses: The status of each control plane node and etcd machine. It is empty if the agent does not respond.
+        voters: Whether each etcd member is a healthy voter.
+    """
+    own = statuses.get(name, {})
+    if not own or not all(statuses.values()) or (voters.get(name) and not all(voters.values())):
+        return False
+    if own.get("ready"):
+        return not own.get("fit", True) and all(status.get("ready") for status in statuses.values())
+    # Without a quorum, even a machine that has enough memory cannot become ready.
+    others_share = all(status.get("ready") or status.get("lacks_memory") for status in statuses.values())
+    return bool(own.get("lacks_memory")) and (others_share or not any(voters.values()))
 
 
 def is_ready(address: str) -> bool:

@@ -74,7 +74,9 @@ class Decision:
     reason: str
 
 
-def decide(part: Part, unhealthy_seconds: float, restarts: Sequence[float], *, etcd_serves: bool) -> Decision:
+def decide(
+    part: Part, unhealthy_seconds: float, restarts: Sequence[float], *, etcd_serves: bool, is_overloaded: bool = False
+) -> Decision:
     """Return the remedy for an unhealthy component.
 
     Args:
@@ -82,11 +84,12 @@ def decide(part: Part, unhealthy_seconds: float, restarts: Sequence[float], *, e
         unhealthy_seconds: How long the component has been continuously unhealthy.
         restarts: Seconds since each restart by the agent.
         etcd_serves: Whether etcd has quorum.
+        is_overloaded: Whether a client or the stored data overloads the machine.
     """
-    if part.needs_etcd and not etcd_serves:
+    if part.needs_etcd and (is_overloaded or not etcd_serves):
+        cause = "the machine is overloaded" if etcd_serves else "etcd has no quorum"
         return Decision(
-            Remedy.WAIT,
-            "the agent does not restart this component, because etcd has no quorum and a restart would not help",
+            Remedy.WAIT, f"the agent does not restart this component, because {cause} and a restart would not help"
         )
     grace_seconds = GRACE_SECONDS[part]
     recent = sorted(age for age in restarts if age < WINDOW_SECONDS)

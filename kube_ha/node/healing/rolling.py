@@ -19,7 +19,12 @@ from kube_ha.node.etcd.cluster import LIVENESS_PATH, responds_ok
 from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.etcd.lock import LockedError
 from kube_ha.node.etcd.record import Keys
-from kube_ha.node.healing.other_machines import describe_unhealthy, is_healthy_voter, recorded_members
+from kube_ha.node.healing.other_machines import (
+    describe_blocking,
+    describe_unhealthy,
+    is_healthy_voter,
+    recorded_members,
+)
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.kubernetes.api.kubectl import KubectlError, local_kubectl
 from kube_ha.node.kubernetes.api_server import not_ready
@@ -171,7 +176,7 @@ class Rolling:
             downgrade.prepare(context)
             context.log(
                 "rolling",
-                f"requesting a replacement for this machine, because {reason}. All other machines are healthy",
+                f"requesting a replacement for this machine, because {reason}",
             )
             if isinstance(cloud := context.cloud, DrainingTermination):
                 self._retry(lambda: self._request_termination(cloud))
@@ -248,7 +253,8 @@ class Rolling:
     def _must_wait_for_others(self) -> bool:
         if self._never_served():
             return False
-        if others := describe_unhealthy(self._context) or self._without_network() or self._unverified():
+        describe = describe_blocking if self._reason() == TEMPLATE_CHANGED else describe_unhealthy
+        if others := describe(self._context) or self._without_network() or self._unverified():
             self._context.log.changed(
                 "rolling",
                 f"this machine must be replaced because {self._reason()}. It is waiting until all other"

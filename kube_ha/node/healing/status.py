@@ -2,6 +2,7 @@
 
 import io
 import json
+import re
 import threading
 import time
 from contextlib import suppress
@@ -10,6 +11,7 @@ from functools import lru_cache
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Final
 
+from kube_ha.node.balancers import activity
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.files import write
 from kube_ha.node.base.limited_server import LimitedServer, RequestReader
@@ -21,8 +23,10 @@ from kube_ha.node.healing.component_checks import PORTS
 from kube_ha.node.keys.expiry import days_left
 from kube_ha.node.kubernetes.api.kubectl import ReadError
 from kube_ha.node.kubernetes.api_server import not_ready
+from kube_ha.node.overload import subjects
 
 METRICS: Final = "text/plain; version=0.0.4"
+SERVER: Final = re.compile(rf"{activity.PATH}([\d.]+):(\d{{1,4}})")
 
 REPORT_SECONDS: Final = 30.0
 """Interval at which an unchanged status is reported to the cloud again."""
@@ -44,6 +48,7 @@ class Status:
 
     A rolling update continues only while this is true on the other machines.
     """
+    lacks_memory: bool = False
 
 
 class Reporter:
@@ -66,7 +71,8 @@ class Reporter:
             context.metrics.set("concern", subject in context.warnings, {"subject": subject})
         instance = context.instance
         fit = context.probe_failure is None
-        status = Status(context.machine.name, ready, phase, message, instance.template, instance.id, fit)
+        lacks_memory = any(subject in context.warnings for subject in subjects.LACK_OF_MEMORY)
+        status = Status(context.machine.name, ready, phase, message, instance.template, instance.id, fit, lacks_memory)
         changed = status != self._last_status
         if changed:
             # A full disk must not stop the agent or its reports to the cloud.
@@ -126,6 +132,10 @@ def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> Threa
                 self.send_error(503) if reason else self._answer("text/plain", "ok")
             elif self.path == "/status" and reporter.last_status is not None:
                 self._answer("application/json", json.dumps(asdict(reporter.last_status)))
+            elif (asked := SERVER.fullmatch(self.path)) and self.client_address[0] == "127.0.0.1":
+                self._answer("text/plain", "ok") if activity.is_sending(asked[1], int(asked[2])) else self.send_error(
+                    404
+                )
             elif self.path == "/source":
                 self._answer("text/plain", self.client_address[0])
             else:

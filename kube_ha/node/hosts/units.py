@@ -46,9 +46,12 @@ WantedBy=multi-user.target
 
 
 AGENT: Final = service(
-    "agent", "agent", unit=f"After={layout.NETWORK_UNIT}\n", settings="KillMode=process\nRestart=always\n"
+    "agent",
+    "agent",
+    unit=f"After={layout.NETWORK_UNIT}\n",
+    settings="KillMode=process\nRestart=always\nOOMScoreAdjust=-998\n",
 )
-STORE: Final = service("embedded store", "store", settings="OOMScoreAdjust=-900\nTimeoutStopSec=10\n")
+STORE: Final = service("embedded store", "store", settings="OOMScoreAdjust=-998\nTimeoutStopSec=10\n")
 NETWORK: Final = service(
     "pod network between hosts",
     "watch-network",

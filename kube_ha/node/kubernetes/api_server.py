@@ -21,6 +21,16 @@ def not_ready(address: str, authority: Path) -> str | None:
     return None if status == http.client.OK else describe_failed_checks(status, body.decode(errors="replace"))
 
 
+def can_authorize(address: str, authority: Path) -> bool | None:
+    """Return whether the API server has loaded the objects that its authorizers need, or None without a response."""
+    connections = _connections(address, API_PORT, authority, file_version(authority))
+    try:
+        status, body = connections.request("GET", "/readyz?exclude=etcd&exclude=etcd-readiness", {}, timeout=3)
+    except (OSError, http.client.HTTPException):
+        return None
+    return status != http.client.FORBIDDEN and b"[-]informer-sync" not in body
+
+
 @lru_cache(maxsize=8)
 def _connections(address: str, port: int, authority: Path, version: object) -> Connections:
     tls = ssl.create_default_context(cafile=str(authority))

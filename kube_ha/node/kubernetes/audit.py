@@ -25,6 +25,11 @@ def render() -> dict[str, Any]:
         "omitStages": ["RequestReceived"],
         "rules": [
             {"level": "None", "nonResourceURLs": ["/livez*", "/readyz*", "/healthz*", "/version", "/openapi/*"]},
+            {
+                "level": "None",
+                "userGroups": ["system:masters"],
+                "nonResourceURLs": ["/debug/api_priority_and_fairness/*"],
+            },
             # Lease renewals are frequent and identical.
             {"level": "None", "resources": [{"group": "coordination.k8s.io", "resources": ["leases"]}]},
             {"level": "None", "resources": [{"group": "", "resources": ["events"]}]},

@@ -19,6 +19,7 @@ from kube_ha.node.configuration import Configuration, user_additions
 from kube_ha.node.etcd.local_proxy import ENDPOINT
 from kube_ha.node.kubernetes import audit, kubelet
 from kube_ha.node.kubernetes.kubelet import CIPHERS, Host
+from kube_ha.node.overload.budget import Budget
 from kube_ha.node.platforms import get_platform
 
 API_VERSION: Final = "kubeadm.k8s.io/v1beta4"
@@ -67,9 +68,14 @@ def render(
     `dns_tag` replaces kubeadm's choice of the CoreDNS image, which can change with any Kubernetes patch.
     """
     dns = {"dns": {"imageTag": dns_tag}} if dns_tag else {}
+    shared = {**cluster(machine), **dns}
+    if configuration is not None and (budget := budget_of(machine, host)):
+        writes = budget.concurrent_requests // 3
+        seats = {"max-requests-inflight": str(2 * writes), "max-mutating-requests-inflight": str(writes)}
+        shared["apiServer"]["extraArgs"] += _arguments(seats)
     documents = (
         init_configuration(machine, bootstrap_token),
-        user_additions.add({**cluster(machine), **dns}, configuration or Configuration()),
+        user_additions.add(shared, configuration or Configuration()),
         kubelet.render(machine, host),
         proxy(machine, host),
     )
@@ -195,8 +201,22 @@ def proxy(machine: Machine, host: Host) -> Document:
     }
 
 
-def patches(machine: Machine) -> Mapping[str, Document]:
+def budget_of(machine: Machine, host: Host | None) -> Budget | None:
+    return Budget(host.memory_mib, machine.carries_member) if host and host.memory_mib else None
+
+
+def api_server_resources(budget: Budget, processors: int) -> Document:
+    """Return the container's fields. Its hard limit is that of all pods, within which applications are killed first."""
+    requests = {"cpu": f"{min(250 * processors, 2000)}m", "memory": f"{budget.api_server_request_mib}Mi"}
+    return {
+        "resources": {"requests": requests},
+        "env": [{"name": "GOMEMLIMIT", "value": f"{budget.api_server_mib}MiB"}],
+    }
+
+
+def patches(machine: Machine, host: Host | None = None) -> Mapping[str, Document]:
     """Return kubeadm's patches for the components, keyed by file name. The names have the form `target+type.json`."""
+    budget = budget_of(machine, host)
     return {
         "kube-apiserver+strategic.json": {
             "spec": {
@@ -208,6 +228,7 @@ def patches(machine: Machine) -> Mapping[str, Document]:
                         "livenessProbe": {"httpGet": {"path": "/livez?exclude=etcd"}},
                         "startupProbe": STARTUP_PROBE,
                         "readinessProbe": READINESS_PROBE,
+                        **(api_server_resources(budget, host.processors) if budget and host else {}),
                     }
                 ],
             }
@@ -221,7 +242,7 @@ def patches(machine: Machine) -> Mapping[str, Document]:
                 ("kube-scheduler", {"readinessProbe": READINESS_PROBE}),
             )
         },
-        "kubeletconfiguration+strategic.json": kubelet.master_patch(),
+        "kubeletconfiguration+strategic.json": kubelet.master_patch(budget.reserved_mib if budget else 0),
         "corednsdeployment+strategic.json": addons.dns_patch(machine.kubernetes),
     }
 

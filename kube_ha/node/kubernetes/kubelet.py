@@ -46,6 +46,9 @@ class Host:
     """Whether the machine is a container that shares the host's kernel, disks and limits."""
     cgroup_v1: bool
     swap: bool
+    memory_mib: int = 0
+    """Size of the memory. With 0, the programs get no memory budget."""
+    processors: int = 1
 
 
 def render(machine: Machine, host: Host) -> dict[str, Any]:
@@ -82,11 +85,12 @@ def _in_a_container() -> dict[str, Any]:
     }
 
 
-def master_patch() -> dict[str, Any]:
+def master_patch(reserved_mib: int = 0) -> dict[str, Any]:
     """Return the kubeadm patch that changes the KubeletConfiguration of control plane nodes."""
     return {
         # The default back-off of up to 5 minutes would keep a component down long after etcd regains quorum.
         "crashLoopBackOff": {"maxContainerRestartPeriod": "5s"},
+        **({"kubeReserved": {"memory": f"{reserved_mib}Mi"}} if reserved_mib else {}),
     }
 
 

@@ -21,6 +21,7 @@ from kube_ha.node.kubernetes.api.kubectl import (
     endpoint_kubectl,
     local_kubectl,
 )
+from kube_ha.node.overload.subjects import ETCD_FULL
 
 ELECTED_COMPONENTS: Final = (Part.CONTROLLER_MANAGER, Part.SCHEDULER, cloud_controller.NAME)
 """Components that use leader election. By default, each component's Lease has the component's name.
@@ -74,7 +75,9 @@ class Leaders(PeriodicStep):
         late = {lease: checks for lease, checks in missed.items() if checks >= TRY_AFTER}
         if kubectl is None or not late:
             return
-        if existing := [lease for lease in (*late, *versions) if versions[lease] != MISSING]:
+        if full := context.warnings.get(ETCD_FULL):
+            context.write_rejection = full  # A dry run does not reach etcd.
+        elif existing := [lease for lease in (*late, *versions) if versions[lease] != MISSING]:
             context.write_rejection = try_lease_write(kubectl, existing[0])
         if context.write_rejection is not None:
             raise StepError(

@@ -54,7 +54,7 @@ def _manifest_inputs(context: Context, host: Host) -> Mapping[str, str]:
     return {
         kubeadm.CONFIGURATION: kubeadm.render(machine, host, configuration=context.configuration),
         **user_additions.files(context.configuration),
-        **{f"{kubeadm.PATCHES}/{name}": json.dumps(patch) for name, patch in kubeadm.patches(machine).items()},
+        **{f"{kubeadm.PATCHES}/{name}": json.dumps(patch) for name, patch in kubeadm.patches(machine, host).items()},
         kubeadm.AUTHENTICATION_FILE: json.dumps(authentication.render(machine.kubernetes.oidc)),
         kubeadm.AUDIT_FILE: json.dumps(audit.render()),
         **({path: json.dumps(patch)} if verification_enabled(context) else {}),

@@ -4,7 +4,7 @@ import json
 from typing import Any, Final
 
 from kube_ha.node.base.machine import PodSecurity
-from kube_ha.node.configuration import FILES, Component, Configuration, Part, document_name
+from kube_ha.node.configuration import FILES, Component, Configuration, Overload, Part, document_name
 
 PLUGIN: Final = "PodSecurity"
 FLAG: Final = "admission-control-config-file"
@@ -36,13 +36,13 @@ def render(default: PodSecurity) -> str:
     return json.dumps({**document, "plugins": [plugin(default)]}, indent=1)
 
 
-def first_configuration(default: PodSecurity | None) -> Configuration:
+def first_configuration(default: PodSecurity | None, *, protect: bool = False) -> Configuration:
     """Return the configuration that machines use until a first revision works.
 
     A new cluster thus enforces its level from the start, and needs no restart of its API servers for that.
     """
     if default is None:
-        return Configuration()
+        return Configuration(overload=Overload(protect=protect))
     name = document_name(FLAG)
     component = Component(flags={FLAG: (f"{FILES}/{name}",)}, files={name: render(default)})
-    return Configuration(components={Part.API_SERVER.value: component})
+    return Configuration(components={Part.API_SERVER.value: component}, overload=Overload(protect=protect))

@@ -10,7 +10,7 @@ SELF_MANAGED_ONLY: Final = (
     "add_ons", "allow_end_of_life", "api_server", "controller_manager", "scheduler", "feature_gates", "files",
     "kubelet", "registries", "proxy", "trusted_certificates", "backups", "schedule_on_control_plane",
     "expected_nodes", "skip_checks", "pod_security", "allow_untested_version", "containerd_version", "runc_version",
-    "debian_snapshot",
+    "debian_snapshot", "overload", "cluster_dns",
 )  # fmt: skip
 NESTED_SELF_MANAGED_ONLY: Final = ("dns_domain", "kubelet", "containerd")
 NESTED_EC2_ONLY: Final = (
@@ -19,6 +19,7 @@ NESTED_EC2_ONLY: Final = (
 )  # fmt: skip
 NESTED_HOSTS_ONLY: Final = ("bucket", "virtual_address", "vxlan_port", "node_port_addresses")
 EC2_ONLY: Final = ("wait_for_machines",)
+LOCAL_ONLY: Final = ("local_memory",)
 HOSTS_ONLY: Final = ("hosts", "ssh", "manage_firewall")
 MANAGED_ONLY: Final = ("nodes", "administrators", "access", "cloud_add_ons", "encryption_key", "maintenance", "dns")
 
@@ -29,13 +30,13 @@ def not_applicable(cloud: Cloud, management: Management) -> tuple[str, tuple[str
     The description is for error messages, such as "a local stack".
     """
     if cloud is Cloud.HOSTS:
-        return "a stack on your own hosts", (*host_rules.INAPPLICABLE, *EC2_ONLY, *MANAGED_ONLY)
+        return "a stack on your own hosts", (*host_rules.INAPPLICABLE, *EC2_ONLY, *MANAGED_ONLY, *LOCAL_ONLY)
     if cloud is Cloud.LOCAL:
         cloud_only = ("machines", "monitoring", "tags", "debian_snapshot")
         return "a local stack", (*cloud_only, *EC2_ONLY, *MANAGED_ONLY, *HOSTS_ONLY)
     if management is Management.MANAGED:
         others = ("maintenance",) if cloud is Cloud.AWS else ("dns", "machines")
-        return f"a managed control plane on {cloud}", (*SELF_MANAGED_ONLY, *EC2_ONLY, *others, *HOSTS_ONLY)
+        return f"a managed control plane on {cloud}", (*SELF_MANAGED_ONLY, *EC2_ONLY, *others, *HOSTS_ONLY, *LOCAL_ONLY)
     if cloud not in tagging.TAGGING:
-        return f"a stack on {cloud}", ("tags", *MANAGED_ONLY, *HOSTS_ONLY)
-    return "a self-managed control plane", (*MANAGED_ONLY, *HOSTS_ONLY)
+        return f"a stack on {cloud}", ("tags", *MANAGED_ONLY, *HOSTS_ONLY, *LOCAL_ONLY)
+    return "a self-managed control plane", (*MANAGED_ONLY, *HOSTS_ONLY, *LOCAL_ONLY)

@@ -84,6 +84,7 @@ RULES: Final[Mapping[str, Rule]] = {
     **rule(within("apiServer", "extraArgs certSANs auditPolicy auditWebhook admissionConfig"), IN_PLACE),
     **rule(within("apiServer", "authenticationConfig authorizationConfig"), IN_PLACE),
     **rule("featureGates kubelet workers[N].kubelet trustedCertificates scheduleOnControlPlane skipChecks", IN_PLACE),
+    **rule("overload.protect overload.dataLimitMb clusterDns.replicas clusterDns.memoryMb", IN_PLACE),
     **rule("workers[N].containerd", IN_PLACE),
     **rule(within("podSecurity", "level exemptNamespaces exemptRuntimeClasses exemptUsers"), IN_PLACE),
     **rule(within("files[N]", "name path content"), IN_PLACE),

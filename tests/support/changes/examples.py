@@ -67,7 +67,13 @@ def common(settings):
     cloud, zones = settings.cloud, list(settings.used_zones)
     spare = [zone for zone in REGIONS[cloud][settings.region] if zone not in zones][:1]
     group = {"workers": [{"name": "general"}]}
-    managed_aws = {"cloud": "aws", "region": "eu-west-1", "controlPlane": "managed", "podSecurity": None}
+    managed_aws = {
+        "cloud": "aws",
+        "region": "eu-west-1",
+        "controlPlane": "managed",
+        "podSecurity": None,
+        "overload": None,
+    }
     other_cloud = managed_aws if cloud is not Cloud.AWS else {**managed_aws, "cloud": "gcp", "region": "europe-west1"}
     other_kind = "self-managed" if settings.control_plane == "managed" else "managed"
     existing = NETWORKS[cloud]
@@ -89,7 +95,8 @@ def common(settings):
         **top(region=OTHER_REGIONS[cloud], allowSubstitutes=True, deletionProtection=False),
         "tags": [(group, {**group, "tags": {"team": "shop"}})],
         "cloud": [({}, other_cloud)],
-        "controlPlane": [({}, {"controlPlane": other_kind, "podSecurity": None})] * (cloud is Cloud.AWS),
+        "controlPlane": [({}, {"controlPlane": other_kind, "podSecurity": None, "overload": None})]
+        * (cloud is Cloud.AWS),
         "scenario": [({}, {"scenario": str(other)}) for other in Scenario if other is not settings.scenario],
         "zones": zone_changes,
         **each("monitoring", {}, emails=["oncall@example.com"]),
@@ -238,6 +245,8 @@ def self_managed(settings, folder):
             authenticationConfig=document(api, "AuthenticationConfiguration", jwt=[issuer]),
             authorizationConfig=document(api, "AuthorizationConfiguration", **AUTHORIZERS),
         ),
+        **each("overload", protect=False, dataLimitMb=500),
+        **each("clusterDns", replicas=4, memoryMb=340),
         **each(
             "podSecurity",
             {"level": "baseline"},

@@ -29,7 +29,7 @@ AUTHORIZERS = {"authorizers": [{"type": "Node", "name": "node"}, {"type": "RBAC"
 
 
 def configured(**changes):
-    return build.build(settings_of("local", **{"podSecurity": {}, **changes}))
+    return build.build(settings_of("local", **{"podSecurity": {}, "overload": {}, **changes}))
 
 
 def flags(group="apiServer", **values):

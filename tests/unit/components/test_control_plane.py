@@ -38,7 +38,7 @@ def test_component_creates_the_same_resources_as_a_stack() -> None:
 
     from_component, from_stack = (
         built(mine),
-        built(lambda: program("local", settings_of("local", workers=[], podSecurity={}))),
+        built(lambda: program("local", settings_of("local", workers=[], podSecurity={}, overload={}))),
     )
     assert set(from_component) - set(from_stack) == {
         ("kube-ha:index:ControlPlane", "local"),

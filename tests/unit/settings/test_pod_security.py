@@ -36,7 +36,7 @@ def test_every_self_managed_example_stack_chooses_baseline():
 
 @pytest.mark.parametrize("value", ["baseline", {**EXEMPT, "exemptUsers": ["ada"], "exemptRuntimeClasses": ["kata"]}])
 def test_a_new_cluster_boots_with_the_configuration_that_an_update_would_apply(value):
-    booted = first_configuration(pod_security.first(setting(value), {}))
+    booted = first_configuration(pod_security.first(setting(value), {}), protect=True)
     assert booted.components
     assert build(settings_of("local", podSecurity=value)).control_plane == booted
 

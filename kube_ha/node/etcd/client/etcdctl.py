@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import IntEnum
 from pathlib import Path
@@ -149,6 +150,15 @@ class Etcdctl:
         except EtcdctlError as error:
             if "has been compacted" not in str(error):
                 raise
+
+    def refresh_sizes(self, endpoint: str) -> None:
+        """Make the members count their free pages again, which they do only when they write.
+
+        A full etcd refuses to write keys, but accepts roles. Roles have no effect without etcd's authentication.
+        """
+        for action in ("add", "delete"):
+            with suppress(EtcdctlError):  # Another agent may do the same.
+                self._run((endpoint,), "role", action, "kube-ha-refresh", timeout=5)
 
     def alarms(self, endpoints: Sequence[str]) -> tuple[Alarm, ...]:
         response = self._json(endpoints, "alarm", "list")

@@ -77,11 +77,11 @@ class Connection:
     def __exit__(self, *_: object) -> None:
         self._socket.close()
 
-    def call(self, method: str, request: bytes) -> bytes:
+    def call(self, method: str, request: bytes, timeout: float | None = None) -> bytes:
         """Make a unary call to a method such as `etcdserverpb.KV/Txn`, and return the response."""
         self.open(method, request, last=True)
         # Read to the end of the stream, because the status follows the response.
-        responses = list(iter(self.receive, None))
+        responses = list(iter(lambda: self.receive(timeout), None))
         if not responses:
             raise RefusedCallError(f"etcd ended the call to {method} without a response")
         return responses[0]

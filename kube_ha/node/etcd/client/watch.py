@@ -3,7 +3,8 @@
 import socket
 import ssl
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
+from pathlib import Path
 from typing import Final
 
 from kube_ha.node.etcd.client.grpc import Connection, GrpcError
@@ -25,17 +26,22 @@ class CompactedError(Exception):
         self.oldest = oldest
 
 
-@contextmanager
-def connected(address: str, files: Files) -> Iterator[Connection]:
+def connected(address: str, files: Files) -> AbstractContextManager[Connection]:
     """Connect to the member at `address` with this machine's client certificate. Raises `OSError`."""
-    tls = ssl.create_default_context(cafile=str(files.authority("client")))
-    tls.load_cert_chain(files.certificate("client"), files.key("client"))
+    return connected_with(address, files.authority("client"), files.certificate("client"), files.key("client"))
+
+
+@contextmanager
+def connected_with(address: str, authority: Path, certificate: Path, key: Path) -> Iterator[Connection]:
+    tls = ssl.create_default_context(cafile=str(authority))
+    tls.load_cert_chain(certificate, key)
     tls.set_alpn_protocols(["h2"])
     with (
         socket.create_connection((address, CLIENT_PORT), DIAL_SECONDS) as plain,
         tls.wrap_socket(plain, server_hostname=address) as secured,
         Connection(secured) as connection,
     ):
+        secured.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         yield connection
 
 

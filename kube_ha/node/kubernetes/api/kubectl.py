@@ -174,7 +174,7 @@ class Kubectl:
         self._request("PATCH", path, {}, {"Content-Type": "application/strategic-merge-patch+json"}, json.dumps(patch))
 
     def write(self, method: str, path: str, content: Mapping[str, Any], **parameters: str) -> dict[str, Any] | None:
-        """Send an object with POST, or a merge patch with PATCH. Return None if not found.
+        """Send an object with POST, a merge patch with PATCH, or options with DELETE. Return None if not found.
 
         A request on a broken connection is sent again, so a new object must have a name, not `generateName`.
 
@@ -208,6 +208,14 @@ class Kubectl:
         self, method: str, path: str, parameters: Mapping[str, str], headers: dict[str, str],
         content: str | bytes | None = None, *, timeout: float = READ_TIMEOUT_SECONDS,
     ) -> dict[str, Any] | None:  # fmt: skip
+        body = self._send(method, path, parameters, headers, content, timeout=timeout)
+        decoded: dict[str, Any] | None = None if body is None else json.loads(body)
+        return decoded
+
+    def _send(
+        self, method: str, path: str, parameters: Mapping[str, str], headers: dict[str, str],
+        content: str | bytes | None = None, *, timeout: float,
+    ) -> bytes | None:  # fmt: skip
         try:
             if self._cache is not None and CACHED.items() <= parameters.items():
                 # The cache itself reads with a quorum, so that its answers are not older than its watch.
@@ -226,8 +234,11 @@ class Kubectl:
                 f"the API server returned HTTP {status} for {path}:"
                 f" {' '.join(body[:300].decode(errors='replace').split())}"
             )
-        decoded: dict[str, Any] = json.loads(body)
-        return decoded
+        return body
+
+    def read_text(self, path: str, **parameters: str) -> str:
+        """Return a page that is not JSON, or "" if it does not exist. Raises `ReadError`."""
+        return (self._send("GET", path, parameters, {}, timeout=self._timeout_seconds) or b"").decode(errors="replace")
 
     def read_items(self, path: str, **parameters: str) -> list[dict[str, Any]]:
         return list((self.read(path, **parameters) or {}).get("items") or ())

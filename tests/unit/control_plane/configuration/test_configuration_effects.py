@@ -23,7 +23,7 @@ def component(changes, part=API_SERVER):
 
 @pytest.mark.parametrize("stack", ["local-development", "local", "local-critical", "dev-aws", "small-aws", "prod-aws"])
 def test_default_settings_configure_nothing(stack):
-    assert build(settings_of(stack, podSecurity={})) == UserConfiguration()
+    assert build(settings_of(stack, podSecurity={}, overload={})) == UserConfiguration()
 
 
 @pytest.mark.parametrize(

@@ -51,6 +51,6 @@ def test_workstation_translates_the_step_names_that_agents_report():
     lines = {
         agent_problem(report),
         describe_status(Mock(**report)),
-        machine_problem(None, Mock(**report), None, cloud_known=False),
+        machine_problem(None, Mock(**report, warnings={}), None, cloud_known=False),
     }
     assert lines == {"etcd-proxy: in progress"}

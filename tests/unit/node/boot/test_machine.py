@@ -1,6 +1,7 @@
 """Rendered user data and systemd units, and host detection."""
 
 import json
+import os
 import re
 from pathlib import Path
 
@@ -76,12 +77,15 @@ overlay / overlay rw,errors=remount-ro 0 0
 def test_host_detection_finds_container_cgroup_version_and_swap(tmp_path: Path) -> None:
     (tmp_path / "proc").mkdir()
     (tmp_path / "proc/swaps").write_text("Filename Type Size Used Priority\n")
-    assert host.detect(tmp_path) == Host(container=False, cgroup_v1=True, swap=False)
+    assert host.detect(tmp_path) == Host(container=False, cgroup_v1=True, swap=False, processors=os.cpu_count())
+    (tmp_path / "proc/meminfo").write_text("MemTotal:        7950000 kB\n")
     for path in ("run/systemd/container", "sys/fs/cgroup/cgroup.controllers"):
         (tmp_path / path).parent.mkdir(parents=True)
         (tmp_path / path).touch()
     (tmp_path / "proc/swaps").write_text("Filename Type Size Used Priority\n/dev/sda partition 1 0 -2\n")
-    assert host.detect(tmp_path) == Host(container=True, cgroup_v1=False, swap=True)
+    assert host.detect(tmp_path) == Host(
+        container=True, cgroup_v1=False, swap=True, memory_mib=7744, processors=os.cpu_count()
+    )
 
 
 def test_image_names_are_read_from_an_oci_archive_only(tmp_path: Path) -> None:

@@ -1,5 +1,6 @@
 """After a NOSPACE alarm, members free space in turn, the leader last. The alarm is cleared when all have space."""
 
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -38,6 +39,9 @@ class Member:
     def compact(self, endpoint: str, revision: int) -> None:
         self.done.append(f"compacted to {revision}")
 
+    def refresh_sizes(self, endpoint: str) -> None:
+        self._sizes[ME.address] = replace(self._sizes[ME.address], used_bytes=self._live)
+
     def defragment(self, endpoint: str) -> None:
         self.done.append("defragmented")
         self._sizes[ME.address] = Size(self._live, self._live, self._sizes[ME.address].leader)
@@ -54,6 +58,7 @@ class World:
         self.sizes = {peer.address: Size(ROOM, 10, leader=False) for peer in (ME, OTHER, THIRD)}
         self.sizes[ME.address] = Size(FULL, 10, leader=False)
         self.live_bytes = 10.0
+        self.repair = Repair(None)
         self.done: list[str] = []
         for module in (repair, defragmentation):
             patch.setattr(module, "database_size", lambda address: self.sizes[address])
@@ -64,8 +69,7 @@ class World:
         """Handle the alarm once and return the status message."""
         member: Any = Member(self.sizes, self.live_bytes)
         self.done = member.done
-        joining: Any = None
-        return Repair(joining).handle_alarms(self.context, member)
+        return self.repair.handle_alarms(self.context, member)
 
 
 @pytest.fixture
@@ -77,7 +81,7 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> World:
     ("full", "leader", "message", "done"),
     [
         ([ME], OTHER, "has free space again", ["compacted to 70", "defragmented", "alarm cleared"]),
-        ([ME, OTHER], ME, "waits for the other members to free space first", []),
+        ([ME, OTHER], ME, "waits for the other members to free space first", ["compacted to 70"]),
         ([ME], ME, "has free space again", ["compacted to 70", "handed over", "defragmented", "alarm cleared"]),
         ([ME, OTHER], OTHER, "waits for the other members to free space too", ["compacted to 70", "defragmented"]),
         ([], OTHER, "has free space again", ["alarm cleared"]),
@@ -98,12 +102,21 @@ def test_space_is_freed_in_order(world: World, full: list[Peer], leader: Peer, m
 
 def test_alarm_stays_while_live_data_fills_the_database(world: World) -> None:
     world.live_bytes = FULL
-    assert "in use after compaction and defragmentation. Delete objects" in world.answer()
-    assert world.done == ["compacted to 70", "defragmented"]
+    assert "in use after compaction. Delete objects" in world.answer()
+    assert world.done == ["compacted to 70"], "a defragmentation would block the member, and free nothing"
+    world.answer()
+    assert not world.done
+
+
+def test_alarm_stays_until_every_member_has_the_larger_quota(world: World) -> None:
+    world.sizes = dict.fromkeys(world.sizes, Size(FULL, FULL, leader=False, quota_bytes=2 * QUOTA))
+    assert "has free space again" in world.answer()
+    world.sizes[THIRD.address] = Size(FULL, FULL, leader=False, quota_bytes=QUOTA)
+    assert "waits for the other members" in world.answer()
 
 
 def test_no_space_is_freed_while_another_member_holds_the_lock(world: World) -> None:
     ClusterLock(world.context.cloud, Keys("u1").lock, OTHER.name).acquire("making room in etcd", 60)
     with pytest.raises(LockedError):
         world.answer()
-    assert world.done == []
+    assert world.done == ["compacted to 70"]

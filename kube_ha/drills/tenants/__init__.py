@@ -1,0 +1,1 @@
+"""Drills in which a tenant overloads the control plane."""

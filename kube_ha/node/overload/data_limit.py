@@ -1,0 +1,160 @@
+"""The `data-limit` step: warn before the data outgrows the memory or etcd's quota, and refuse its further growth."""
+
+import math
+import time
+from collections import deque
+from contextlib import ExitStack, suppress
+from typing import Final
+
+from kube_ha.node.base.background import Background, PeriodicStep
+from kube_ha.node.base.step import Context
+from kube_ha.node.boot import host
+from kube_ha.node.etcd.client.grpc import Connection, GrpcError
+from kube_ha.node.kubernetes.api.kubectl import ReadError, local_kubectl
+from kube_ha.node.overload import etcd_reader, refusal, restrictions, subjects, usage
+from kube_ha.node.overload.api_memory import ApiMemory
+from kube_ha.node.overload.budget import Budget
+from kube_ha.node.overload.clients import find_writer
+from kube_ha.node.overload.usage import Amount, Amounts, Group, Limit
+
+COUNT_SECONDS: Final = 5.0
+"""Interval between counts of the objects, for which etcd walks its whole index."""
+GROWTH_SECONDS: Final = 20.0
+FILL_SECONDS: Final = 900.0
+"""The data grows fast if its growth in `GROWTH_SECONDS` would fill the whole limit within this time."""
+EARLY_WARNING: Final = 0.2
+"""Share of the limit from which fast growth causes a warning. Installing an operator stays below it."""
+WATCH_SECONDS: Final = 1.0
+HISTORY_SECONDS: Final = 600.0
+"""Time for which a write counts against its group. The API servers compact older history."""
+SURVEY_SECONDS: Final = 10.0
+SURVEY_PAUSE: Final = 30
+"""Pause after a survey of the stored data, as a multiple of the survey's duration."""
+DELETED_SHARE: Final = 0.1
+
+
+class DataLimit(PeriodicStep):
+    name = "data-limit"
+    pause_seconds = 1.0
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._open = ExitStack()
+        self._connection: Connection | None = None
+        self._surveying: Background | None = None
+        self._objects, self._counted_at = 0, -math.inf
+        self._shares: deque[tuple[float, float]] = deque()
+        self._writes: deque[tuple[float, Amounts]] = deque()
+        self._stored: Amounts = {}
+        self._next_survey = self._peak_bytes = 0.0
+        self._compact_to = 0
+        self._memory = ApiMemory()
+        self._refused: frozenset[Group] | None = None
+        self._writer: tuple[Group | None, str] = (None, "")
+
+    def run(self, context: Context) -> None:
+        super().run(context)
+        self._surveying = self._surveying or Background(context, "data-survey", lambda: self.survey(context), 2)
+        self._surveying.start()
+
+    def look(self, context: Context) -> None:
+        try:
+            self._connection = self._connection or self._open.enter_context(etcd_reader.connect(context))
+            self._check(context, self._connection)
+        except (OSError, GrpcError):
+            # Other steps report an etcd that does not respond.
+            self._connection = None
+            self._open.close()
+
+    def _check(self, context: Context, connection: Connection) -> None:
+        limit, now = limit_of(context), time.monotonic()
+        if self._is_growing():
+            self._writes.append((now, etcd_reader.written(connection, WATCH_SECONDS)))
+        status = etcd_reader.status(connection)
+        if now - self._counted_at >= COUNT_SECONDS:
+            self._objects, self._counted_at = etcd_reader.count(connection), now
+        used = Amount(status.used_bytes, self._objects)
+        self._shares.append((now, limit.share(used)))
+        for history, seconds in ((self._shares, GROWTH_SECONDS), (self._writes, HISTORY_SECONDS)):
+            while history and now - history[0][0] > seconds:
+                history.popleft()
+        written = usage.total(part for _, amounts in self._writes for part in amounts.items())
+        if usage.responsible(written, limit) and not context.configuration.overload.data_limit_mb:
+            limit = limit.lowered(used, self._memory.share(context, budget_of(context)))
+        context.metrics.set("data_limit_bytes", limit.bytes)
+        context.metrics.set("data_limit_used_ratio", limit.share(used))
+        context.set_warning(
+            subjects.ETCD_FULL, "etcd has reached its quota, and accepts only deletions" * status.is_full
+        )
+        with suppress(ReadError):
+            self._restrict(context, used, limit, written)
+        self._warn(context, used, limit, usage.responsible(written, limit))
+
+    def _is_growing(self) -> bool:
+        shares = [share for _, share in self._shares]
+        return bool(shares) and shares[-1] - min(shares) >= GROWTH_SECONDS / FILL_SECONDS
+
+    def _restrict(self, context: Context, used: Amount, limit: Limit, written: Amounts) -> None:
+        kubectl, name = local_kubectl(context, 10), f"kube-ha-data-limit-{context.machine.name}"
+        if self._refused is None:
+            self._refused = refusal.groups_of(kubectl.read(f"{refusal.POLICIES}/{name}") or {"metadata": {}})
+        refused = usage.to_refuse(self._refused, used, limit, written=written, stored=self._stored)
+        if not context.configuration.overload.protect:
+            refused = frozenset()
+        wanted = refusal.objects(name, refused, limit)
+        restrictions.reconcile(context, kubectl, (refusal.BINDINGS, refusal.POLICIES), wanted)
+        if refused != self._refused:
+            context.log(self.name, f"refusing the growth of {usage.name_groups(sorted(refused)) or 'nothing'}")
+            if not refused:
+                self._writes.clear()
+        self._refused = refused
+
+    def _warn(self, context: Context, used: Amount, limit: Limit, writers: list[Group]) -> None:
+        share = limit.share(used)
+        is_full = share >= usage.FULL or bool(self._refused)
+        is_large = share >= (EARLY_WARNING if writers and self._is_growing() else usage.WARNING)
+        sentences = [f"the cluster stores {used}, and {limit}"]
+        if is_large and writers:
+            if self._writer[0] != writers[0] or (not self._writer[1] and self._is_growing()):
+                self._writer = (writers[0], find_writer(context.paths.root, writers[0]))
+            user = self._writer[1]
+            sentences.append(f"Most new data is {usage.name_groups(writers)}" + f", from {user}" * bool(user))
+        else:
+            self._writer = (None, "")
+        if largest := usage.describe_largest(self._stored, limit):
+            sentences.append(f"The largest types are {largest}")
+        if self._refused:
+            names = "all tenants' objects" if usage.EVERYTHING in self._refused else ""
+            sentences.append(f"Writes are refused for {names or usage.name_groups(sorted(self._refused))}")
+        elif not context.configuration.overload.protect:
+            sentences.append("Nothing stops the growth, because overload.protect is off")
+        culprit = (self._writer[1], writers[0].resource) if self._writer[1] else None
+        context.set_warning(subjects.DATA_FULL, ". ".join(sentences) * is_full, culprit)
+        context.set_warning(subjects.DATA_SIZE, ". ".join(sentences) * (is_large and not is_full), culprit)
+
+    def survey(self, context: Context) -> None:
+        """Find the largest groups while there is a warning, and free the space of deleted objects early."""
+        if not {subjects.DATA_FULL, subjects.DATA_SIZE}.intersection(tuple(context.warnings)):
+            self._stored, self._peak_bytes, self._compact_to = {}, 0, 0
+            return
+        if (started := time.monotonic()) < self._next_survey:
+            return
+        with suppress(OSError, GrpcError), etcd_reader.connect(context) as connection:
+            # The revision is from the previous survey, so that watches and the change log have passed it.
+            revision, self._compact_to = self._compact_to, 0
+            if revision:
+                etcd_reader.compact(connection, revision)
+            self._stored = etcd_reader.stored(connection)
+            size = sum(amount.bytes for amount in self._stored.values())
+            self._peak_bytes = max(self._peak_bytes, size)
+            if self._peak_bytes - size >= DELETED_SHARE * limit_of(context).bytes:
+                self._peak_bytes, self._compact_to = size, etcd_reader.status(connection).revision
+        self._next_survey = started + max(SURVEY_SECONDS, SURVEY_PAUSE * (time.monotonic() - started))
+
+
+def budget_of(context: Context) -> Budget:
+    return Budget(host.memory_mib(context.paths.root), context.machine.carries_member)
+
+
+def limit_of(context: Context) -> Limit:
+    return Limit.of(budget_of(context), context.machine.etcd.quota_bytes, context.configuration.overload.data_limit_mb)

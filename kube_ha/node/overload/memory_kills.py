@@ -1,0 +1,67 @@
+"""Name the programs that the kernel has killed because the machine had no memory left."""
+
+import os
+import re
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from typing import Final
+
+from kube_ha.node.base.step import Context
+from kube_ha.node.boot import host
+from kube_ha.node.overload import subjects
+from kube_ha.node.overload.busy_pods import pod_names, pod_uid
+
+KILL: Final = re.compile(
+    r"\d+,\d+,(?P<microseconds>\d+),[^;]*;oom-kill:(?P<scope>.*?),task_memcg=(?P<cgroup>.*?),task=(?P<task>.*),pid="
+)
+"""Pattern of the record in /dev/kmsg that `dump_oom_victim` in the kernel's mm/oom_kill.c writes."""
+HOLD_SECONDS: Final = 300.0
+CONTROL_PLANE: Final = ("etcd", "kube-apiserver", "kube-controller", "kube-scheduler", "kubelet", "containerd")
+"""Names of processes, which the kernel cuts to 15 characters."""
+
+
+def victim(record: str, pods: Mapping[str, str], container: str = "") -> tuple[str, float] | None:
+    """Return the name of a killed program or pod, and the monotonic time. Ignore a pod that exceeded its own limit.
+
+    `container` is the machine's name if it shares its kernel with other machines.
+    """
+    found = KILL.match(record)
+    if found is None or pod_uid(found["scope"].partition("oom_memcg=")[2]):
+        return None
+    if container and f".{container}/" not in f"{found['cgroup']}/":
+        return None
+    pod, task = pods.get(pod_uid(found["cgroup"]), ""), found["task"]
+    is_component = task in CONTROL_PLANE and pod.startswith("kube-system/kube-")
+    return f"the pod {pod}" if pod and not is_component else task, int(found["microseconds"]) / 1e6
+
+
+class MemoryKills:
+    def __init__(self) -> None:
+        self._log: int | None = None
+        self._container = ""
+        self._killed: dict[str, float] = {}
+
+    def check(self, context: Context) -> None:
+        for record in self._new_records(context):
+            if "oom-kill:" in record and (found := victim(record, pod_names(context.paths.root), self._container)):
+                self._killed[found[0]] = found[1]
+                context.metrics.count("memory_kills_total")
+                context.log("memory", f"the kernel killed {found[0]} for lack of memory")
+        self._killed = {name: at for name, at in self._killed.items() if time.monotonic() - at < HOLD_SECONDS}
+        for subject, is_ours in ((subjects.MEMORY, True), (subjects.OTHER_MEMORY, False)):
+            names = sorted(name for name in self._killed if (name in CONTROL_PLANE) is is_ours)
+            message = f"memory ran out in the last five minutes, and the kernel killed {', '.join(names[:5])}"
+            context.set_warning(subject, message if names else "")
+
+    def _new_records(self, context: Context) -> Iterator[str]:
+        # Reading ends with EAGAIN, or with EPIPE if records were overwritten. The next call then continues.
+        with suppress(OSError):
+            if self._log is None:
+                self._log = os.open(context.paths.root / "dev/kmsg", os.O_RDONLY | os.O_NONBLOCK)
+                if host.detect(context.paths.root).container:
+                    # Older records are about an earlier machine with this name.
+                    self._container = context.machine.name
+                    os.lseek(self._log, 0, os.SEEK_END)
+            while record := os.read(self._log, 8192):
+                yield record.decode(errors="replace")
