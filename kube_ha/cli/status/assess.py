@@ -196,9 +196,7 @@ def machine_problem(
         return instance.problem
     if beat and not beat.ready:
         # The agent appends its warnings, which the report lists once for all machines.
-        message = beat.message
-        for warning in beat.warnings.values() if is_overloaded({"": beat}) else ():
-            message = message.replace(f"; {warning}", "")
+        message = beat.message.partition("; ")[0] if beat.warnings.keys() & CAUSES else beat.message
         return describe_phase(beat.phase, message)
     if node and not nodes.ready(node) and not nodes.lacks_network(node):
         return f"Node is not Ready: {nodes.why_not_ready(node)}"

@@ -99,15 +99,17 @@ class Scene:
 
     def _mentions(self) -> set[str]:
         """Return the agents' warnings that name the tenant."""
+        name = TENANT if self._step.how in traffic.LOADS else f"{TENANT}/{greedy_pod.NAME}"
         found: set[str] = set()
         for page in self._agent_pages("/status"):
             with suppress(ValueError):
                 status = json.loads(page)
-                found |= {f"{status['machine']}: {part}" for part in status["message"].split("; ") if TENANT in part}
+                found |= {f"{status['machine']}: {part}" for part in status["message"].split("; ") if name in part}
         return found
 
     def _has_room(self) -> bool:
-        return not any(f'subject="{subjects.DATA_FULL}"}} 1' in page for page in self._agent_pages("/metrics"))
+        warning = f'subject="({subjects.DATA_FULL}|{subjects.DATA_SIZE})"}} 1'
+        return not any(re.search(warning, page) for page in self._agent_pages("/metrics"))
 
     def _read_etcd_starts(self) -> dict[str, str]:
         starts = {}

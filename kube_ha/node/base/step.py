@@ -89,6 +89,8 @@ class Context:
     """Current warning messages, by a short key such as `disk`. Warnings do not affect the machine's readiness."""
     culprits: dict[str, tuple[str, str]] = field(default_factory=dict)
     """The user and the resource behind a warning about overload, by the warning's key."""
+    is_flooded: bool = False
+    """Whether a flood of writes is in progress. Harmless requests then pile up too."""
     booted: bool = False
     """Whether every agent step has completed at least once. Until then, an unhealthy component may still be starting.
     """

@@ -45,7 +45,7 @@ class BusyClients(PeriodicStep):
         # Other steps report an API server that does not respond.
         with suppress(ReadError):
             kubectl = local_kubectl(context, 10)
-            self._observe(kubectl, is_saturated=is_saturated)
+            self._observe(kubectl, is_saturated=is_saturated, is_flooded=context.is_flooded)
             self._throttle(context, kubectl)
         messages = [
             f"{load.user} overloads the API with {load.verb} requests for {load.resource}"
@@ -55,7 +55,7 @@ class BusyClients(PeriodicStep):
         first = next(iter(self._seen), None)
         context.set_warning(subjects.BUSY_CLIENT, ". ".join(messages[:3]), first and (first.user, first.resource))
 
-    def _observe(self, kubectl: Kubectl, *, is_saturated: bool) -> None:
+    def _observe(self, kubectl: Kubectl, *, is_saturated: bool, is_flooded: bool) -> None:
         rows = clients.parse_dump(kubectl.read_text(clients.DUMP, includeRequestDetails="1"))
         seats, now = clients.seats_by_load(rows), time.monotonic()
         self._seen |= {load: now for load in self._seen if len(seats.get(load, ())) > 1}
@@ -66,7 +66,7 @@ class BusyClients(PeriodicStep):
             for load, each in seats.items()
             if load not in self._seen and (load.verb in LISTS or not self._seen)
         }
-        heavy = clients.heavy_loads(candidates) if is_overloaded else []
+        heavy = clients.heavy_loads(candidates) if is_overloaded and not is_flooded else []
         self._suspects = {load: self._suspects.get(load, 0) + 1 for load in heavy}
         for load, rounds in self._suspects.items():
             if rounds >= (LIST_ROUNDS if load.verb in LISTS else OTHER_ROUNDS):

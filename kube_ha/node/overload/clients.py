@@ -16,6 +16,8 @@ DUMP: Final = "/debug/api_priority_and_fairness/dump_requests"
 MANY_REQUESTS: Final = 8
 MANY_SEATS: Final = 30
 """Seats of three large lists. A single informer never has more than one list of a resource open."""
+MANY_WRITES: Final = 4
+"""A node that does not serve the flood still sees single writes of other users, such as controllers."""
 AUDIT_BYTES: Final = 256 * 1024
 RESOURCE: Final = re.compile(r"[a-z0-9][-a-z0-9.]{0,252}")
 
@@ -69,7 +71,7 @@ def is_confirmed(load: Load, plain_rows: Iterable[Row]) -> bool:
 
 
 def find_writer(root: Path, group: Group) -> str:
-    """Return the user with the most recent writes to a group, or "" if the audit log has none."""
+    """Return the user with the most recent writes to a group, or "" if this node has served too few."""
     users: Counter[str] = Counter()
     for line in read_tail(root / audit.LOG.lstrip("/"), AUDIT_BYTES).splitlines():
         with suppress(ValueError, KeyError, TypeError):
@@ -81,4 +83,4 @@ def find_writer(root: Path, group: Group) -> str:
                 and group.namespace in (ALL, target.get("namespace"))
             ):
                 users[event.get("impersonatedUser", event["user"])["username"]] += 1
-    return max(users, key=users.__getitem__, default="")
+    return next((user for user, writes in users.most_common(1) if writes >= MANY_WRITES), "")

@@ -28,8 +28,9 @@ WATCH_SECONDS: Final = 1.0
 HISTORY_SECONDS: Final = 600.0
 """Time for which a write counts against its group. The API servers compact older history."""
 SURVEY_SECONDS: Final = 10.0
-SURVEY_PAUSE: Final = 30
-"""Pause after a survey of the stored data, as a multiple of the survey's duration."""
+SURVEY_PAUSE: Final = 60
+"""Pause after a survey of the stored data, as a multiple of the survey's processor time."""
+OUTDATED_GROWTH: Final = 1.3
 DELETED_SHARE: Final = 0.1
 
 
@@ -46,7 +47,7 @@ class DataLimit(PeriodicStep):
         self._shares: deque[tuple[float, float]] = deque()
         self._writes: deque[tuple[float, Amounts]] = deque()
         self._stored: Amounts = {}
-        self._next_survey = self._peak_bytes = 0.0
+        self._next_survey = self._surveyed_share = self._peak_bytes = 0.0
         self._compact_to = 0
         self._memory = ApiMemory()
         self._refused: frozenset[Group] | None = None
@@ -112,7 +113,8 @@ class DataLimit(PeriodicStep):
     def _warn(self, context: Context, used: Amount, limit: Limit, writers: list[Group]) -> None:
         share = limit.share(used)
         is_full = share >= usage.FULL or bool(self._refused)
-        is_large = share >= (EARLY_WARNING if writers and self._is_growing() else usage.WARNING)
+        context.is_flooded = bool(writers) and self._is_growing()
+        is_large = share >= (EARLY_WARNING if context.is_flooded else usage.WARNING)
         sentences = [f"the cluster stores {used}, and {limit}"]
         if is_large and writers:
             if self._writer[0] != writers[0] or (not self._writer[1] and self._is_growing()):
@@ -137,8 +139,10 @@ class DataLimit(PeriodicStep):
         if not {subjects.DATA_FULL, subjects.DATA_SIZE}.intersection(tuple(context.warnings)):
             self._stored, self._peak_bytes, self._compact_to = {}, 0, 0
             return
-        if (started := time.monotonic()) < self._next_survey:
+        started, share = time.monotonic(), self._shares[-1][1]
+        if started < self._next_survey and share < OUTDATED_GROWTH * self._surveyed_share:
             return
+        self._surveyed_share, processor_seconds = share, time.thread_time()
         with suppress(OSError, GrpcError), etcd_reader.connect(context) as connection:
             # The revision is from the previous survey, so that watches and the change log have passed it.
             revision, self._compact_to = self._compact_to, 0
@@ -149,7 +153,7 @@ class DataLimit(PeriodicStep):
             self._peak_bytes = max(self._peak_bytes, size)
             if self._peak_bytes - size >= DELETED_SHARE * limit_of(context).bytes:
                 self._peak_bytes, self._compact_to = size, etcd_reader.status(connection).revision
-        self._next_survey = started + max(SURVEY_SECONDS, SURVEY_PAUSE * (time.monotonic() - started))
+        self._next_survey = started + max(SURVEY_SECONDS, SURVEY_PAUSE * (time.thread_time() - processor_seconds))
 
 
 def budget_of(context: Context) -> Budget:

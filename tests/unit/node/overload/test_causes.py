@@ -9,14 +9,16 @@ import pytest
 from kube_ha.cli.status import causes
 from kube_ha.cli.status.assess import node_warnings
 from kube_ha.cli.status.model import Observations
+from kube_ha.node.base.files import write
 from kube_ha.node.healing import cluster_health
 from kube_ha.node.healing.heartbeat import Heartbeat
 from kube_ha.node.healing.other_machines import shares_fault
 from kube_ha.node.healing.remedies import Part, Remedy, decide
-from kube_ha.node.kubernetes import stray_manifests
+from kube_ha.node.kubernetes import audit, stray_manifests
 from kube_ha.node.kubernetes.static_pods import MANIFESTS
 from kube_ha.node.overload import clients, memory_kills, subjects
 from kube_ha.node.overload.clients import Load
+from kube_ha.node.overload.usage import Group
 from tests.support.agent.recorded import only_master
 
 UID = "be181ca1-39f3-4956-af67-5f33e5e98c1e"
@@ -121,3 +123,10 @@ BROKEN, UNFIT = {"ready": False}, {"ready": True, "fit": False}
 )
 def test_first_machine_may_stop_only_if_a_common_fault_gets_no_worse(statuses, voters, may_stop):
     assert shares_fault(0, dict(enumerate(statuses)), dict(enumerate(voters))) is may_stop
+
+
+@pytest.mark.parametrize(("writes", "named"), [(1, ""), (20, "writer")])
+def test_single_write_does_not_make_a_user_the_cause_of_a_flood(tmp_path, writes, named):
+    event = {"verb": "create", "user": {"username": "writer"}, "objectRef": {"resource": "secrets", "namespace": "a"}}
+    write(tmp_path / audit.LOG.lstrip("/"), f"{json.dumps(event)}\n".encode() * writes)
+    assert clients.find_writer(tmp_path, Group("secrets", "a")) == named
