@@ -8,6 +8,8 @@ from typing import Final
 
 MIB: Final = 1024**2
 
+OTHER_PODS_MIB: Final = 576
+"""Least memory for the controllers, the add-ons and the code of their programs."""
 IDLE_API_SERVER_MIB: Final = 300
 MEMORY_PER_STORED_BYTE: Final = 5
 """Memory that the API server gets for each byte in etcd: for its cache, its garbage, and requests in progress."""
@@ -52,7 +54,8 @@ class Budget:
     @property
     def api_server_mib(self) -> int:
         """Heap size at which the API server collects garbage eagerly. The rest is for controllers and add-ons."""
-        return (self.memory_mib - self.reserved_mib) * 7 // 10
+        pods = self.memory_mib - self.reserved_mib
+        return min(pods * 7 // 10, pods - OTHER_PODS_MIB)
 
     @property
     def api_server_request_mib(self) -> int:
