@@ -121,3 +121,10 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
         terminalreporter.section("healing")
         for line in table.lines(rows):
             terminalreporter.line(line)
+
+
+@pytest.fixture(autouse=True)
+def garbage_collection_stays_on():
+    """The stack's program turns the collector off, which must not affect later tests."""
+    yield
+    gc.enable()

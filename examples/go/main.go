@@ -13,6 +13,7 @@ func main() {
 			Region:      pulumi.StringRef("eu-west-1"),
 			Etcd:        &kubeha.EtcdSettingsArgs{ElectionMs: pulumi.IntRef(500)},
 			PodSecurity: &kubeha.PodSecuritySettingsArgs{Level: &level},
+			Overload:    &kubeha.OverloadSettingsArgs{Protect: pulumi.BoolRef(true)},
 			Workers:     []kubeha.WorkerGroupArgs{{Name: "general", Count: pulumi.IntRef(3)}},
 		})
 		if err != nil {

@@ -93,6 +93,7 @@ cluster = HostsControlPlane(
     "shop",
     scenario="production",
     pod_security={"level": "baseline"},
+    overload={"protect": True},
     hosts=[
         {"name": name, "address": server.networks[0].ip, "ssh": server.ipv4_address, "host_key": host_keys.get(name)}
         for name, server in servers.items()

@@ -13,6 +13,7 @@ cluster = SelfManagedControlPlane(
     "shop",
     scenario="critical",
     pod_security={"level": "baseline"},
+    overload={"protect": True},
     vpc_id=vpc.id,
     private_subnet_ids=subnet_ids,
     workers=[{"name": "general", "min": 3, "max": 12}],

@@ -4,6 +4,7 @@ const cluster = new AwsSelfManagedControlPlane("shop", {
     scenario: "production",
     region: "eu-west-1",
     podSecurity: { level: "baseline" },
+    overload: { protect: true },
     etcd: { electionMs: 500 },
     workers: [{ name: "general", count: 3 }],
 });

@@ -10,6 +10,7 @@ resources:
       scenario: production
       region: eu-west-1
       podSecurity: { level: baseline }
+      overload: { protect: true }
       etcd: { electionMs: 500 }
       workers:
         - { name: general, count: 3 }

@@ -48,12 +48,15 @@ class Alteration(BaseModel):
     balancer: Balancer = Balancer.OURS
     every_member: bool = False
     """Whether API servers connect to all etcd members directly instead of using the local etcd proxy."""
+    unprotected: bool = False
+    """Whether the agents restrict no clients, whatever `overload.protect` says."""
 
 
-KUBEADM_REFERENCE: Final = Alteration(balancer=Balancer.USUAL, every_member=True)
+KUBEADM_REFERENCE: Final = Alteration(balancer=Balancer.USUAL, every_member=True, unprotected=True)
 """The configuration changes that reproduce the HA setup in the kubeadm documentation, for comparison.
 
-The load balancers are configured as described there, and each API server lists all members in --etcd-servers.
+The load balancers are configured as described there, and each API server lists all members in --etcd-servers. The
+memory budget stays, so that the cluster survives the comparison.
 """
 
 

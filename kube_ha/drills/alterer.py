@@ -15,6 +15,7 @@ from kube_ha.node.base.machine import MACHINE_FILE, Machine, Proxy
 from kube_ha.node.base.waiting import wait_until, wait_until_empty
 from kube_ha.node.etcd.local_proxy import ENDPOINT
 from kube_ha.node.kubernetes.static_pods import API_SERVER, MANIFESTS
+from kube_ha.node.overload.restrictions import SUSPENDED
 
 MANIFEST: Final = f"/{MANIFESTS}/{API_SERVER}.yaml"
 SERVERS: Final = re.compile(r"--etcd-servers=(\S+)")
@@ -49,6 +50,8 @@ class Alterer:
         """
         for name in self._names():
             machine = self._document(name)
+            if config.unprotected:
+                self._injector.run(name, "touch", f"/{SUSPENDED}")
             if self._apply_overrides(machine, config) | self._use_all_members(machine, config):
                 self._log(f"temporarily changed the configuration of {machine.name} for the drill")
                 self._wait_for_redundancy()
@@ -60,7 +63,8 @@ class Alterer:
         """Restore kube-ha's configuration on every machine."""
         for name in self._names():
             try:
-                drop_ins = self._injector.run(name, "sh", "-c", f"ls {DROP_IN_PATTERN} 2>/dev/null || true").split()
+                script = f"rm -f /{SUSPENDED}; ls {DROP_IN_PATTERN} 2>/dev/null || true"
+                drop_ins = self._injector.run(name, "sh", "-c", script).split()
             except InjectionError:
                 # The machine is not running, and alterations do not survive its replacement.
                 continue

@@ -26,13 +26,6 @@ def rare_garbage_collection():
     gc.set_threshold(*thresholds)
 
 
-@pytest.fixture(autouse=True)
-def garbage_collection_stays_on():
-    """The stack's program turns the collector off, which must not affect later tests."""
-    yield
-    gc.enable()
-
-
 @pytest.fixture(scope="package", autouse=True)
 def no_processes():
     def refuse(self, command, *arguments, **options):

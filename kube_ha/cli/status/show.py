@@ -59,7 +59,7 @@ def to_json(report: Report) -> dict[str, Any]:
 def print_report(report: Report) -> None:
     print(f"stack {report.stack}: {'healthy' if report.healthy else 'NOT HEALTHY'}\n")
     for cause in report.causes:
-        print_text(f"cause: {one_line(cause.message)}\n  {one_line(cause.next_step)}\n")
+        print_text(f"warning: overload: {one_line(cause.message)}\n  {one_line(cause.next_step)}\n")
     if report.machines:
         rows = (
             (

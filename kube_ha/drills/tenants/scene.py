@@ -23,6 +23,8 @@ from kube_ha.node.base.waiting import attempts, wait_until
 from kube_ha.node.overload import subjects
 
 SETTLE_SECONDS: Final = 120.0
+MAX_DATA_SHARE: Final = 2.0
+"""Share of the data limit at which a flood ends early, so that a cluster without protection can still delete it."""
 
 
 class Scene:
@@ -73,6 +75,9 @@ class Scene:
                 if self._named_seconds is None and (new := self._mentions() - self._earlier):
                     self._named_seconds = time.monotonic() - started
                     self._log(min(new))
+                if step.how.endswith("objects") and self._data_share() >= MAX_DATA_SHARE:
+                    self._log(f"ending the flood at {MAX_DATA_SHARE:.0%} of the data limit, because nothing stops it")
+                    break
 
     def finish(self, recovery_seconds: float | None) -> TenantResult:
         self._running.close()
@@ -106,6 +111,10 @@ class Scene:
                 status = json.loads(page)
                 found |= {f"{status['machine']}: {part}" for part in status["message"].split("; ") if name in part}
         return found
+
+    def _data_share(self) -> float:
+        shares = re.findall(r"(?m)^kube_ha_data_limit_used_ratio\S* (\S+)", "\n".join(self._agent_pages("/metrics")))
+        return max(map(float, shares), default=0)
 
     def _has_room(self) -> bool:
         warning = f'subject="({subjects.DATA_FULL}|{subjects.DATA_SIZE})"}} 1'

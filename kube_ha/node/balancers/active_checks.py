@@ -9,6 +9,7 @@ from kube_ha.node.balancers.dead_sessions import (
     MAX_BACKOFF_SECONDS,
     MAX_BUSY_MILLISECONDS,
     RETURN_MILLISECONDS,
+    SLOW_ETCD_MILLISECONDS,
 )
 from kube_ha.node.base.timeouts import FRONT
 
@@ -25,6 +26,7 @@ class BackendHealth:
         self.leaderless = False
         self.is_busy = False
         """Whether the last check timed out, although the node still sends data."""
+        self.waits_for_etcd = False
         self._ready: bool | None = None
         self._contrary_results = 0
         self._connects = False
@@ -42,6 +44,11 @@ class BackendHealth:
     def alive(self) -> bool:
         """Whether the node can still finish open requests: it accepts connections and its etcd member has a leader."""
         return self._connects and not self.leaderless
+
+    @property
+    def extra_seconds(self) -> float:
+        """Additional time for which a node that is only slow keeps its connections."""
+        return (MAX_BUSY_MILLISECONDS if self.is_busy else SLOW_ETCD_MILLISECONDS * self.waits_for_etcd) / 1000
 
     @property
     def pause_seconds(self) -> float:
@@ -71,8 +78,8 @@ class DisconnectSchedule:
     It follows the same rules as the HAProxy script in `dead_sessions.py`.
     """
 
-    def __init__(self, is_busy: Callable[[str], bool] = lambda name: False) -> None:
-        self._is_busy = is_busy
+    def __init__(self, extra_seconds: Callable[[str], float] = lambda name: 0) -> None:
+        self._extra_seconds = extra_seconds
         self._down: dict[str, float] = {}
         self._last_closed: dict[str, float] = {}
         self._backoff: dict[str, float] = {}
@@ -87,13 +94,9 @@ class DisconnectSchedule:
             self._down = dict.fromkeys(masters, now + RETURN_MILLISECONDS / 1000)
             return []
         self._down = {name: self._down.get(name, now) for name in masters if name not in up}
-        due = {name: since + FINISH_MILLISECONDS / 1000 * (name in alive) for name, since in self._down.items()}
-        busy = [
-            name
-            for name in alive
-            if now - self._down.get(name, now) < MAX_BUSY_MILLISECONDS / 1000 and self._is_busy(name)
-        ]
-        return [name for name, at in due.items() if now >= at and name not in busy and self._should_close(name, now)]
+        delays = {name: FINISH_MILLISECONDS / 1000 + self._extra_seconds(name) for name in alive}
+        due = {name: since + delays.get(name, 0) for name, since in self._down.items()}
+        return [name for name, at in due.items() if now >= at and self._should_close(name, now)]
 
     def _should_close(self, name: str, now: float) -> bool:
         since = now - self._last_closed.get(name, float("-inf"))

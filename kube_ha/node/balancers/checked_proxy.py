@@ -45,7 +45,7 @@ class AgentCheckedProxy(ABC):
         self._context = context
         self._verdicts = {master.name: BackendHealth() for master in masters}
         self._addresses = {master.name: master.address for master in masters}
-        self._endings = DisconnectSchedule(lambda name: self._verdicts[name].is_busy)
+        self._endings = DisconnectSchedule(lambda name: self._verdicts[name].extra_seconds)
         self._leads_to: Collection[str] | None = None
         self._lock = threading.Lock()
         self._checks = [
@@ -141,10 +141,14 @@ class AgentCheckedProxy(ABC):
 
         def probe() -> None:
             started = time.monotonic()
-            verdict.record(result := ready(master.address))
+            response = readiness_response(master.address)
+            verdict.record(result := _is_ok(response))
             # A stopping server also sends data, but fails its check at once.
             is_late = result is False and not verdict.up and time.monotonic() - started >= HANDSHAKE_SECONDS
-            verdict.is_busy = is_late and activity.is_sending(master.address, API_PORT)
+            verdict.is_busy = is_late and not response and activity.is_sending(master.address, API_PORT)
+            verdict.waits_for_etcd = bool(
+                response and b"[-]etcd-readiness" in response and b"[-]shutdown" not in response
+            )
             time.sleep(verdict.pause_seconds)
 
         return probe
@@ -163,8 +167,12 @@ class AgentCheckedProxy(ABC):
         return probe
 
 
-def ready(address: str) -> bool | None:
-    """Return whether the API server at `address` is ready, or None if connecting fails.
+def _is_ok(response: bytes | None) -> bool | None:
+    return None if response is None else response.split()[1:2] == [b"200"]
+
+
+def readiness_response(address: str) -> bytes | None:
+    """Return the response to a health check. It is empty after a timeout, and None if connecting fails.
 
     This health check does not verify the server's certificate. API clients verify it themselves.
     """
@@ -179,9 +187,13 @@ def ready(address: str) -> bool | None:
             with unverified_tls_context().wrap_socket(plain) as connection:
                 connection.settimeout(max(deadline - time.monotonic(), 0.001))
                 connection.sendall(READINESS_REQUEST)
-                return connection.recv(64).split()[1:2] == [b"200"]
+                response = connection.recv(4096)
+                with suppress(OSError):
+                    while not _is_ok(response) and time.monotonic() < deadline and (more := connection.recv(4096)):
+                        response += more
+                return response
     except OSError:
-        return False
+        return b""
 
 
 @cache

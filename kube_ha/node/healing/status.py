@@ -133,9 +133,8 @@ def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> Threa
             elif self.path == "/status" and reporter.last_status is not None:
                 self._answer("application/json", json.dumps(asdict(reporter.last_status)))
             elif (asked := SERVER.fullmatch(self.path)) and self.client_address[0] == "127.0.0.1":
-                self._answer("text/plain", "ok") if activity.is_sending(asked[1], int(asked[2])) else self.send_error(
-                    404
-                )
+                is_sending = activity.is_sending(asked[1], int(asked[2]))
+                self._answer("text/plain", "ok") if is_sending else self.send_error(404)
             elif self.path == "/source":
                 self._answer("text/plain", self.client_address[0])
             else:

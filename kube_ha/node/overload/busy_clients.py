@@ -8,12 +8,13 @@ from typing import Final
 from kube_ha.node.base.background import PeriodicStep
 from kube_ha.node.base.step import Context
 from kube_ha.node.kubernetes.api.kubectl import Kubectl, ReadError, local_kubectl
+from kube_ha.node.kubernetes.static_pods import API_SERVER
 from kube_ha.node.overload import clients, fairness, restrictions, subjects
 from kube_ha.node.overload.clients import Load
 from kube_ha.node.overload.processors import Processors
 
 IDLE_ROUNDS: Final = 10
-"""While the processors have time left, only one in this many rounds looks for queues."""
+"""Unless the API server saturates the processors, only one in this many rounds looks for queues."""
 LIST_ROUNDS: Final = 3
 OTHER_ROUNDS: Final = 10
 """Rounds after which other requests than lists count as an overload. They also pile up during an etcd election."""
@@ -36,7 +37,7 @@ class BusyClients(PeriodicStep):
         self._throttled: set[Load] = set()
 
     def look(self, context: Context) -> None:
-        is_saturated = self._processors.are_saturated(context.paths.root)
+        is_saturated = self._processors.are_saturated_by(context.paths.root, API_SERVER)
         self._rounds += 1
         if not (is_saturated or self._seen or self._suspects) and self._rounds % IDLE_ROUNDS != 1:
             return
@@ -74,7 +75,7 @@ class BusyClients(PeriodicStep):
 
     def _throttle(self, context: Context, kubectl: Kubectl) -> None:
         """Slow down lists only, because slow writes could make a client lose its Lease."""
-        loads = {load for load in self._seen if load.verb in LISTS and context.configuration.overload.protect}
+        loads = {load for load in self._seen if load.verb in LISTS and restrictions.are_enabled(context)}
         if new := loads - self._throttled:
             rows = clients.parse_dump(kubectl.read_text(clients.DUMP))
             loads -= {load for load in new if not clients.is_confirmed(load, rows)}

@@ -12,7 +12,7 @@ from kube_ha.node.base.files import read_tail
 from kube_ha.node.base.step import Context
 from kube_ha.node.boot import host
 from kube_ha.node.overload import subjects
-from kube_ha.node.overload.processors import Processors
+from kube_ha.node.overload.processors import Processors, read_usage
 
 POD_UID: Final = re.compile(r"[-/]pod([0-9a-f][-_0-9a-f]{31,35})")
 """Pattern of a pod's UID in the path of a cgroup. The systemd driver writes underscores for hyphens."""
@@ -69,13 +69,13 @@ class BusyPods:
         for folder in (root / "proc").glob("[0-9]*") if pods else ():
             with suppress(OSError):  # The process has exited.
                 if pod := pods.get(pod_uid((folder / "cgroup").read_text())):
-                    stat = (folder / "stat").read_bytes().rpartition(b")")[2].split()
+                    used, pages = read_usage(folder)
                     moved = re.findall(r"(?m)^(?:read|write)_bytes: (\d+)", read_tail(folder / "io"))
-                    current = self._counters[folder.name] = (int(stat[11]) + int(stat[12]), sum(map(int, moved)))
+                    current = self._counters[folder.name] = (used, sum(map(int, moved)))
                     earlier = before.get(folder.name, current)
                     ticks[pod] += current[0] - earlier[0]
                     disk[pod] += current[1] - earlier[1]
-                    memory[pod] += int(stat[21]) * os.sysconf("SC_PAGE_SIZE")
+                    memory[pod] += pages * os.sysconf("SC_PAGE_SIZE")
         return ticks, disk, memory
 
 

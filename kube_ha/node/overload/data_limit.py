@@ -24,6 +24,8 @@ FILL_SECONDS: Final = 900.0
 """The data grows fast if its growth in `GROWTH_SECONDS` would fill the whole limit within this time."""
 EARLY_WARNING: Final = 0.2
 """Share of the limit from which fast growth causes a warning. Installing an operator stays below it."""
+LONG_GROWTH_SECONDS: Final = 30.0
+"""Time after which fast growth causes a warning at any share of the limit."""
 WATCH_SECONDS: Final = 1.0
 HISTORY_SECONDS: Final = 600.0
 """Time for which a write counts against its group. The API servers compact older history."""
@@ -49,6 +51,7 @@ class DataLimit(PeriodicStep):
         self._stored: Amounts = {}
         self._next_survey = self._surveyed_share = self._peak_bytes = 0.0
         self._compact_to = 0
+        self._steady_at = time.monotonic()
         self._memory = ApiMemory()
         self._refused: frozenset[Group] | None = None
         self._writer: tuple[Group | None, str] = (None, "")
@@ -71,6 +74,8 @@ class DataLimit(PeriodicStep):
         limit, now = limit_of(context), time.monotonic()
         if self._is_growing():
             self._writes.append((now, etcd_reader.written(connection, WATCH_SECONDS)))
+        else:
+            self._steady_at = now
         status = etcd_reader.status(connection)
         if now - self._counted_at >= COUNT_SECONDS:
             self._objects, self._counted_at = etcd_reader.count(connection), now
@@ -100,7 +105,7 @@ class DataLimit(PeriodicStep):
         if self._refused is None:
             self._refused = refusal.groups_of(kubectl.read(f"{refusal.POLICIES}/{name}") or {"metadata": {}})
         refused = usage.to_refuse(self._refused, used, limit, written=written, stored=self._stored)
-        if not context.configuration.overload.protect:
+        if not restrictions.are_enabled(context):
             refused = frozenset()
         wanted = refusal.objects(name, refused, limit)
         restrictions.reconcile(context, kubectl, (refusal.BINDINGS, refusal.POLICIES), wanted)
@@ -114,7 +119,8 @@ class DataLimit(PeriodicStep):
         share = limit.share(used)
         is_full = share >= usage.FULL or bool(self._refused)
         context.is_flooded = bool(writers) and self._is_growing()
-        is_large = share >= (EARLY_WARNING if context.is_flooded else usage.WARNING)
+        is_long = time.monotonic() - self._steady_at >= LONG_GROWTH_SECONDS
+        is_large = share >= usage.WARNING or (context.is_flooded and (share >= EARLY_WARNING or is_long))
         sentences = [f"the cluster stores {used}, and {limit}"]
         if is_large and writers:
             if self._writer[0] != writers[0] or (not self._writer[1] and self._is_growing()):
@@ -128,7 +134,7 @@ class DataLimit(PeriodicStep):
         if self._refused:
             names = "all tenants' objects" if usage.EVERYTHING in self._refused else ""
             sentences.append(f"Writes are refused for {names or usage.name_groups(sorted(self._refused))}")
-        elif not context.configuration.overload.protect:
+        elif not restrictions.are_enabled(context):
             sentences.append("Nothing stops the growth, because overload.protect is off")
         culprit = (self._writer[1], writers[0].resource) if self._writer[1] else None
         context.set_warning(subjects.DATA_FULL, ". ".join(sentences) * is_full, culprit)

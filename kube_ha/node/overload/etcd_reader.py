@@ -25,7 +25,8 @@ SAMPLES: Final = 12
 KEYS_PER_SAMPLE: Final = 50
 WATCH_BYTES: Final = 16 * 1024**2
 ROUTINE_UPDATES: Final = frozenset({"leases", "masterleases", "nodes", "pods", "endpoints", "endpointslices"})
-"""Resources that a healthy cluster updates all the time. Only their new objects count as growth."""
+"""Resources that a healthy cluster updates all the time. Only their new or large objects count as growth."""
+ROUTINE_BYTES: Final = 100_000
 
 
 class Status(NamedTuple):
@@ -78,7 +79,8 @@ def written(connection: Connection, seconds: float) -> dict[Group, Amount]:
             event = _decode(encoded)
             pair, is_deletion = _decode(event[2]), event.get(1)
             group, is_new = group_of(pair[1]), pair.get(4) == 1
-            if not is_deletion and (is_new or group.resource not in ROUTINE_UPDATES):
+            is_routine = not is_new and group.resource in ROUTINE_UPDATES and len(encoded) < ROUTINE_BYTES
+            if not (is_deletion or is_routine):
                 parts.append((group, Amount(len(encoded), is_new)))
     return total(parts)
 

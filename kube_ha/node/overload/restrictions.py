@@ -6,7 +6,9 @@ not Ready are deleted, since its agent could not lift them.
 
 import hashlib
 import json
+import time
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any, Final
 
 from kube_ha.node.addons.object_repair import api_path
@@ -16,6 +18,16 @@ from kube_ha.node.kubernetes.api.kubectl import CACHED, Kubectl
 
 OWNER: Final = "kube-ha/restricted-by"
 CONTENT: Final = "kube-ha/content"
+SUSPENDED: Final = "run/kube-ha-unprotected"
+"""File with which `kube-ha drill-reference` turns the restrictions off. It expires, in case the drill is killed."""
+SUSPENDED_SECONDS: Final = 900
+
+
+def are_enabled(context: Context) -> bool:
+    with suppress(FileNotFoundError):
+        if time.time() - (context.paths.root / SUSPENDED).stat().st_mtime < SUSPENDED_SECONDS:
+            return False
+    return context.configuration.overload.protect
 
 
 def reconcile(context: Context, kubectl: Kubectl, collections: Sequence[str], wanted: Sequence[dict[str, Any]]) -> None:

@@ -34,7 +34,6 @@ def exported(settings: Settings) -> Any:
         mock.patch.object(program, "control_plane", plane),
         mock.patch("pulumi.export", outputs.__setitem__),
         mock.patch("pulumi.get_root_directory", return_value="."),
-        mock.patch("gc.disable"),
     ):
         build(program.run, "s", mocks=Aws())
     return outputs.get("balancer")

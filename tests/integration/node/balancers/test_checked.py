@@ -55,7 +55,11 @@ def test_only_connections_to_an_unready_node_are_closed(balancer, monkeypatch):
 
 def test_the_metrics_show_which_nodes_are_up_and_their_connections(balancer, monkeypatch):
     # A real health check is a connection too, and would be counted while it lasts.
-    monkeypatch.setattr(checked_proxy, "ready", lambda address: address != balancer.nodes.peers[1].address)
+    monkeypatch.setattr(
+        checked_proxy,
+        "readiness_response",
+        lambda address: b"HTTP/1.0 200" * (address != balancer.nodes.peers[1].address),
+    )
     balancer.leads_to("master-1", "master-3")
 
     def measured(name):
@@ -113,8 +117,8 @@ def test_health_check_of_a_hanging_api_server_times_out(
         monkeypatch.setattr(
             checked_proxy, "FRONT", replace(checked_proxy.FRONT, timeout_check=10**9, timeout_connect=10**9)
         )
-        assert checked_proxy.ready("127.0.0.1") is False
-    assert checked_proxy.ready("127.0.0.1") is None
+        assert checked_proxy.readiness_response("127.0.0.1") == b""
+    assert checked_proxy.readiness_response("127.0.0.1") is None
 
 
 @only_nginx
@@ -162,7 +166,7 @@ def test_node_that_is_removed_again_soon_keeps_its_connections(balancer: Balance
 
 @only_envoy
 def test_refused_connection_is_retried_on_another_node(balancer: Balancer, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(checked_proxy, "ready", lambda _: True)
+    monkeypatch.setattr(checked_proxy, "readiness_response", lambda _: b"HTTP/1.0 200")
     balancer.leads_to("master-1", "master-2", "master-3")
     balancer.nodes.running["master-2"].shutdown()
     balancer.nodes.running["master-2"].socket.close()

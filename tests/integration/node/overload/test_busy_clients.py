@@ -41,7 +41,7 @@ def level(api, path, *identity):
 
 
 def test_client_with_many_lists_is_named_and_slowed_down_until_it_stops(api, context, monkeypatch):
-    monkeypatch.setattr(Processors, "are_saturated", lambda *_: True)
+    monkeypatch.setattr(Processors, "are_saturated_by", lambda *_: True)
     for number in range(12):
         api.kubectl.write("POST", MAPS, {"metadata": {"name": f"m{number}"}, "data": {"filler": "x" * 1_000_000}})
     step, protected = busy_clients.BusyClients(), context.configuration

@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import os
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -10,7 +11,7 @@ from kube_ha.node.configuration import Configuration, Overload
 from kube_ha.node.etcd.client.protobuf import field
 from kube_ha.node.healing import unreadable_objects
 from kube_ha.node.kubernetes.api.kubectl import KubectlError
-from kube_ha.node.overload import data_limit, etcd_reader, refusal, restrictions, subjects
+from kube_ha.node.overload import api_memory, data_limit, etcd_reader, refusal, restrictions, subjects
 from kube_ha.node.overload.usage import EVERYTHING, Group
 from tests.support.agent.processes import eventually
 
@@ -122,3 +123,9 @@ def test_api_servers_log_names_an_object_that_cannot_be_read(api, context):
     with etcd_reader.connect(context) as connection:
         connection.call("etcdserverpb.KV/Put", field(1, key.encode()) + field(2, b"k8s:enc:aescbc:v1:lost:\1\2"))
     eventually(lambda: unreadable_objects.keys((api.folder / "api.log").read_text()) == {key}, "the key is found")
+
+
+def test_api_server_reports_its_live_heap(context, monkeypatch):
+    monkeypatch.setattr(api_memory.static_pods, "processes", lambda _: [os.getpid()])
+    monkeypatch.setattr(api_memory, "FULL_SHARE", 0.01)
+    assert api_memory.ApiMemory().share(context, data_limit.budget_of(context)) > 1

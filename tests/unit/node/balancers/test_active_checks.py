@@ -1,5 +1,7 @@
 """The agent's health checks for a load balancer follow the same rules as HAProxy's."""
 
+import pytest
+
 from kube_ha.node.balancers.active_checks import BackendHealth, DisconnectSchedule
 from kube_ha.node.balancers.dead_sessions import BACKOFF_SECONDS, FINISH_MILLISECONDS, RETURN_MILLISECONDS
 from kube_ha.node.base.timeouts import FRONT
@@ -59,3 +61,11 @@ def test_no_disconnects_while_all_backends_are_down_or_just_returning() -> None:
     assert schedule.due(MASTERS, [], 10) == []
     assert schedule.due(MASTERS, ["a"], 10 + 0.9 * soon) == []
     assert schedule.due(MASTERS, ["a"], 10 + 1.1 * soon) == ["b", "c"]
+
+
+@pytest.mark.parametrize(("state", "seconds"), [("waits_for_etcd", 6), ("is_busy", 121)])
+def test_slow_node_keeps_its_connections_longer(state, seconds):
+    health = BackendHealth()
+    setattr(health, state, True)
+    schedule = DisconnectSchedule(lambda _: health.extra_seconds)
+    assert [schedule.due("ab", "b", now, "ab") for now in (0, seconds - 0.1, seconds)] == [[], [], ["a"]]

@@ -1,6 +1,7 @@
 """The agent and `kube-ha status` name what overloads a machine."""
 
 import json
+import os
 import shlex
 from datetime import UTC, datetime, timedelta
 
@@ -10,14 +11,16 @@ from kube_ha.cli.status import causes
 from kube_ha.cli.status.assess import node_warnings
 from kube_ha.cli.status.model import Observations
 from kube_ha.node.base.files import write
+from kube_ha.node.configuration import Configuration, Overload
 from kube_ha.node.healing import cluster_health
 from kube_ha.node.healing.heartbeat import Heartbeat
 from kube_ha.node.healing.other_machines import shares_fault
 from kube_ha.node.healing.remedies import Part, Remedy, decide
-from kube_ha.node.kubernetes import audit, stray_manifests
+from kube_ha.node.kubernetes import audit, static_pods, stray_manifests
 from kube_ha.node.kubernetes.static_pods import MANIFESTS
-from kube_ha.node.overload import clients, memory_kills, subjects
+from kube_ha.node.overload import clients, memory_kills, restrictions, subjects
 from kube_ha.node.overload.clients import Load
+from kube_ha.node.overload.processors import Processors
 from kube_ha.node.overload.usage import Group
 from tests.support.agent.recorded import only_master
 
@@ -130,3 +133,25 @@ def test_single_write_does_not_make_a_user_the_cause_of_a_flood(tmp_path, writes
     event = {"verb": "create", "user": {"username": "writer"}, "objectRef": {"resource": "secrets", "namespace": "a"}}
     write(tmp_path / audit.LOG.lstrip("/"), f"{json.dumps(event)}\n".encode() * writes)
     assert clients.find_writer(tmp_path, Group("secrets", "a")) == named
+
+
+@pytest.mark.parametrize(("idle", "api_server", "expected"), [(0, 50, True), (0, 5, False), (40, 50, False)])
+def test_clients_are_suspected_only_if_the_api_server_takes_the_processors(
+    tmp_path, monkeypatch, idle, api_server, expected
+):
+    monkeypatch.setattr(static_pods, "processes", lambda _: [7])
+    processors, results = Processors(), []
+    for second in (1, 2):
+        write(tmp_path / "proc/stat", f"cpu {(100 - idle) * second} 0 0 {idle * second} 0 0 0 0".encode())
+        write(tmp_path / "proc/7/stat", f"7 (a) b) S{' 0' * 10} {api_server * second}{' 0' * 10}".encode())
+        results.append(processors.are_saturated_by(tmp_path, "kube-apiserver"))
+    assert results == [False, expected]
+
+
+def test_protection_returns_after_a_killed_comparison(tmp_path):
+    context = only_master(tmp_path)
+    context.configuration = Configuration(overload=Overload(protect=True))
+    write(marker := context.paths.root / restrictions.SUSPENDED, b"")
+    assert not restrictions.are_enabled(context)
+    os.utime(marker, (0, marker.stat().st_mtime - restrictions.SUSPENDED_SECONDS - 1))
+    assert restrictions.are_enabled(context)
