@@ -6,7 +6,7 @@ import os
 import signal
 import sys
 import urllib.request
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from typing import Any, Final
 
 import pytest
@@ -124,7 +124,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 
 
 @pytest.fixture(autouse=True)
-def garbage_collection_stays_on():
+def garbage_collection_stays_on() -> Iterator[None]:
     """The stack's program turns the collector off, which must not affect later tests."""
     yield
     gc.enable()

@@ -103,8 +103,11 @@ class Scene:
                 yield response.content
 
     def _mentions(self) -> set[str]:
-        """Return the agents' warnings that name the tenant."""
-        name = TENANT if self._step.how in traffic.LOADS else f"{TENANT}/{greedy_pod.NAME}"
+        """Return the agents' warnings that name the tenant as the cause of this load."""
+        how, user = self._step.how, f"{TENANT}:{accounts.ACCOUNT}"
+        name = (
+            f"{user} overloads" if how == "lists" else user if how in traffic.LOADS else f"{TENANT}/{greedy_pod.NAME}"
+        )
         found: set[str] = set()
         for page in self._agent_pages("/status"):
             with suppress(ValueError):

@@ -13,6 +13,7 @@ from kube_ha.node.etcd.cluster import LIVENESS_PATH, EtcdCluster, responds_ok
 from kube_ha.node.etcd.etcd import client_url, metrics_url
 from kube_ha.node.etcd.hand_over import hand_over
 from kube_ha.node.etcd.lock import ClusterLock, LockedError
+from kube_ha.node.overload.budget import MIB, Budget
 
 CHECK_SECONDS: Final = 60.0
 
@@ -29,6 +30,9 @@ It is longer than the timeout of `etcdctl defrag`. If etcd needs more time, the 
 finishes.
 """
 
+KEYS_PER_TRANSACTION: Final = 10_000
+"""Number of values that etcd holds in memory, twice, while it defragments (`defragLimit` in its backend)."""
+
 
 @dataclass(frozen=True)
 class Size:
@@ -36,6 +40,12 @@ class Size:
     used_bytes: float
     leader: bool
     quota_bytes: float = 0
+    keys: float = 0
+
+    def can_defragment_within(self, budget: Budget | None) -> bool:
+        """Return whether etcd's share of the memory is enough. Otherwise the kernel could kill etcd."""
+        copied_bytes = self.used_bytes * KEYS_PER_TRANSACTION / max(self.keys, KEYS_PER_TRANSACTION)
+        return budget is None or 2 * copied_bytes <= budget.etcd_mib * MIB
 
     @property
     def fragmented(self) -> bool:
@@ -56,7 +66,7 @@ class Defragmentation:
         local_size = database_size(context.machine.address)
         context.metrics.set("etcd_database_bytes", local_size.file_bytes)
         context.metrics.set("etcd_database_used_bytes", local_size.used_bytes)
-        if local_size.fragmented and not context.is_overloaded:
+        if local_size.fragmented and local_size.can_defragment_within(cluster.budget) and not context.is_overloaded:
             self._defragment(context, cluster, lock)
 
     @staticmethod
@@ -117,10 +127,11 @@ def parse(lines: Iterable[str]) -> Size:
         "etcd_mvcc_db_total_size_in_use_in_bytes": 0.0,
         "etcd_server_is_leader": 0.0,
         "etcd_server_quota_backend_bytes": 0.0,
+        "etcd_debugging_mvcc_keys_total": 0.0,
     }
     for line in lines:
         name, _, value = line.partition(" ")
         if name in gauges:
             gauges[name] = float(value)
-    file_bytes, used_bytes, leader, quota_bytes = gauges.values()
-    return Size(file_bytes, used_bytes, leader=bool(leader), quota_bytes=quota_bytes)
+    file_bytes, used_bytes, leader, quota_bytes, keys = gauges.values()
+    return Size(file_bytes, used_bytes, leader=bool(leader), quota_bytes=quota_bytes, keys=keys)

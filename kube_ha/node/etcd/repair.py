@@ -177,7 +177,8 @@ class Repair:
             self._compacted, local = revision, database_size(context.machine.address)
         others = [database_size(member.address) for member in etcd.etcd.members if member.name != context.machine.name]
         full_others = [other for other in others if other.file_bytes > limit(other)]
-        if local.used_bytes <= limit(local) < local.file_bytes and self._defragmented != self._compacted:
+        makes_room = local.used_bytes <= limit(local) < local.file_bytes and self._defragmented != self._compacted
+        if makes_room and local.can_defragment_within(etcd.budget):
             if local.leader and any(other.used_bytes <= limit(other) for other in full_others):
                 return "etcd is full. This member is the leader, and waits for the other members to free space first"
             with context.lock.hold("making room in etcd", REPAIR_SECONDS):

@@ -96,9 +96,9 @@ class DataLimit(PeriodicStep):
             self._restrict(context, used, limit, written)
         self._warn(context, used, limit, usage.responsible(written, limit))
 
-    def _is_growing(self) -> bool:
-        shares = [share for _, share in self._shares]
-        return bool(shares) and shares[-1] - min(shares) >= GROWTH_SECONDS / FILL_SECONDS
+    def _is_growing(self, seconds: float = GROWTH_SECONDS) -> bool:
+        shares = [share for at, share in self._shares if self._shares[-1][0] - at <= seconds]
+        return bool(shares) and shares[-1] - min(shares) >= seconds / FILL_SECONDS
 
     def _restrict(self, context: Context, used: Amount, limit: Limit, written: Amounts) -> None:
         kubectl, name = local_kubectl(context, 10), f"kube-ha-data-limit-{context.machine.name}"
@@ -118,9 +118,10 @@ class DataLimit(PeriodicStep):
     def _warn(self, context: Context, used: Amount, limit: Limit, writers: list[Group]) -> None:
         share = limit.share(used)
         is_full = share >= usage.FULL or bool(self._refused)
-        context.is_flooded = bool(writers) and self._is_growing()
+        is_flooded = bool(writers) and self._is_growing()
+        context.is_flooded = is_flooded and self._is_growing(1.5 * COUNT_SECONDS)
         is_long = time.monotonic() - self._steady_at >= LONG_GROWTH_SECONDS
-        is_large = share >= usage.WARNING or (context.is_flooded and (share >= EARLY_WARNING or is_long))
+        is_large = share >= usage.WARNING or (is_flooded and (share >= EARLY_WARNING or is_long))
         sentences = [f"the cluster stores {used}, and {limit}"]
         if is_large and writers:
             if self._writer[0] != writers[0] or (not self._writer[1] and self._is_growing()):

@@ -14,6 +14,7 @@ from kube_ha.node.etcd.defragmentation import Size
 from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.etcd.repair import FULL_SHARE, Repair
+from kube_ha.node.overload.budget import MIB, Budget
 from tests.support.agent.fixtures import ME, OTHER, THIRD, idle_member
 
 QUOTA = 1000
@@ -23,6 +24,8 @@ OWN_ID = 11
 
 class Member:
     """Fake `EtcdCluster` of a member with a NOSPACE alarm. It records operations in order."""
+
+    budget = Budget(2048)
 
     def __init__(self, sizes: dict[str, Size], live_bytes: float) -> None:
         self.etcdctl = self
@@ -120,3 +123,11 @@ def test_no_space_is_freed_while_another_member_holds_the_lock(world: World) -> 
     with pytest.raises(LockedError):
         world.answer()
     assert world.done == ["compacted to 70"]
+
+
+@pytest.mark.parametrize(("keys", "fits"), [(1000, False), (100_000, True)])
+def test_defragmentation_must_fit_into_etcds_memory(world, keys, fits):
+    world.live_bytes = 900 * MIB
+    world.sizes[ME.address] = Size(1024 * MIB, 0, leader=False, quota_bytes=1024 * MIB, keys=keys)
+    world.answer()
+    assert ("defragmented" in world.done) is fits
