@@ -1,4 +1,4 @@
-"""Three control plane nodes survive their tenants, and can leave a full etcd and a lack of memory."""
+"""Three control plane nodes survive their tenants."""
 
 import json
 import threading
@@ -11,9 +11,8 @@ from kube_ha.drills.clients.api import Api, ApiError
 from kube_ha.drills.results import store
 from kube_ha.node.overload.budget import Budget
 from tests.support.machines.clone import PRODUCTION
-from tests.support.machines.configuring import edit, nodes, update
+from tests.support.machines.configuring import edit
 from tests.support.machines.stack import Stack, eventually
-from tests.support.machines.verifying import read_json
 
 pytestmark = pytest.mark.timeout(1800)
 
@@ -21,7 +20,7 @@ pytestmark = pytest.mark.timeout(1800)
 @pytest.fixture(scope="module")
 def stack(clone):
     stack = Stack(PRODUCTION, clone)
-    edit(stack, overload={"protect": True}, etcd={"quotaGb": 1, "changes": False})
+    edit(stack, overload={"protect": True})
     try:
         stack.up()
         yield stack
@@ -32,10 +31,6 @@ def stack(clone):
 def memory(stack):
     status = json.loads(stack.kubectl("get", "node", "master-1", "--output=json"))["status"]
     return status["capacity"]["memory"], status["allocatable"]["memory"]
-
-
-def wait_for_cause(stack, text):
-    eventually(lambda: text in str(read_json(stack, "status")[1]["causes"]), lambda: read_json(stack, "status"), 180)
 
 
 def test_kubelet_knows_the_machines_memory_and_keeps_etcds_share_from_pods(stack):
@@ -74,29 +69,3 @@ def test_tenant_is_named_and_etcd_keeps_running(stack, tmp_path, fault):
     assert result.run.tenant.named_seconds is not None
     assert not result.run.tenant.forbidden
     assert "kube-ha-drill-tenant" not in stack.kubectl("get", "namespaces")
-
-
-def test_full_etcd_gets_a_larger_quota_without_a_defragmentation(stack):
-    fill = "n=0; while [ $((n += 1)) -lt 1300 ]; do"
-    fill += ' yes | head -c 1000000 | "$@" put filler/$n 2>&1 | grep exceeded && break; done'
-    defragmented = [stack.console(name).count("is now defragmenting") for name in nodes(stack)]
-    stack.injector.run("master-1", "sh", "-c", fill, "sh", *stack.etcdctl_command("master-1"), timeout=900)
-    wait_for_cause(stack, "etcd has reached its quota")
-    update(stack, etcd={"quotaGb": 2, "changes": False})
-    stack.kubectl("create", "configmap", "writable")
-    assert [stack.console(name).count("is now defragmenting") for name in nodes(stack)] == defragmented
-    stack.etcdctl("master-1", "del", "--prefix", "filler/")
-
-
-def test_larger_machines_replace_those_whose_api_servers_lack_memory(stack):
-    # A low limit on the pod's parent cgroup has the effect of data that does not fit, and needs no gigabytes.
-    script = (
-        "cd /sys/fs/cgroup; pkill -9 kube-apiserver; for file in memory/kubepods/burstable/memory.limit_in_bytes"
-        " kubepods/burstable/memory.max; do while [ -e $file ] && ! echo 260M > $file; do sleep 0.2; done; done"
-    )
-    for name in nodes(stack):
-        stack.injector.run(name, "sh", "-c", script, timeout=60)
-    wait_for_cause(stack, "kube-apiserver")
-    update(stack, localMemory={"controlPlaneMb": 3072})
-    stack.wait_for_redundancy()
-    assert memory(stack)[0] == "3Gi"

@@ -245,8 +245,8 @@ def self_managed(settings, folder):
             authenticationConfig=document(api, "AuthenticationConfiguration", jwt=[issuer]),
             authorizationConfig=document(api, "AuthorizationConfiguration", **AUTHORIZERS),
         ),
-        **each("overload", protect=False, dataLimitMb=500),
-        **each("clusterDns", replicas=4, memoryMb=340),
+        **each("overload", {"protect": True}, protect=False, dataLimitMb=500),
+        **each("clusterDns", {}, replicas=4, memoryMb=340),
         **each(
             "podSecurity",
             {"level": "baseline"},
