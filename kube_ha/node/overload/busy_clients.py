@@ -1,4 +1,4 @@
-"""The `busy-clients` step: name the clients that overload this API server, and slow down their lists."""
+"""The `busy-clients` step: name the clients that overload this API server, and slow down their lists and floods."""
 
 import hashlib
 import time
@@ -22,6 +22,7 @@ HOLD_SECONDS: Final = 20.0
 """Time after a client's last concurrent requests for which it stays named and slowed down."""
 LISTS: Final = ("list", "watch")
 """A watch takes seats only while it sends its initial list."""
+WRITES: Final = ("create", "update", "patch")
 
 
 class BusyClients(PeriodicStep):
@@ -34,19 +35,20 @@ class BusyClients(PeriodicStep):
         self._rounds = 0
         self._suspects: dict[Load, int] = {}
         self._seen: dict[Load, float] = {}
+        self._floods: set[Load] = set()
         self._throttled: set[Load] = set()
 
     def look(self, context: Context) -> None:
         is_saturated = self._processors.are_saturated_by(context.paths.root, API_SERVER)
         self._rounds += 1
-        if not (is_saturated or self._seen or self._suspects) and self._rounds % IDLE_ROUNDS != 1:
+        if not (is_saturated or context.is_flooded or self._seen or self._suspects) and self._rounds % IDLE_ROUNDS != 1:
             return
         now = time.monotonic()
         self._seen = {load: at for load, at in self._seen.items() if now - at < HOLD_SECONDS}
         # Other steps report an API server that does not respond.
         with suppress(ReadError):
             kubectl = local_kubectl(context, 10)
-            self._observe(kubectl, is_saturated=is_saturated, is_flooded=context.is_flooded)
+            self._observe(context, kubectl, is_saturated=is_saturated)
             self._throttle(context, kubectl)
         messages = [
             f"{load.user} overloads the API with {load.verb} requests for {load.resource}"
@@ -56,26 +58,33 @@ class BusyClients(PeriodicStep):
         first = next(iter(self._seen), None)
         context.set_warning(subjects.BUSY_CLIENT, ". ".join(messages[:3]), first and (first.user, first.resource))
 
-    def _observe(self, kubectl: Kubectl, *, is_saturated: bool, is_flooded: bool) -> None:
+    def _observe(self, context: Context, kubectl: Kubectl, *, is_saturated: bool) -> None:
         rows = clients.parse_dump(kubectl.read_text(clients.DUMP, includeRequestDetails="1"))
         seats, now = clients.seats_by_load(rows), time.monotonic()
         self._seen |= {load: now for load in self._seen if len(seats.get(load, ())) > 1}
         is_overloaded = is_saturated or any(map(clients.is_waiting, rows))
+        writers = [context.culprits.get(subject) for subject in (subjects.DATA_SIZE, subjects.DATA_FULL)]
+        self._floods &= self._seen.keys()
+        for load, each in seats.items() if context.is_flooded else ():
+            if (load.user, load.resource) in writers and load.verb in WRITES and len(each) >= clients.MANY_REQUESTS:
+                self._floods.add(load)
+                self._seen[load] = now
         # Beside a known overload, other clients' small requests pile up as its victims.
         candidates = {
             load: each
             for load, each in seats.items()
             if load not in self._seen and (load.verb in LISTS or not self._seen)
         }
-        heavy = clients.heavy_loads(candidates) if is_overloaded and not is_flooded else []
+        heavy = clients.heavy_loads(candidates) if is_overloaded and not context.is_flooded else []
         self._suspects = {load: self._suspects.get(load, 0) + 1 for load in heavy}
         for load, rounds in self._suspects.items():
             if rounds >= (LIST_ROUNDS if load.verb in LISTS else OTHER_ROUNDS):
                 self._seen[load] = now
 
     def _throttle(self, context: Context, kubectl: Kubectl) -> None:
-        """Slow down lists only, because slow writes could make a client lose its Lease."""
-        loads = {load for load in self._seen if load.verb in LISTS and restrictions.are_enabled(context)}
+        """Slow down only lists and floods, because other slow requests could make a client lose its Lease."""
+        seen = self._seen if restrictions.are_enabled(context) else ()
+        loads = {load for load in seen if load.verb in LISTS or load in self._floods}
         if new := loads - self._throttled:
             rows = clients.parse_dump(kubectl.read_text(clients.DUMP))
             loads -= {load for load in new if not clients.is_confirmed(load, rows)}

@@ -4,6 +4,7 @@ import math
 import time
 from collections import deque
 from contextlib import ExitStack, suppress
+from itertools import combinations
 from typing import Final
 
 from kube_ha.node.base.background import Background, PeriodicStep
@@ -26,6 +27,9 @@ EARLY_WARNING: Final = 0.2
 """Share of the limit from which fast growth causes a warning. Installing an operator stays below it."""
 LONG_GROWTH_SECONDS: Final = 30.0
 """Time after which fast growth causes a warning at any share of the limit."""
+REFUSAL_SECONDS: Final = 3.0
+"""Usual time in which a refusal takes effect. `SETTLE_SECONDS` is the longest, with the requests in progress."""
+SETTLE_SECONDS: Final = 40.0
 WATCH_SECONDS: Final = 1.0
 HISTORY_SECONDS: Final = 600.0
 """Time for which a write counts against its group. The API servers compact older history."""
@@ -52,6 +56,8 @@ class DataLimit(PeriodicStep):
         self._next_survey = self._surveyed_share = self._peak_bytes = 0.0
         self._compact_to = 0
         self._steady_at = time.monotonic()
+        self._full_since: float | None = None
+        self._settled = Amount()
         self._memory = ApiMemory()
         self._refused: frozenset[Group] | None = None
         self._writer: tuple[Group | None, str] = (None, "")
@@ -72,10 +78,6 @@ class DataLimit(PeriodicStep):
 
     def _check(self, context: Context, connection: Connection) -> None:
         limit, now = limit_of(context), time.monotonic()
-        if self._is_growing():
-            self._writes.append((now, etcd_reader.written(connection, WATCH_SECONDS)))
-        else:
-            self._steady_at = now
         status = etcd_reader.status(connection)
         if now - self._counted_at >= COUNT_SECONDS:
             self._objects, self._counted_at = etcd_reader.count(connection), now
@@ -84,6 +86,12 @@ class DataLimit(PeriodicStep):
         for history, seconds in ((self._shares, GROWTH_SECONDS), (self._writes, HISTORY_SECONDS)):
             while history and now - history[0][0] > seconds:
                 history.popleft()
+        if self._is_growing():
+            self._writes.append((now, etcd_reader.written(connection, WATCH_SECONDS)))
+            status = etcd_reader.status(connection)
+            used = Amount(status.used_bytes, self._objects)
+        else:
+            self._steady_at = now
         written = usage.total(part for _, amounts in self._writes for part in amounts.items())
         if usage.responsible(written, limit) and not context.configuration.overload.data_limit_mb:
             limit = limit.lowered(used, self._memory.share(context, budget_of(context)))
@@ -100,11 +108,24 @@ class DataLimit(PeriodicStep):
         shares = [share for at, share in self._shares if self._shares[-1][0] - at <= seconds]
         return bool(shares) and shares[-1] - min(shares) >= seconds / FILL_SECONDS
 
+    def _trend(self, used: Amount, limit: Limit) -> usage.Trend:
+        now, share = time.monotonic(), limit.share(used)
+        if share < usage.FULL or self._full_since is None:
+            self._full_since = now
+        if now - self._full_since < SETTLE_SECONDS:
+            self._settled = used
+        # The whole period counts, so that an early refusal does not end as soon as it works.
+        pairs = combinations(self._shares, 2)
+        rates = ((new - old) / max(end - start, REFUSAL_SECONDS) for (start, old), (end, new) in pairs)
+        return usage.Trend(share + REFUSAL_SECONDS * max(rates, default=0), self._settled)
+
     def _restrict(self, context: Context, used: Amount, limit: Limit, written: Amounts) -> None:
         kubectl, name = local_kubectl(context, 10), f"kube-ha-data-limit-{context.machine.name}"
         if self._refused is None:
             self._refused = refusal.groups_of(kubectl.read(f"{refusal.POLICIES}/{name}") or {"metadata": {}})
-        refused = usage.to_refuse(self._refused, used, limit, written=written, stored=self._stored)
+        refused = usage.to_refuse(
+            self._refused, used, limit, written=written, stored=self._stored, trend=self._trend(used, limit)
+        )
         if not restrictions.are_enabled(context):
             refused = frozenset()
         wanted = refusal.objects(name, refused, limit)

@@ -20,6 +20,8 @@ QUOTA_SHARE: Final = 0.8
 LAST_QUOTA_SHARE: Final = 0.95
 WARNING, RELEASE, FULL, LAST_RESORT = 0.7, 0.9, 1.0, 1.5
 """Shares of the limit: for the warning, the end of a refusal, its start, and the refusal of all growth."""
+FURTHER_GROWTH: Final = 0.25
+"""Share of the limit by which the data must grow despite a refusal, before all growth is refused."""
 HEAVY: Final = 0.03
 """Share of the limit that recent writes must reach to count as a flood."""
 COMPARABLE: Final = 0.25
@@ -83,11 +85,22 @@ class Limit:
         size = max(1, _two_digits(used.bytes / heap_share / MIB)) * MIB
         return Limit(size, self.objects, self.quota_bytes, "with these objects, the API server's memory")
 
-    def is_far_exceeded(self, amount: Amount) -> bool:
-        return self.share(amount) >= LAST_RESORT or amount.bytes >= LAST_QUOTA_SHARE * self.quota_bytes
+    def is_far_exceeded(self, amount: Amount, settled: Amount) -> bool:
+        most = max(LAST_RESORT, self.share(settled) + FURTHER_GROWTH)
+        return self.share(amount) >= most or amount.bytes >= LAST_QUOTA_SHARE * self.quota_bytes
 
     def __str__(self) -> str:
         return f"{self.source} allows {self.bytes // MIB:,} MiB or {self.objects:,} objects"
+
+
+class Trend(NamedTuple):
+    expected_share: float = 0
+    """Share of the limit that a flood reaches before a new refusal takes effect."""
+    settled: Amount = Amount()
+    """The data when the first refusal had taken effect. A fast flood ends above the limit."""
+
+
+STEADY: Final = Trend()
 
 
 def group_of(key: bytes) -> Group:
@@ -117,7 +130,7 @@ def responsible(amounts: Amounts, limit: Limit) -> list[Group]:
 
 
 def to_refuse(
-    refused: frozenset[Group], used: Amount, limit: Limit, *, written: Amounts, stored: Amounts
+    refused: frozenset[Group], used: Amount, limit: Limit, *, written: Amounts, stored: Amounts, trend: Trend = STEADY
 ) -> frozenset[Group]:
     """Return the groups that must not grow.
 
@@ -125,11 +138,13 @@ def to_refuse(
     growth is blamed on the largest groups.
     """
     if (share := limit.share(used)) < FULL:
-        return refused - {EVERYTHING} if share >= RELEASE else frozenset()
+        early = responsible(written, limit)[:MAX_GROUPS] if trend.expected_share >= FULL else []
+        return (refused - {EVERYTHING} if share >= RELEASE else frozenset()).union(early)
     groups = {*refused, *responsible(written, limit)} - {EVERYTHING} or set(responsible(stored, limit))
     if len(groups) > MAX_GROUPS:
         groups = {Group(group.resource) for group in groups}
-    return frozenset(groups | {EVERYTHING} if limit.is_far_exceeded(used) else groups)
+    is_far = limit.is_far_exceeded(used, Amount() if EVERYTHING in refused else trend.settled)
+    return frozenset(groups | {EVERYTHING} if is_far else groups)
 
 
 def name_groups(groups: Iterable[Group]) -> str:

@@ -70,3 +70,16 @@ def test_refusal_widens_far_above_the_limit_and_ends_well_below_it():
 def test_full_heap_lowers_the_limit_and_an_empty_heap_never_raises_it():
     assert LIMIT.lowered(Amount(22 * MIB), 1.1).bytes == 20 * MIB
     assert LIMIT.lowered(Amount(22 * MIB), 0.5) == LIMIT.lowered(Amount(95 * MIB), 0.8) == LIMIT
+
+
+@pytest.mark.parametrize(
+    ("mib", "trend", "expected"),
+    [
+        (60, usage.Trend(expected_share=1.2), {FLOOD}),
+        (180, usage.Trend(settled=Amount(170 * MIB)), {FLOOD}),
+        (200, usage.Trend(settled=Amount(170 * MIB)), {FLOOD, EVERYTHING}),
+    ],
+)
+def test_fast_flood_is_refused_early_and_its_overshoot_harms_nobody_else(mib, trend, expected):
+    written = {FLOOD: Amount(10 * MIB, 10)}
+    assert usage.to_refuse(frozenset(), Amount(mib * MIB), LIMIT, written=written, stored={}, trend=trend) == expected
