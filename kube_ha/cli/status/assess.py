@@ -15,7 +15,7 @@ from kube_ha.node.configuration import RECONFIGURING
 from kube_ha.node.healing.group_report import FAILING
 from kube_ha.node.healing.heartbeat import STALE_SECONDS, Heartbeat
 from kube_ha.node.kubernetes.api import nodes
-from kube_ha.node.overload.subjects import CAUSES, STRAINED
+from kube_ha.node.overload.subjects import CAUSES, OTHER_MEMORY, STRAINED
 from kube_ha.node.verify import roll_state
 from kube_ha.operations.base.stack_state import is_managed
 
@@ -193,15 +193,18 @@ def machine_problem(
     if instance is None and cloud_known:
         return "has no instance"
     if instance and (instance.problem or instance.ready):
-        return instance.problem
+        return without_warnings(instance.problem, beat)
     if beat and not beat.ready:
-        # The agent appends its warnings, which the report lists once for all machines.
-        message = beat.message.partition("; ")[0] if beat.warnings.keys() & CAUSES else beat.message
-        return describe_phase(beat.phase, message)
+        return describe_phase(beat.phase, without_warnings(beat.message, beat))
     if node and not nodes.ready(node) and not nodes.lacks_network(node):
         return f"Node is not Ready: {nodes.why_not_ready(node)}"
     # Agents of releases before 0.3.0 write no heartbeat.
     return "" if beat or node else "the agent is not reporting"
+
+
+def without_warnings(message: str, beat: Heartbeat | None) -> str:
+    """Drop the warnings that an overloaded machine's agent appends, because the report lists them first."""
+    return message.partition("; ")[0] if beat and beat.warnings.keys() & CAUSES else message
 
 
 def cluster_problems(observed: Observations, machines: Sequence[MachineStatus]) -> Iterator[Issue]:
@@ -222,8 +225,10 @@ def cluster_problems(observed: Observations, machines: Sequence[MachineStatus]) 
     for machine in machines:
         if not machine.healthy:
             instance = find_instance(observed, machine.name)
-            next_step = (instance and instance.next_step) or READ_LOG.format(machine=machine.name, stack=stack)
-            yield Issue(f"{machine.name}: {machine.state}", next_step)
+            next_step = READ_LOG.format(machine=machine.name, stack=stack)
+            if instance and is_overloaded(observed.heartbeats):
+                next_step = causes.AFTER_CAUSE
+            yield Issue(f"{machine.name}: {machine.state}", (instance and instance.next_step) or next_step)
     for part in observed.parts:
         if part.problem:
             yield Issue(f"{part.name}: {part.problem}", "See the cluster's page in the cloud's console")
@@ -241,7 +246,8 @@ def agent_issues(stack: str, heartbeats: Mapping[str, Heartbeat], *, outages: bo
                 reporters.setdefault((subject, message), []).append(machine)
     for (subject, message), machines in reporters.items():
         next_step = NEXT_STEPS.get(subject, READ_LOG).format(machine=machines[0], stack=stack)
-        if subject in VICTIMS and is_overloaded(heartbeats):
+        lacks_memory = subject == "dns-memory" and any(OTHER_MEMORY in beat.warnings for beat in heartbeats.values())
+        if lacks_memory or (subject in VICTIMS and is_overloaded(heartbeats)):
             next_step = causes.AFTER_CAUSE
         yield Issue(f"{', '.join(machines)}: {message}", next_step)
 

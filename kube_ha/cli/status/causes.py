@@ -19,7 +19,7 @@ NEXT_STEPS: Final = {
     subjects.BUSY_CLIENT: "Then correct or stop the client",
     subjects.BUSY_POD: LIMIT_POD,
     subjects.MEMORY: "Remove the load, or give the machines more memory (docs/overload.md)",
-    subjects.OTHER_MEMORY: LIMIT_POD,
+    subjects.OTHER_MEMORY: "If an application took the memory, move it to a worker or give it a memory limit",
 }
 AFTER_CAUSE: Final = "This may be a result of the overload, so remove its cause first"
 

@@ -15,6 +15,7 @@ from kube_ha.node.overload.budget import MIB, Budget
 
 FULL_SHARE: Final = 0.75
 """Share of its memory that the API server's live heap may take. The garbage collector needs the rest."""
+EXCEEDED: Final = 1.05
 CHECK_SECONDS: Final = 4.0
 
 
@@ -30,8 +31,12 @@ class ApiMemory:
         status = "".join(
             read_tail(Path(f"/proc/{pid}/status")) for pid in static_pods.processes(static_pods.API_SERVER)
         )
-        if sum(int(kib) << 10 for kib in re.findall(r"RssAnon:\s+(\d+)", status)) < full_bytes:
+        resident_bytes = sum(int(kib) << 10 for kib in re.findall(r"RssAnon:\s+(\d+)", status))
+        if resident_bytes < full_bytes:
             return 0
+        # A server that exceeds its GOMEMLIMIT collects garbage all the time, and is too slow to ask.
+        if (excess := resident_bytes / (budget.api_server_mib * MIB)) > EXCEEDED:
+            return excess
         # The page of metrics is too large to read in every round.
         with suppress(ReadError):
             found = re.search(r"(?m)^go_gc_heap_live_bytes (\S+)", local_kubectl(context, 3).read_text("/metrics"))

@@ -93,7 +93,7 @@ class DataLimit(PeriodicStep):
         else:
             self._steady_at = now
         written = usage.total(part for _, amounts in self._writes for part in amounts.items())
-        if usage.responsible(written, limit) and not context.configuration.overload.data_limit_mb:
+        if self._heap_counts(written, limit) and not context.configuration.overload.data_limit_mb:
             limit = limit.lowered(used, self._memory.share(context, budget_of(context)))
         context.metrics.set("data_limit_bytes", limit.bytes)
         context.metrics.set("data_limit_used_ratio", limit.share(used))
@@ -107,6 +107,13 @@ class DataLimit(PeriodicStep):
     def _is_growing(self, seconds: float = GROWTH_SECONDS) -> bool:
         shares = [share for at, share in self._shares if self._shares[-1][0] - at <= seconds]
         return bool(shares) and shares[-1] - min(shares) >= seconds / FILL_SECONDS
+
+    def _heap_counts(self, written: Amounts, limit: Limit) -> bool:
+        """Return whether a flood explains a full heap. A storm of lists also fills it, and must not stop writers."""
+        if not self._refused:
+            return self._is_growing() and bool(usage.responsible(written, limit))
+        # The API server's cache can keep deleted objects, which must not prolong the refusal without end.
+        return not self._refused.isdisjoint(usage.responsible(written, limit) or usage.responsible(self._stored, limit))
 
     def _trend(self, used: Amount, limit: Limit) -> usage.Trend:
         now, share = time.monotonic(), limit.share(used)
