@@ -15,7 +15,7 @@ from pathlib import Path
 from pydantic import BaseModel, ConfigDict
 
 from kube_ha.local.cloud.specs import MachineGroup
-from kube_ha.local.linux import cgroups, disks, machines, netns, network, processors, volumes
+from kube_ha.local.linux import cgroups, disks, machines, netns, network, processors, starvation, volumes
 from kube_ha.local.linux.commands import CommandError
 from kube_ha.local.linux.machines import BootError, Incarnation, MachineLocation
 from kube_ha.local.linux.processes import POWER_OFF_SIGNAL
@@ -125,6 +125,7 @@ class Keeper(threading.Thread):
         self.phase, self.message = "waiting", ""
         self.started = False
         """Whether the current machine has started cloud-init."""
+        self._starvation, self._is_idle = starvation.Starvation(), False
         self._priority_lock = threading.Lock()
         self._healed_at = -math.inf
         self._hooks = hooks
@@ -159,10 +160,20 @@ class Keeper(threading.Thread):
             ready = self.status is not None and self.status.ready
             healed = time.monotonic() - self._healed_at
             crowded = processors.is_overloaded(len(cgroups.names()))
+            cut_off = self._hooks.cut_off()
             only_idle = needs_idle_priority(
-                cut_off=self._hooks.cut_off(), seconds_since_heal=healed, ready=ready, age=age, crowded=crowded
+                cut_off=cut_off, seconds_since_heal=healed, ready=ready, age=age, crowded=crowded
             )
-            cgroups.set_idle_priority(self.place.label, only_idle=only_idle)
+            # On a saturated host, idle priority would stop the boot, and would lower the weight of all other machines.
+            is_starved = only_idle and self._starvation.check()
+            cgroups.set_idle_priority(self.place.label, only_idle=only_idle and not is_starved)
+            if self._starvation.is_found:
+                cgroups.set_weight(self.place.label, 1 if cut_off else cgroups.DEFAULT)
+            if not only_idle:
+                self._starvation = starvation.Starvation()
+            was_idle, self._is_idle = self._is_idle, only_idle and not is_starved
+            if cut_off and self._is_idle and not was_idle:
+                os.eventfd_write(self._wake, 1)
 
     def heal(self) -> None:
         """Record that the machine was reconnected to the network, and wake this thread to update its CPU priority."""
@@ -241,7 +252,8 @@ class Keeper(threading.Thread):
             return WATCH_STARTED
         booting = incarnation.booted + BOOT_IDLE_SECONDS - time.time()
         healing = self._healed_at + HEAL_IDLE_SECONDS - time.monotonic()
-        return min((seconds + 0.01 for seconds in (booting, healing) if seconds > 0), default=WATCH_CONSOLE)
+        starving = starvation.PERIOD_SECONDS / 3 * self._is_idle
+        return min((seconds + 0.01 for seconds in (booting, healing, starving) if seconds > 0), default=WATCH_CONSOLE)
 
     def _cloud_init_started(self, incarnation: Incarnation) -> bool:
         # The machine has its own /run, which is visible only through one of the machine's processes.

@@ -6,6 +6,7 @@ would then put all machines into one shared subgroup.
 
 import contextlib
 import os
+import re
 import threading
 import time
 from collections.abc import Iterator
@@ -132,6 +133,19 @@ def set_idle_priority(name: str, *, only_idle: bool) -> None:
                 # The kernel resets the weight to its default.
                 file.write_text(str(int(only_idle)))
             _update_parent_weight(hierarchy / PARENT)
+
+
+def idle_machine_seconds() -> dict[str, float]:
+    """Return the processor time that each machine with idle priority has used."""
+    parents, seconds = [hierarchy / PARENT for hierarchy in hierarchies()], {}
+    for name in {file.parent.name for parent in parents for file in parent.glob("*/cpu.idle") if _is_idle(file)}:
+        for group in (parent / name for parent in parents):
+            with contextlib.suppress(OSError):  # This hierarchy counts no time, or the machine was just removed.
+                if (group / "cpuacct.usage").exists():
+                    seconds[name] = int((group / "cpuacct.usage").read_text()) / 1e9
+                elif found := re.search(r"usage_usec (\d+)", (group / "cpu.stat").read_text()):
+                    seconds[name] = int(found[1]) / 1e6
+    return seconds
 
 
 def set_weight(name: str, weight: int) -> None:

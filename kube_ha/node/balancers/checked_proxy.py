@@ -1,18 +1,16 @@
 """Base class for proxies that rely on the agent to run health checks and update their backends."""
 
 import socket
-import ssl
 import threading
 import time
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Callable, Collection
 from contextlib import suppress
-from functools import cache
 from typing import ClassVar, Final
 
-from kube_ha.node.balancers import activity
 from kube_ha.node.balancers.active_checks import BackendHealth, DisconnectSchedule
+from kube_ha.node.balancers.activity import is_sending, unverified_tls_context
 from kube_ha.node.base import sock_diag
 from kube_ha.node.base.background import Background
 from kube_ha.node.base.machine import Peer
@@ -140,12 +138,14 @@ class AgentCheckedProxy(ABC):
         verdict = self._verdicts[master.name]
 
         def probe() -> None:
-            started = time.monotonic()
+            started, was_up = time.monotonic(), verdict.up
             response = readiness_response(master.address)
             verdict.record(result := _is_ok(response))
             # A stopping server also sends data, but fails its check at once.
             is_late = result is False and not verdict.up and time.monotonic() - started >= HANDSHAKE_SECONDS
-            verdict.is_busy = is_late and not response and activity.is_sending(master.address, API_PORT)
+            # The node counts as busy until the answer is known, which can take longer than its time to finish.
+            verdict.is_busy = is_late and not response and (verdict.is_busy or was_up)
+            verdict.is_busy = is_late and not response and is_sending(master.address, API_PORT)
             verdict.waits_for_etcd = bool(
                 response and b"[-]etcd-readiness" in response and b"[-]shutdown" not in response
             )
@@ -165,6 +165,11 @@ class AgentCheckedProxy(ABC):
                 verdict.leaderless = connection.recv(16).startswith(b"down")
 
         return probe
+
+
+def ready(address: str) -> bool | None:
+    """Return whether the API server at `address` is ready, or None if connecting fails."""
+    return _is_ok(readiness_response(address))
 
 
 def _is_ok(response: bytes | None) -> bool | None:
@@ -194,10 +199,3 @@ def readiness_response(address: str) -> bytes | None:
                 return response
     except OSError:
         return b""
-
-
-@cache
-def unverified_tls_context() -> ssl.SSLContext:
-    tls_context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    tls_context.check_hostname, tls_context.verify_mode = False, ssl.CERT_NONE
-    return tls_context

@@ -9,7 +9,7 @@ HAProxy's `on-marked-down shutdown-sessions` has three problems:
   from this loop.
 
 Before it closes the connections of a server whose checks time out, the script therefore asks the local agent whether
-the server still sends data (`activity.py`).
+the server still responds (`activity.py`).
 """
 
 from typing import Final
@@ -87,6 +87,8 @@ local function is_busy(name, server)
     and agent:send("GET {activity.PATH}" .. server:get_addr() .. " HTTP/1.0\\r\\n\\r\\n")
     and (agent:receive("*l") or " 200 "):find(" 200 ")
   agent:close()
+  -- The server may have passed a check in the meantime.
+  sending = sending or server:get_stats().check_status:find("OK")
   busy[name] = sending and down[name] + {BUSY_MILLISECONDS} or nil
   return sending
 end

@@ -5,7 +5,7 @@ import threading
 import time
 from contextlib import suppress
 
-from kube_ha.node.balancers import dead_sessions, haproxy
+from kube_ha.node.balancers import activity, dead_sessions, haproxy
 from kube_ha.node.balancers.proxy import query_haproxy
 from kube_ha.node.base.machine import Peer
 from kube_ha.node.base.timeouts import API_PORT, FRONT
@@ -65,3 +65,11 @@ def test_busy_server_keeps_its_connections_until_it_falls_silent(tmp_path, open_
     silent.set()
     clock.advance(3 * dead_sessions.BUSY_MILLISECONDS)
     eventually(lambda: not reader.is_alive(), "the connection is closed")
+
+
+def test_api_server_that_sends_nothing_but_responds_is_only_busy(api, monkeypatch):
+    address, port = api.url.removeprefix("https://").split(":")
+    monkeypatch.setattr(activity, "API_PORT", int(port))
+    monkeypatch.setattr(activity, "API_SILENT_SECONDS", 30)
+    monkeypatch.setattr(activity, "MIN_BYTES", 1 << 40)
+    assert activity.is_sending(address, int(port))

@@ -117,8 +117,8 @@ def test_health_check_of_a_hanging_api_server_times_out(
         monkeypatch.setattr(
             checked_proxy, "FRONT", replace(checked_proxy.FRONT, timeout_check=10**9, timeout_connect=10**9)
         )
-        assert checked_proxy.readiness_response("127.0.0.1") == b""
-    assert checked_proxy.readiness_response("127.0.0.1") is None
+        assert checked_proxy.ready("127.0.0.1") is False
+    assert checked_proxy.ready("127.0.0.1") is None
 
 
 @only_nginx

@@ -80,3 +80,17 @@ def test_machine_that_never_becomes_ready_gets_normal_priority(monkeypatch: pyte
     machine_keeper.incarnation = cast(Any, machine)
     machine_keeper._watch(cast(Any, machine))
     assert [(round(age), only_idle) for age, only_idle in priority_changes] == [(BOOT_IDLE_SECONDS, False)]
+
+
+def test_starved_machine_loses_idle_priority_and_has_the_least_weight_only_while_it_is_cut_off(monkeypatch):
+    groups, hooks = MagicMock(DEFAULT=100), MagicMock()
+    monkeypatch.setattr(keeper, "os", MagicMock())
+    monkeypatch.setattr(keeper, "cgroups", groups)
+    monkeypatch.setattr(keeper.processors, "is_overloaded", lambda machines: False)
+    machine_keeper = Keeper(SimpleNamespace(label="m"), None, None, hooks)
+    machine_keeper._starvation.is_found = True
+    for cut_off, weight in ((True, 1), (False, 100)):
+        hooks.cut_off.return_value = cut_off
+        machine_keeper.update_cpu_priority()
+        groups.set_idle_priority.assert_called_with("m", only_idle=False)
+        groups.set_weight.assert_called_with("m", weight)
