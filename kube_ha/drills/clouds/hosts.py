@@ -78,9 +78,7 @@ class HostsInjector:
                 return "takes a link down, which would also cut SSH. Use the fault that silently drops packets"
             case Cut(how="silent") | Isolate() if self._old_kernels:
                 return f"needs Linux 5.16 or newer on {', '.join(self._old_kernels)}"
-            case Kill() | PowerOff() | Roll() | Cut() | Isolate() | Signal():
-                return None
-            case Overload(how=how) if not how.endswith("objects"):
+            case Kill() | PowerOff() | Roll() | Cut() | Isolate() | Signal() | Overload():
                 return None
             case _:
                 return "changes data, settings or Kubernetes objects that a host cannot restore by itself"

@@ -40,6 +40,8 @@ class Scene:
     @contextmanager
     def prepared(self) -> Iterator[None]:
         api, how = self._cluster.api, self._step.how
+        if how.endswith("objects") and not wait_until(lambda: self._data_share() > 0, 10, 1):
+            raise DrillError("cannot bound the flood, because no agent reports its data limit. Run `kube-ha up` first")
         try:
             self._log("creating a tenant and a bystander")
             for name in (TENANT, BYSTANDER):

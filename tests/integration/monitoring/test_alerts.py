@@ -60,6 +60,7 @@ FAULTS: Mapping[str, tuple[Mapping[str, str], float]] = {
     "ControllersDnsOrServicesDown": ({'kube_ha_concern{machine="master-1",subject="leaders"}': step_change(0, 1)}, 1),
     "ClusterProblemNoticed": ({DEAD_API: step_change(0, 1)}, 0.05),
     "ClusterDegraded": ({DEAD_API: step_change(0, 1)}, 2.5),
+    "ControlPlaneOverloaded": ({'kube_ha_concern{machine="master-1",subject="data-size"}': step_change(0, 1)}, 2),
     "RedundancyLost": ({'up{job="etcd",machine="master-2"}': step_change(1, 0)}, 11),
     "MachineNotReady": ({'kube_ha_ready{machine="master-2"}': step_change(1, 0)}, 11),
     "MachineHasAConcern": ({'kube_ha_concern{machine="master-1",subject="clock"}': step_change(0, 1)}, 31),
