@@ -14,8 +14,8 @@ LIMIT_POD: Final = "Move the application to a worker, or give it resource limits
 NEXT_STEPS: Final = {
     subjects.DATA_FULL: MAKE_ROOM,
     subjects.DATA_SIZE: MAKE_ROOM,
-    subjects.ETCD_FULL: "Raise kube-ha:etcd.quotaGb and run `kube-ha up --stack {stack}`, or delete objects that have"
-    " no finalizers. Deleting a namespace or a running pod needs a write, and fails",
+    subjects.ETCD_FULL: "Raise only kube-ha:etcd.quotaGb and run `kube-ha up --stack {stack}`, or delete objects that"
+    " have no finalizers. Deleting a namespace or a running pod needs a write, and fails",
     subjects.BUSY_CLIENT: "Then correct or stop the client",
     subjects.BUSY_POD: LIMIT_POD,
     subjects.MEMORY: "Remove the load, or give the machines more memory (docs/overload.md)",
