@@ -75,7 +75,7 @@ def embedded_credentials(folder: Path) -> str:
 
 
 @contextmanager
-def running(folder: Path) -> Iterator[ApiServer]:
+def running(folder: Path, *flags: str) -> Iterator[ApiServer]:
     """Run etcd and an API server during the block. Skip the test if the Kubernetes binaries are missing."""
     try:
         cache.binary("kube-apiserver")
@@ -86,7 +86,7 @@ def running(folder: Path) -> Iterator[ApiServer]:
     write_keys(folder)
     with ExitStack() as processes:
         processes.enter_context(process("etcd", etcd_command(folder, client, peer), folder))
-        server = processes.enter_context(process("api", api_server_command(folder, client, port), folder))
+        server = processes.enter_context(process("api", [*api_server_command(folder, client, port), *flags], folder))
         administrator = {"client-certificate": str(folder / "admin.crt"), "client-key": str(folder / "admin.key")}
         (folder / "kubeconfig").write_text(json.dumps(kubeconfig(folder, url, administrator)))
         kubectl = Kubectl(cache.binary("kubectl"), folder / "kubeconfig", url, tls=lambda: admin_tls(folder))

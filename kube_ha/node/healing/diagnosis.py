@@ -9,7 +9,7 @@ from kube_ha.node.base.store_clock import store_time
 from kube_ha.node.healing.clock import ClockCheck
 from kube_ha.node.healing.exits import Exits
 from kube_ha.node.healing.healing import check_disks
-from kube_ha.node.healing.unreadable_objects import UnreadableObjects
+from kube_ha.node.healing.unreadable_objects import CHECK_SECONDS, UnreadableObjects
 from kube_ha.node.kubernetes import stray_manifests
 from kube_ha.node.overload.busy_pods import BusyPods
 from kube_ha.node.overload.memory_kills import MemoryKills
@@ -36,11 +36,11 @@ class Diagnosis(Step):
             kills.check(context)
             if context.machine.role is Role.MASTER:
                 pods.check(context)
-                unreadable.check(context)
                 stray_manifests.check(context)
 
-        # The clock has its own thread, because a request to the bucket can hang.
+        # Requests to the bucket and the API can hang, so those checks have their own threads.
         self._threads = self._threads or [
+            Background(context, "unreadable-objects", lambda: unreadable.check(context), CHECK_SECONDS),
             Background(context, self.name, check_machine, ROUND_SECONDS),
             Background(context, "clock-check", lambda: clock.check(context), ROUND_SECONDS),
         ]

@@ -56,6 +56,9 @@ class ReadError(Exception):
     It is separate from `KubectlError`, so that callers can ignore a failed read without ignoring a failed command.
     """
 
+    response = ""
+    """The whole body of the response, if there was one."""
+
 
 class ReadTimeoutError(ReadError):
     """The API server did not answer a direct request in time."""
@@ -230,10 +233,10 @@ class Kubectl:
         if status == http.client.NOT_FOUND:
             return None
         if status not in (http.client.OK, http.client.CREATED):
-            raise ReadError(
-                f"the API server returned HTTP {status} for {path}:"
-                f" {' '.join(body[:300].decode(errors='replace').split())}"
-            )
+            response = body.decode(errors="replace")
+            refusal = ReadError(f"the API server returned HTTP {status} for {path}: {' '.join(response[:300].split())}")
+            refusal.response = response
+            raise refusal
         return body
 
     def read_text(self, path: str, **parameters: str) -> str:
