@@ -45,7 +45,8 @@ def remove(api: Api) -> None:
 
     def exists(namespace: str) -> bool:
         try:
-            api.call("DELETE", f"{NAMESPACES}/{namespace}")
+            if "deletionTimestamp" not in api.call("GET", f"{NAMESPACES}/{namespace}")["metadata"]:
+                api.call("DELETE", f"{NAMESPACES}/{namespace}")
         except ApiError as error:
             if error.status not in (http.client.NOT_FOUND, http.client.CONFLICT):
                 raise

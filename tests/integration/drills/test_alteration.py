@@ -41,6 +41,8 @@ def test_tcp_check_alteration_replaces_only_the_http_check(tmp_path: Path) -> No
     removed, added = changed_lines(Balancer.TCP_CHECK)
     assert {line.strip() for line in removed if "default-server" not in line} == {
         "option httpchk GET /readyz?exclude=etcd",
+        "http-check expect error-status L7STS ! string [-]shutdown",
+        "http-check expect error-status L7RSP ! string [-]etcd-readiness",
         "http-check expect status 200",
     }
     (checks,) = added

@@ -62,8 +62,10 @@ class Readiness(Quiet):
     def do_GET(self) -> None:
         self.send_response(self.server.status if self.path.startswith("/readyz") else 200)
         self.send_header("Node", self.server.server_address[0])
-        self.send_header("Content-Length", "0")
+        body = b"ok" if self.server.status == 200 else b"[-]shutdown failed"
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
+        self.wfile.write(body)
 
 
 def serving(server: ThreadingHTTPServer, stack: ExitStack) -> ThreadingHTTPServer:

@@ -82,6 +82,7 @@ def answered_by(connection: http.client.HTTPConnection) -> str | None:
     try:
         connection.request("GET", "/version")
         with connection.getresponse() as answer:
+            answer.read()
             return answer.getheader("Node")
     except OSError:
         return None
