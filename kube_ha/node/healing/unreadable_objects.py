@@ -16,7 +16,7 @@ HOLD_SECONDS: Final = 75.0
 FAILURE: Final = re.compile(r'(?:unable to transform key \\*"|corrupt object, Code: \d+, Key: )(/[^\s",\\]+)')
 UNNAMED: Final = re.compile("failed to prepare current and previous objects|not transformable")
 """A watch that cannot decrypt an object does not log its key. Only Secrets are encrypted."""
-LIST_SECONDS: Final = 30.0
+LIST_SECONDS: Final = 30
 
 
 def keys(log: str) -> set[str]:
@@ -33,7 +33,7 @@ def unreadable_secrets(context: Context) -> set[str]:
 
 class UnreadableObjects:
     def __init__(self) -> None:
-        self._listed_at = -LIST_SECONDS
+        self._listed_at: float = -LIST_SECONDS
         self._last_line = ""
         self._seen: dict[str, float] = {}
 
