@@ -14,7 +14,7 @@ IDLE_API_SERVER_MIB: Final = 300
 MEMORY_PER_STORED_BYTE: Final = 5
 """Memory that the API server gets for each byte in etcd: for its cache, its garbage, and requests in progress."""
 MEMORY_PER_OBJECT: Final = 20_000
-"""The same for each object, however small the object is."""
+"""Memory that the API server gets for each object, however small the object is."""
 
 DEFAULT_CATCH_UP_ENTRIES: Final = 5000
 MIN_CATCH_UP_ENTRIES: Final = 250
