@@ -2,7 +2,7 @@
 
 import socket
 import threading
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
@@ -65,7 +65,8 @@ class Readiness(Quiet):
         body = b"ok" if self.server.status == 200 else b"[-]shutdown failed"
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
-        self.wfile.write(body)
+        with suppress(ConnectionError):  # A health check may read only the status.
+            self.wfile.write(body)
 
 
 def serving(server: ThreadingHTTPServer, stack: ExitStack) -> ThreadingHTTPServer:

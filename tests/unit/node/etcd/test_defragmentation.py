@@ -11,6 +11,7 @@ from kube_ha.node.etcd.client.etcdctl import EtcdctlError
 from kube_ha.node.etcd.defragmentation import MINIMUM_BYTES, USED_SHARE, Defragmentation, Size, parse
 from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.etcd.record import Keys
+from kube_ha.node.overload.budget import Budget
 from tests.support.agent.fixtures import ME, OTHER, THIRD, idle_member
 
 LARGE = MINIMUM_BYTES * 4
@@ -23,7 +24,7 @@ class World:
         self.context = idle_member(folder)
         self.sizes = {peer.address: size(fragmented=False) for peer in (ME, OTHER, THIRD)}
         self.done: list[str] = []
-        self.member = Mock(me=ME)
+        self.member = Mock(me=ME, budget=Budget(8192))
         self.member.etcdctl.defragment = lambda endpoint: self.done.append("defragmented")
         patch.setattr(defragmentation, "database_size", lambda address: self.sizes[address])
         patch.setattr(defragmentation, "CHECK_SECONDS", -1)
