@@ -148,6 +148,10 @@ class Overload(Inject):
     how: Literal["lists", "large-objects", "small-objects", "memory", "processors", "disk"]
     seconds: float = Field(gt=0, le=1800)
 
+    @property
+    def is_flood(self) -> bool:
+        return self.how in ("large-objects", "small-objects")
+
 
 class Configure(Inject):
     """Change an API server flag in place, and wait until all nodes run it or one has rejected it."""

@@ -1,6 +1,7 @@
 """Decides whether a cluster is healthy, and what to do about each problem. Does no I/O."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 from kube_ha.cli.status import causes
@@ -69,7 +70,10 @@ def assess(observed: Observations) -> Report:
     current = [machine.name for machine in machines if current_heartbeat(observed, machine.name)]
     heartbeats = {name: observed.heartbeats[name] for name in current}
     workers = [node for node in observed.nodes if managed or not nodes.has_agent(node)]
-    problems = [*cluster_problems(observed, machines), *agent_issues(observed.stack, heartbeats, outages=True)]
+    problems = [
+        *cluster_problems(replace(observed, heartbeats=heartbeats), machines),
+        *agent_issues(observed.stack, heartbeats, outages=True),
+    ]
     overload = list(causes.find(observed.stack, heartbeats))
     not_joined = workers_without_nodes(observed)
     outdated_workers = [

@@ -40,7 +40,7 @@ class Scene:
     @contextmanager
     def prepared(self) -> Iterator[None]:
         api, how = self._cluster.api, self._step.how
-        if how.endswith("objects") and not wait_until(lambda: self._data_share() > 0, 10, 1):
+        if self._step.is_flood and not wait_until(lambda: self._data_share() > 0, 10, 1):
             raise DrillError("cannot bound the flood, because no agent reports its data limit. Run `kube-ha up` first")
         try:
             self._log("creating a tenant and a bystander")
@@ -77,7 +77,7 @@ class Scene:
                 if self._named_seconds is None and (new := self._mentions() - self._earlier):
                     self._named_seconds = time.monotonic() - started
                     self._log(min(new))
-                if step.how.endswith("objects") and self._data_share() >= MAX_DATA_SHARE:
+                if step.is_flood and self._data_share() >= MAX_DATA_SHARE:
                     self._log(f"ending the flood at {MAX_DATA_SHARE:.0%} of the data limit, because nothing stops it")
                     break
 

@@ -30,7 +30,7 @@ MAX_BACK_OFF = 30.0
 BOOT_IDLE_SECONDS = 60.0
 """Longest time for which a booting machine runs at idle CPU priority.
 
-Without this limit, the machine would never become ready on a busy host. The limit is well above the usual boot time of
+Without this limit, the machine would never become ready on a busy host. The limit is far above the usual boot time of
 10 to 30 seconds. With a shorter limit, a starting API server could take CPU time from the nodes that serve clients.
 
 An overloaded host does not use idle priority for booting. A starved node would delay its own clients there
@@ -165,13 +165,12 @@ class Keeper(threading.Thread):
                 cut_off=cut_off, seconds_since_heal=healed, ready=ready, age=age, crowded=crowded
             )
             # On a saturated host, idle priority would stop the boot, and would lower the weight of all other machines.
-            is_starved = only_idle and self._starvation.check()
-            cgroups.set_idle_priority(self.place.label, only_idle=only_idle and not is_starved)
+            was_idle, self._is_idle = self._is_idle, only_idle and not self._starvation.check()
+            cgroups.set_idle_priority(self.place.label, only_idle=self._is_idle)
             if self._starvation.is_found:
                 cgroups.set_weight(self.place.label, 1 if cut_off else cgroups.DEFAULT)
             if not only_idle:
                 self._starvation = starvation.Starvation()
-            was_idle, self._is_idle = self._is_idle, only_idle and not is_starved
             if cut_off and self._is_idle and not was_idle:
                 os.eventfd_write(self._wake, 1)
 
@@ -214,7 +213,7 @@ class Keeper(threading.Thread):
         return None
 
     def _boot(self) -> Incarnation:
-        self.status, self.started = None, False
+        self.status, self.started, self._starvation = None, False, starvation.Starvation()
         self.phase, self.message = "booting", ""
         self._order = Order.NONE
         network.plug(self.place.addresses, self.place.slot)

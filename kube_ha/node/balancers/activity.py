@@ -58,6 +58,7 @@ def _responds(address: str, port: int, seconds: float) -> bool:
 
 @cache
 def unverified_tls_context() -> ssl.SSLContext:
+    """Return the TLS context that all health checks share. Never load credentials into it."""
     tls_context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     tls_context.check_hostname, tls_context.verify_mode = False, ssl.CERT_NONE
     return tls_context

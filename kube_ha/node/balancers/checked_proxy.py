@@ -140,12 +140,12 @@ class AgentCheckedProxy(ABC):
         def probe() -> None:
             started, was_up = time.monotonic(), verdict.up
             response = readiness_response(master.address)
-            verdict.record(result := _is_ok(response))
+            verdict.record(_is_ok(response))
             # A stopping server also sends data, but fails its check at once.
-            is_late = result is False and not verdict.up and time.monotonic() - started >= HANDSHAKE_SECONDS
+            is_late = response == b"" and not verdict.up and time.monotonic() - started >= HANDSHAKE_SECONDS
             # The node counts as busy until the answer is known, which can take longer than its time to finish.
-            verdict.is_busy = is_late and not response and (verdict.is_busy or was_up)
-            verdict.is_busy = is_late and not response and is_sending(master.address, API_PORT)
+            verdict.is_busy = is_late and (verdict.is_busy or was_up)
+            verdict.is_busy = is_late and is_sending(master.address, API_PORT)
             verdict.waits_for_etcd = bool(
                 response and b"[-]etcd-readiness" in response and b"[-]shutdown" not in response
             )

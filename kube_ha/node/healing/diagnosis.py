@@ -39,8 +39,9 @@ class Diagnosis(Step):
                 stray_manifests.check(context)
 
         # Requests to the bucket and the API can hang, so those checks have their own threads.
+        objects = Background(context, "unreadable-objects", lambda: unreadable.check(context), CHECK_SECONDS)
         self._threads = self._threads or [
-            Background(context, "unreadable-objects", lambda: unreadable.check(context), CHECK_SECONDS),
+            *([objects] if context.machine.role is Role.MASTER else []),
             Background(context, self.name, check_machine, ROUND_SECONDS),
             Background(context, "clock-check", lambda: clock.check(context), ROUND_SECONDS),
         ]

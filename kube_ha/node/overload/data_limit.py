@@ -3,6 +3,7 @@
 import math
 import time
 from collections import deque
+from collections.abc import Iterable
 from contextlib import ExitStack, suppress
 from itertools import combinations
 from typing import Final
@@ -121,10 +122,7 @@ class DataLimit(PeriodicStep):
             self._full_since = now
         if now - self._full_since < SETTLE_SECONDS:
             self._settled = used
-        # The whole period counts, so that an early refusal does not end as soon as it works.
-        pairs = combinations(self._shares, 2)
-        rates = ((new - old) / max(end - start, REFUSAL_SECONDS) for (start, old), (end, new) in pairs)
-        return usage.Trend(share + REFUSAL_SECONDS * max(rates, default=0), self._settled)
+        return usage.Trend(share + expected_growth(self._shares), self._settled)
 
     def _restrict(self, context: Context, used: Amount, limit: Limit, written: Amounts) -> None:
         kubectl, name = local_kubectl(context, 10), f"kube-ha-data-limit-{context.machine.name}"
@@ -189,6 +187,15 @@ class DataLimit(PeriodicStep):
             if self._peak_bytes - size >= DELETED_SHARE * limit_of(context).bytes:
                 self._peak_bytes, self._compact_to = size, etcd_reader.status(connection).revision
         self._next_survey = started + max(SURVEY_SECONDS, SURVEY_PAUSE * (time.thread_time() - processor_seconds))
+
+
+def expected_growth(shares: Iterable[tuple[float, float]]) -> float:
+    """Return the growth that may arrive before a refusal takes effect, from recent times and shares of the limit.
+
+    The fastest growth of the whole period counts, so that an early refusal does not end as soon as it works.
+    """
+    rates = ((new - old) / max(end - start, REFUSAL_SECONDS) for (start, old), (end, new) in combinations(shares, 2))
+    return REFUSAL_SECONDS * max(rates, default=0)
 
 
 def budget_of(context: Context) -> Budget:

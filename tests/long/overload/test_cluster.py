@@ -11,8 +11,9 @@ from kube_ha.drills.clients.api import Api, ApiError
 from kube_ha.drills.results import store
 from kube_ha.node.overload.budget import Budget
 from tests.support.machines.clone import PRODUCTION
-from tests.support.machines.configuring import edit
+from tests.support.machines.configuring import edit, nodes, update
 from tests.support.machines.stack import Stack, eventually
+from tests.support.machines.verifying import wait_for_cause
 
 pytestmark = pytest.mark.timeout(1800)
 
@@ -20,7 +21,7 @@ pytestmark = pytest.mark.timeout(1800)
 @pytest.fixture(scope="module")
 def stack(clone):
     stack = Stack(PRODUCTION, clone)
-    edit(stack, overload={"protect": True})
+    edit(stack, overload={"protect": True}, etcd={"quotaGb": 1, "changes": False})
     try:
         stack.up()
         yield stack
@@ -69,3 +70,15 @@ def test_tenant_is_named_and_etcd_keeps_running(stack, tmp_path, fault):
     assert result.run.tenant.named_seconds is not None
     assert not result.run.tenant.forbidden
     assert "kube-ha-drill-tenant" not in stack.kubectl("get", "namespaces")
+
+
+def test_full_etcd_gets_a_larger_quota_without_a_defragmentation(stack):
+    fill = "n=0; while [ $((n += 1)) -lt 1300 ]; do"
+    fill += ' yes | head -c 1000000 | "$@" put filler/$n 2>&1 | grep exceeded && break; done'
+    defragmented = [stack.console(name).count("is now defragmenting") for name in nodes(stack)]
+    stack.injector.run("master-1", "sh", "-c", fill, "sh", *stack.etcdctl_command("master-1"), timeout=900)
+    wait_for_cause(stack, "etcd has reached its quota")
+    update(stack, etcd={"quotaGb": 2, "changes": False})
+    stack.kubectl("create", "configmap", "writable")
+    assert [stack.console(name).count("is now defragmenting") for name in nodes(stack)] == defragmented
+    stack.etcdctl("master-1", "del", "--prefix", "filler/")

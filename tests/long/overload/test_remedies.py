@@ -6,7 +6,7 @@ from kube_ha.node.etcd.etcd import UNIT
 from tests.support.machines.clone import CRITICAL, DEVELOPMENT, PRODUCTION
 from tests.support.machines.configuring import edit, nodes, update
 from tests.support.machines.stack import UP_SECONDS, Stack, eventually
-from tests.support.machines.verifying import read_json
+from tests.support.machines.verifying import read_json, wait_for_cause
 
 pytestmark = pytest.mark.timeout(1800)
 
@@ -20,10 +20,6 @@ def stack(request, clone):
         yield stack
     finally:
         stack.down()
-
-
-def wait_for_cause(stack, text):
-    eventually(lambda: text in str(read_json(stack, "status")[1]["causes"]), lambda: read_json(stack, "status"), 180)
 
 
 def test_full_etcd_gets_a_larger_quota(stack):

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from tests.support.machines.stack import Stack
+from tests.support.machines.stack import Stack, eventually
 
 DROP_FORWARDING = (
     "add table inet site; add chain inet site forward { type filter hook forward priority 0; policy drop; }"
@@ -52,3 +52,7 @@ def firewall(stack: Stack, machine: str, rules: str) -> Iterator[None]:
         yield
     finally:
         stack.injector.run(machine, "nft", "delete table inet site")
+
+
+def wait_for_cause(stack, text):
+    eventually(lambda: text in str(read_json(stack, "status")[1]["causes"]), lambda: read_json(stack, "status"), 180)

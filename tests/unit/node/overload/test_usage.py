@@ -2,6 +2,7 @@ import pytest
 
 from kube_ha.node.overload import usage
 from kube_ha.node.overload.budget import MIB, Budget
+from kube_ha.node.overload.data_limit import expected_growth
 from kube_ha.node.overload.usage import EVERYTHING, Amount, Group, Limit
 
 LIMIT = Limit(100 * MIB, 10_000, 8192 * MIB, "the machine's memory")
@@ -83,3 +84,17 @@ def test_full_heap_lowers_the_limit_and_an_empty_heap_never_raises_it():
 def test_fast_flood_is_refused_early_and_its_overshoot_harms_nobody_else(mib, trend, expected):
     written = {FLOOD: Amount(10 * MIB, 10)}
     assert usage.to_refuse(frozenset(), Amount(mib * MIB), LIMIT, written=written, stored={}, trend=trend) == expected
+
+
+@pytest.mark.parametrize(
+    ("shares", "growth"),
+    [
+        ([], 0),
+        ([(0, 0.1), (10, 0.2), (20, 0.3)], 0.03),
+        ([(0, 0.1), (0.5, 0.4)], 0.3),
+        ([(0, 0.1), (3, 0.6), (15, 0.6)], 0.5),
+    ],
+    ids=["no history", "slow flood", "a short burst is not extrapolated", "refused flood"],
+)
+def test_expected_growth(shares, growth):
+    assert expected_growth(shares) == pytest.approx(growth)
