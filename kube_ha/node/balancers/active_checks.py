@@ -78,8 +78,12 @@ class DisconnectSchedule:
     It follows the same rules as the HAProxy script in `dead_sessions.py`.
     """
 
-    def __init__(self, extra_seconds: Callable[[str], float] = lambda name: 0) -> None:
-        self._extra_seconds = extra_seconds
+    def __init__(
+        self,
+        extra_seconds: Callable[[str], float] = lambda name: 0,
+        has_clients: Callable[[str], bool] = lambda name: True,
+    ) -> None:
+        self._extra_seconds, self._has_clients = extra_seconds, has_clients
         self._down: dict[str, float] = {}
         self._last_closed: dict[str, float] = {}
         self._backoff: dict[str, float] = {}
@@ -105,6 +109,7 @@ class DisconnectSchedule:
         wait = self._backoff.get(name, 0)
         if since < wait:
             return False
-        self._backoff[name] = min(2 * wait, MAX_BACKOFF_SECONDS) if since < 4 * wait else BACKOFF_SECONDS
+        longer = min(2 * wait, MAX_BACKOFF_SECONDS) if self._has_clients(name) else wait
+        self._backoff[name] = longer if since < 4 * wait else BACKOFF_SECONDS
         self._last_closed[name] = now
         return True

@@ -43,7 +43,7 @@ class AgentCheckedProxy(ABC):
         self._context = context
         self._verdicts = {master.name: BackendHealth() for master in masters}
         self._addresses = {master.name: master.address for master in masters}
-        self._endings = DisconnectSchedule(lambda name: self._verdicts[name].extra_seconds)
+        self._endings = DisconnectSchedule(lambda name: self._verdicts[name].extra_seconds, self._has_clients)
         self._leads_to: Collection[str] | None = None
         self._lock = threading.Lock()
         self._checks = [
@@ -120,6 +120,11 @@ class AgentCheckedProxy(ABC):
             f"{self.name} now sends API traffic to"
             f" {', '.join(up) or 'all control plane nodes as a fallback, because none is ready'}",
         )
+
+    def _has_clients(self, name: str) -> bool:
+        with suppress(OSError):  # Not every kernel supports sock_diag.
+            return any(tcp_socket.peer == self._addresses[name] for tcp_socket in sock_diag.established(API_PORT))
+        return False
 
     def _close_connections(self, addresses: Collection[str]) -> None:
         if (

@@ -44,7 +44,7 @@ keeps its watches.
 
 BACKOFF_SECONDS: Final = 10
 """Initial back-off before HAProxy closes the connections to the same unhealthy server again. The back-off doubles each
-time, which lets an overloaded server recover. It does not affect a dead server, which has no connections left.
+time, which lets an overloaded server recover. It does not grow for a dead server, which has no connections left.
 """
 
 MAX_BACKOFF_SECONDS: Final = 640
@@ -115,8 +115,8 @@ local function look(servers, active)
       local check = not status:find("agent") and stats.check_status or ""
       local wait = (check:find("L[67]") and {finishing} or 0) + (check:find("L7RSP") and {slow_etcd} or 0)
       local clients = stats.scur + servers[name .. "{UNCHECKED_SUFFIX}"]:get_stats().scur
-      local due = down[name] > {connecting} + wait
-      local late = clients > 0 and check:find("L[67]TOUT")
+      local due = clients > 0 and down[name] > {connecting} + wait
+      local late = check:find("L[67]TOUT")
       if due and not (late and is_busy(name, server)) and ends(name, core.now().sec) then
         server:shut_sess()
         servers[name .. "{UNCHECKED_SUFFIX}"]:shut_sess()

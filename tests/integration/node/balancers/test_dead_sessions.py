@@ -78,6 +78,25 @@ def test_connections_to_down_nodes_are_closed_only_after_other_nodes_recover(
         assert [is_alive(connections[peer.address]) for peer in MASTERS] == [True, True, False]
 
 
+def test_outage_without_clients_does_not_delay_the_next_failover(tmp_path, open_things):
+    for peer in MASTERS:
+        Greeter(peer.address, API_PORT, open_things)
+    clock = ScriptClock(tmp_path)
+    front = Front(MASTERS, FRONT, tmp_path, open_things, clock=clock)
+    eventually(lambda: len(front.up()) == len(MASTERS), "all are up")
+    clock.advance(1000)
+    front.tell("set server masters/m1 agent down")
+    clock.advance(80_000)
+    front.tell("set server masters/m1 agent up")
+    eventually(lambda: "m1" in front.up(), "it has returned")
+    clock.advance(1000)
+    opened = [open_things.enter_context(socket.create_connection((FRONT, API_PORT), timeout=5)) for _ in MASTERS]
+    kept = {connection.recv(100).decode(): connection for connection in opened}
+    front.tell("set server masters/m1 agent down")
+    clock.advance(1000)
+    assert [is_alive(kept[peer.address]) for peer in MASTERS] == [False, True, True]
+
+
 def answered_by(connection: http.client.HTTPConnection) -> str | None:
     try:
         connection.request("GET", "/version")

@@ -56,6 +56,12 @@ def test_disconnects_from_a_busy_backend_back_off() -> None:
                      7 * BACKOFF_SECONDS, 7 * BACKOFF_SECONDS + 1]  # fmt: skip
 
 
+def test_back_off_does_not_grow_while_a_backend_has_no_clients():
+    schedule = DisconnectSchedule(has_clients=lambda _: False)
+    ended = [second for second in range(0, 100, 2) if schedule.due(MASTERS, ["a", "b"], second)]
+    assert ended == list(range(0, 100, BACKOFF_SECONDS))
+
+
 def test_no_disconnects_while_all_backends_are_down_or_just_returning() -> None:
     schedule, soon = DisconnectSchedule(), RETURN_MILLISECONDS / 1000
     assert schedule.due(MASTERS, [], 10) == []
