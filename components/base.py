@@ -94,7 +94,9 @@ def provider_options(args: ControlPlaneArgs) -> pulumi.ResourceOptions:
     """
     if args.parent is None:
         return pulumi.ResourceOptions()
-    return pulumi.ResourceOptions(parent=args.parent, aliases=[pulumi.Alias(parent=pulumi.ROOT_STACK_RESOURCE)])
+    # For a new cluster, the alias could only match a provider of the user.
+    aliases = [pulumi.Alias(parent=pulumi.ROOT_STACK_RESOURCE)] if args.deployed.resources else None
+    return pulumi.ResourceOptions(parent=args.parent, aliases=aliases)
 
 
 def check_account(name: str, args: ControlPlaneArgs, account: str | None) -> None:
@@ -212,6 +214,10 @@ class ControlPlane(pulumi.ComponentResource):
         if self.args.running_cluster and downloads.is_real_update():
             with downloads.show_progress():
                 operation(self.args.running_cluster())
+
+    def identifier(self) -> pulumi.Output[str]:
+        """Return a value that survives changes of the endpoint and the CAs, and that previews of them know."""
+        return self.steps_inputs()[0]
 
     def steps_inputs(self) -> tuple[pulumi.Output[str], pulumi.Output[str]]:
         """Return a value that identifies the cluster, and a kubeconfig that resolves when `steps` may start."""

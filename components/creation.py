@@ -21,6 +21,7 @@ from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.operations import steps
 from kube_ha.operations.stack import final_steps
 from kube_ha.places import adapt_commands
+from kube_ha.platforms.platform_spec import describe_missing_extra
 from kube_ha.platforms.registry import PLATFORMS, Management
 from kube_ha.settings import pod_security
 from kube_ha.settings.rules import stack_name
@@ -154,7 +155,7 @@ def control_plane(
         workers_version=resolved.workers_version,
         saved=saved,
         versions=versions,
-        deployed=Deployed.from_state(state, name),
+        deployed=Deployed.from_state(state, name, has_neighbours=parent is not None),
         configuration=resolved.configuration,
         attempted_revision=attempted_revision(state, name),
         account=providers.account_in(state, name, platform.cloud.account),
@@ -165,7 +166,11 @@ def control_plane(
     )
     resources: list[pulumi.Resource] = []
     collecting = pulumi.ResourceOptions(transformations=[lambda created: resources.append(created.resource)])
-    component = platform.component()(name, args, pulumi.ResourceOptions.merge(opts, collecting))
+    try:
+        component_class = platform.component()
+    except ModuleNotFoundError as error:
+        raise pulumi.RunError(f"stack {name}:\n{describe_missing_extra(settings.cloud, error)}") from None
+    component = component_class(name, args, pulumi.ResourceOptions.merge(opts, collecting))
     if settings.control_plane is Management.SELF_MANAGED:
         running_cluster.Declaration(name, component.declared, component.child)
     component.steps.extend(after_rotation)
@@ -173,6 +178,11 @@ def control_plane(
     if inputs:
         to_save[saved_settings.SETTINGS] = json.dumps(without_secrets(inputs.settings), sort_keys=True, default=str)
     saved_settings.save(
-        {**to_save, **component.to_save}, component, name, parent=parent, protect=settings.deletion_protection
+        {**to_save, **component.to_save},
+        component,
+        name,
+        parent=parent,
+        protect=settings.deletion_protection,
+        is_new=not saved,
     )
     return component

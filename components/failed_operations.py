@@ -12,9 +12,9 @@ from copy import copy
 from typing import Any, Final
 
 import pulumi
-from pulumi.runtime.settings import get_monitor
 
 from kube_ha.components.deployed import Deployed, Outputs
+from kube_ha.pulumi_sdk import get_monitor
 
 PACKAGES: Final = ("aws:", "gcp:")
 READ_LAST: Final = {"gcp:container/cluster:Cluster": "selfLink", "gcp:container/nodePool:NodePool": "instanceGroupUrls"}

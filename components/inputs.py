@@ -9,16 +9,24 @@ passes. In the inputs of resources, placeholders are turned back into unknown va
 
 import copy
 import inspect
-from collections.abc import Awaitable, Mapping
+from collections.abc import Awaitable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from ipaddress import IPv4Network
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
 
 import pulumi
-from pulumi.runtime.sync_await import _sync_await
 
+from kube_ha.components.unknown_settings import (
+    CLIENT_RANGE,
+    PLACEHOLDERS,
+    PRIVATE_CLIENT_RANGE,
+    PYTHON_PLACEHOLDERS,
+    reason_to_be_known,
+)
 from kube_ha.platforms.platform_spec import UNKNOWN
+from kube_ha.pulumi_sdk import sync_await
+from kube_ha.settings import identities
 from kube_ha.settings.stack import NAMESPACE, SettingsError
 from kube_ha.settings.state.secret_settings import SECRET, pattern
 from kube_ha.settings.text.dotted import dotted
@@ -26,53 +34,33 @@ from kube_ha.settings.text.dotted import dotted
 T = TypeVar("T")
 Path = tuple[str | int, ...]
 
-PLACEHOLDERS: Final[Mapping[str, str]] = {
-    "access.*.principal": UNKNOWN,
-    "administrators.*": UNKNOWN,
-    **dict.fromkeys(SECRET, UNKNOWN),
-    **{f"{group}.extraArgs.*": UNKNOWN for group in ("apiServer", "controllerManager", "scheduler", "etcd")},
-    "apiServer.certSANs.*": f"{UNKNOWN}.invalid",
-    "authentication.oidc.clientId": UNKNOWN,
-    "authentication.oidc.issuerUrl": f"https://{UNKNOWN}.invalid",
-    "backups.bucket.url": f"https://{UNKNOWN}.invalid/bucket",
-    "dns.failover.target": f"{UNKNOWN}.invalid",
-    "dns.failover.watched.loadBalancer": f"net/{UNKNOWN}/0000000000000000",
-    "dns.failover.watched.targetGroup": f"targetgroup/{UNKNOWN}/0000000000000000",
-    "dns.failover.zoneId": UNKNOWN.upper(),
-    "encryptionKey": UNKNOWN,
-    "hosts.*.address": f"{UNKNOWN}-{{index}}",
-    "hosts.*.hostKey": UNKNOWN,
-    "hosts.*.ssh": UNKNOWN,
-    "loadBalancer.certificate": "arn:aws:acm:{region}:000000000000:certificate/0",
-    "loadBalancer.endpoint": f"{UNKNOWN}.invalid",
-    "machines.image": f"ami-{UNKNOWN}",
-    "machines.permissionsBoundary": f"arn:aws:iam::000000000000:policy/{UNKNOWN}",
-    "machines.workerPolicyArns.*": f"arn:aws:iam::000000000000:policy/{UNKNOWN}-{{key}}",
-    "network.existing.podRange": f"{UNKNOWN}-pods",
-    "network.existing.privateSubnets.*": f"{UNKNOWN}-{{key}}",
-    "network.existing.publicSubnets.*": f"{UNKNOWN}-public-{{key}}",
-    "network.existing.serviceRange": f"{UNKNOWN}-services",
-    "network.existing.vpc": UNKNOWN,
-    "proxy.http": f"http://{UNKNOWN}.invalid",
-    "proxy.https": f"http://{UNKNOWN}.invalid",
-    "registries.*.ca": UNKNOWN,
-    "registries.*.mirrors.*": f"https://{UNKNOWN}.invalid",
-    "registries.*.username": UNKNOWN,
-    "ssh.jumpHost": UNKNOWN,
-    "tags.*": UNKNOWN,
-    "trustedCertificates.*": UNKNOWN,
-    "workers.*.securityGroupIds.*": f"sg-{UNKNOWN}-{{key}}",
-}
-"""Maps setting names to dummy values. Only these settings accept a Pulumi Output.
+if TYPE_CHECKING:
+    OrOutput: TypeAlias = T | pulumi.Output[Any]
+    OrList: TypeAlias = T | Sequence[pulumi.Input[str]]
+else:
 
-A preview uses the dummy value while the Output is unknown. In a setting's name, `*` matches any key or index.
-"""
+    class OrOutput:
+        """Widens a type for Python's type checkers only, because Pulumi derives other languages' SDKs at run time."""
+
+        def __class_getitem__(cls, item: Any) -> Any:
+            return item
+
+    OrList = OrOutput
 
 ASSUMED_RANGE: Final = IPv4Network("10.255.0.0/16")
 """Dummy address range for a user-supplied network. A preview uses this range if the network does not exist yet."""
 
 NETWORK: Final = ("network", "existing")
-IMMUTABLE: Final = (NETWORK, ("loadBalancer", "endpoint"), ("encryptionKey",))
+MAPS: Final = ("tags", "extraArgs", "configuration")
+"""The settings that have dummy values for their items, and are not lists."""
+SUBNETS: Final = ((*NETWORK, "privateSubnets"), (*NETWORK, "publicSubnets"))
+IMMUTABLE: Final = (
+    NETWORK,
+    ("loadBalancer", "endpoint"),
+    ("loadBalancer", "virtualAddress"),
+    ("encryptionKey",),
+    *(("identities", name) for name in identities.IMMUTABLE),
+)
 """Paths of the immutable settings that accept a Pulumi Output.
 
 If the Output is unknown, a preview uses the setting's previous value. `pulumi up` later checks that the real value has
@@ -96,7 +84,7 @@ def wait(awaitable: Awaitable[T]) -> T:
     """Block until `awaitable` has a result, and return the result. Pulumi continues to create other resources
     meanwhile.
     """
-    result: T = _sync_await(awaitable)
+    result: T = sync_await(awaitable)
     return result
 
 
@@ -148,34 +136,38 @@ class Resolver:
     """
 
     def __init__(self, placeholders: Mapping[str, str], region: str, previous: Mapping[str, Any]) -> None:
-        self.placeholders = {**PLACEHOLDERS, **placeholders}
+        self.placeholders = {**PLACEHOLDERS, **PYTHON_PLACEHOLDERS, **placeholders}
         self.region, self.previous = region, previous
-        self.result = Resolved()
+        self.result, self.is_public = Resolved(), False
+        self.assumed: list[Path] = []
+        """Unknown settings for which the preview uses the previous value or the default."""
 
     def resolve(self, settings: Mapping[str, Any]) -> Resolved:
         """Return the settings with each Pulumi Output replaced by its value. Wait for the values if necessary.
 
         Raises:
-            SettingsError: An Output is a secret, or was passed for a setting that accepts only plain values.
+            SettingsError: An Output is a secret, or a preview needs its value and does not know it.
         """
+        self.is_public = bool(value_at(settings, ("loadBalancer", "public")))
         self.result.settings = self.value(settings, ())
         return self.result
 
     def value(self, raw: Any, path: Path) -> Any:
         if isinstance(raw, pulumi.Output) or inspect.isawaitable(raw):
             return self.output(pulumi.Output.from_input(raw), path)
+        if isinstance(raw, type(pulumi.UNKNOWN)):
+            return self.assume(path)
         if isinstance(raw, Mapping):
-            return {key: self.value(item, (*path, key)) for key, item in raw.items() if item is not None}
+            resolved = {key: self.value(item, (*path, key)) for key, item in raw.items()}
+            return {key: item for key, item in resolved.items() if item is not None}
         if isinstance(raw, list | tuple):
-            return [self.value(item, (*path, index)) for index, item in enumerate(raw)]
+            items = [self.value(item, (*path, index)) for index, item in enumerate(raw)]
+            is_incomplete = any((*path, index) in self.assumed for index in range(len(raw)))
+            return value_at(self.previous, path) if is_incomplete else items
         # SDKs for other languages send the integer 3 as 3.0.
         return int(raw) if isinstance(raw, float) and raw.is_integer() else raw
 
     def output(self, output: pulumi.Output[Any], path: Path) -> Any:
-        template = self.placeholders.get(pattern(path)) or self.placeholders.get(pattern((*path[:-1], "*")))
-        # An item in a list of flags includes the flag's name, which a preview must check.
-        if template is None or (path[-2:-1] == ("extraArgs",) and isinstance(path[-1], int)):
-            raise setting_error(path, self.output_not_allowed_reason(path))
         if pattern(path) not in SECRET and wait(output.is_secret()):
             raise setting_error(
                 path,
@@ -183,33 +175,46 @@ class Resolver:
                 " storage, wrap the value in `pulumi.Output.unsecret()`",
             )
         self.result.dependencies |= wait(output.resources())
-        is_network_setting = path[:2] == NETWORK
-        if is_network_setting and self.result.network is NetworkSource.LITERAL:
+        if path[:2] == NETWORK and self.result.network is NetworkSource.LITERAL:
             self.result.network = NetworkSource.PROGRAM
-        if wait(output.is_known()):
-            return wait(output.future())
+        value = wait(output.future(with_unknowns=True))
+        is_partly_known = isinstance(value, Mapping | list) and bool(value) and path not in SUBNETS
+        return self.value(value, path) if wait(output.is_known()) or is_partly_known else self.assume(path)
+
+    def assume(self, path: Path) -> Any:
+        """Return the value that a preview uses for an unknown setting. None selects the default."""
+        name, before = pattern(path), value_at(self.previous, path)
+        if reason_to_be_known(name):
+            raise setting_error(path, self.output_not_allowed_reason(path))
         if not pulumi.runtime.is_dry_run():
             raise setting_error(
                 path,
                 "the value is unknown, because it comes from a resource that this update skips. Include that"
                 " resource in the update",
             )
-        if path[:2] in IMMUTABLE and (before := value_at(self.previous, path)):
+        if path[:2] in IMMUTABLE and before:
             return before
-        if is_network_setting:
+        if path[:2] == NETWORK:
             self.result.network = NetworkSource.UNKNOWN
+        if f"{name}.*" in self.placeholders and path[-1] not in MAPS:
+            return [self.assume((*path, index)) for index in range(len(before or ()) or 1)]
+        template = self.placeholders.get(name) or self.placeholders.get(pattern((*path[:-1], "*")))
+        # An item in a list of flags includes the flag's name, for which no dummy value is valid.
+        if template is None or (path[-2:-1] == ("extraArgs",) and isinstance(path[-1], int)):
+            self.assumed.append(path)
+            return before
+        if name == CLIENT_RANGE and not self.is_public:
+            template = PRIVATE_CLIENT_RANGE
         index = next((part for part in path if isinstance(part, int)), 0)
         placeholder = template.format(key=path[-1], index=index, region=self.region)
         self.result.placeholders.add(placeholder)
         return placeholder
 
     def output_not_allowed_reason(self, path: Path) -> str:
-        if any(name.startswith(f"{pattern(path)}.") for name in self.placeholders):
-            return (
-                "got an Output for the whole argument, which is not supported. Pass a plain dict or list"
-                " instead. Its items may be Outputs"
-            )
-        return "got an Output, but this setting must already be known during a preview. Pass a plain value instead"
+        return (
+            f"got an Output that is not known yet, but this setting {reason_to_be_known(pattern(path))}. Pass a"
+            " known value, or first create its source with `pulumi up --target`"
+        )
 
 
 def without_secrets(value: Any, path: Path = ()) -> Any:
@@ -225,7 +230,8 @@ def without_secrets(value: Any, path: Path = ()) -> Any:
 
 def value_at(settings: Any, path: Path) -> Any:
     for key in path:
-        settings = settings.get(key) if isinstance(settings, Mapping) else None
+        items = dict(enumerate(settings)) if isinstance(settings, list) else settings
+        settings = items.get(key) if isinstance(items, Mapping) else None
     return settings
 
 

@@ -1,15 +1,19 @@
 """Helpers for a Pulumi provider that the user passes to a kube-ha component."""
 
+import json
 import re
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 
 import pulumi
-from pulumi.runtime.rpc import is_rpc_secret, unwrap_rpc_secret
 
-from kube_ha.components.inputs import wait
+from kube_ha.components.base import ControlPlaneArgs
+from kube_ha.components.inputs import value_at, wait
 from kube_ha.platforms.platform_spec import AccountSource
+from kube_ha.pulumi_sdk import is_rpc_secret, unwrap_rpc_secret
 from kube_ha.settings.provider import ProviderConfig
+from kube_ha.settings.text.config_text import config_text
 
 
 def callers_provider(opts: pulumi.ResourceOptions | None, package: str) -> pulumi.ProviderResource | None:
@@ -69,3 +73,16 @@ def default_tags(
         return pulumi.ResourceTransformationResult({**args.props, property_name: merged}, args.opts)
 
     return add
+
+
+def with_provider_tags(
+    args: ControlPlaneArgs, provider: pulumi.ProviderResource | None, package: str, key: str, *path: str
+) -> ControlPlaneArgs:
+    """Add the default tags of the provider or of the stack's configuration to the cluster's tags, which take priority.
+
+    A provider alone does not tag the machines and disks that the cloud launches.
+    """
+    tags = config_of(provider).values.get(key) if provider else pulumi.Config(package).get_object(key)
+    tags = value_at(json.loads(tags) if isinstance(tags, str) else tags, path) or {}
+    merged = {**{name: config_text(value) for name, value in tags.items()}, **args.settings.tags}
+    return replace(args, settings=args.settings.model_copy(update={"tags": merged})) if tags else args

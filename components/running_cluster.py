@@ -6,8 +6,6 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
 import pulumi
-from pulumi.runtime import config as stack_configuration
-from pulumi.runtime.rpc import unwrap_rpc_secret
 
 from kube_ha.components import providers
 from kube_ha.components.deployed import Deployed
@@ -18,6 +16,7 @@ from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.base.stack_state import CONTROL_PLANES, STACK, Resource
 from kube_ha.places import adapt_commands
 from kube_ha.platforms.registry import CLOUDS
+from kube_ha.pulumi_sdk import CONFIG, get_config_env, unwrap_rpc_secret
 from kube_ha.settings.stack import Settings
 from kube_ha.settings.state import rotation_steps
 from kube_ha.settings.text.config_text import config_text
@@ -106,7 +105,7 @@ def provider_config(package: str, opts: pulumi.ResourceOptions | None) -> dict[s
     if provider := providers.callers_provider(opts, package):
         values = reveal(providers.config_of(provider).values)
     else:
-        config, prefix = {**stack_configuration.get_config_env(), **stack_configuration.CONFIG.get()}, f"{package}:"
+        config, prefix = {**get_config_env(), **CONFIG.get()}, f"{package}:"
         values = {key.removeprefix(prefix): value for key, value in config.items() if key.startswith(prefix)}
     return {key: config_text(value) for key, value in values.items()}
 

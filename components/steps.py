@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 import pulumi
-from pulumi.runtime.invoke import invoke_async
 
 from kube_ha.components.inputs import unknown
 from kube_ha.components.running_cluster import report, reported, reveal
@@ -14,6 +13,7 @@ from kube_ha.control_plane import downloads
 from kube_ha.operations import steps
 from kube_ha.operations.base.stack_state import Resource
 from kube_ha.operations.steps import Status, Step
+from kube_ha.pulumi_sdk import invoke_async
 
 if TYPE_CHECKING:
     from kube_ha.operations.cluster import Cluster

@@ -7,12 +7,12 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 import pulumi
-from pulumi.runtime.rpc import unwrap_rpc_secret
 
 from kube_ha.components.inputs import wait
 from kube_ha.control_plane import downloads
 from kube_ha.control_plane.exposed_keys import PKI, RANDOM_BYTES
 from kube_ha.control_plane.recovery import ENCRYPTION
+from kube_ha.pulumi_sdk import unwrap_rpc_secret
 from kube_ha.settings.state import saved_settings
 
 RANDOM_ID: Final = "random:index/randomId:RandomId"

@@ -13,6 +13,7 @@ from pydantic.alias_generators import to_camel, to_snake
 
 from kube_ha.components import control_plane
 from kube_ha.components.base import OUTPUTS
+from kube_ha.components.inputs import Resolver, wait
 from kube_ha.platforms.platform_spec import Platform
 from kube_ha.platforms.registry import PLATFORMS, Cloud, Management
 from kube_ha.settings.stack import NAMESPACE, Settings
@@ -43,15 +44,15 @@ class TypedComponent(control_plane.Component):
             hint = f"did you mean {similar[0]}?" if similar else f"accepted: {', '.join(accepted)}"
             raise TypeError(f"{title}: unknown argument {argument}; {hint}")
         settings = {"cloud": cloud, "controlPlane": management, **to_settings(args, platform)}
-        # The alias lets a program switch from `ControlPlane` to a typed class without replacing resources.
-        alias = pulumi.ResourceOptions(aliases=[pulumi.Alias(type_=control_plane.TYPE)])
         try:
-            attachments = self._create(self._resource_type, name, settings, pulumi.ResourceOptions.merge(opts, alias))
+            attachments = self._create(self._resource_type, name, settings, opts)
         except pulumi.RunError as error:
             message = str(error).replace(f"stack {name}:", f"{title}:", 1).replace("stack name:", "name:")
             raise pulumi.RunError(with_argument_names(message, platform)) from None
         vars(self).update(attachments)
-        self.register_outputs({to_camel(output): getattr(self, output) for output in (*OUTPUTS, *attachments)})
+        self.register_outputs(
+            {to_camel(output): getattr(self, output) for output in (*OUTPUTS, "cluster_identifier", *attachments)}
+        )
 
 
 def to_settings(args: Mapping[str, Any], platform: Platform) -> dict[str, Any]:
@@ -64,9 +65,14 @@ def to_settings(args: Mapping[str, Any], platform: Platform) -> dict[str, Any]:
         argument = platform.network_arguments[name]
         group, _, key = argument.key.rpartition(".")
         (existing.setdefault(group, {}) if group else existing)[key] = provided[name]
-    if existing and isinstance(network := settings.get("network", {}), Mapping):
+    network = settings.get("network", {})
+    if existing and isinstance(network, pulumi.Output):
+        network = Resolver({}, "", {}).value(network, ("network",)) or {}
+    if existing and isinstance(network, Mapping):
         settings["network"] = {**network, "existing": existing}
     subnets = provided.get("private_subnet_ids")
+    if isinstance(subnets, pulumi.Output):
+        subnets = wait(subnets.future())
     if isinstance(subnets, Mapping) and subnets:
         settings.setdefault("zones", sorted(subnets))
     return dict(settings)
@@ -76,6 +82,8 @@ def camel_case(value: Any, path: tuple[str, ...]) -> Any:
     """Return `value` with the names of nested settings in camelCase. User-defined keys, such as tag keys, are
     unchanged.
     """
+    if isinstance(value, pulumi.Output) and group_at(Settings, path):
+        return value.apply(lambda known: camel_case(known, path), run_with_unknowns=True)
     if isinstance(value, list | tuple):
         return [camel_case(item, path) for item in value]
     if isinstance(value, Mapping) and group_at(Settings, path):

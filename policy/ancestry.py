@@ -4,6 +4,7 @@ The inputs include the scenario: development, production or critical. They are k
 resource's own properties are not.
 """
 
+from dataclasses import replace
 from typing import Final
 
 from kube_ha.policy import declared
@@ -15,21 +16,20 @@ COMPONENTS: Final = "kube-ha:*"
 
 
 class Ancestry:
-    """Records the parent and the input names of each resource, and the inputs of each kube-ha component.
+    """Records the parent and the inputs of each resource.
 
     Pulumi sends a component to the policy pack before its children, so a resource's ancestors are always recorded.
     """
 
     def __init__(self) -> None:
         self._parents: dict[str, str] = {}
-        self._input_names: dict[str, frozenset[str]] = {}
+        self._inputs: dict[str, Properties] = {}
         self._scenarios: dict[str, Scenario] = {}
         self._components: dict[str, Properties] = {}
 
     def record(self, resource: Resource) -> None:
         self._parents[resource.urn] = resource.parent
-        inputs = resource.properties.values
-        self._input_names[resource.urn] = frozenset(name for name in inputs if inputs[name] is not None)
+        self._inputs[resource.urn] = resource.properties
         if resource.is_a(COMPONENTS):
             self._components[resource.urn] = resource.properties
         if resource.is_a(CONTROL_PLANE) and (scenario := declared.scenario(resource)):
@@ -39,7 +39,18 @@ class Ancestry:
         return urn in self._parents
 
     def input_names(self, urn: str) -> frozenset[str] | None:
-        return self._input_names.get(urn)
+        inputs = self._inputs.get(urn)
+        return frozenset(name for name, value in inputs.values.items() if value is not None) if inputs else None
+
+    def complete(self, resource: Resource) -> Resource:
+        """Add the recorded inputs to a resource whose properties are its outputs."""
+        urn = resource.urn
+        return replace(
+            resource,
+            component=self.component(urn),
+            input_names=self.input_names(urn),
+            recorded_inputs=self._inputs.get(urn),
+        )
 
     def scenario(self, urn: str) -> Scenario:
         """Return the scenario (development, production or critical) of the control plane that a resource belongs to.

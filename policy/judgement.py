@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from kube_ha.policy.properties import UndecidedError
+from kube_ha.policy.properties import UndecidedError, UnverifiableError
 from kube_ha.policy.rule import Level, Rule
 from kube_ha.settings.plans.scenarios import Scenario
 
@@ -31,7 +31,9 @@ def judge(rule: Rule, findings: Iterator[str], scenario: Scenario, *, strict: bo
         # Append one at a time, to keep the findings from before an unknown value stops the rule.
         for finding in findings:
             reported.append(finding)
+    except UnverifiableError as unknown:
+        judgement.advice.append(f"this program does not show {unknown}. Check this rule yourself.")
     except UndecidedError as unknown:
         undecided = f"this rule cannot be checked yet, because the value of {unknown} is unknown."
-        (reported if strict else judgement.advice).append(undecided)
+        (reported if strict and not rule.waits_for_values else judgement.advice).append(undecided)
     return judgement

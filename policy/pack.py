@@ -3,29 +3,33 @@
 import os
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
 from typing import Any, Final
 
-from pulumi_policy import (
-    EnforcementLevel,
-    Policy,
-    PolicyComplianceFramework,
-    PolicyConfigSchema,
-    PolicyResource,
-    ReportViolation,
-    ResourceValidationArgs,
-    ResourceValidationPolicy,
-    StackValidationArgs,
-    StackValidationPolicy,
-)
-from pulumi_policy import Severity as PulumiSeverity
-from pulumi_policy.proxy import UnknownValueError
-
-from kube_ha.policy.ancestry import Ancestry
-from kube_ha.policy.judgement import judge
 from kube_ha.policy.properties import UNKNOWN, Properties
-from kube_ha.policy.resources import Resource, Stack, matches
+from kube_ha.policy.resources import Resource, matches
+from kube_ha.policy.review import Review, Verdicts
 from kube_ha.policy.rule import ResourceRule, Rule, StackRule
+
+try:
+    from pulumi_policy import (
+        EnforcementLevel,
+        Policy,
+        PolicyComplianceFramework,
+        PolicyConfigSchema,
+        PolicyResource,
+        ReportViolation,
+        ResourceValidationArgs,
+        ResourceValidationPolicy,
+        StackValidationArgs,
+        StackValidationPolicy,
+    )
+    from pulumi_policy import Severity as PulumiSeverity
+    from pulumi_policy.proxy import UnknownValueError
+except ImportError as error:
+    raise ImportError(
+        "the policy pack needs pulumi-policy 1.21, which needs protobuf 5. Run `pip install 'kube-ha[policy]'`. If your"
+        " program needs another protobuf, name a separate virtualenv in PulumiPolicy.yaml"
+    ) from error
 
 ADVICE: Final = "advice"
 STACK_ADVICE: Final = "stack-advice"
@@ -46,7 +50,8 @@ class Pack:
         """
         self.rules = rules
         self.strict = strict
-        self.ancestry = Ancestry()
+        self.review = Review(strict=strict)
+        self.ancestry = self.review.ancestry
         self.advice: defaultdict[str, list[str]] = defaultdict(list)
         """Maps each resource's URN to its warnings that are not reported yet.
 
@@ -76,6 +81,8 @@ class Pack:
             "remediation_steps": rule.satisfy,
             "framework": framework(rule),
         }
+        if isinstance(rule, ResourceRule) and rule.scope:
+            return ScopedPolicy(self, rule, arguments)
         if isinstance(rule, ResourceRule):
             return ResourceValidationPolicy(
                 validate=lambda args, report: self.check_resource(rule, args, report), **arguments
@@ -88,29 +95,21 @@ class Pack:
         if not self.ancestry.has_seen(args.urn):
             self.ancestry.record(from_validation_args(args))
         if matches(args.resource_type, rule.types):
-            resource = replace(from_validation_args(args), component=self.ancestry.component(args.urn))
-            self.report_findings(rule, resource, rule.check(resource, rule.configured(args.get_config())), report)
+            self._report(rule, self.review.of_resource(rule, from_validation_args(args), args.get_config()), report)
 
-    def check_stack(self, rule: StackRule, args: StackValidationArgs, report: ReportViolation) -> None:
-        stack = Stack(
-            [
-                replace(
-                    from_policy_resource(resource),
-                    component=self.ancestry.component(resource.urn),
-                    input_names=self.ancestry.input_names(resource.urn),
-                )
-                for resource in args.resources
-            ]
-        )
-        for subject in stack.of_type(*rule.types):
-            self.report_findings(rule, subject, rule.check(subject, stack, rule.configured(args.get_config())), report)
+    def check_stack(self, rule: Rule, args: StackValidationArgs, report: ReportViolation) -> None:
+        resources = map(from_policy_resource, args.resources)
+        self._report(rule, self.review.of_stack(rule, resources, args.get_config()), report)
 
     def report_findings(self, rule: Rule, resource: Resource, findings: Iterator[str], report: ReportViolation) -> None:
-        judgement = judge(rule, findings, self.ancestry.scenario(resource.urn), strict=self.strict)
-        for violation in judgement.violations:
-            report(violation, resource.urn)
-        if judgement.advice:
-            self.advice[resource.urn] += [f"{rule.name}: {line}" for line in judgement.advice]
+        self._report(rule, iter([(resource, self.review.judge(rule, resource, findings))]), report)
+
+    def _report(self, rule: Rule, verdicts: Verdicts, report: ReportViolation) -> None:
+        for resource, judgement in verdicts:
+            for violation in judgement.violations:
+                report(violation, resource.urn)
+            if judgement.advice:
+                self.advice[resource.urn] += [f"{rule.name}: {line}" for line in judgement.advice]
 
     def advise_resource(self, args: ResourceValidationArgs, report: ReportViolation) -> None:
         for line in self.advice.pop(args.urn, []):
@@ -120,6 +119,26 @@ class Pack:
         for urn in list(self.advice):
             for line in self.advice.pop(urn, []):
                 report(line, urn)
+
+
+class ScopedPolicy(ResourceValidationPolicy, StackValidationPolicy):
+    """A policy that the SDK calls for each resource and for the stack, so that both calls have the user's level."""
+
+    def __init__(self, pack: Pack, rule: ResourceRule, arguments: Mapping[str, Any]) -> None:
+        Policy.__init__(self, **arguments)
+        self._pack, self._rule = pack, rule
+
+    def has_validation(self) -> bool:
+        return True
+
+    def has_remediation(self) -> bool:
+        return False
+
+    def validate(self, args: ResourceValidationArgs | StackValidationArgs, report_violation: ReportViolation) -> None:
+        if isinstance(args, StackValidationArgs):
+            self._pack.check_stack(self._rule, args, report_violation)
+        else:
+            self._pack.check_resource(self._rule, args, report_violation)
 
 
 def is_strict(environ: Mapping[str, str] = os.environ) -> bool:

@@ -20,6 +20,10 @@ class UndecidedError(Exception):
     """A rule needs a value that is not known during a preview. The message is the value's path."""
 
 
+class UnverifiableError(UndecidedError):
+    """A rule needs a value that no run of this program will know. This is never a violation."""
+
+
 @dataclass(frozen=True)
 class Properties:
     """The properties of a resource, or a nested group of them.
@@ -28,7 +32,7 @@ class Properties:
     the same for a value of the wrong type, because providers do not always follow their schemas.
 
     Raises:
-        UndecidedError: The value is unknown in a preview. Every getter except `has` raises this error.
+        UndecidedError: The value is unknown in a preview. Every getter except `has` and `known` raises this error.
     """
 
     values: Mapping[str, Any]
@@ -43,6 +47,13 @@ class Properties:
             return self.any(path) not in (None, "", [], {})
         except UndecidedError:
             return True
+
+    def known(self, path: str) -> Any:
+        """Return the property, or None if it is unknown."""
+        try:
+            return self.any(path)
+        except UndecidedError:
+            return None
 
     def any(self, path: str) -> Any:
         current: Any = self.values

@@ -52,6 +52,12 @@ class Resource:
     """
     input_names: frozenset[str] | None = None
     """Names of the properties that the program sets, or None for a resource that the program only reads."""
+    recorded_inputs: Properties | None = None
+
+    @property
+    def inputs(self) -> Properties:
+        """The properties as the program sets them, also in a stack rule."""
+        return self.recorded_inputs or self.properties
 
     def is_computed(self, name: str) -> bool:
         """Return whether the program leaves a top-level property to the cloud.
@@ -71,7 +77,7 @@ class Resource:
     def within(self, component: str) -> bool:
         """Return whether any ancestor has this component type. The URN lists the types of all ancestors."""
         chain = self.urn.split("::")[2:3]
-        return any(fnmatchcase(ancestor, component) for types in chain for ancestor in types.split("$"))
+        return any(matches(ancestor, [component]) for types in chain for ancestor in types.split("$"))
 
     @property
     def label(self) -> str:
@@ -129,6 +135,7 @@ class Stack:
             if subject.urn in resource.dependencies.get(path, ()):
                 yield resource
             elif not resource.dependencies.get(path):
-                reference = resource.properties.text(path)
-                if reference and reference in [subject.properties.values.get(key) for key in ("id", "name", "bucket")]:
+                reference = resource.inputs.text(path)
+                names = [subject.properties.values.get(key) for key in ("id", "name", "bucket")]
+                if reference and reference in (*names, subject.inputs.known("resourceName")):
                     yield resource

@@ -11,6 +11,8 @@ from kube_ha.settings.plans.scenarios import Scenario
 Config = Mapping[str, Any]
 """A rule's settings with defaults filled in."""
 
+ALL_RESOURCES: Final = "allResources"
+
 ResourceCheck = Callable[[Resource, Config], Iterator[str]]
 StackCheck = Callable[[Resource, Stack, Config], Iterator[str]]
 """Type of a function that checks a resource together with the rest of the stack. It yields one message for each
@@ -83,6 +85,8 @@ class Rule:
     schema: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     """Maps the name of each of the rule's settings to its JSON schema, which includes the default value."""
     identifiers: Sequence[Identifier] = ()
+    waits_for_values: bool = False
+    """Whether ordinary programs leave the checked values unknown in a preview. The update then checks the values."""
 
     @property
     def defaults(self) -> dict[str, Any]:
@@ -109,6 +113,8 @@ class ResourceRule(Rule):
     """A rule that checks a single resource before it is created."""
 
     check: ResourceCheck
+    scope: Callable[[Resource], bool] | None = None
+    """Function that selects resources. The rule checks the others only if a cluster uses them. None selects all."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -124,6 +130,9 @@ def resource_rule(**fields: Any) -> Callable[[ResourceCheck], ResourceRule]:
     The function's name is the rule's name, and its docstring is the description. The keyword arguments are fields of
     `Rule`.
     """
+    if "scope" in fields:
+        setting = {"type": "boolean", "default": False, "description": "Also check resources that no cluster uses."}
+        fields["schema"] = {**fields.get("schema", {}), ALL_RESOURCES: setting}
     return lambda check: ResourceRule(**identity(check), **fields, check=check)
 
 

@@ -23,8 +23,9 @@ class ControlPlaneOnAws(ControlPlane):
     """
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        region, tags = args.settings.region, {**args.settings.tags, policies.CLUSTER_TAG: name}
         provider = providers.callers_provider(opts, "aws")
+        args = providers.with_provider_tags(args, provider, "aws", "defaultTags", "tags")
+        region, tags = args.settings.region, {**args.settings.tags, policies.CLUSTER_TAG: name}
         provider_region = region
         if provider is None:
             self.provider_arguments = provider_settings.configured_arguments("aws", aws.ProviderArgs, MANAGED_ARGUMENTS)

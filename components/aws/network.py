@@ -6,10 +6,11 @@ from ipaddress import IPv4Network
 from typing import Final
 
 import pulumi
-from pulumi_aws import cloudwatch, ec2, iam
+from pulumi_aws import cloudwatch, ec2
 
 from kube_ha.components.aws import policies
 from kube_ha.components.aws.addresses import Subnets
+from kube_ha.components.aws.roles import create_role
 
 FLOW_LOG_DAYS: Final = 30
 """Retention of VPC flow logs in days.
@@ -32,6 +33,7 @@ class NetworkArgs:
     """AWS services that get an interface endpoint, so that machines keep working without internet access."""
     key_arn: pulumi.Input[str]
     permissions_boundary: str | None = None
+    flow_log_role: str | None = None
 
 
 class Network(pulumi.ComponentResource):
@@ -214,17 +216,15 @@ class Network(pulumi.ComponentResource):
         logs = cloudwatch.LogGroup(
             f"{self.name}-flow", retention_in_days=FLOW_LOG_DAYS, kms_key_id=self.args.key_arn, opts=self.child
         )
-        role = iam.Role(
+        role, _ = create_role(
             f"{self.name}-flow",
-            assume_role_policy=policies.trust_policy("vpc-flow-logs.amazonaws.com"),
-            permissions_boundary=self.args.permissions_boundary,
-            opts=self.child,
-        )
-        iam.RolePolicy(
-            f"{self.name}-flow",
-            role=role.id,
-            policy=pulumi.Output.json_dumps(policies.flow_log_policy(logs.arn)),
-            opts=pulumi.ResourceOptions(parent=role),
+            policies.trust_policy("vpc-flow-logs.amazonaws.com"),
+            (),
+            "",
+            self.child,
+            own=self.args.flow_log_role,
+            policy=policies.flow_log_policy(logs.arn),
+            boundary=self.args.permissions_boundary,
         )
         ec2.FlowLog(
             f"{self.name}-flow",

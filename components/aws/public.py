@@ -42,6 +42,8 @@ class SelfManagedControlPlane(TypedComponent):
     """Name of the workers' IAM role, for attaching policies."""
     kms_key_arn: pulumi.Output[str]
     """ARN of the KMS key that encrypts volumes, secrets and snapshots."""
+    role_policies: pulumi.Output[dict[str, str]]
+    """The IAM policy that each machine role needs, as JSON. The keys are `controlPlane`, `etcd` and `workers`."""
     bucket_name: pulumi.Output[str]
     """Name of the S3 bucket that stores etcd snapshots."""
     load_balancer_arn: pulumi.Output[str]

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Final
 
 import pulumi
 from pulumi_azure_native import managedidentity
@@ -10,6 +11,12 @@ from kube_ha.components.azure.placement import Placement
 from kube_ha.components.azure.roles import Role, after_propagation, assign
 from kube_ha.components.azure.unchanging import unchanging
 from kube_ha.components.deployed import Deployed
+from kube_ha.components.inputs import unknown
+from kube_ha.platforms.platform_spec import UNKNOWN
+from kube_ha.settings.identities import IdentitySettings
+
+KUBELET_ROLE: Final = Role.MANAGED_IDENTITY_OPERATOR
+SUBNET_ROLE: Final = Role.NETWORK_CONTRIBUTOR
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -18,6 +25,8 @@ class IdentityArgs:
     subnets: Mapping[str, pulumi.Input[str]]
     """Subnets that the cluster uses, as a map from a label (`nodes` or `api-server`) to the subnet's ID."""
     deployed: Deployed = field(default_factory=Deployed)
+    own: IdentitySettings = field(default_factory=IdentitySettings)
+    has_own_network: bool = False
 
 
 class Identity(pulumi.ComponentResource):
@@ -41,26 +50,38 @@ class Identity(pulumi.ComponentResource):
     def __init__(self, name: str, args: IdentityArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:azure:Identity", name, None, opts)
         self.args, self.child = args, pulumi.ResourceOptions(parent=self)
-        control_plane = self.create_identity(f"{name}-control-plane")
-        self.kubelet = self.create_identity(f"{name}-kubelet")
-        self.principal_id = unchanging(control_plane, "principalId", control_plane.principal_id, args.deployed)
-        self.kubelet_principal_id = unchanging(self.kubelet, "principalId", self.kubelet.principal_id, args.deployed)
-        self.kubelet_client_id = unchanging(self.kubelet, "clientId", self.kubelet.client_id, args.deployed)
-        operator_assignment = assign(
-            f"{name}-hands-kubelets-theirs",
-            Role.MANAGED_IDENTITY_OPERATOR,
-            to=self.principal_id,
-            on=self.kubelet.id,
-            opts=self.child,
+        own = args.own
+        id_, self.principal_id, _ = self._identifiers(f"{name}-control-plane", own.control_plane)
+        self.kubelet_id, self.kubelet_principal_id, self.kubelet_client_id = self._identifiers(
+            f"{name}-kubelet", own.workers
         )
-        subnet_assignments = [
-            assign(
-                f"{name}-joins-{subnet}", Role.NETWORK_CONTRIBUTOR, to=self.principal_id, on=subnet_id, opts=self.child
-            )
-            for subnet, subnet_id in args.subnets.items()
+        # Azure refuses a second, equal assignment. So the user assigns the roles between the user's own resources.
+        scopes: dict[str, tuple[Role, pulumi.Input[str]]] = {}
+        if not (own.control_plane and own.workers):
+            scopes["hands-kubelets-theirs"] = KUBELET_ROLE, self.kubelet_id
+        if not (own.control_plane and args.has_own_network):
+            scopes |= {f"joins-{label}": (SUBNET_ROLE, subnet) for label, subnet in args.subnets.items()}
+        grants = [
+            assign(f"{name}-{label}", role, to=self.principal_id, on=scope, opts=self.child)
+            for label, (role, scope) in scopes.items()
         ]
-        self.id = after_propagation(control_plane.id, [operator_assignment, *subnet_assignments])
+        self.id = after_propagation(id_, grants)
         self.register_outputs({"id": self.id, "principalId": self.principal_id})
+
+    def _identifiers(self, name: str, own: str | None) -> tuple[pulumi.Output[str], ...]:
+        """Return the resource ID, the principal ID and the client ID of a new identity, or of the user's identity."""
+        if own and UNKNOWN in own:
+            return unknown(), unknown(), unknown()
+        identity = (
+            managedidentity.UserAssignedIdentity.get(name, own, self.child) if own else self.create_identity(name)
+        )
+        if name.endswith("-kubelet"):
+            self.kubelet = identity
+        return (
+            identity.id,
+            unchanging(identity, "principalId", identity.principal_id, self.args.deployed),
+            unchanging(identity, "clientId", identity.client_id, self.args.deployed),
+        )
 
     def create_identity(self, name: str) -> managedidentity.UserAssignedIdentity:
         return managedidentity.UserAssignedIdentity(

@@ -76,6 +76,8 @@ def after_propagation(value: pulumi.Input[str], grants: Sequence[authorization.R
         await wait_for_propagation(newest, PROPAGATION_SECONDS, "the Azure role assignments have propagated")
         return result
 
+    if not grants:
+        return pulumi.Output.from_input(value)
     return pulumi.Output.all(value, *[grant.created_on for grant in grants]).apply(wait)
 
 

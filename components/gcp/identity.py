@@ -36,6 +36,7 @@ class IdentityArgs:
     access: Sequence[AccessGrant] = ()
     binding_names: Mapping[str, str] = field(default_factory=dict)
     """Maps each administrator to the Pulumi name of its deployed binding."""
+    own_account: str | None = None
 
 
 class Identity(pulumi.ComponentResource):
@@ -49,6 +50,22 @@ class Identity(pulumi.ComponentResource):
 
     def __init__(self, name: str, args: IdentityArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Identity", name, None, opts)
+        self.email = pulumi.Output.from_input(args.own_account or self.create_account(name, args))
+        # Name each binding by its member. If a member moved to another resource, deleting the old one would unbind it.
+        bindings = [(member, "administrator", ADMINISTRATOR) for member in dict.fromkeys(args.administrators)]
+        bindings += [(grant.principal, grant.role, ROLES[grant.role]) for grant in args.access]
+        for member, label, role in bindings:
+            old_name = args.binding_names.get(member) if role == ADMINISTRATOR else None
+            projects.IAMMember(
+                f"{name}-{label}-{member.replace('::', ':')}",
+                project=args.project,
+                role=role,
+                member=member,
+                opts=pulumi.ResourceOptions(parent=self, aliases=[pulumi.Alias(name=old_name)] if old_name else None),
+            )
+        self.register_outputs({"email": self.email})
+
+    def create_account(self, name: str, args: IdentityArgs) -> pulumi.Output[str]:
         account = serviceaccount.Account(
             name,
             project=args.project,
@@ -66,22 +83,7 @@ class Identity(pulumi.ComponentResource):
             )
             for use, role in NODE_ROLES.items()
         ]
-        # Name each binding by its member. If a member moved to another resource, deleting the old one would unbind it.
-        bindings = [(member, "administrator", ADMINISTRATOR) for member in dict.fromkeys(args.administrators)]
-        bindings += [(grant.principal, grant.role, ROLES[grant.role]) for grant in args.access]
-        for member, label, role in bindings:
-            old_name = args.binding_names.get(member) if role == ADMINISTRATOR else None
-            projects.IAMMember(
-                f"{name}-{label}-{member.replace('::', ':')}",
-                project=args.project,
-                role=role,
-                member=member,
-                opts=pulumi.ResourceOptions(parent=self, aliases=[pulumi.Alias(name=old_name)] if old_name else None),
-            )
-        self.email = pulumi.Output.all(account.email, *[grant.etag for grant in grants]).apply(
-            lambda values: str(values[0])
-        )
-        self.register_outputs({"email": self.email})
+        return pulumi.Output.all(account.email, *[grant.etag for grant in grants]).apply(lambda values: str(values[0]))
 
 
 def check_administrators(administrators: Sequence[str], setting: str = "administrators") -> None:

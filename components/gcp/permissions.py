@@ -37,5 +37,12 @@ Each role is the narrowest predefined role that has these permissions.
 """
 
 
-def roles(*, own_network: bool) -> Mapping[str, tuple[str, ...]]:
-    return {role: needed for role, needed in ROLES.items() if own_network or role != NETWORK}
+def roles(
+    *, own_network: bool, creates_account: bool = True, grants_roles: bool = True
+) -> Mapping[str, tuple[str, ...]]:
+    optional = {
+        NETWORK: own_network,
+        "roles/iam.serviceAccountAdmin": creates_account,
+        "roles/resourcemanager.projectIamAdmin": creates_account or grants_roles,
+    }
+    return {role: needed for role, needed in ROLES.items() if optional.get(role, True)}

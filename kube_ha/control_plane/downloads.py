@@ -10,10 +10,9 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pulumi
-from pulumi.runtime.mocks import MockMonitor
-from pulumi.runtime.settings import get_monitor
 
 from kube_ha.platforms.registry import CLOUDS, Cloud
+from kube_ha.pulumi_sdk import MockMonitor, get_monitor
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 from kube_ha.toolchain import progress
 from kube_ha.toolchain.cache import MissingToolError

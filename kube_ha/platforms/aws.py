@@ -41,6 +41,7 @@ def commands() -> CloudCommands:
 AWS: Final = CloudSpec(
     regions=REGIONS,
     provider="aws",
+    region_variables=("AWS_REGION", "AWS_DEFAULT_REGION"),
     machine_type=(re.compile(r"[a-z][a-z0-9-]*\.[a-z0-9-]+"), "m7i.large"),
     network_id=(re.compile(r"vpc-\w+"), "vpc-0a1b2c3d"),
     # Source: Amazon EC2 User Guide, "Tag restrictions".
@@ -64,7 +65,9 @@ AWS: Final = CloudSpec(
 NETWORK: Final = {
     "vpc_id": NetworkArgument("vpc", "ID of an existing VPC. Default: the component creates a VPC."),
     "private_subnet_ids": NetworkArgument(
-        "privateSubnets", "Zone → ID of a private subnet in `vpc_id`, with a route to the internet.", by_zone=True
+        "privateSubnets",
+        "Zone → ID of a private subnet in `vpc_id`, with a route to the internet. Python also accepts a list of IDs.",
+        by_zone=True,
     ),
 }
 PUBLIC_SUBNETS: Final = NetworkArgument(

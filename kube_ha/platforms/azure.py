@@ -37,6 +37,7 @@ def commands() -> CloudCommands:
 AZURE: Final = CloudSpec(
     regions=REGIONS,
     provider="azure-native",
+    region_variables=("ARM_LOCATION",),
     region_key="location",
     machine_type=(re.compile(r"Standard_[A-Z]\w+"), "Standard_D4ds_v5"),
     network_id=(

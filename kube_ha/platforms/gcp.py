@@ -30,6 +30,7 @@ def commands() -> CloudCommands:
 GCP: Final = CloudSpec(
     regions=REGIONS,
     provider="gcp",
+    region_variables=("GOOGLE_REGION", "GCLOUD_REGION", "CLOUDSDK_COMPUTE_REGION"),
     machine_type=(re.compile(r"[a-z]\w*(-\w+)+"), "e2-standard-4"),
     network_id=(
         re.compile(r"projects/[a-z0-9.:-]+/global/networks/[a-z0-9-]+"),

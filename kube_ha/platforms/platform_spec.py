@@ -64,6 +64,8 @@ class CloudSpec:
     """Name of the Pulumi package, such as `azure-native`."""
     region_key: str = "region"
     """Name of the Pulumi provider's configuration key that selects the region."""
+    region_variables: tuple[str, ...] = ()
+    """Environment variables that select the region if the provider has none."""
     machine_type: tuple[re.Pattern[str], str] | None = None
     """Regular expression for a valid machine type, and an example for error messages.
 
@@ -99,3 +101,7 @@ class Platform:
     slowly.
     """
     network_arguments: Mapping[str, NetworkArgument] = field(default_factory=dict)
+
+
+def describe_missing_extra(cloud: str, error: ModuleNotFoundError) -> str:
+    return f"a stack on {cloud} needs the Python module {error.name}. Run `pip install 'kube-ha[{cloud}]'`"

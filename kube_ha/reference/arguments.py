@@ -10,7 +10,7 @@ from itertools import pairwise
 from types import NoneType, UnionType
 from typing import Annotated, Any, Final, Literal, Union, get_args, get_origin
 
-from kube_ha.components.inputs import PLACEHOLDERS
+from kube_ha.components.unknown_settings import PLACEHOLDERS
 from kube_ha.platforms.registry import PLATFORMS, Cloud, Management
 from kube_ha.settings.group import Group
 from kube_ha.settings.rules.applicability import not_applicable
@@ -46,7 +46,7 @@ def platform_arguments(cloud: Cloud, management: Management, groups: Groups) -> 
         excluded = (*excluded, "region", "allow_substitutes")
     arguments = list(group_arguments(Settings, "", groups, excluded))
     for name, argument in PLATFORMS[cloud, management].network_arguments.items():
-        annotation = "Mapping[str, pulumi.Input[str]]" if argument.by_zone else "pulumi.Input[str]"
+        annotation = "OrOutput[OrList[Mapping[str, pulumi.Input[str]]]]" if argument.by_zone else "pulumi.Input[str]"
         arguments.append(Argument(name, annotation, argument.description))
     return arguments
 
@@ -74,9 +74,14 @@ def annotation_of(hint: Any, path: str, groups: Groups) -> str:
 
     `path` is the dotted name of the matching stack setting, and `hint` is that setting's type.
     """
+    plain = plain_annotation(hint, path, groups)
+    return plain if plain.startswith(("pulumi.Input", "Any")) else f"OrOutput[{plain}]"
+
+
+def plain_annotation(hint: Any, path: str, groups: Groups) -> str:
     origin, parts = get_origin(hint), get_args(hint)
     if origin in (Annotated, Union, UnionType):
-        return annotation_of(next(part for part in parts if part is not NoneType), path, groups)
+        return plain_annotation(next(part for part in parts if part is not NoneType), path, groups)
     if origin is tuple:
         return f"Sequence[{annotation_of(parts[0], f'{path}.*', groups)}]"
     if origin is Mapping:

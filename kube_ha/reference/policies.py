@@ -20,13 +20,20 @@ The policy pack rejects a stack that puts its availability, data or privacy at r
 and your own resources: those of pulumi-aws, pulumi-azure-native and pulumi-gcp, including EKS, AKS and GKE, and
 workloads of pulumi-kubernetes.
 
+To add the pack to an existing project, run `kube-ha add-policies`.
+[Unit tests](components.md#unit-tests) can run it too.
+
+- **Scope.** Rules with the setting `allResources` leave a resource alone unless it belongs to a cluster. It does if a
+  cluster or node pool uses it, if it serves port 6443, or if it is a machine whose name, tags or user data show a
+  Kubernetes node. Your own buckets and disks count as etcd's if their name or tags have the word `etcd`. Open firewalls
+  and grants of all permissions are refused everywhere, because they endanger the clusters too.
 - **Level.** A mandatory violation stops the update. An advisory violation is reported under `advice`. The level depends
   on the scenario that the control plane declares. Resources outside a kube-ha control plane use `{DEFAULT_SCENARIO}`.
 - **Unknown values.** Some values are not known during a preview. A rule that needs such a value reports this under
-  `advice`. With `CI=true`, a mandatory rule fails instead. Topology rules read the control plane's declaration
-  (kube_ha/control_plane/declaration.py), which is always known. If a policy document is not known yet, the rule checks
-  the `policy` that its component declares, and checks the real document when the resource is created.
-- **Timing.** A resource rule checks each resource before it is created. A stack rule checks the whole program.
+  `advice`. With `CI=true`, a mandatory rule fails instead, except for IAM policy documents and the API's client ranges,
+  which are checked when the resource is created. Subnets from outside the program are only counted.
+- **Timing.** A resource rule checks each resource before it is created. A stack rule checks the whole program, and
+  so does the search for the resources that a cluster uses. Only a preview finds those violations before the change.
 - **Configuration.** Pass `--policy-pack-config file.json`. Disable a rule with
   `{{"<rule>": {{"enforcementLevel": "disabled"}}}}`, or change a setting with `{{"<rule>": {{"<setting>": 1}}}}`.
   Unknown settings are rejected.

@@ -15,6 +15,7 @@ from kube_ha.platforms.registry import PLATFORMS, Cloud, Management
 from kube_ha.reference.arguments import NO_ARGUMENTS, field_docstrings, platform_arguments
 from kube_ha.releases import CONTAINERD, ETCD, RELEASES, RUNC
 from kube_ha.settings.group import Group
+from kube_ha.settings.identities import USED, IdentitySettings
 from kube_ha.settings.stack import NAMESPACE, Settings
 from kube_ha.settings.state.change_effects import RULES, Effect
 from kube_ha.settings.text.errors import group_at
@@ -37,6 +38,12 @@ RESTRICTED: Final[Mapping[str, tuple[str, ...]]] = {
     **{
         f"machines.{key}": ("aws",)
         for key in ("masterType", "memberType", "image", "workerSessionManager", "workerPolicyArns")
+    },
+    **{
+        f"identities.{field.alias}": tuple(
+            name for name, platform in PLATFORM_NAMES.items() if key in USED.get(platform, ())
+        )
+        for key, field in IdentitySettings.model_fields.items()
     },
     "workers[N].diskGb": NOT_LOCAL,
     "workers[N].gpu": ("GKE",),

@@ -20,6 +20,7 @@ from kube_ha.settings.components import (
 )
 from kube_ha.settings.group import Group
 from kube_ha.settings.hosts import MAX_HOSTS, HostSettings, SshSettings
+from kube_ha.settings.identities import IdentitySettings
 from kube_ha.settings.load_balancer import LoadBalancerSettings
 from kube_ha.settings.managed import AccessGrant, CloudAddOn, DnsSettings, MaintenanceSettings, NodeSettings
 from kube_ha.settings.monitoring import MonitoringSettings
@@ -183,6 +184,12 @@ class SettingFields(Group):
     encryption_key: str | None = None
     """ID of your own key for the cluster's Secrets and node disks. Volumes and backups differ by cloud
     (docs/managed.md). Default: the stack creates the keys that its scenario needs.
+    """
+    identities: IdentitySettings = IdentitySettings()
+    """Your own cloud identities (docs/identities.md). Default: the stack creates them."""
+    log_workspace: str | None = None
+    """Resource ID of your own Log Analytics workspace, in the AKS cluster's region. Default: the stack creates a
+    workspace, except in development.
     """
     maintenance: MaintenanceSettings = MaintenanceSettings()
     """Maintenance window and release channel."""

@@ -13,11 +13,13 @@ from pydantic import ValidationError, ValidationInfo, field_validator, model_val
 from pydantic.alias_generators import to_camel
 
 from kube_ha.node.verify.results import Check
+from kube_ha.platforms.platform_spec import UNKNOWN
 from kube_ha.platforms.registry import OFFERS, REGIONS, Cloud, Management
 from kube_ha.settings import keys as setting_keys
 from kube_ha.settings import load_balancer
 from kube_ha.settings.fields import SettingFields
 from kube_ha.settings.group import Group
+from kube_ha.settings.identities import WORKSPACE
 from kube_ha.settings.plans.managed import (
     CLIENT_RANGES,
     NODE_TYPES,
@@ -189,6 +191,16 @@ class Settings(SettingFields):
         """Validate tags early, because a tag that one resource rejects would fail an update halfway."""
         if self.tags:
             tagging.check(self.cloud, self.tags)
+        return self
+
+    @model_validator(mode="after")
+    def validate_identities(self) -> Self:
+        for error in self.identities.errors(self.cloud, self.control_plane):
+            raise ValueError(f"identities.{error}")
+        if self.identities.workers and self.machines.worker_policy_arns:
+            raise ValueError("machines.workerPolicyArns: kube-ha does not change your own role. Attach them yourself")
+        if (workspace := self.log_workspace) not in (None, UNKNOWN) and not re.fullmatch(WORKSPACE, str(workspace)):
+            raise ValueError(f"logWorkspace: got {workspace!r}; expected the resource ID of a Log Analytics workspace")
         return self
 
     @model_validator(mode="after")

@@ -2,7 +2,10 @@
 
 import json
 from typing import Any, Final
+from zlib import crc32
 
+from kube_ha.components.running_cluster import reveal
+from kube_ha.platforms.aws_regions import REGIONS
 from kube_ha.testing.resources import Inventory, Lookup, Properties
 
 ACCOUNT: Final = "123456789012"
@@ -15,12 +18,23 @@ def account(provider: Properties) -> str:
     return str(roles[-1]["roleArn"].split(":")[4] if roles else next(iter(allowed), ACCOUNT))
 
 
+def zones(provider: Properties) -> list[str]:
+    if provider.get("region") not in REGIONS:
+        raise LookupError(
+            'the mocked AWS provider has no known region. Pass config={"aws:region": "eu-west-1"} to run()'
+        )
+    return sorted(REGIONS[provider["region"]])
+
+
 def create(type_: str, name: str, inputs: Properties, provider: Properties) -> tuple[str, Properties]:
     """Return a new resource's ID, and the outputs that AWS adds."""
     service, kind = type_.split(":")[1].partition("/")[0], type_.rpartition(":")[2]
     region = provider.get("region", "")
     arn = f"arn:aws:{service}:{'' if service == 'iam' else region}:{account(provider)}:{kind.lower()}/{name}"
     outputs: dict[str, Any] = {"arn": arn, "name": inputs.get("name", name)}
+    if default_tags := json.loads(reveal(provider.get("defaultTags")) or "{}").get("tags"):
+        tags = inputs.get("tags", {})
+        outputs |= {"tagsAll": {**default_tags, **tags}} if isinstance(tags, dict) else {}
     match service, kind:
         case "s3", "Bucket":
             outputs["bucket"] = inputs.get("bucket", name)
@@ -28,6 +42,8 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
             outputs |= {"arnSuffix": f"net/{name}/1", "dnsName": f"{name}.elb.{region}.amazonaws.com", "zoneId": "Z1"}
         case "route53", "Zone":
             outputs["zoneId"] = "Z1"
+        case "ec2", "Eip":
+            outputs |= {"allocationId": "eipalloc-1", "publicIp": f"192.88.99.{crc32(name.encode()) % 256}"}
         case "ec2", _:
             outputs |= {"allocationId": "eipalloc-1", "latestVersion": 1, "prefixListId": "pl-1"}
         case "eks", "Cluster":
@@ -89,6 +105,7 @@ LOOKUPS: Final[dict[str, Lookup]] = {
         "version": f"v{args['kubernetesVersion']}.0-eksbuild.1"
     },
     "aws:eks/getClusters:getClusters": lambda *_: {"names": []},
+    "aws:index/getAvailabilityZones:getAvailabilityZones": lambda _, provider, __: {"names": zones(provider)},
     "aws:index/getCallerIdentity:getCallerIdentity": lambda _, provider, __: {"accountId": account(provider)},
     "aws:index/getPartition:getPartition": lambda *_: {"partition": "aws"},
     "aws:index/getRegion:getRegion": lambda _, provider, __: {"region": provider.get("region", "us-east-1")},

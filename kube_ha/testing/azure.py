@@ -24,7 +24,7 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
     group += f"/{inputs.get('resourceGroupName', name)}"
     collection = f"{kind[0].lower()}{kind[1:]}s"
     if kind == "Subnet":
-        collection = f"virtualNetworks/{inputs['virtualNetworkName']}/subnets"
+        collection = f"virtualNetworks/{inputs.get('virtualNetworkName')}/subnets"
     resource_id = (
         group if kind == "ResourceGroup" else f"{group}/providers/Microsoft.{module.title()}/{collection}/{name}"
     )
@@ -44,6 +44,8 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
             outputs["identity"] = {**inputs.get("identity", {}), **assigned}
         case "RoleAssignment":
             outputs["createdOn"] = "2020-01-01T00:00:00Z"  # An old date, so nothing waits for role propagation.
+        case "StorageAccount":
+            outputs["primaryEndpoints"] = {"blob": f"https://{name}.blob.core.windows.net/"}
         case "Extension":
             outputs["aksAssignedIdentity"] = assigned
     return resource_id, outputs

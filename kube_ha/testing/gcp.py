@@ -17,7 +17,7 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
     outputs: dict[str, Any] = {"name": name, "project": project, "etag": "mock", "selfLink": resource_id}
     match kind:
         case "Account":
-            email = f"{inputs['accountId']}@{project}.iam.gserviceaccount.com"
+            email = f"{inputs.get('accountId', name)}@{project}.iam.gserviceaccount.com"
             outputs |= {"email": email, "member": f"serviceAccount:{email}"}
         case "Cluster":
             outputs |= {

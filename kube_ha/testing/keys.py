@@ -42,6 +42,8 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
     return f"{name}-id", {
         "certPem": certificate().public_bytes(Encoding.PEM).decode(),
         "certRequestPem": "mock",
+        "privateKeyOpenssh": "-----BEGIN OPENSSH PRIVATE KEY-----\nmock\n-----END OPENSSH PRIVATE KEY-----\n",
+        "publicKeyOpenssh": "ssh-ed25519 AAAAmock",
         "privateKeyPem": "mock",
         "publicKeyPem": public_key.decode(),
     }

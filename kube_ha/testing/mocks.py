@@ -6,13 +6,15 @@ from typing import Any, Final
 import pulumi
 from pulumi.runtime import MockCallArgs, MockResourceArgs
 
-from kube_ha.testing import aws, azure, gcp, keys
+from kube_ha.settings.text.config_text import config_text
+from kube_ha.testing import aws, awsx, azure, gcp, hcloud, keys
 from kube_ha.testing.resources import Inventory, Lookup, Properties, Resource
 
 CREATE: Final = {
     "aws": aws.create,
     "azure-native": azure.create,
     "gcp": gcp.create,
+    "hcloud": hcloud.create,
     "hosts": lambda _type, name, *_: (f"{name}-id", {"revision": "mocked"}),
     **dict.fromkeys(("local", "random", "tls"), keys.create),
 }
@@ -39,6 +41,8 @@ class Mocks(pulumi.runtime.Mocks):
         self.lookups = dict(lookups or {})
         self.resources = Inventory()
         """The resources that the program has registered."""
+        self.config: Mapping[str, Any] = {}
+        """The stack's configuration, which the default providers use."""
         self._existing = Inventory()
 
     def add(self, type_: str, id_: str, /, **properties: Any) -> None:
@@ -48,10 +52,19 @@ class Mocks(pulumi.runtime.Mocks):
         """
         self._existing.append(Resource(type_, id_, id_, properties, properties))
 
+    def add_stack(self, name: str, /, **outputs: Any) -> None:
+        """Give the outputs of another stack, for a `StackReference` with this stack name."""
+        self.add("pulumi:pulumi:StackReference", name, outputs=outputs, secretOutputNames=[])
+
     def new_resource(self, args: MockResourceArgs) -> tuple[str, dict[str, Any]]:
         create = CREATE.get(args.typ.partition(":")[0])
         provider = self._provider(args.provider, args.typ)
         resource_id, added = create(args.typ, args.name, args.inputs, provider) if create else (f"{args.name}-id", {})
+        if args.typ == awsx.VPC:
+            added = awsx.create_vpc(args.name, args.inputs, self._provider(args.provider, "aws"), self._existing)
+        for existing in self._existing.of_type(args.typ):
+            if existing.id == args.resource_id:
+                added = {**added, **existing.outputs}
         resource_id, outputs = args.resource_id or resource_id, {**args.inputs, **added}
         self.resources.append(
             Resource(args.typ, args.name, resource_id, args.inputs, outputs, provider_name(args.provider))
@@ -69,8 +82,15 @@ class Mocks(pulumi.runtime.Mocks):
         return dict(LOOKUPS[args.token](args.args, self._provider(args.provider, args.token), inventory)), []
 
     def _provider(self, reference: str | None, token: str) -> Properties:
-        providers = self.resources.of_type(f"pulumi:providers:{token.partition(':')[0]}")
-        return next((provider.inputs for provider in providers if provider.name == provider_name(reference)), {})
+        package = token.partition(":")[0]
+        for provider in self.resources.of_type(f"pulumi:providers:{package}"):
+            if provider.name == provider_name(reference):
+                return provider.inputs
+        return {
+            key.partition(":")[2]: config_text(value)
+            for key, value in self.config.items()
+            if key.startswith(f"{package}:")
+        }
 
 
 def provider_name(reference: str | None) -> str:

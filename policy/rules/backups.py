@@ -7,6 +7,7 @@ from kube_ha.policy import declared
 from kube_ha.policy.iam_document import document, statements
 from kube_ha.policy.resources import CONTROL_PLANE, Resource, Stack
 from kube_ha.policy.rule import ALWAYS, CRITICAL_ONLY, Config, Severity, checkov, resource_rule, stack_rule
+from kube_ha.policy.scope import names_etcd
 
 DAY_SECONDS: Final = 86_400
 LOCAL_BUCKET: Final = "local:index:Bucket"
@@ -27,11 +28,11 @@ def keeps_snapshots(bucket: Resource) -> bool:
     """Return whether a bucket holds etcd snapshots.
 
     All buckets of a control plane count, except the public bucket for OIDC discovery. A bucket outside a control plane
-    counts if its name or tags contain `etcd`, `backup` or `snapshot`.
+    counts if its name or tags contain the word `etcd`.
     """
     if bucket.within(ISSUER):
         return False
-    return bucket.in_control_plane or any(word in bucket.label for word in ("etcd", "backup", "snapshot"))
+    return bucket.in_control_plane or names_etcd(bucket)
 
 
 @resource_rule(

@@ -7,6 +7,7 @@ from kube_ha.policy.clusters import AKS, EKS, MANAGED
 from kube_ha.policy.properties import Properties
 from kube_ha.policy.resources import Resource
 from kube_ha.policy.rule import Config, Framework, Identifier, Severity, checkov, resource_rule
+from kube_ha.policy.scope import is_cluster_part
 
 SECRET: Final = "aws:secretsmanager/secret:Secret"  # noqa: S105 - a type token
 PARAMETER: Final = "aws:ssm/parameter:Parameter"
@@ -14,6 +15,7 @@ AWS_KEY: Final = "aws:kms/key:Key"
 GCP_KEY: Final = "gcp:kms/cryptoKey:CryptoKey"
 EBS: Final = "aws:ebs/volume:Volume"
 LAUNCH_TEMPLATE: Final = "aws:ec2/launchTemplate:LaunchTemplate"
+LAUNCH_CONFIGURATION: Final = "aws:ec2/launchConfiguration:LaunchConfiguration"
 INSTANCE: Final = "aws:ec2/instance:Instance"
 
 SYMMETRIC: Final = ("", "SYMMETRIC_DEFAULT")
@@ -28,10 +30,11 @@ ROTATION_DAYS: Final = {
 
 
 @resource_rule(
-    types=(EBS, LAUNCH_TEMPLATE, INSTANCE),
+    types=(EBS, LAUNCH_TEMPLATE, LAUNCH_CONFIGURATION, INSTANCE),
     severity=Severity.HIGH,
     satisfy="Set `encrypted` to true on the volume, and on every disk of a launch template or an instance.",
     identifiers=checkov("CKV_AWS_3"),
+    scope=is_cluster_part,
 )
 def volumes_are_encrypted(resource: Resource, config: Config) -> Iterator[str]:
     """Encrypt every disk. etcd's disk holds all of the cluster's Secrets. Without encryption, any copy of the disk
@@ -80,7 +83,7 @@ def cluster_secrets_have_their_own_key(cluster: Resource, config: Config) -> Ite
                 "Secrets are not encrypted with your own key. Enable securityProfile.azureKeyVaultKms with a Key"
                 " Vault key."
             )
-    elif properties.text("databaseEncryption.state") != "ENCRYPTED":
+    elif properties.text("databaseEncryption.state") not in ("ENCRYPTED", "ALL_OBJECTS_ENCRYPTION_ENABLED"):
         yield (
             "Secrets are not encrypted with your own key. Set databaseEncryption.state to ENCRYPTED, and"
             " databaseEncryption.keyName to a KMS key."
@@ -92,6 +95,7 @@ def cluster_secrets_have_their_own_key(cluster: Resource, config: Config) -> Ite
     severity=Severity.HIGH,
     satisfy="Set kmsKeyId on each Secrets Manager secret. Set keyId on each SSM parameter of type SecureString.",
     identifiers=checkov("CKV_AWS_149", "CKV_AWS_337"),
+    scope=is_cluster_part,
 )
 def stored_secrets_have_their_own_key(secret: Resource, config: Config) -> Iterator[str]:
     """Encrypt AWS secrets with your own KMS key.
@@ -118,6 +122,7 @@ def stored_secrets_have_their_own_key(secret: Resource, config: Config) -> Itera
     satisfy="On AWS, set enableKeyRotation to true. On GCP, set rotationPeriod.",
     schema=ROTATION_DAYS,
     identifiers=checkov("CKV_AWS_7", "CKV_GCP_43"),
+    scope=is_cluster_part,
 )
 def keys_rotate(key: Resource, config: Config) -> Iterator[str]:
     """Rotate KMS keys automatically. Without rotation, one leaked key exposes all data that it ever encrypted."""

@@ -4,12 +4,15 @@ from collections.abc import Iterator
 from typing import Final
 
 from kube_ha.node.base.timeouts import API_PORT
-from kube_ha.policy.clusters import AKS, EKS, GKE, MANAGED
+from kube_ha.policy.clusters import AKS, AKS_POOL, EKS, EKS_POOL, GKE, GKE_POOL, MANAGED
 from kube_ha.policy.firewalls import FIREWALLS, is_world, openings
+from kube_ha.policy.node_pools import subnets_of
 from kube_ha.policy.properties import Properties
 from kube_ha.policy.resources import CONTROL_PLANE, Resource, Stack
 from kube_ha.policy.rule import ALWAYS, Config, Framework, Identifier, Severity, checkov, resource_rule, stack_rule
 from kube_ha.policy.rules.backups import AZURE_STORAGE, GCS, S3, keeps_snapshots
+from kube_ha.policy.rules.encryption import LAUNCH_CONFIGURATION
+from kube_ha.policy.scope import is_cluster_part
 
 SSH_PORT: Final = 22
 ETCD_PORTS: Final = (2379, 2380)
@@ -33,7 +36,7 @@ def open_ports(firewall: Resource, *ports: int) -> Iterator[str]:
 
 
 @resource_rule(
-    types=FIREWALLS,
+    types=(*FIREWALLS, EKS_POOL),
     severity=Severity.CRITICAL,
     satisfy="Remove the firewall rule that allows SSH. To get a shell, use the cloud's session service, such as AWS"
     " Session Manager.",
@@ -45,6 +48,9 @@ def nobody_has_ssh_from_everywhere(firewall: Resource, config: Config) -> Iterat
     controls the whole cluster.
     """
     yield from open_ports(firewall, SSH_PORT)
+    access = firewall.properties.group("remoteAccess")
+    if access.has("ec2SshKey") and not access.has("sourceSecurityGroupIds"):
+        yield "remoteAccess has no sourceSecurityGroupIds, so EKS opens SSH to 0.0.0.0/0. List the clients' groups."
 
 
 @resource_rule(
@@ -75,6 +81,7 @@ def etcd_is_not_exposed(firewall: Resource, config: Config) -> Iterator[str]:
         Identifier(Framework.CIS_AKS, "5.4.1"),
         Identifier(Framework.CIS_GKE, "5.6.3"),
     ),
+    waits_for_values=True,
 )
 def apis_name_their_clients(resource: Resource, config: Config) -> Iterator[str]:
     """Allow only known networks to reach the API server. Otherwise one vulnerability or leaked token can compromise the
@@ -106,7 +113,9 @@ def aks_clients(cluster: Properties) -> Iterator[str]:
 
 
 def gke_clients(cluster: Properties) -> Iterator[str]:
-    if cluster.flag("privateClusterConfig.enablePrivateEndpoint"):
+    # Google's front end serves the DNS endpoint, and admits only principals with an IAM permission.
+    has_only_dns = cluster.flag("controlPlaneEndpointsConfig.ipEndpointsConfig.enabled") is False
+    if has_only_dns or cluster.flag("privateClusterConfig.enablePrivateEndpoint"):
         return
     path = "masterAuthorizedNetworksConfig"
     if cluster.any(path) is None:
@@ -151,19 +160,25 @@ def nodes_reach_the_api_in_private(cluster: Resource, config: Config) -> Iterato
 
 
 @resource_rule(
-    types=(LAUNCH_TEMPLATE, INSTANCE, GCP_TEMPLATE, AKS),
+    types=(LAUNCH_TEMPLATE, LAUNCH_CONFIGURATION, INSTANCE, GCP_TEMPLATE, AKS, AKS_POOL, GKE, GKE_POOL),
     severity=Severity.HIGH,
     satisfy="Put machines into private subnets behind a NAT gateway, and reach them through the load balancer.",
     identifiers=checkov("CKV_AWS_88", "CKV_AZURE_143"),
+    scope=is_cluster_part,
 )
 def machines_have_no_public_address(resource: Resource, config: Config) -> Iterator[str]:
     """Do not give machines public IP addresses. With such an address, one wrong firewall rule exposes a machine to the
     internet.
     """
     properties = resource.properties
+    for pool in (properties, *properties.groups("nodePools")):
+        if pool.flag(path := "networkConfig.enablePrivateNodes") is False:
+            yield f"{pool.full_path(path)} is false, so the nodes get public IP addresses. Set it to true."
     if resource.is_a(AKS):
         candidates = [(pool, "enableNodePublicIP") for pool in properties.groups("agentPoolProfiles")]
-    elif resource.is_a(INSTANCE):
+    elif resource.is_a(AKS_POOL):
+        candidates = [(properties, "enableNodePublicIP")]
+    elif resource.is_a(INSTANCE, LAUNCH_CONFIGURATION):
         candidates = [(properties, "associatePublicIpAddress")]
     else:
         candidates = [(interface, "associatePublicIpAddress") for interface in properties.groups("networkInterfaces")]
@@ -172,6 +187,14 @@ def machines_have_no_public_address(resource: Resource, config: Config) -> Itera
             yield f"{group.full_path(path)} is true, so machines get a public IP address; remove this property."
         elif resource.is_a(GCP_TEMPLATE) and group.any("accessConfigs"):
             yield f"{group.full_path('accessConfigs')} gives machines a public IP address. Remove this property."
+
+
+@stack_rule(types=(EKS_POOL,), severity=Severity.HIGH, satisfy="List only private subnets in subnetIds.")
+def node_groups_use_private_subnets(group: Resource, stack: Stack, config: Config) -> Iterator[str]:
+    """Keep EKS node groups out of public subnets, in which every node gets a public IP address."""
+    for subnet in subnets_of(group, "subnetIds", stack):
+        if isinstance(subnet, Resource) and subnet.inputs.flag("mapPublicIpOnLaunch"):
+            yield f"the subnet {subnet.name} gives the nodes public IP addresses. Use a private subnet."
 
 
 @stack_rule(

@@ -10,6 +10,7 @@ from kube_ha.policy.clusters import AKS
 from kube_ha.policy.properties import Properties
 from kube_ha.policy.resources import CONTROL_PLANE, Resource
 from kube_ha.policy.rule import Config, Severity, checkov, resource_rule
+from kube_ha.policy.scope import is_cluster_part
 
 TARGET_GROUP: Final = "aws:lb/targetGroup:TargetGroup"
 AWS_BALANCER: Final = "aws:lb/loadBalancer:LoadBalancer"
@@ -174,6 +175,7 @@ def several_masters_have_a_balancer(control_plane: Resource, config: Config) -> 
         " span zones. On the local cloud, run load balancers in two zones."
     ),
     identifiers=checkov("CKV_AWS_152"),
+    scope=is_cluster_part,
 )
 def balancers_span_zones(balancer: Resource, config: Config) -> Iterator[str]:
     """Load balancers must run in several zones and forward across zones. Otherwise one zone failure can cause a full
@@ -208,6 +210,7 @@ def balancers_span_zones(balancer: Resource, config: Config) -> Iterator[str]:
     severity=Severity.HIGH,
     satisfy="Set enableDeletionProtection.",
     identifiers=checkov("CKV_AWS_150"),
+    scope=is_cluster_part,
 )
 def balancers_refuse_deletion(balancer: Resource, config: Config) -> Iterator[str]:
     """Protect the load balancer from deletion.

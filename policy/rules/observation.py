@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kube_ha.policy.clusters import AKS, EKS, GKE, MANAGED
+from kube_ha.policy.clusters import AKS, EKS, GKE, MANAGED, OTHER_CLUSTERS
 from kube_ha.policy.properties import UNKNOWN, Properties, UndecidedError
 from kube_ha.policy.resources import CONTROL_PLANE, Resource, Stack
-from kube_ha.policy.rule import Config, Framework, Identifier, Severity, checkov, resource_rule, stack_rule
+from kube_ha.policy.rule import ADVISORY, Config, Framework, Identifier, Severity, checkov, resource_rule, stack_rule
 
 EKS_LOGS: Final = ("api", "audit", "authenticator", "controllerManager", "scheduler")
 DIAGNOSTICS: Final = ("azure-native:monitor:DiagnosticSetting", "azure-native:insights:DiagnosticSetting")
@@ -17,6 +17,13 @@ ALARMS: Final = (
     "azure-native:monitor:MetricAlert",
     "azure-native:insights:MetricAlert",
     "azure-native:alertsmanagement:PrometheusRuleGroup",
+    "azure-native:*:ScheduledQueryRule",
+    "azure-native:*:ActivityLogAlert",
+    "azure:monitoring/*:*Alert",
+    "azure:monitoring/*:ScheduledQueryRulesAlertV2",
+    "aws-native:cloudwatch:*Alarm",
+    "datadog:index/monitor:Monitor",
+    "kubernetes:monitoring.coreos.com/v1:PrometheusRule",
     "gcp:monitoring/alertPolicy:AlertPolicy",
 )
 LOCAL_PLANE: Final = "kube-ha:local:ControlPlane"
@@ -120,3 +127,15 @@ def somebody_is_told(control_plane: Resource, stack: Stack, config: Config) -> I
     """A control plane needs an alarm. Otherwise redundancy hides the first failure until a second one occurs."""
     if not control_plane.is_a(LOCAL_PLANE, HOSTS_PLANE) and not any(stack.of_type(*ALARMS)):
         yield "the Pulumi program has no alarm, so nobody is notified of a control plane failure; add a cloud alarm."
+
+
+@resource_rule(
+    types=("*",),
+    severity=Severity.MEDIUM,
+    satisfy="Review the cluster yourself, or create it with pulumi-aws, pulumi-azure-native or pulumi-gcp.",
+    levels=ADVISORY,
+)
+def cluster_types_are_checked(resource: Resource, config: Config) -> Iterator[str]:
+    """A cluster of another Pulumi provider passes all rules without being checked."""
+    if resource.is_a(*OTHER_CLUSTERS) and not resource.is_a(*MANAGED):
+        yield f"this policy pack does not check clusters of the type {resource.type}. Review this cluster yourself."

@@ -3,9 +3,10 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kube_ha.policy.clusters import AKS, EKS, GKE, MANAGED
+from kube_ha.policy.clusters import AKS, EKS, GKE, MANAGED, is_automatic
 from kube_ha.policy.resources import Resource
 from kube_ha.policy.rule import CRITICAL_ONLY, Config, Framework, Identifier, Severity, checkov, resource_rule
+from kube_ha.policy.scope import is_cluster_part
 
 AWS_GROUP: Final = "aws:autoscaling/group:Group"
 GCP_GROUPS: Final = (
@@ -48,6 +49,7 @@ def groups_trust_the_machines_own_check(group: Resource, config: Config) -> Iter
     severity=Severity.HIGH,
     satisfy="On EKS and GKE clusters, set deletionProtection to true. On AKS clusters and KMS keys, set"
     " ResourceOptions(protect=True).",
+    scope=is_cluster_part,
 )
 def what_cannot_be_remade_refuses_deletion(resource: Resource, config: Config) -> Iterator[str]:
     """Protect managed clusters and KMS keys from deletion. A deleted cluster loses all Kubernetes objects. A deleted
@@ -83,7 +85,7 @@ def clusters_leave_a_sick_zone(cluster: Resource, config: Config) -> Iterator[st
 def clusters_have_an_uptime_agreement(cluster: Resource, config: Config) -> Iterator[str]:
     """Use a paid AKS tier. The Free tier has fewer control plane replicas and no uptime SLA."""
     tier = cluster.properties.text("sku.tier")
-    if tier not in PAID_TIERS:
+    if tier not in PAID_TIERS and not is_automatic(cluster):
         yield f"sku.tier is {tier or 'not set'}, so the AKS cluster has no uptime SLA; set it to Standard or Premium."
 
 
@@ -103,7 +105,7 @@ def clusters_follow_a_release_channel(cluster: Resource, config: Config) -> Iter
         else ("releaseChannel.channel", "UNSPECIFIED")
     )
     channel = cluster.properties.text(path)
-    if channel in ("", unset):
+    if channel in ("", unset) and not is_automatic(cluster):
         yield (
             f"{path} is {channel or 'not set'}; choose a release channel, so that the cluster is upgraded"
             " automatically."

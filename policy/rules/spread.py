@@ -4,16 +4,15 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from kube_ha.policy import declared
-from kube_ha.policy.clusters import AKS, EKS, MANAGED
-from kube_ha.policy.properties import UNKNOWN, UndecidedError
+from kube_ha.policy import clusters, declared, node_pools
+from kube_ha.policy.clusters import AKS, EKS, MANAGED, is_automatic
+from kube_ha.policy.node_pools import AWS_GROUP, AWS_SUBNET, Placement, shortfall
+from kube_ha.policy.properties import UNKNOWN, UndecidedError, UnverifiableError
 from kube_ha.policy.resources import CONTROL_PLANE, Resource, Stack
 from kube_ha.policy.rule import Config, Severity, resource_rule, stack_rule
 
+AKS_POOL: Final = clusters.AKS_POOL
 LOCAL_GROUP: Final = "local:index:MachineGroup"
-AWS_GROUP: Final = "aws:autoscaling/group:Group"
-AWS_SUBNET: Final = "aws:ec2/subnet:Subnet"
-AKS_POOL: Final = "azure-native:containerservice:AgentPool"
 
 GKE_DEFAULT_ZONES: Final = 3
 """Number of zones that GKE chooses for a regional cluster without `nodeLocations`."""
@@ -115,8 +114,8 @@ def subnet_zones(resource: Resource, path: str, stack: Stack) -> set[str]:
 @stack_rule(
     types=MANAGED,
     severity=Severity.CRITICAL,
-    satisfy="On EKS, use subnets in three zones. On AKS, list three availabilityZones for every system node pool. On"
-    " GKE, set `location` to a region.",
+    satisfy="On EKS, use subnets in three zones. On AKS, list three availabilityZones for the system nodes. On GKE, set"
+    " `location` to a region. The node pools together must span the zones too.",
     schema=ZONES_SCHEMA,
 )
 def clusters_span_zones(cluster: Resource, stack: Stack, config: Config) -> Iterator[str]:
@@ -129,17 +128,26 @@ def clusters_span_zones(cluster: Resource, stack: Stack, config: Config) -> Iter
             yield from aks_zones(cluster, stack, needed)
         case _:
             yield from gke_zones(cluster, needed)
+            if not is_automatic(cluster):
+                yield from pool_zones(list(node_pools.gke_pools(cluster, stack)), needed, "nodes", "nodeLocations")
+
+
+def pool_zones(pools: list[Placement], needed: int, purpose: str, setting: str) -> Iterator[str]:
+    if found := shortfall(pools, needed):
+        yield f"for its {purpose}, the cluster has {found}. Run nodes in {needed} zones, with the pools' {setting}."
 
 
 def eks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
-    zones = subnet_zones(cluster, "vpcConfig", stack) or declared_zones(cluster, stack)
-    if not zones:  # The subnets were created outside this program.
-        raise UndecidedError("vpcConfig.subnetIds")
-    if len(zones) < needed:
-        yield (
-            f"the EKS cluster has subnets in {len(zones)} zone(s) ({', '.join(sorted(zones))}); add subnets until"
-            f" they span {needed} zones."
-        )
+    subnets = node_pools.subnet_placement(cluster, "vpcConfig.subnetIds", stack)
+    if not subnets.is_verified and (zones := declared_zones(cluster, stack)):
+        subnets = Placement(frozenset(zones))
+    if found := shortfall([subnets], needed):
+        yield f"the EKS cluster has subnets in {found}; add subnets until they span {needed} zones."
+        return
+    if not is_automatic(cluster):
+        yield from pool_zones(list(node_pools.eks_pools(cluster, stack)), needed, "nodes", "subnetIds")
+    if not subnets.is_verified:
+        raise UnverifiableError("the zones of vpcConfig.subnetIds")
 
 
 def declared_zones(cluster: Resource, stack: Stack) -> set[str]:
@@ -154,21 +162,14 @@ def declared_zones(cluster: Resource, stack: Stack) -> set[str]:
 
 
 def aks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
-    pools = list(cluster.properties.groups("agentPoolProfiles"))
-    pools += [pool.properties for pool in stack.referring_to(cluster, "resourceName", AKS_POOL)]
-    # The provider does not return `resourceName`. A pool that sets it as plain text may belong to any cluster.
-    pools += [
-        pool.properties
-        for pool in stack.of_type(AKS_POOL)
-        if not pool.properties.has("resourceName") and not any(stack.sources(pool, "resourceName", AKS))
-    ]
-    for pool in pools:
-        if pool.text("mode") == "System" and len(zones := set(pool.texts("availabilityZones"))) < needed:
-            name = pool.values.get("name") if isinstance(pool.values.get("name"), str) else "(unnamed)"
-            yield (
-                f"the AKS system node pool {name} has {len(zones)} zone(s); list {needed} zones in its"
-                " availabilityZones."
-            )
+    if is_automatic(cluster):
+        return
+    pools = list(node_pools.aks_pools(cluster, stack))
+    system = [pool for pool in pools if pool.text("mode") == "System"]
+    yield from pool_zones(list(map(node_pools.aks_placement, system)), needed, "system nodes", "availabilityZones")
+    if system and all("CriticalAddonsOnly" in str(pool.known("nodeTaints")) for pool in system):
+        others = [node_pools.aks_placement(pool) for pool in pools if pool not in system]
+        yield from pool_zones(others, needed, "applications", "availabilityZones")
 
 
 def gke_zones(cluster: Resource, needed: int) -> Iterator[str]:

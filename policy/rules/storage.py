@@ -6,6 +6,7 @@ from typing import Final
 from kube_ha.node.base.defaults import ETCD_QUOTA_BYTES
 from kube_ha.policy.resources import Resource
 from kube_ha.policy.rule import Config, Severity, resource_rule
+from kube_ha.policy.scope import names_etcd
 
 EBS: Final = "aws:ebs/volume:Volume"
 GCP_DISK: Final = "gcp:compute/disk:Disk"
@@ -34,7 +35,7 @@ def token(volume: Resource) -> str:
 
 
 def holds_etcd_data(volume: Resource) -> bool:
-    return volume.in_control_plane or "etcd" in volume.label
+    return volume.in_control_plane or names_etcd(volume)
 
 
 @resource_rule(

@@ -1,7 +1,7 @@
 """EKS add-ons, in the default versions for the cluster's Kubernetes version."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 import pulumi
@@ -11,6 +11,7 @@ from kube_ha.components.aws.managed.running import OBSERVABILITY
 from kube_ha.components.aws.roles import POD_IDENTITY, create_role
 from kube_ha.control_plane import spreading
 from kube_ha.control_plane.configuration.hosts import merge
+from kube_ha.settings.identities import IdentitySettings
 from kube_ha.settings.managed import CloudAddOn
 
 BEFORE_NODES: Final = ("vpc-cni", "kube-proxy", "eks-pod-identity-agent", "eks-node-monitoring-agent")
@@ -59,6 +60,7 @@ class AddOnsArgs:
     container_insights: bool
     choices: Sequence[CloudAddOn] = ()
     """The user's additions and changes to kube-ha's add-ons."""
+    identities: IdentitySettings = field(default_factory=IdentitySettings)
 
 
 class AddOns(pulumi.ComponentResource):
@@ -145,6 +147,7 @@ class AddOns(pulumi.ComponentResource):
             [identity.policy],
             self.args.partition,
             pulumi.ResourceOptions(parent=self),
+            own=self.args.identities.metrics if add_on == OBSERVABILITY else self.args.identities.storage,
         )
         association = eks.AddonPodIdentityAssociationArgs(
             role_arn=iam_role.arn, service_account=identity.service_account

@@ -33,6 +33,7 @@ class ClusterBackupsArgs:
     tiers: Sequence[Tier]
     locked: bool
     outlives_the_stack: bool
+    own_role: str | None = None
 
 
 class ClusterBackups(pulumi.ComponentResource):
@@ -54,7 +55,12 @@ class ClusterBackups(pulumi.ComponentResource):
             self.lock()
         plan = backup.Plan(name, rules=[self.rule(tier) for tier in args.tiers], opts=child)
         iam_role, attachments = create_role(
-            f"{name}-backup", policies.trust_policy("backup.amazonaws.com"), POLICIES, args.partition, child
+            f"{name}-backup",
+            policies.trust_policy("backup.amazonaws.com"),
+            POLICIES,
+            args.partition,
+            child,
+            own=args.own_role,
         )
         backup.Selection(
             name,

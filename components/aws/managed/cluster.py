@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Final
 
 import pulumi
-from pulumi_aws import cloudwatch, ec2, eks, iam, vpc
+from pulumi_aws import cloudwatch, ec2, eks, vpc
 
 from kube_ha.components.aws import policies
 from kube_ha.components.aws.entries import with_aliases
@@ -37,6 +37,7 @@ class ClusterArgs:
     """CIDR ranges that may reach the API, in addition to the cluster's network."""
     administrators: Sequence[str] = ()
     """ARNs of IAM principals that get administrator access, in addition to the cluster's creator."""
+    own_role: str | None = None
 
 
 class Cluster(pulumi.ComponentResource):
@@ -64,12 +65,8 @@ class Cluster(pulumi.ComponentResource):
             ["AmazonEKSClusterPolicy"],
             args.partition,
             self.child,
-        )
-        key_policy = iam.RolePolicy(
-            f"{name}-cluster",
-            role=iam_role.id,
-            policy=pulumi.Output.json_dumps(key_access_policy(args.key_arn)),
-            opts=pulumi.ResourceOptions(parent=iam_role),
+            own=args.own_role,
+            policy=key_access_policy(args.key_arn),
         )
         # If EKS created the log group, it would keep logs forever and would not use the stack's KMS key.
         logs = cloudwatch.LogGroup(
@@ -80,9 +77,7 @@ class Cluster(pulumi.ComponentResource):
             opts=self.child,
         )
         self.endpoint_security_group = self.create_endpoint_security_group()
-        self.resource = cluster = self.create_cluster(
-            iam_role.arn, self.endpoint_security_group, [*attachments, key_policy, logs]
-        )
+        self.resource = cluster = self.create_cluster(iam_role.arn, self.endpoint_security_group, [*attachments, logs])
         self.cluster_name, self.arn, self.endpoint = cluster.name, cluster.arn, cluster.endpoint
         self.ca_certificate = cluster.certificate_authority.apply(lambda ca: str(ca.data))
         url = cluster.identities[0].oidcs[0].issuer

@@ -71,9 +71,22 @@ class ControlPlane(ControlPlaneOnAws):
         values = pulumi.Output.all(self.endpoint, self.cluster.ca_certificate, self.provider_arguments)
         rendered = values.apply(lambda values: aws_cli_kubeconfig(self.name, self.settings.region, *values))
         self.kubeconfig = pulumi.Output.secret(rendered)
+        pulumi.Output.from_input(self.provider_arguments).apply(self.warn_about_login)
         self.backups = self.store.vault_arn
         self.issuer = self.cluster.issuer
         self.complete()
+
+    def warn_about_login(self, provider_config: Mapping[str, Any]) -> None:
+        roles = provider_config.get("assume_roles", ())
+        if len(roles) > 1 or any(role.get("externalId") for role in roles):
+            pulumi.warn(
+                "The kubeconfig may not be able to log in, because `aws eks get-token` supports neither an external ID"
+                " nor a chain of roles. Define the role in an AWS profile, and give the provider that profile instead.",
+                self,
+            )
+
+    def identifier(self) -> pulumi.Output[str]:
+        return self.cluster.arn
 
     def attachments(self) -> Mapping[str, Any]:
         return {
@@ -136,6 +149,7 @@ class ControlPlane(ControlPlaneOnAws):
         network = Network(
             self.name,
             NetworkArgs(
+                flow_log_role=self.settings.identities.flow_logs,
                 region=self.settings.region,
                 cidr=str(cidr),
                 zones=addresses.plan(cidr, self.topology).zones,
@@ -156,6 +170,7 @@ class ControlPlane(ControlPlaneOnAws):
         self.cluster = Cluster(
             self.name,
             ClusterArgs(
+                own_role=self.settings.identities.control_plane,
                 partition=self.partition,
                 vpc_id=self.cluster_network.vpc_id,
                 network_cidr=self.cluster_network.cidr,
@@ -195,6 +210,7 @@ class ControlPlane(ControlPlaneOnAws):
         add_ons = AddOns(
             self.name,
             AddOnsArgs(
+                identities=self.settings.identities,
                 cluster_name=self.cluster.cluster_name,
                 version=self.version,
                 invoke_options=self.invoke_options,
@@ -211,6 +227,7 @@ class ControlPlane(ControlPlaneOnAws):
         self.nodes = NodeGroup(
             f"{self.name}-nodes",
             NodeGroupArgs(
+                own_role=self.settings.identities.workers,
                 cluster=self.name,
                 cluster_name=self.cluster.cluster_name,
                 version=self.version,
@@ -267,6 +284,7 @@ class ControlPlane(ControlPlaneOnAws):
         return ClusterBackups(
             self.name,
             ClusterBackupsArgs(
+                own_role=self.settings.identities.backups,
                 partition=self.partition,
                 cluster_arn=self.cluster.arn,
                 key_arn=self.key_arn,
@@ -343,8 +361,10 @@ def aws_cli_kubeconfig(
         "args": [
             *("eks", "get-token", "--cluster-name", cluster, "--region", region, "--output", "json"),
             *(word for role in roles for word in ("--role-arn", role)),
+            # Keys in the environment override AWS_PROFILE, but not this option.
+            *(("--profile", provider_config["profile"]) if "profile" in provider_config else ()),
         ],
-        "env": [{"name": "AWS_PROFILE", "value": provider_config["profile"]}] if "profile" in provider_config else None,
+        "env": None,
         "interactiveMode": "IfAvailable",
     }
     return kubeconfig.render(cluster, endpoint, ca_certificate, {"exec": token})

@@ -54,6 +54,7 @@ class NodeGroupArgs:
     disk_gb: int | None = None
     tags: Mapping[str, str] = field(default_factory=dict)
     """The user's tags. The AWS provider does not apply its default tags to instances that EKS launches."""
+    own_role: str | None = None
 
 
 class NodeGroup(pulumi.ComponentResource):
@@ -71,7 +72,7 @@ class NodeGroup(pulumi.ComponentResource):
         self.count = args.per_zone * len(args.subnets)
         child = pulumi.ResourceOptions(parent=self)
         iam_role, attachments = create_role(
-            name, policies.trust_policy("ec2.amazonaws.com"), POLICIES, args.partition, child
+            name, policies.trust_policy("ec2.amazonaws.com"), POLICIES, args.partition, child, own=args.own_role
         )
         self.role_arn, self.role_name, self.policy_attachments = iam_role.arn, iam_role.name, attachments
         tags = {"Name": name, policies.CLUSTER_TAG: args.cluster}

@@ -8,10 +8,11 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 import pulumi
-from pulumi_aws import iam, s3
+from pulumi_aws import s3
 
 from kube_ha.components.aws import policies
 from kube_ha.components.aws.key import Key, KeyArgs
+from kube_ha.components.aws.roles import create_role
 from kube_ha.components.aws.self_managed.backups import UNTAGGED, Backups, BackupsArgs, snapshot_only_prefix
 from kube_ha.components.aws.self_managed.objects import checksum
 from kube_ha.control_plane import recovery
@@ -39,6 +40,7 @@ class BackupCopyArgs:
     secrets: Mapping[str, pulumi.Output[str]]
     """The cluster's CAs and keys as JSON, by name."""
     permissions_boundary: str | None
+    own_role: str | None = None
 
 
 class BackupCopy(pulumi.ComponentResource):
@@ -89,15 +91,16 @@ class BackupCopy(pulumi.ComponentResource):
 
     def replicate(self, prefixes: Mapping[str, pulumi.Output[str]]) -> None:
         source = self.args.source
-        role = iam.Role(
-            self.name,
-            assume_role_policy=policies.trust_policy("s3.amazonaws.com"),
-            permissions_boundary=self.args.permissions_boundary,
-            opts=self.child,
-        )
         document = replication_policy(self.args, source.arn, source.args.key_arn, self.store.arn, self.key.arn)
-        policy = iam.RolePolicy(
-            self.name, role=role.id, policy=pulumi.Output.json_dumps(document), opts=pulumi.ResourceOptions(parent=role)
+        role, permissions = create_role(
+            self.name,
+            policies.trust_policy("s3.amazonaws.com"),
+            (),
+            "",
+            self.child,
+            own=self.args.own_role,
+            policy=document,
+            boundary=self.args.permissions_boundary,
         )
         rules: list[s3.BucketReplicationConfigRuleArgsDict] = [
             {
@@ -120,7 +123,9 @@ class BackupCopy(pulumi.ComponentResource):
             role=role.arn,
             rules=rules,
             # S3 requires versioning on both buckets.
-            opts=pulumi.ResourceOptions(parent=self, depends_on=[policy, *source.protections, *self.store.protections]),
+            opts=pulumi.ResourceOptions(
+                parent=self, depends_on=[*permissions, *source.protections, *self.store.protections]
+            ),
         )
 
     def store_recovery_keys(self) -> None:

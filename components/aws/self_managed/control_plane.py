@@ -96,6 +96,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             "control_plane_role_name": control_plane.name,
             "worker_role_arn": workers.arn,
             "worker_role_name": workers.name,
+            "role_policies": {"workers": self.workers.identity.policy}
+            | {"controlPlane" if role is Role.MASTER else "etcd": one.policy for role, one in self.identities.items()},
             "kms_key_arn": self.key.arn,
             "bucket_name": self.store.bucket,
             "load_balancer_arn": balancer.arn if balancer else "",
@@ -212,6 +214,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         backup_copy.BackupCopy(
             f"{self.name}-{backup_copy.SUFFIX}",
             backup_copy.BackupCopyArgs(
+                own_role=self.settings.identities.backups,
                 source=self.store,
                 source_region=self.settings.region,
                 region=region,
@@ -278,6 +281,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         return Network(
             self.name,
             NetworkArgs(
+                flow_log_role=self.settings.identities.flow_logs,
                 region=self.settings.region,
                 cidr=str(cidr),
                 zones=addresses.plan(cidr, self.topology).zones,
@@ -299,6 +303,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         self.workers = Workers(
             self.name,
             WorkersArgs(
+                own_role=self.settings.identities.workers,
                 uid=self.pki.uid,
                 region=region,
                 key_arn=self.key.arn,
@@ -348,7 +353,11 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         return MachineIdentity(
             f"{self.name}-{role}",
             IdentityArgs(
-                policy=policies.machine_policy(access), permissions_boundary=self.settings.machines.permissions_boundary
+                own_role=self.settings.identities.control_plane
+                if role is Role.MASTER
+                else self.settings.identities.etcd,
+                policy=policies.machine_policy(access),
+                permissions_boundary=self.settings.machines.permissions_boundary,
             ),
             opts=self.child,
         )

@@ -167,7 +167,7 @@ class MachineGroup(pulumi.ComponentResource):
 
     def create_volume(self, durable: Durable) -> ebs.Volume:
         return ebs.Volume(
-            durable.machine,
+            self.args.deployed.unique_name("aws:ebs/volume:Volume", durable.machine),
             availability_zone=durable.zone,
             type="gp3",
             size=durable.gib,

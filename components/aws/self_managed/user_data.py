@@ -81,7 +81,11 @@ def provisions(
     architecture = architecture or host_platform().architecture
     with downloads.show_progress(), versions.use_release(kubernetes, etcd):
         provided = cloud_artifacts.provide(
-            "aws", architecture, substitutes=substitutes, download=downloads.needs_files(is_deployed=is_deployed)
+            "aws",
+            architecture,
+            substitutes=substitutes,
+            download=downloads.needs_files(is_deployed=is_deployed),
+            is_mocked=downloads.is_mocked(),
         )
     libraries = next(file for file in provided if file.name == LIBRARIES)
     files = [*(worker_script(name) for name in PROGRAMS), *(file for file in provided if file is not libraries)]

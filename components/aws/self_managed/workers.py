@@ -27,6 +27,7 @@ class WorkersArgs:
     extra_statements: Sequence[policies.Statement] = ()
     policy_arns: Sequence[str] = ()
     permissions_boundary: str | None = None
+    own_role: str | None = None
 
 
 class Workers(pulumi.ComponentResource):
@@ -54,7 +55,12 @@ class Workers(pulumi.ComponentResource):
         policy = policies.worker_policy(args.region, token.arn, args.bucket_arn, args.key_arn, *args.extra_statements)
         self.identity = Identity(
             f"{name}-{SUFFIX}",
-            IdentityArgs(policy=policy, policy_arns=args.policy_arns, permissions_boundary=args.permissions_boundary),
+            IdentityArgs(
+                policy=policy,
+                policy_arns=args.policy_arns,
+                permissions_boundary=args.permissions_boundary,
+                own_role=args.own_role,
+            ),
             opts=child,
         )
         self.instance_profile_arn = self.identity.instance_profile_arn

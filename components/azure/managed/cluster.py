@@ -161,7 +161,7 @@ class Cluster(pulumi.ComponentResource):
     def kubelet_identity(self) -> aks.UserAssignedIdentityArgs:
         identity = self.args.identity
         return aks.UserAssignedIdentityArgs(
-            resource_id=identity.kubelet.id,
+            resource_id=identity.kubelet_id,
             client_id=identity.kubelet_client_id,
             object_id=identity.kubelet_principal_id,
         )

@@ -29,11 +29,12 @@ from kube_ha.components.azure.managed.prometheus import Prometheus, PrometheusAr
 from kube_ha.components.azure.needs import CLUSTER_TAG
 from kube_ha.components.azure.network import Network, NetworkArgs
 from kube_ha.components.azure.placement import Placement
-from kube_ha.components.azure.roles import Role, assign
+from kube_ha.components.azure.roles import Role, after_propagation, assign
 from kube_ha.components.azure.virtual_network import ResourceId
 from kube_ha.components.base import ControlPlaneArgs, check_account, provider_options, report_settings_errors
 from kube_ha.components.deployed import Outputs
 from kube_ha.components.inputs import NetworkSource
+from kube_ha.components.waiting import after
 from kube_ha.control_plane.node_pools import node_pools as worker_pools
 from kube_ha.operations.stack import final_steps
 from kube_ha.platforms.registry import Cloud
@@ -111,6 +112,13 @@ class ControlPlane(control_plane.ControlPlane):
         self.steps.append(final_steps.node_identities(is_expected=is_expected))
         managed.upgrade_pools_afterwards(self)
         self.complete()
+        # A preview must keep a known kubeconfig known, or pulumi-kubernetes plans to replace its resources.
+        propagated = "" if pulumi.runtime.is_dry_run() else after_propagation("", [self.deployer_access])
+        needed = (self.deployer_access, *self.cluster.pools)
+        self.kubeconfig = after(self.kubeconfig, propagated, *(resource.urn for resource in needed))
+
+    def identifier(self) -> pulumi.Output[str]:
+        return self.cluster.resource.id
 
     def attachments(self) -> Mapping[str, Any]:
         nodes_subnet = pulumi.Output.from_input(self.network.nodes_subnet)
@@ -188,13 +196,23 @@ class ControlPlane(control_plane.ControlPlane):
 
     def create_identity(self) -> Identity:
         subnets = {"nodes": self.network.nodes_subnet, "api-server": self.network.api_server_subnet}
-        identity_args = IdentityArgs(place=self.place, subnets=subnets, deployed=self.args.deployed)
+        identity_args = IdentityArgs(
+            place=self.place,
+            subnets=subnets,
+            deployed=self.args.deployed,
+            own=self.settings.identities,
+            has_own_network=self.settings.network.existing is not None,
+        )
         return Identity(self.name, identity_args, opts=self.child)
 
     def create_logs(self) -> Logs | None:
-        if not self.availability.log_days:
+        if not (self.availability.log_days or self.settings.log_workspace):
             return None
-        return Logs(self.name, LogsArgs(place=self.place, days=self.availability.log_days), opts=self.child)
+        return Logs(
+            self.name,
+            LogsArgs(place=self.place, days=self.availability.log_days, own_workspace=self.settings.log_workspace),
+            opts=self.child,
+        )
 
     def create_encryption(self) -> Encryption | None:
         if not (self.availability.etcd_key or self.settings.encryption_key):
@@ -203,6 +221,7 @@ class ControlPlane(control_plane.ControlPlane):
         return Encryption(
             self.name,
             EncryptionArgs(
+                has_own_identity=bool(self.settings.identities.control_plane),
                 place=self.retained_group or self.place,
                 users_key=self.settings.encryption_key,
                 tenant=self.account.tenant_id,
@@ -257,7 +276,7 @@ class ControlPlane(control_plane.ControlPlane):
         AKS does not do this automatically, and kube-ha disables the AKS local accounts. People who run `pulumi up`
         later do not get the role. They need an entry in the `administrators` setting.
         """
-        assign(
+        self.deployer_access = assign(
             f"{self.name}-deployer",
             Role.AKS_RBAC_CLUSTER_ADMIN,
             to=self.account.object_id,
@@ -272,7 +291,7 @@ class ControlPlane(control_plane.ControlPlane):
         alerts = Monitoring(self.name, monitoring_args, opts=self.child)
         self.action_group = alerts.action_group
         if self.logs:
-            self.logs.collect(cluster, self.availability.control_plane_logs)
+            self.logs.collect(cluster, self.availability.control_plane_logs or ("kube-audit-admin",))
         if self.availability.insights:
             prometheus_args = PrometheusArgs(
                 place=self.place,

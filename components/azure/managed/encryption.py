@@ -21,6 +21,7 @@ kube-ha uses the longest period that Azure allows, because the encrypted data is
 KEY_SIZE: Final = 4096
 DISK_KEY_LIFETIME: Final = "P1Y"
 """Age at which Key Vault rotates the disk key. Disks switch to the new version automatically."""
+VAULT_ROLES: Final = {Role.KEY_VAULT_CRYPTO_USER: "decrypts", Role.KEY_VAULT_CONTRIBUTOR: "connects"}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -37,6 +38,7 @@ class EncryptionArgs:
     """Suffix of the disk encryption set's name."""
     outlives_the_stack: bool = True
     """Whether to keep the disk encryption set when the stack is destroyed, because retained snapshots need it."""
+    has_own_identity: bool = False
 
 
 class Encryption(pulumi.ComponentResource):
@@ -71,7 +73,8 @@ class Encryption(pulumi.ComponentResource):
         # The second role lets AKS connect its private endpoint to the vault.
         assignments = [
             assign(f"{name}-{label}", role, to=args.cluster_principal, on=self.vault_id, opts=self.child)
-            for role, label in ((Role.KEY_VAULT_CRYPTO_USER, "decrypts"), (Role.KEY_VAULT_CONTRIBUTOR, "connects"))
+            for role, label in VAULT_ROLES.items()
+            if not (args.has_own_identity and args.users_key)
         ]
         self.etcd_key = after_propagation(etcd_key, assignments)
         self.disk_encryption_set = self.create_disk_encryption_set() if args.disks else None

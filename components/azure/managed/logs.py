@@ -17,6 +17,7 @@ DESTINATION: Final = "workspace"
 class LogsArgs:
     place: Placement
     days: int
+    own_workspace: str | None = None
 
 
 class Logs(pulumi.ComponentResource):
@@ -31,15 +32,17 @@ class Logs(pulumi.ComponentResource):
         super().__init__("kube-ha:azure:Logs", name, None, opts)
         self.name, self.args = name, args
         self.child = pulumi.ResourceOptions(parent=self)
-        workspace = operationalinsights.Workspace(
+        self.workspace_id = pulumi.Output.from_input(args.own_workspace or self.create_workspace(name, args).id)
+        self.register_outputs({"workspaceId": self.workspace_id})
+
+    def create_workspace(self, name: str, args: LogsArgs) -> operationalinsights.Workspace:
+        return operationalinsights.Workspace(
             name,
             **args.place.arguments,
             sku=operationalinsights.WorkspaceSkuArgs(name="PerGB2018"),
             retention_in_days=args.days,
             opts=self.child,
         )
-        self.workspace_id = workspace.id
-        self.register_outputs({"workspaceId": self.workspace_id})
 
     def collect(self, cluster: pulumi.Input[str], categories: Sequence[str]) -> None:
         """Send an AKS cluster's control plane logs and Container insights data to this Log Analytics workspace.

@@ -1,6 +1,7 @@
 """Managed control plane on Google Cloud: a GKE cluster with its network, keys, node pools, backups and alerts."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from ipaddress import IPv4Network
 from typing import Any, Final
@@ -25,6 +26,7 @@ from kube_ha.components.gcp.managed.pools import pools
 from kube_ha.components.gcp.network import Network, NetworkArgs
 from kube_ha.components.gcp.ownership import CLUSTER_LABEL
 from kube_ha.components.gcp.services import Services, ServicesArgs
+from kube_ha.components.waiting import after
 from kube_ha.operations.stack import final_steps
 from kube_ha.platforms.registry import Cloud
 from kube_ha.settings import provider as provider_settings
@@ -47,6 +49,7 @@ All other arguments are copied from the stack's `gcp:` configuration.
 class ControlPlane(control_plane.ControlPlane):
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         provider = providers.callers_provider(opts, "gcp")
+        args = providers.with_provider_tags(args, provider, "gcp", "defaultLabels")
         self.running = args.deployed.outputs(running.CLUSTER, name)
         """Outputs of the running cluster, or an empty mapping."""
         with report_settings_errors(name):
@@ -55,7 +58,7 @@ class ControlPlane(control_plane.ControlPlane):
             check_administrators([grant.principal for grant in args.settings.access], "access")
             running.validate(args.settings, args.deployed)
             managed.report_problems(running.client_range_problems(args.settings), is_running=bool(self.running))
-        check_account(name, args, self.project)
+        check_account(name, replace(args, account=args.account or self.running.get("project", "")), self.project)
         self.labels = {**args.settings.tags, CLUSTER_LABEL: name}
         if provider is None:
             provider = gcp.Provider(
@@ -88,6 +91,7 @@ class ControlPlane(control_plane.ControlPlane):
         self.identity = Identity(
             name,
             IdentityArgs(
+                own_account=self.settings.identities.workers,
                 project=self.project,
                 administrators=self.settings.administrators,
                 access=self.settings.access,
@@ -111,6 +115,10 @@ class ControlPlane(control_plane.ControlPlane):
             self.steps.append(final_steps.storage_class())
         managed.upgrade_pools_afterwards(self)
         self.complete()
+        self.kubeconfig = after(self.kubeconfig, *(pool.resource.urn for pool in self.node_pools))
+
+    def identifier(self) -> pulumi.Output[str]:
+        return self.cluster.id
 
     def attachments(self) -> Mapping[str, Any]:
         return {
@@ -189,7 +197,7 @@ class ControlPlane(control_plane.ControlPlane):
         )
 
     def create_node_pools(self) -> None:
-        for pool in pools(self.settings):
+        self.node_pools = [
             NodePool(
                 f"{self.name}-{pool.use}",
                 NodePoolArgs(
@@ -203,6 +211,8 @@ class ControlPlane(control_plane.ControlPlane):
                 ),
                 opts=self.child,
             )
+            for pool in pools(self.settings)
+        ]
 
     def boot_disk_key(self, pool_name: str) -> pulumi.Output[str] | None:
         """Return the key of a node pool's boot disks, or None for Google's key."""

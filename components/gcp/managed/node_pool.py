@@ -35,7 +35,7 @@ class NodePool(pulumi.ComponentResource):
 
     def __init__(self, name: str, args: NodePoolArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:NodePool", name, None, opts)
-        container.NodePool(
+        self.resource = container.NodePool(
             name,
             name=args.pool.name,
             project=args.project,

@@ -180,6 +180,7 @@ class ControlPlane(SelfManaged):
         return MachineGroup(
             f"{self.name}-{group.name}",
             MachineGroupArgs(
+                deployed=self.args.deployed,
                 network=self.network.id,
                 role=group.role,
                 image=self.image,
@@ -233,6 +234,7 @@ class ControlPlane(SelfManaged):
         return Workers(
             self.name,
             WorkersArgs(
+                deployed=self.args.deployed,
                 network=self.network.id,
                 image=self.workers_image,
                 settings=self.settings,

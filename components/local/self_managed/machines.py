@@ -1,12 +1,13 @@
 """Machine groups of a local control plane, and the volumes that are kept when a machine is replaced."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
 import pulumi
 
+from kube_ha.components.deployed import Deployed
 from kube_ha.components.inputs import unknown
 from kube_ha.local.cloud.specs import WORKER
 from kube_ha.local.provider import resources as local
@@ -46,6 +47,7 @@ class MachineGroupArgs:
     user_data: pulumi.Input[str]
     slots: Sequence[Slot]
     more_memory_mb: int = 0
+    deployed: Deployed = field(default_factory=Deployed)
     durable: bool = False
     """Whether each machine has a persistent volume. Machines that run an etcd member need a volume."""
     volume_mb: int = VOLUME_MB
@@ -66,6 +68,7 @@ class MachineGroup(pulumi.ComponentResource):
 
     def __init__(self, name: str, args: MachineGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:local:MachineGroup", name, None, opts)
+        self._deployed = args.deployed
         group = local.MachineGroup(
             name,
             local.MachineGroupArgs(
@@ -96,7 +99,7 @@ class MachineGroup(pulumi.ComponentResource):
 
     def volume(self, slot: Slot, network: pulumi.Input[str], size_mb: int) -> local.Volume:
         return local.Volume(
-            f"{slot.machine}",
+            self._deployed.unique_name("local:index:Volume", slot.machine),
             local.VolumeArgs(name=slot.machine, network=network, zone=slot.zone, size_mb=size_mb),
             opts=pulumi.ResourceOptions(parent=self, protect=True),
         )

@@ -1,12 +1,13 @@
 """The workers of a local stack: machine groups, and the secret that holds their bootstrap token."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from hashlib import sha256
 from pathlib import Path
 
 import pulumi
 
+from kube_ha.components.deployed import Deployed
 from kube_ha.components.local.self_managed.addresses import Worker
 from kube_ha.components.local.self_managed.machines import MEMORY_MB, MachineGroup, MachineGroupArgs, Slot
 from kube_ha.control_plane import worker_groups
@@ -26,6 +27,7 @@ class WorkersArgs:
     image: Path
     settings: Settings
     bucket: str = ""
+    deployed: Deployed = field(default_factory=Deployed)
     endpoint: str
     """Address of the Kubernetes API, as host:port."""
     authorities: pulumi.Input[str]
@@ -79,7 +81,7 @@ class Workers(pulumi.ComponentResource):
             return f"{cloud_init}# trusts {sha256(authorities.encode()).hexdigest()}\n"
 
         return MachineGroup(
-            f"worker-{group.name}",
+            args.deployed.unique_name("local:index:MachineGroup", f"worker-{group.name}"),
             MachineGroupArgs(
                 network=args.network,
                 role=WORKER,

@@ -45,6 +45,10 @@ class ComponentEngine(Engine):
 
     @cached_property
     def cluster(self) -> str:
+        return self._selector.rpartition("/")[2]
+
+    @cached_property
+    def _selector(self) -> str:
         return component_state.choose_cluster(super().resources(), self.stack, self._requested_cluster)
 
     @cached_property
@@ -52,10 +56,10 @@ class ComponentEngine(Engine):
         return shutil.which("pulumi") or super().pulumi
 
     def resources(self) -> list[Resource]:
-        return component_state.resources_of(super().resources(), self.cluster)
+        return component_state.resources_of(super().resources(), self._selector)
 
     def outputs(self) -> dict[str, Any]:
-        resources = component_state.resources_of(self.decrypted_resources(), self.cluster)
+        resources = component_state.resources_of(self.decrypted_resources(), self._selector)
         return dict(next(resource.get("outputs") or {} for resource in resources if resource["type"] in CONTROL_PLANES))
 
     def config(self, namespace: str) -> dict[str, str]:
@@ -65,10 +69,10 @@ class ComponentEngine(Engine):
         settings.
         """
         if namespace == NAMESPACE:
-            return component_state.settings_of(super().resources(), self.cluster)
-        provider = component_state.provider_of(super().resources(), self.cluster, namespace)
+            return component_state.settings_of(super().resources(), self._selector)
+        provider = component_state.provider_of(super().resources(), self._selector, namespace)
         if component_state.is_encrypted(provider):
-            provider = component_state.provider_of(self.decrypted_resources(), self.cluster, namespace)
+            provider = component_state.provider_of(self.decrypted_resources(), self._selector, namespace)
         return {key: config_text(value) for key, value in provider.items()}
 
     def decrypted_resources(self) -> list[Resource]:

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from kube_ha.operations.base.refused import RefusedError
-from kube_ha.operations.base.stack_state import CONTROL_PLANES, STASH, Resource, resource_name
+from kube_ha.operations.base.stack_state import CONTROL_PLANES, STASH, Resource, resource_name, saved_cloud
 from kube_ha.settings.keys import SETTINGS
 from kube_ha.settings.text.config_text import config_text
 
@@ -17,7 +17,11 @@ SECRET_SIGNATURE: Final = ("4dabf18193072939515e22adb298388d", "1b47061264138c4a
 
 
 def choose_cluster(resources: Sequence[Resource], stack: str, requested: str) -> str:
-    names = sorted({resource_name(resource) for resource in resources if resource["type"] in CONTROL_PLANES})
+    """Return a cluster's name, or CLOUD/NAME if clusters on several clouds have that name."""
+    planes = {qualified_name(item): resource_name(item) for item in resources if item["type"] in CONTROL_PLANES}
+    names = sorted(name if list(planes.values()).count(name) == 1 else long for long, name in planes.items())
+    if requested in planes:
+        return requested
     if not names:
         raise RefusedError(
             f"stack {stack} has no kube-ha control plane. Run `pulumi stack ls` to list the project's stacks, and"
@@ -32,6 +36,11 @@ def choose_cluster(resources: Sequence[Resource], stack: str, requested: str) ->
     return requested or names[0]
 
 
+def qualified_name(resource: Resource) -> str:
+    cloud = saved_cloud(resource) or resource["type"].split(":")[1]
+    return f"{cloud}/{resource_name(resource)}"
+
+
 def resources_of(resources: Sequence[Resource], cluster: str) -> list[Resource]:
     """Return the resources of one cluster: the control plane component, its descendants, and its saved settings.
 
@@ -39,7 +48,8 @@ def resources_of(resources: Sequence[Resource], cluster: str) -> list[Resource]:
     """
     selected: dict[str, Resource] = {}
     for resource in resources:
-        is_root = resource["type"] in (*CONTROL_PLANES, STASH) and resource_name(resource) == cluster
+        may_be_root = resource["type"] in CONTROL_PLANES or saved_cloud(resource)
+        is_root = may_be_root and cluster in (resource_name(resource), qualified_name(resource))
         if is_root or resource.get("parent") in selected:
             selected[resource["urn"]] = resource
     return list(selected.values())

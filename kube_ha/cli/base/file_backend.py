@@ -10,18 +10,20 @@ from typing import Any, Final
 import yaml
 
 from kube_ha.places import FILE
+from kube_ha.toolchain.tools.versions import PULUMI
 
 ABSOLUTE_FOLDER: Final = re.compile(r"file://(/[^?#%]*)")
 LAYOUT: Final = {"version": 1}
 """Content of `.pulumi/meta.yaml` in a backend that has one folder of stacks for each project."""
 CHECKPOINT_VERSIONS: Final = (3, 4)
-COMPRESSED: Final = (".gz", ".zst")
+BESIDE_STATE: Final = re.compile(r"\.(bak|attrs|\d+)$")
+"""Suffixes of copies and metadata. Any other suffix may be a compressed state."""
 
 
 def read_deployment(environ: Mapping[str, str], project: Path, stack: str) -> dict[str, Any] | None:
     """Return the `deployment` that `pulumi stack export` would print. It is empty if the stack does not exist.
 
-    Return None if only Pulumi can answer: for another backend, layout or format, and for a file that is compressed,
+    Return None if only Pulumi can answer: for another backend, layout or version, and for a file that is compressed,
     unreadable or being written.
     """
     url = ABSOLUTE_FOLDER.fullmatch(environ.get("PULUMI_BACKEND_URL", ""))
@@ -43,12 +45,18 @@ def read_checkpoint(backend: Path, project: str, stack: str) -> dict[str, Any] |
         names = names_in(file.parent)
     except FileNotFoundError:
         return {}
-    if any(file.name + suffix in names for suffix in COMPRESSED):
+    if any(name.startswith(f"{file.name}.") and not BESIDE_STATE.search(name) for name in names):
         return None
     if file.name not in names:
         return {}
     content = json.loads(file.read_bytes())
-    return dict(content["checkpoint"].get("latest") or {}) if content["version"] in CHECKPOINT_VERSIONS else None
+    deployment = dict(content["checkpoint"].get("latest") or {})
+    return deployment if content["version"] in CHECKPOINT_VERSIONS and not is_from_other_pulumi(deployment) else None
+
+
+def is_from_other_pulumi(document: Mapping[str, Any]) -> bool:
+    """Return whether a state or a plan names another version of Pulumi than the version that kube-ha installs."""
+    return str((document.get("manifest") or {}).get("version", PULUMI)).removeprefix("v") != PULUMI
 
 
 def is_selected(environ: Mapping[str, str], project: Path, stack: str) -> bool:

@@ -11,6 +11,7 @@ from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING
 
 from kube_ha.operations.base.refused import RefusedError
+from kube_ha.platforms.platform_spec import describe_missing_extra
 from kube_ha.platforms.registry import CLOUDS, Cloud
 
 if TYPE_CHECKING:
@@ -181,4 +182,7 @@ def require_program(name: str, page: str) -> None:
 
 
 def for_cloud(cloud: Cloud) -> CloudCommands:
-    return (CLOUDS[cloud].commands or CloudCommands)()
+    try:
+        return (CLOUDS[cloud].commands or CloudCommands)()
+    except ModuleNotFoundError as error:
+        raise RefusedError(describe_missing_extra(cloud, error)) from None

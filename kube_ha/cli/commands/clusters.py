@@ -43,6 +43,20 @@ def new(example: str, /) -> int:
     return main([example], Path.cwd())
 
 
+@command(CLUSTERS)
+def add_policies(*, folder: Path = Path("policy")) -> int:
+    """Add the policy pack to the Pulumi project in the current directory.
+
+    Parameters
+    ----------
+    folder
+        New directory for the pack.
+    """
+    from kube_ha.cli.stack.add_policies import main
+
+    return main(Path.cwd(), folder)
+
+
 @command(CLUSTERS, "import")
 def import_kubeadm(source: Annotated[File, Parameter(allow_leading_hyphen=True)], /, *, as_json: Json = False) -> int:
     """Print the stack settings for a kubeadm configuration, and name every field that is not carried over.

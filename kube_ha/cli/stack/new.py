@@ -186,7 +186,7 @@ def provider_pins(cloud: str) -> Iterator[str]:
         try:
             yield f"{name}=={version(name)}"
         except PackageNotFoundError:
-            warn(f"{name} is not installed. Install it, and add its exact version to requirements.txt")
+            warn(f"{name} is not installed. Run `pip install 'kube-ha[{cloud}]'`, and pin {name} in requirements.txt")
 
 
 def project_file(python: Path) -> dict[str, Any]:
@@ -204,9 +204,12 @@ def requirement(stack: str) -> str:
 
     The requirement names the URL from which this copy of kube-ha was installed, or its version if there is no URL.
     """
-    package = distribution("kube-ha")
     extra = yaml.safe_load((shipped_path("stacks") / f"Pulumi.{stack}.yaml").read_text())["config"]["kube-ha:cloud"]
-    name = "kube-ha" if extra == "local" else f"kube-ha[{extra}]"
+    return pinned("kube-ha" if extra == "local" else f"kube-ha[{extra}]")
+
+
+def pinned(name: str) -> str:
+    package = distribution("kube-ha")
     origin = json.loads(package.read_text("direct_url.json") or "{}")
     if not origin:
         return f"{name}=={package.version}"

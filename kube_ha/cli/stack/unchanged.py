@@ -7,6 +7,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
+from kube_ha.cli.base.file_backend import is_from_other_pulumi
 from kube_ha.operations.base.stack_state import Resource
 
 OPTIONS: Final = ("parent", "provider", "protect", "ignoreChanges", "additionalSecretOutputs", "customTimeouts")
@@ -18,7 +19,11 @@ UNSAVED_INPUTS: Final = {"hosts:index:Host": "sources"}
 def is_unchanged(saved_plan: Mapping[str, Any], event_log: Iterable[str], resources: Sequence[Resource]) -> bool:
     """Return whether the plan from `pulumi preview --save-plan` equals the state. Return False if in doubt."""
     plans = saved_plan.get("resourcePlans") or {}
-    if not resources or sorted(plans) != sorted(resource["urn"] for resource in resources):
+    if (
+        is_from_other_pulumi(saved_plan)
+        or not resources
+        or sorted(plans) != sorted(resource["urn"] for resource in resources)
+    ):
         return False
     steps = (event.get("resourcePreEvent", {}).get("metadata") for event in map(json.loads, event_log))
     # A plan lacks this option.

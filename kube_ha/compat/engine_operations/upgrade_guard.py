@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 import pulumi
-from pulumi.runtime.rpc import unwrap_rpc_secret
 
 from kube_ha.cli.base.component_engine import ComponentEngine
 from kube_ha.cli.base.engine import Engine, EngineError
@@ -27,6 +26,7 @@ from kube_ha.operations.base.stack_state import CONTROL_PLANES
 from kube_ha.operations.upgrades.preflight import UpgradeBlockedError
 from kube_ha.operations.upgrades.upgrade_state import is_unfinished
 from kube_ha.places import adapt_commands
+from kube_ha.pulumi_sdk import unwrap_rpc_secret
 from kube_ha.settings.state import saved_settings
 from kube_ha.settings.versions.kubernetes_version import CHECKS, SKIP_CHECKS_HINT
 from kube_ha.toolchain import workstation

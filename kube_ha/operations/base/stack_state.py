@@ -73,7 +73,13 @@ def saved_settings(resources: Sequence[Resource]) -> dict[str, Any]:
 
     The result is empty if that update was run by an older kube-ha version, which saved no settings.
     """
-    return next((resource["outputs"]["input"] for resource in resources if resource["type"] == STASH), {})
+    return next((resource["outputs"]["input"] for resource in resources if saved_cloud(resource)), {})
+
+
+def saved_cloud(resource: Mapping[str, Any]) -> str:
+    """Return the cloud in a Stash with saved settings, or an empty string for any other resource or Stash."""
+    saved = (resource.get("outputs") or {}).get("input") if resource["type"] == STASH else None
+    return str(saved.get("cloud", "")) if isinstance(saved, Mapping) and "controlPlane" in saved else ""
 
 
 def describe_data(resources: Sequence[Resource], *, kept: bool = False) -> list[str]:

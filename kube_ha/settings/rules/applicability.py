@@ -21,7 +21,16 @@ NESTED_HOSTS_ONLY: Final = ("bucket", "virtual_address", "vxlan_port", "node_por
 EC2_ONLY: Final = ("wait_for_machines",)
 LOCAL_ONLY: Final = ("local_memory",)
 HOSTS_ONLY: Final = ("hosts", "ssh", "manage_firewall")
-MANAGED_ONLY: Final = ("nodes", "administrators", "access", "cloud_add_ons", "encryption_key", "maintenance", "dns")
+MANAGED_ONLY: Final = (
+    "nodes",
+    "administrators",
+    "access",
+    "cloud_add_ons",
+    "encryption_key",
+    "maintenance",
+    "dns",
+    "log_workspace",
+)
 
 
 def not_applicable(cloud: Cloud, management: Management) -> tuple[str, tuple[str, ...]]:
@@ -30,12 +39,19 @@ def not_applicable(cloud: Cloud, management: Management) -> tuple[str, tuple[str
     The description is for error messages, such as "a local stack".
     """
     if cloud is Cloud.HOSTS:
-        return "a stack on your own hosts", (*host_rules.INAPPLICABLE, *EC2_ONLY, *MANAGED_ONLY, *LOCAL_ONLY)
+        return "a stack on your own hosts", (
+            "identities",
+            *host_rules.INAPPLICABLE,
+            *EC2_ONLY,
+            *MANAGED_ONLY,
+            *LOCAL_ONLY,
+        )
     if cloud is Cloud.LOCAL:
-        cloud_only = ("machines", "monitoring", "tags", "debian_snapshot")
+        cloud_only = ("machines", "monitoring", "tags", "debian_snapshot", "identities")
         return "a local stack", (*cloud_only, *EC2_ONLY, *MANAGED_ONLY, *HOSTS_ONLY)
     if management is Management.MANAGED:
-        others = ("maintenance",) if cloud is Cloud.AWS else ("dns", "machines")
+        others = ["maintenance"] if cloud is Cloud.AWS else ["dns", "machines"]
+        others += [] if cloud is Cloud.AZURE else ["log_workspace"]
         return f"a managed control plane on {cloud}", (*SELF_MANAGED_ONLY, *EC2_ONLY, *others, *HOSTS_ONLY, *LOCAL_ONLY)
     if cloud not in tagging.TAGGING:
         return f"a stack on {cloud}", ("tags", *MANAGED_ONLY, *HOSTS_ONLY, *LOCAL_ONLY)

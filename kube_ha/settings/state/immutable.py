@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from kube_ha.platforms.registry import Cloud, Management
+from kube_ha.settings import identities
 from kube_ha.settings.network import DEFAULT_DNS_DOMAIN
 from kube_ha.settings.plans.managed import MANAGED_PLANS
 from kube_ha.settings.plans.topology import Topology, spread
@@ -53,7 +54,14 @@ DERIVED_KEYS: Final = "keys that need kube-ha 0.5.0 or later"
 """Saved as `KEY` by a self-managed stack. kube-ha 0.3.0 and 0.4.0 then refuse the stack, whose keys they would lose."""
 ADD_ONS: Final = "cloudAddOns"
 API_SUBNET: Final = "network.existing.privateSubnets.controlPlane"
-UNSAVED_DEFAULTS: Final = {DNS_DOMAIN: DEFAULT_DNS_DOMAIN, KEY: "", API_SUBNET: ""}
+LOG_WORKSPACE: Final = "logWorkspace"
+UNSAVED_DEFAULTS: Final = {
+    DNS_DOMAIN: DEFAULT_DNS_DOMAIN,
+    KEY: "",
+    API_SUBNET: "",
+    LOG_WORKSPACE: "",
+    **{f"identities.{name}": "" for name in identities.IMMUTABLE},
+}
 """Values of the settings that are saved only if they differ from these defaults."""
 
 SavedSettings = Mapping[str, Any]
@@ -82,6 +90,8 @@ def settings_to_save(settings: Settings, topology: Topology) -> dict[str, Any]:
         VERSION: configured_version(settings),
         **etcd_settings(settings),
         **managed_settings(settings),
+        **settings.identities.to_save(),
+        **({LOG_WORKSPACE: settings.log_workspace} if settings.log_workspace else {}),
         **({} if disk_gb == default_disk_gb(settings.cloud) or settings.hosts else {DISK: disk_gb}),
         **(host_rules.to_save(settings) if settings.hosts else {}),
     }

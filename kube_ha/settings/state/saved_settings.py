@@ -66,6 +66,7 @@ def save(
     *,
     parent: pulumi.Resource | None = None,
     protect: bool = True,
+    is_new: bool = False,
 ) -> None:
     """Save the settings in the stack's state, for comparison at the next update.
 
@@ -76,5 +77,5 @@ def save(
     opts = pulumi.ResourceOptions(depends_on=[control_plane], protect=protect or None)
     if parent is not None:
         # In kube-ha 0.2.0 and earlier, a component's Stash had no parent.
-        opts.parent, opts.aliases = parent, [pulumi.Alias(parent=pulumi.ROOT_STACK_RESOURCE)]
+        opts.parent, opts.aliases = parent, None if is_new else [pulumi.Alias(parent=pulumi.ROOT_STACK_RESOURCE)]
     pulumi.Stash(name or pulumi.get_stack(), input=values, opts=opts)

@@ -36,17 +36,22 @@ Increment it when a change to kube-ha's code alters these files. kube-ha then pr
 ARCHITECTURES: Final = ("amd64", "arm64")
 
 
-def provide(cloud: str, architecture: str, *, substitutes: bool = False, download: bool = True) -> tuple[Artifact, ...]:
+def provide(
+    cloud: str, architecture: str, *, substitutes: bool = False, download: bool = True, is_mocked: bool = False
+) -> tuple[Artifact, ...]:
     """Return the files that a cloud's machines need at boot. Download the files that are not cached.
 
     Args:
         substitutes: Whether to build a file locally if its download host is unreachable.
         download: Whether to download missing files. If false, an incomplete cache results in placeholders for all
             files.
+        is_mocked: Whether to return placeholders without reading the cache or using the network.
 
     Raises:
         InstallMethodError: A file could be neither downloaded nor built.
     """
+    if is_mocked:
+        return planned(cloud)
     installer = Installer(substitutes=Substitutes(allowed=substitutes))
     files = read_manifest(cloud, architecture, installer)
     if files is None and not download:

@@ -70,15 +70,16 @@ def test_cost_related_rules_are_advisory_in_development(engine: Engine) -> None:
     assert "balancers-span-zones: enableCrossZoneLoadBalancing is not set" in result.output
 
 
-def test_undecidable_rule_is_reported_and_fails_in_ci(engine: Engine) -> None:
+def test_undecidable_rule_is_reported_and_fails_in_ci_unless_it_waits_for_the_update(engine: Engine) -> None:
     program = changed(GOOD["aws"](), "RolePolicy/masters", "policy", Ref("Bucket/plane"))
-    ordered = {key: program[key] for key in sorted(program, key=lambda key: key == "RolePolicy/masters")}
+    program = changed(program, "TargetGroup/plane", "healthCheck.path", Ref("Bucket/plane"))
+    ordered = {key: program[key] for key in sorted(program, key=lambda key: key.startswith(("RolePolicy", "Target")))}
     outside_ci, in_ci = engine.preview(ordered), engine.preview(ordered, CI="true")
     assert (
         "no-policy-allows-everything: this rule cannot be checked yet, because the value of policy" in outside_ci.output
     )
     assert (outside_ci.status, outside_ci.rules()) == (0, set()), outside_ci.output
-    assert in_ci.rules() == {"no-policy-allows-everything"}, in_ci.output
+    assert in_ci.rules() == {"health-checks-ask-for-readiness", "dead-masters-leave-in-time"}, in_ci.output
     assert in_ci.status != 0
 
 

@@ -26,10 +26,10 @@ def test_a_wrong_argument_is_a_type_error(tmp_path):
 import pulumi
 from kube_ha.components.aws import EksControlPlane
 name = pulumi.Output.from_input("x")
-cluster = EksControlPlane("a", scenario="production", vpc_id=name, workers=[{"name": "general", "count": 3}])
+cluster = EksControlPlane("a", scenario="production", region=name, workers=[{"name": "general", "count": 3}])
 EksControlPlane("a", scenario="prod")
 EksControlPlane("a", scenario="production", masters=3)
-EksControlPlane("a", scenario="production", region=name)
+EksControlPlane("a", scenario="production", region=3)
 EksControlPlane("a", scenario="production", workers=[{"name": "general", "size": 3}])
 cluster.bucket_name
 """)

@@ -1,11 +1,8 @@
 """Tests of the kube-ha and kube-ha-offline distributions, built, installed and used outside the clone."""
 
 import json
-import os
 import shlex
-import subprocess
 import sys
-import sysconfig
 import tarfile
 import tomllib
 import zipfile
@@ -18,12 +15,8 @@ from kube_ha import __version__
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.cache import MissingToolError, binary
 from kube_ha.toolchain.tools import offline_package, versions
+from tests.support.program.wheels import KUBE_HA, PYTHON, ROOT, UV, WHEEL, install, run, site_packages
 
-ROOT = Path(__file__).resolve().parents[3]
-UV = (sys.executable, "-m", "uv")
-PYTHON = ".venv/bin/python"
-KUBE_HA = ".venv/bin/kube-ha"
-WHEEL = f"kube_ha-{__version__}-py3-none-any.whl"
 OFFLINE_WHEEL = f"kube_ha_offline-{__version__}-py3-none-any.whl"
 
 IMPORT_MODULES = """
@@ -54,28 +47,9 @@ def project(dist: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     return project
 
 
-def install(project: Path, *requirements: str) -> None:
-    """Create the project's .venv with `requirements`. Their dependencies come from the environment of the tests."""
-    run(project, *UV, "venv", "--quiet", "--python", sys.executable, ".venv")
-    run(project, *UV, "pip", "install", "--quiet", "--no-deps", "--python", PYTHON, *requirements)
-    (site_packages(project) / "dependencies.pth").write_text(f"{sysconfig.get_path('purelib')}\n")
-
-
-def run(directory: Path, *command: str, status: int = 0, **variables: str) -> str:
-    """Run a command, check its exit status, and return its standard output and standard error."""
-    env = {name: value for name, value in os.environ.items() if name not in ("PYTHONPATH", "VIRTUAL_ENV")}
-    result = subprocess.run(command, cwd=directory, env=env | variables, capture_output=True, text=True, check=False)
-    assert result.returncode == status, result.stdout + result.stderr
-    return result.stdout + result.stderr
-
-
 def run_offline(project: Path, cache_home: Path, *arguments: str) -> str:
     """Run Python without the official hosts and without tools on PATH. Expect a failure, and return the output."""
     return run(project, PYTHON, *arguments, status=1, KUBE_HA_OFFLINE="1", XDG_CACHE_HOME=str(cache_home), PATH="")
-
-
-def site_packages(project: Path) -> Path:
-    return next((project / ".venv/lib").glob("python3*/site-packages"))
 
 
 def installed_modules(project: Path) -> dict[str, str]:
@@ -104,7 +78,7 @@ def test_new_creates_a_pulumi_project(project: Path) -> None:
 
 def test_new_writes_a_passing_test_and_a_workflow_that_runs_it(project: Path) -> None:
     run(project, KUBE_HA, "new", "dev-aws")
-    assert "1 passed" in run(project, PYTHON, "-m", "pytest", "-k", "dev-aws")
+    assert "2 passed" in run(project, PYTHON, "-m", "pytest", "-k", "dev-aws")
     jobs = yaml.safe_load((project / ".github/workflows/pull-request.yml").read_text())["jobs"]
     assert jobs["test"]["steps"][-1]["run"].endswith("pytest")
     assert "kube-ha preview --stack dev-aws" in jobs["preview"]["steps"][-1]["run"]

@@ -24,6 +24,8 @@ DISPOSABLE = {
     *("SecretVersion", "SubnetCidrReservation"),
 }
 """Resource types that hold no data and run no pods, so that an update may delete or replace them."""
+ROLE_PARTS = ("Role", "RolePolicy", "FlowLog", "Selection")
+"""Resource types without data that a role of the user may delete or replace."""
 
 ROLLS = re.compile(
     r"LaunchTemplate (?!tags)|NodeGroup version|ManagedCluster kubernetesVersion|Cluster minMasterVersion"
@@ -110,6 +112,7 @@ def attempt(outcome, changes, previous, first):
 
 def compare(outcome, previous, current, first):
     """Record the differences between two updates. Undoing a change may delete what the `first` update did not have."""
+    disposable = {*DISPOSABLE, *(ROLE_PARTS if outcome.setting.startswith("identities.") else ())}
     remaining = {
         (item.type, item.name): item for item in previous.registrations if (item.type, item.name) in previous.inputs
     }
@@ -121,7 +124,7 @@ def compare(outcome, previous, current, first):
             ignored = {key: old[key] for key in item.ignore_changes if key in old}
             if old != (new := {**new, **ignored}):
                 outcome.effects.add(Effect.IN_PLACE)
-                if item.type.rpartition(":")[2] not in DISPOSABLE:
+                if item.type.rpartition(":")[2] not in disposable:
                     outcome.changed.append((item, old, new))
         elif (item.type, item.name) in current.inputs:
             outcome.effects.add(Effect.IN_PLACE)
@@ -133,7 +136,7 @@ def compare(outcome, previous, current, first):
         elif kind in POOLS:
             outcome.effects.add(Effect.NEW_POOL)
         elif (
-            kind not in (*DISPOSABLE, "LaunchTemplate", "LifecycleHook")
+            kind not in (*disposable, "LaunchTemplate", "LifecycleHook")
             and not item.outlives
             and (item.type, item.name) in first.inputs
         ):

@@ -3,9 +3,11 @@
 from datetime import UTC, datetime
 
 import yaml
+from pydantic.alias_generators import to_camel
 
 from kube_ha.platforms.registry import REGIONS, Cloud
 from kube_ha.settings.fields import KUBERNETES_VERSIONS
+from kube_ha.settings.identities import USED
 from kube_ha.settings.plans.scenarios import Scenario
 from tests.support.aws.published.variants import CERTIFICATE, POLICY, SCRIPT
 from tests.support.changes.updates import AZURE_NETWORK, GCP_NETWORK
@@ -24,6 +26,12 @@ KEYS = {
     Cloud.AZURE: AZURE_NETWORK.replace("Network", "KeyVault") + "/vaults/team/keys/clusters/versions/0123",
     Cloud.GCP: "projects/security/locations/europe-west1/keyRings/team/cryptoKeys/clusters",
 }
+IDENTITIES = {
+    Cloud.AWS: "arn:aws:iam::123456789012:role/own",
+    Cloud.AZURE: AZURE_NETWORK.replace("Network", "ManagedIdentity") + "/userAssignedIdentities/own",
+    Cloud.GCP: "nodes@security.iam.gserviceaccount.com",
+}
+WORKSPACE = AZURE_NETWORK.replace("Network", "OperationalInsights") + "/workspaces/central"
 ADD_ONS = {Cloud.AWS: "aws-efs-csi-driver", Cloud.AZURE: "azureKeyvaultSecretsProvider", Cloud.GCP: "gcsFuseCsiDriver"}
 NETWORKS = {
     Cloud.AWS: {"vpc": "vpc-1", "privateSubnets": {f"eu-west-1{zone}": f"subnet-{zone}" for zone in "abc"}},
@@ -126,6 +134,7 @@ def common(settings):
         "workers[N].zones": [(group, nested("workers[N]", {"name": "general", "zones": zones[:1]}))] * (len(zones) > 1),
         **each("workers[N]", {"name": "general", "min": 1, "max": 4}, min=2, max=8),
         **each("machines", {}, group, permissionsBoundary=POLICY),
+        **each("identities", {}, **{to_camel(name): IDENTITIES[cloud] for name in USED[cloud, settings.control_plane]}),
     }
 
 
@@ -139,6 +148,7 @@ def managed(settings):
     with_gpu = [nested("workers[N]", {"name": "gpu", "gpu": gpu}) for gpu in gpus]
     return {
         "kubernetesVersion": [(old, {"kubernetesVersion": version}) for version in ("1.36", "1.37")],
+        **top(logWorkspace=WORKSPACE),
         "administrators": [({"administrators": [ann, bob]}, {"administrators": [bob]})],
         "encryptionKey": [({}, {"encryptionKey": key}), ({"encryptionKey": key}, {"encryptionKey": f"{key}0"})],
         **each("nodes", {}, type=TYPES[cloud], perZone=2, diskGb=200),

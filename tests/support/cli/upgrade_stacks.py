@@ -39,7 +39,7 @@ class FakeStack:
     def __init__(self, version: str, *, cloud: str = "aws") -> None:
         region = {"region": "eu-west-1", "waitForMachines": "false"} if cloud == "aws" else {}
         self.config = {"cloud": cloud, "scenario": "production", "workers": json.dumps([{"name": "general"}]), **region}
-        self.before: dict[str, Any] = {"kubernetesVersion": version}
+        self.before: dict[str, Any] = {"cloud": "local", "controlPlane": "self-managed", "kubernetesVersion": version}
         self.declaration = version
         self.nodes = {name: node(name, version) for name in (*MASTERS, WORKER)}
         self.stuck = ""

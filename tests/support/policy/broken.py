@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from tests.support.policy.good import GOOD, TLS_ONLY
-from tests.support.policy.programs import Absent, Program, changed, without
+from tests.support.policy.programs import Absent, Declared, Program, changed, without
 
 
 @dataclass(frozen=True)
@@ -51,7 +51,11 @@ ETCD_OPEN = [{"protocol": "tcp", "fromPort": 2379, "toPort": 2380, "cidrBlocks":
 NETWORK_CARD = "networkInterfaces[0].accessConfigs"
 POOL = "agentPoolProfiles[0]"
 
+UNCHECKED = Declared("azure-native:redhatopenshift:OpenShiftCluster", "other")
+
 TABLE = (
+    Broken("cluster-types-are-checked", "aks", "another type", lambda program: {**program, UNCHECKED.key: UNCHECKED}),
+    with_property("node-groups-use-private-subnets", "forms", "Subnet/nodes", "mapPublicIpOnLaunch", True),
     with_property("masters-span-zones", "local", PLANE, "masters[2].zone", "zone-b"),
     with_property("hosts-copy-their-backups", "local", PLANE, "backupBucket", False),
     with_property("every-member-zone-has-a-master", "local", PLANE, "members[3].zone", "zone-d"),

@@ -9,7 +9,9 @@ READ = json.dumps({"Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "
 
 def forms() -> Program:
     """Return every resource type that the rules check and that the other compliant programs lack."""
-    bucket = Declared("aws:s3/bucketV2:BucketV2", "backups", {"bucket": "my-backups"}, protect=True)
+    bucket = Declared(
+        "aws:s3/bucketV2:BucketV2", "backups", {"bucket": "my-backups", "tags": {"for": "etcd"}}, protect=True
+    )
     flags = ("blockPublicAcls", "blockPublicPolicy", "ignorePublicAcls", "restrictPublicBuckets")
     deny_http = {"Effect": "Deny", "Action": "s3:*", "Condition": {"Bool": {"aws:SecureTransport": False}}}
     return program(
@@ -49,9 +51,13 @@ def forms() -> Program:
             for kind in ("Policy", "UserPolicy", "GroupPolicy")
         ),
         Declared("aws:iam/role:Role", "read", {"inlinePolicies": [{"name": "read", "policy": READ}]}),
-        Declared("aws:ssm/parameter:Parameter", "token", {"type": "SecureString", "keyId": Ref("Key/ours")}),
+        Declared(
+            "aws:ssm/parameter:Parameter",
+            "token",
+            {"name": "etcd-token", "type": "SecureString", "keyId": Ref("Key/ours")},
+        ),
         Declared("aws:kms/key:Key", "ours", {"enableKeyRotation": True}, protect=True),
-        Declared("azure-native:network:PublicIPAddress", "api", {"sku": {"name": "Standard"}}),
+        Declared("azure-native:network:PublicIPAddress", "api", {"tags": {"for": "etcd"}, "sku": {"name": "Standard"}}),
         Declared(
             "azure-native:network/v20240501:SecurityRule",
             "clients",
@@ -82,6 +88,15 @@ def forms() -> Program:
             "masters",
             {"networkInterfaces": [{"subnetwork": "masters"}]},
         ),
+        Declared(
+            "aws:ec2/launchConfiguration:LaunchConfiguration",
+            "nodes",
+            {"metadataOptions": {"httpTokens": "required"}, "rootBlockDevice": {"encrypted": True}},
+        ),
+        Declared("aws:ec2/subnet:Subnet", "nodes"),
+        Declared("aws:eks/nodeGroup:NodeGroup", "nodes", {"subnetIds": [Ref("Subnet/nodes")]}),
+        Declared("aws:iam/rolePolicyAttachment:RolePolicyAttachment", "read", {"policyArn": Ref("Policy/read")}),
+        Declared("gcp:container/nodePool:NodePool", "nodes"),
         *machine_groups(),
         Declared("gcp:projects/iAMBinding:IAMBinding", "masters", {"role": "roles/compute.viewer"}),
         Declared("kubernetes:apps/v1:StatefulSet", "one", {"spec": {"replicas": 1}}),

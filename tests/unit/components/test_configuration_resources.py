@@ -214,8 +214,8 @@ def test_typed_arguments_are_snake_case_but_their_content_is_not_renamed():
         (lambda: {"feature_gates": {"NoSuchGate": True}}, "feature_gates.NoSuchGate: "),
         (lambda: {"workers": [{"name": "a", "kubelet": {"clusterDomain": "a"}}]}, "workers[0].kubelet.clusterDomain: "),
         (lambda: {"api_server": {"extra_args": {"v": pulumi.Output.secret("2")}}}, "extra_args.v: got a secret value"),
-        (lambda: {"api_server": {"extra_args": [unknown()]}}, "extra_args[0]: got an Output"),
-        (lambda: {"kubelet": {"maxPods": unknown()}}, "kubelet.maxPods: got an Output"),
+        (lambda: {"schedule_on_control_plane": pulumi.Output.secret(True)}, "schedule_on_control_plane: got a secret"),
+        (lambda: {"workers": [{"name": unknown()}]}, "workers[0].name: got an Output"),
     ],
 )
 def test_error_uses_the_argument_names(arguments, message):

@@ -40,6 +40,8 @@ def test_component_creates_the_same_resources_as_a_stack() -> None:
         built(mine),
         built(lambda: program("local", settings_of("local", workers=[], podSecurity={}, overload={}))),
     )
+    # Only a component needs the cluster's name in the names of its volumes.
+    from_stack = {(kind, "local-" * kind.endswith(":Volume") + name): one for (kind, name), one in from_stack.items()}
     assert set(from_component) - set(from_stack) == {
         ("kube-ha:index:ControlPlane", "local"),
         ("kube-ha:index:Declaration", "local"),

@@ -65,7 +65,7 @@ def test_every_resource_uses_the_callers_provider(platform, registered):
 def test_outputs_match_the_declared_outputs(platform, registered):
     component = PLATFORMS[platform][0]
     (outputs,) = (resource.outputs for resource in registered if resource.type == component._resource_type)
-    assert outputs.keys() == {*OUTPUTS, *map(to_camel, inspect.get_annotations(component))}
+    assert outputs.keys() == {*OUTPUTS, "clusterIdentifier", *map(to_camel, inspect.get_annotations(component))}
     assert outputs["clusterName"] == "shop"
 
 
@@ -125,10 +125,10 @@ def test_provider_for_a_different_account_than_the_cluster_is_rejected(cloud, ty
 @pytest.mark.parametrize(
     ("args", "message"),
     [
-        (lambda: {"scenario": pulumi.Output.from_input("critical")}, "scenario: got an Output"),
-        (lambda: {"etcd": {"election_ms": unknown()}}, "etcd.election_ms: got an Output"),
+        (lambda: {"scenario": unknown()}, "scenario: got an Output"),
+        (lambda: {"etcd": {"election_ms": unknown()}}, "etcd.election_ms: the value is unknown"),
         (lambda: {"workers": [{"name": "a", "count": unknown()}]}, r"workers\[0\].count: got an Output"),
-        (lambda: {"private_subnet_ids": unknown()}, "private_subnet_ids: got an Output for the whole argument"),
+        (lambda: {"private_subnet_ids": unknown()}, "private_subnet_ids: the value is unknown"),
         (lambda: {"vpc_id": pulumi.Output.secret("vpc-1")}, "vpc_id: got a secret"),
         (lambda: {"vpc_id": "vpc-1"}, "private_subnet_ids: this setting is required"),
         (lambda: {"network": {"pod_cidr": "10.0.0.0/30"}}, "network.pod_cidr: got '10.0.0.0/30'"),

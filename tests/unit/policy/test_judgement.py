@@ -44,7 +44,7 @@ def test_enforcement_level_depends_on_the_scenario_and_strict_mode(
 
 def test_every_rule_is_mandatory_for_a_critical_control_plane_unless_released_programs_break_it() -> None:
     advisory = {rule.name for rule in RULES.values() if rule.levels[Scenario.CRITICAL] is not Level.MANDATORY}
-    assert advisory == {"pods-cannot-take-their-nodes"}
+    assert advisory == {"pods-cannot-take-their-nodes", "cluster-types-are-checked"}
 
 
 def test_no_rule_is_laxer_in_a_stricter_scenario() -> None:
@@ -82,13 +82,13 @@ def test_component_declaration_is_used_when_a_policy_document_is_unknown() -> No
     statement = {"Effect": "Allow", "Action": ["s3:*"], "Resource": "unknown"}
     role = make_resource("role", "aws:iam/rolePolicy:RolePolicy", policy=UNKNOWN)
     declared = replace(role, component=Properties({"policy": {"Statement": [statement]}}))
-    for resource, expected in (
-        (role, "this rule cannot be checked yet"),
-        (declared, "an IAM policy statement allows the wildcard action s3:*"),
+    for resource, kind, expected in (
+        (role, "advice", "this rule cannot be checked yet"),
+        (declared, "violations", "an IAM policy statement allows the wildcard action s3:*"),
     ):
         policy_rule = RULES["no-policy-allows-everything"]
         assert isinstance(policy_rule, ResourceRule)
-        (line,) = judge(policy_rule, policy_rule.check(resource, {}), Scenario.PRODUCTION, strict=True).violations
+        (line,) = getattr(judge(policy_rule, policy_rule.check(resource, {}), Scenario.PRODUCTION, strict=True), kind)
         assert line.startswith(expected)
 
 

@@ -3,42 +3,20 @@
 from typing import Any
 
 import pytest
-from google.protobuf import struct_pb2
 from pulumi.runtime.proto import analyzer_pb2
-from pulumi_policy.policy import EnforcementLevel, _PolicyAnalyzerServicer
 from pulumi_policy.proxy import UNKNOWN_STRING_VALUE
 
 from kube_ha.policy.catalogue import RULES
-from kube_ha.policy.pack import ADVICE, STACK_ADVICE, Pack, is_strict
+from kube_ha.policy.pack import ADVICE, STACK_ADVICE, is_strict
+from tests.support.policy.analyzer import diagnostics, request, servicer
 
 PLANE = "urn:pulumi:s::p::kube-ha:aws:ControlPlane::plane"
-
-
-def servicer(*, strict: bool = False) -> Any:
-    policies = Pack(list(RULES.values()), strict=strict).policies
-    return _PolicyAnalyzerServicer("kube-ha", "0", policies, EnforcementLevel.MANDATORY)
-
-
-def request(kind: str, properties: dict[str, Any], parent: str = "") -> Any:
-    bag = struct_pb2.Struct()
-    bag.update(properties)
-    parent_type = parent.split("::")[2] + "$" if parent else ""
-    analyze_request = analyzer_pb2.AnalyzeRequest(
-        type=kind, name="n", urn=f"urn:pulumi:s::p::{parent_type}{kind}::n", properties=bag
-    )
-    analyze_request.options.parent = parent
-    return analyze_request
 
 
 def plane(scenario: str) -> Any:
     analyze_request = request("kube-ha:aws:ControlPlane", {"scenario": scenario, "controlPlane": "managed"})
     analyze_request.urn = PLANE
     return analyze_request
-
-
-def diagnostics(response: Any) -> list[tuple[str, str]]:
-    levels = {analyzer_pb2.ADVISORY: "advisory", analyzer_pb2.MANDATORY: "mandatory"}
-    return [(levels[diagnostic.enforcementLevel], diagnostic.policyName) for diagnostic in response.diagnostics]
 
 
 NO_CROSS_ZONE = {"loadBalancerType": "network", "enableDeletionProtection": True}
@@ -56,25 +34,25 @@ def test_enforcement_level_follows_the_parent_control_plane() -> None:
 
 
 def test_resource_outside_a_control_plane_uses_the_production_levels() -> None:
-    assert diagnostics(servicer().Analyze(request(BALANCER, NO_CROSS_ZONE), None)) == [
+    assert diagnostics(servicer().Analyze(request(BALANCER, {**NO_CROSS_ZONE, "name": "etcd"}), None)) == [
         ("mandatory", "balancers-span-zones")
     ]
 
 
 def test_unknown_value_is_an_advisory_or_in_strict_mode_a_violation() -> None:
-    unknown = request("aws:iam/rolePolicy:RolePolicy", {"policy": UNKNOWN_STRING_VALUE})
+    unknown = request(BALANCER, {**NO_CROSS_ZONE, "loadBalancerType": UNKNOWN_STRING_VALUE}, PLANE)
     response = servicer().Analyze(unknown, None)
     assert diagnostics(response) == [("advisory", ADVICE)]
     assert (
-        "no-policy-allows-everything: this rule cannot be checked yet, because the value of policy"
+        "balancers-span-zones: this rule cannot be checked yet, because the value of loadBalancerType"
         in response.diagnostics[0].message
     )
-    assert diagnostics(servicer(strict=True).Analyze(unknown, None)) == [("mandatory", "no-policy-allows-everything")]
+    assert diagnostics(servicer(strict=True).Analyze(unknown, None)) == [("mandatory", "balancers-span-zones")]
 
 
 def test_unknown_value_that_no_rule_reads_is_ignored() -> None:
     properties = {**NO_CROSS_ZONE, "enableCrossZoneLoadBalancing": True, "name": UNKNOWN_STRING_VALUE}
-    assert diagnostics(servicer(strict=True).Analyze(request(BALANCER, properties), None)) == []
+    assert diagnostics(servicer(strict=True).Analyze(request(BALANCER, properties, PLANE), None)) == []
 
 
 def test_advisory_is_reported_once() -> None:
@@ -156,9 +134,9 @@ def violations_with_outputs(rule, *resources):
 @pytest.mark.parametrize("computed", [UNKNOWN_STRING_VALUE, {"enabled": False}, {"enabled": True}], ids=str)
 @pytest.mark.parametrize("status", ["Enabled", "Suspended", None])
 def test_versioning_is_judged_by_the_program_and_not_by_the_buckets_computed_output(computed, status):
-    resources = [("aws:s3/bucket:Bucket", {"bucket": "backups"}, {"versioning": computed})]
+    resources = [("aws:s3/bucket:Bucket", {"bucket": "etcd-backups"}, {"versioning": computed})]
     if status:
-        inputs = {"bucket": "backups", "versioningConfiguration": {"status": status}}
+        inputs = {"bucket": "etcd-backups", "versioningConfiguration": {"status": status}}
         resources.append(("aws:s3/bucketVersioning:BucketVersioning", inputs, {}))
     message = violations_with_outputs("snapshot-buckets-keep-versions", *resources)
     assert message == "" if status == "Enabled" else "versioning is disabled" in message
@@ -167,7 +145,7 @@ def test_versioning_is_judged_by_the_program_and_not_by_the_buckets_computed_out
 @pytest.mark.parametrize(
     ("rule", "kind", "inputs", "name"),
     [
-        ("snapshot-buckets-keep-versions", "aws:s3/bucket:Bucket", {"bucket": "backups"}, "versioning"),
+        ("snapshot-buckets-keep-versions", "aws:s3/bucket:Bucket", {"bucket": "etcd-backups"}, "versioning"),
         ("clusters-span-zones", "gcp:container/cluster:Cluster", {"location": "europe-west1"}, "nodeLocations"),
     ],
 )

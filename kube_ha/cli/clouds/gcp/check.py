@@ -99,7 +99,11 @@ def enable_command(google: Google, names: Sequence[str]) -> str:
 
 
 def check_permissions(google: Google, settings: Settings) -> Iterator[Finding]:
-    required = roles(own_network=settings.network.existing is None)
+    required = roles(
+        own_network=settings.network.existing is None,
+        creates_account=not settings.identities.workers,
+        grants_roles=bool(settings.administrators or settings.access),
+    )
     needed = sorted(permission for needed in required.values() for permission in needed)
     path = f"{google.project_path}:testIamPermissions"
     granted = google.request("cloudresourcemanager", path, "POST", json={"permissions": needed}).get("permissions", [])

@@ -68,6 +68,7 @@ KINDS: Final = {
             provider_only=frozenset({"deletionProtection", "removeDefaultNodePool"}),
             mapping={
                 "datapathProvider": To("networkConfig.datapathProvider"),
+                "gatewayApiConfig": To("networkConfig.gatewayApiConfig"),
                 "dnsConfig": To("networkConfig.dnsConfig"),
                 "enableLegacyAbac": To("legacyAbac.enabled"),
                 "enableShieldedNodes": To("shieldedNodes.enabled"),

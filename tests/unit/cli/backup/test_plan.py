@@ -240,7 +240,10 @@ def test_file_with_a_different_service_cidr_is_refused(
     storage = ClusterStorage("u", MemoryCloud())
     monkeypatch.setattr(restore_source, "inspect", lambda *_, **__: Contents("s", 1, 2, 3, "3.7.0"))
     monkeypatch.setattr(restore_source, "binary", Path)
-    stash = {"type": "pulumi:index:Stash", "outputs": {"input": {"network.serviceCidr": services}}}
+    stash = {
+        "type": "pulumi:index:Stash",
+        "outputs": {"input": {"cloud": "local", "controlPlane": "self-managed", "network.serviceCidr": services}},
+    }
     engine = cast(Engine, DeployedEngine(stash) if services else DeployedEngine())
     message = rf"address {address}, which does not match this stack's kube-ha:network.serviceCidr \({services}\)"
     with pytest.raises(RefusedError, match=message) if refused else nullcontext():

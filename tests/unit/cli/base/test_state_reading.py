@@ -26,6 +26,8 @@ FILE = "stacks/project/s.json"
         ("file://{}", {f"{FILE}.bak": CHECKPOINT}, {}),
         ("file://{}", {FILE: CHECKPOINT, f"{FILE}.gz": ""}, None),
         ("file://{}", {FILE: CHECKPOINT[:20]}, None),
+        ("file://{}", {f"{FILE}.brotli": ""}, None),
+        ("file://{}", {FILE: CHECKPOINT.replace("[]", '[], "manifest": {"version": "v3.999.0"}')}, None),
         ("file://{}", {FILE: CHECKPOINT.replace("3", "5")}, None),
         ("file://{}", {"stacks/s.json": CHECKPOINT, "meta.yaml": "version: 0"}, None),
         ("file://{}/missing", {}, None),

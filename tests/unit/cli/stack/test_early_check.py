@@ -84,7 +84,13 @@ def test_relative_paths_start_in_the_project(tmp_path: Path) -> None:
 
 
 def test_flag_is_checked_against_the_running_version(tmp_path: Path, state: Mock) -> None:
-    state.return_value = [resource("pulumi:index:Stash", "s", input={"kubernetesVersion": "1.36.1"})]
+    state.return_value = [
+        resource(
+            "pulumi:index:Stash",
+            "s",
+            input={"cloud": "local", "controlPlane": "self-managed", "kubernetesVersion": "1.36.1"},
+        )
+    ]
     with pytest.raises(EngineError, match=r"1\.36"):
         check(tmp_path, BASE + TYPO)
 

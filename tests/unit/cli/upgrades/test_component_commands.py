@@ -34,7 +34,11 @@ def cluster(name, *, shown):
         resource(wrapper),
         resource(plane, wrapper, outputs={"kubeconfig": secret(f"kubeconfig of {name}", shown=shown)}),
         resource("aws:s3/bucket:Bucket", plane, provider=f"urn::pulumi:providers:aws::{name}::id"),
-        resource("pulumi:index:Stash", wrapper, outputs={"input": {"settings": settings}}),
+        resource(
+            "pulumi:index:Stash",
+            wrapper,
+            outputs={"input": {"cloud": "aws", "controlPlane": "managed", "settings": settings}},
+        ),
     ]
 
 

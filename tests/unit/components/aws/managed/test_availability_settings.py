@@ -163,8 +163,7 @@ def test_kubeconfig_uses_the_deployer_profile_and_role() -> None:
     assert user()["args"][:4] == ["eks", "get-token", "--cluster-name", "dev-eks"]
     assert (user()["env"], "--role-arn" in user()["args"]) == (None, False)
     deploying = user(profile="deploy", assume_roles=[{"roleArn": "arn:first"}, {"roleArn": "arn:last"}])
-    assert deploying["env"] == [{"name": "AWS_PROFILE", "value": "deploy"}]
-    assert deploying["args"][-2:] == ["--role-arn", "arn:last"]
+    assert deploying["args"][-4:] == ["--role-arn", "arn:last", "--profile", "deploy"]
 
 
 def test_only_configured_administrators_get_access_entries() -> None:
