@@ -7,8 +7,10 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Final
 
+from kube_ha.node.base.machine import Role
 from kube_ha.node.base.step import Context
 from kube_ha.node.boot import host
+from kube_ha.node.kubernetes.api_server import can_authorize
 from kube_ha.node.overload import subjects
 from kube_ha.node.overload.busy_pods import pod_names, pod_uid
 
@@ -17,6 +19,11 @@ KILL: Final = re.compile(
 )
 """Pattern of the record in /dev/kmsg that `dump_oom_victim` in the kernel's mm/oom_kill.c writes."""
 HOLD_SECONDS: Final = 300.0
+SILENT_SECONDS, MAX_SILENT_SECONDS = 20.0, 1800.0
+"""Period in which an API server that does not respond after any kill counts as lacking memory.
+
+The kernel kills other pods first. It can then evict the API server's code again and again, without another kill.
+"""
 CONTROL_PLANE: Final = ("etcd", "kube-apiserver", "kube-controller", "kube-scheduler", "kubelet", "containerd")
 """Names of processes, which the kernel cuts to 15 characters."""
 
@@ -41,6 +48,7 @@ class MemoryKills:
         self._log: int | None = None
         self._container = ""
         self._killed: dict[str, float] = {}
+        self._silent_since: float | None = None
 
     def check(self, context: Context) -> None:
         for record in self._new_records(context):
@@ -52,7 +60,19 @@ class MemoryKills:
         for subject, is_ours in ((subjects.MEMORY, True), (subjects.OTHER_MEMORY, False)):
             names = sorted(name for name in self._killed if (name in CONTROL_PLANE) is is_ours)
             message = f"memory ran out in the last five minutes, and the kernel killed {', '.join(names[:5])}"
-            context.set_warning(subject, message if names else "")
+            if is_ours and self._is_api_server_starved(context) and not names:
+                context.set_warning(subject, "memory ran out, and kube-apiserver is not responding")
+            else:
+                context.set_warning(subject, message if names else "")
+
+    def _is_api_server_starved(self, context: Context) -> bool:
+        has_api_server = context.machine.role is Role.MASTER and context.paths.authority.is_file()
+        if not has_api_server or not (self._killed or self._silent_since):
+            return False
+        responds = can_authorize(context.machine.address, context.paths.authority)
+        now = time.monotonic()
+        self._silent_since = None if responds else self._silent_since or now
+        return SILENT_SECONDS <= now - (self._silent_since or now) < MAX_SILENT_SECONDS
 
     def _new_records(self, context: Context) -> Iterator[str]:
         # Reading ends with EAGAIN, or with EPIPE if records were overwritten. The next call then continues.
