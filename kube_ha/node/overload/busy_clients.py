@@ -75,8 +75,9 @@ class BusyClients(PeriodicStep):
             for load, each in seats.items()
             if load not in self._seen and (load.verb in LISTS or not self._seen)
         }
-        heavy = clients.heavy_loads(candidates) if is_overloaded and not context.is_flooded else []
-        self._suspects = {load: self._suspects.get(load, 0) + 1 for load in heavy}
+        heavy = clients.heavy_loads(candidates) if not context.is_flooded else []
+        # The API server's share of the processors varies, so a calmer second does not clear a load that continues.
+        self._suspects = {load: rounds for load in heavy if (rounds := self._suspects.get(load, 0) + is_overloaded)}
         for load, rounds in self._suspects.items():
             if rounds >= (LIST_ROUNDS if load.verb in LISTS else OTHER_ROUNDS):
                 self._seen[load] = now
