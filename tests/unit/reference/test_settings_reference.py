@@ -7,6 +7,7 @@ import pytest
 
 from kube_ha.reference import settings as reference
 from kube_ha.settings.stack import SettingsError, load
+from tests.support.changes.examples import IDENTITIES
 from tests.support.hosts import stacks as hosts
 from tests.support.program.stacks import ROOT, as_engine_config
 
@@ -34,6 +35,10 @@ def examples(cloud: str) -> dict[str, Any]:
     scaled = [{"name": "batch", "min": 1, "max": 3}]
     return {
         **{f"addOns.{key}": {key: True} for key in ("podIdentity", "loadBalancers", "autoscaler")},
+        **{
+            f"identities.{key}": {key: IDENTITIES.get(cloud, IDENTITIES["aws"])}
+            for key in ("controlPlane", "etcd", "workers", "backups", "flowLogs", "storage", "metrics")
+        },
         "loadBalancer.endpoint": {"endpoint": "api.example.com"},
         "loadBalancer.address": {"endpoint": "api.example.com", "address": "192.0.2.1"},
         "loadBalancer.probe": {"probe": "probe.sh", **({"virtualAddress": "192.0.2.10"} if cloud == "hosts" else {})},
