@@ -59,6 +59,7 @@ IMMUTABLE: Final = (
     ("loadBalancer", "endpoint"),
     ("loadBalancer", "virtualAddress"),
     ("encryptionKey",),
+    ("logWorkspace",),
     *(("identities", name) for name in identities.IMMUTABLE),
 )
 """Paths of the immutable settings that accept a Pulumi Output.

@@ -3,7 +3,7 @@
 import pulumi
 import pytest
 
-from kube_ha.components.inputs import unknown
+from kube_ha.components.inputs import Resolver, unknown
 from kube_ha.platforms.platform_spec import UNKNOWN
 from kube_ha.testing import Mocks, run
 from tests.support.program.clusters import cluster
@@ -85,3 +85,8 @@ def test_preview_plans_the_cluster_and_shows_no_dummy_value(platform, args):
 def test_preview_names_the_settings_that_it_cannot_show(caplog):
     build(lambda: cluster("gke", tags=unknown()).urn, "prod", preview=True, mocks=Mocks())
     assert "which are not known yet: tags" in caplog.text
+
+
+def test_preview_assumes_that_an_unknown_log_workspace_is_unchanged(monkeypatch):
+    monkeypatch.setattr("pulumi.runtime.is_dry_run", lambda: True)
+    assert Resolver({}, "", {"logWorkspace": "central"}).assume(("logWorkspace",)) == "central"
