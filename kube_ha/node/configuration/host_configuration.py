@@ -140,9 +140,12 @@ def plugin_error(listing: str) -> str | None:
 
 
 def restart_unit(
-    unit: str, is_healthy: Callable[[], bool], while_stopped: Callable[[], None] = lambda: None
+    unit: str,
+    is_healthy: Callable[[], bool],
+    while_stopped: Callable[[], None] = lambda: None,
+    seconds: float = START_SECONDS,
 ) -> str | None:
-    """Restart a systemd service. Return its error line if it exits or does not stay healthy, otherwise None."""
+    """Restart a systemd service. Return its error line if it exits or is not healthy within `seconds`, or else None."""
     run("systemctl", "stop", unit)
     while_stopped()
     since, started = time.time(), time.monotonic()
@@ -153,7 +156,7 @@ def restart_unit(
         state = run("systemctl", "show", "--property=NRestarts,SubState", unit).stdout.split()
         # systemd resets NRestarts when the start job runs, which ends the state `dead`.
         exited = "SubState=auto-restart" in state or not {"NRestarts=0", "SubState=dead"} & set(state)
-        if exited or now - started > START_SECONDS:
+        if exited or now - started > seconds:
             log = run("journalctl", f"_SYSTEMD_UNIT={unit}", f"--since=@{since:.6f}", "--lines=500", "--output=cat")
             return error_line(log.stdout) or f"it did not become healthy. Run `journalctl -u {unit}` on the machine"
         if not is_healthy():

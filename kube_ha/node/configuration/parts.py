@@ -1,6 +1,5 @@
 """Restart one part of this machine with the current configuration, and check that it works."""
 
-import re
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -13,8 +12,8 @@ from kube_ha.node.base.timeouts import LOAD_BALANCER, grace_period_seconds
 from kube_ha.node.base.waiting import attempts, wait_until
 from kube_ha.node.configuration import Part, host_configuration, leadership
 from kube_ha.node.configuration.host_configuration import START_SECONDS, error_line
-from kube_ha.node.etcd.client.metrics_page import fetch
 from kube_ha.node.etcd.cluster import responds_ok
+from kube_ha.node.etcd.defragmentation import database_size
 from kube_ha.node.etcd.etcd import UNIT, metrics_url
 from kube_ha.node.etcd.member import cluster
 from kube_ha.node.healing.component_checks import check_controller
@@ -39,6 +38,8 @@ LEADING_SECONDS: Final = 15.0
 """Time for which a new controller manager must survive as the leader. It starts its controllers within this time."""
 QUOTA_SHARE: Final = 0.9
 """Largest share of a new etcd quota that the database may already use."""
+ETCD_START_BYTES_PER_SECOND: Final = 16 * 1024**2
+"""Lowest rate at which a starting etcd is expected to read its database. This is an eighth of a gp3 volume's rate."""
 ACCESS_REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
 
 Check = Callable[[], str | None]
@@ -63,12 +64,9 @@ def apply(context: Context, part: Part, /, *, testing: bool) -> str | None:
 
 def _quota_error(context: Context) -> str | None:
     """Reject a quota that the database already fills, because one full member makes the whole cluster read-only."""
-    page = fetch(context.machine.address, 2) or ""
-    size = re.search(r"^etcd_mvcc_db_total_size_in_bytes (\S+)", page, re.MULTILINE)
-    running = re.search(r"^etcd_server_quota_backend_bytes (\S+)", page, re.MULTILINE)
-    quota = context.machine.etcd.quota_bytes
-    if size and running and quota < float(running[1]) and float(size[1]) > QUOTA_SHARE * quota:
-        return f"the database already has {float(size[1]) / 1024**3:.1f} GiB. Set a larger `etcd.quotaGb`"
+    size, quota = database_size(context.machine.address), context.machine.etcd.quota_bytes
+    if quota < size.quota_bytes and size.file_bytes > QUOTA_SHARE * quota:
+        return f"the database already has {size.file_bytes / 1024**3:.1f} GiB. Set a larger `etcd.quotaGb`"
     return None
 
 
@@ -76,7 +74,9 @@ def _restart_etcd(context: Context) -> str | None:
     health = metrics_url(context.machine.address, "/health?exclude=NOSPACE")
     if not cluster(context).reconfigure():
         return None
-    return host_configuration.restart_unit(UNIT, lambda: responds_ok(health, timeout=1.5))
+    # etcd reads its whole database before it serves.
+    seconds = START_SECONDS + database_size(context.machine.address).file_bytes / ETCD_START_BYTES_PER_SECOND
+    return host_configuration.restart_unit(UNIT, lambda: responds_ok(health, timeout=1.5), seconds=seconds)
 
 
 def _replace_static_pod(context: Context, part: Part, *, testing: bool) -> str | None:

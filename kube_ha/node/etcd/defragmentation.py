@@ -1,7 +1,6 @@
 """Defragments etcd one member at a time. A leader transfers its leadership first."""
 
 import time
-import urllib.request
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
@@ -9,6 +8,7 @@ from typing import Final
 from kube_ha.node.backup.snapshot_file import timeout_for_size
 from kube_ha.node.base.step import Context
 from kube_ha.node.etcd.client.etcdctl import Etcdctl
+from kube_ha.node.etcd.client.metrics_page import fetch
 from kube_ha.node.etcd.cluster import LIVENESS_PATH, EtcdCluster, responds_ok
 from kube_ha.node.etcd.etcd import client_url, metrics_url
 from kube_ha.node.etcd.hand_over import hand_over
@@ -114,11 +114,7 @@ def is_live(address: str) -> bool:
 
 def database_size(address: str) -> Size:
     """Return the database size of the member at `address`, or zeros if the member does not respond."""
-    try:
-        with urllib.request.urlopen(metrics_url(address, "/metrics"), timeout=2) as response:  # noqa: S310
-            return parse(response.read().decode().splitlines())
-    except OSError:
-        return Size(0, 0, leader=False)
+    return parse((fetch(address, 2) or "").splitlines())
 
 
 def parse(lines: Iterable[str]) -> Size:

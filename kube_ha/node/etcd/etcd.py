@@ -25,7 +25,7 @@ servers compact etcd every 5 minutes. Recent history must be kept so that watche
 """
 
 SNAPSHOT_COUNT: Final = 10_000
-"""Number of entries between Raft snapshots. This is etcd's default since 3.6."""
+"""Number of entries between Raft snapshots if the machine's memory is unknown. This is etcd's default since 3.6."""
 
 TCP_RETRIES: Final = 4
 """Value of net.ipv4.tcp_retries2 on etcd machines. With it, the kernel closes an unacknowledged connection after about
@@ -115,7 +115,8 @@ def configuration(
         "quota-backend-bytes": etcd.quota_bytes,
         "auto-compaction-mode": "periodic",
         "auto-compaction-retention": COMPACTION_RETENTION,
-        "snapshot-count": SNAPSHOT_COUNT,
+        # A starting member reads every entry since its last Raft snapshot into memory.
+        "snapshot-count": budget.catch_up_entries if budget else SNAPSHOT_COUNT,
         **({"snapshot-catchup-entries": budget.catch_up_entries} if budget else {}),
         # A learner that never returns must not block the next learner.
         "max-learners": 2,
