@@ -7,8 +7,11 @@ from typing import Any, Final
 from kube_ha.node.base.step import StepError
 from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.boot import packages
+from kube_ha.node.etcd.health import Level
 
 Checksums = Mapping[str, Mapping[str, str]]
+SERVING_PATH: Final = Level.SERVING.value
+LIVENESS_PATH: Final = Level.LIVE.value
 GPGV: Final = ("gpgv",)
 OPERATORS: Final = {"In": "{} in ({})", "NotIn": "{} notin ({})", "Exists": "{}", "DoesNotExist": "!{}"}
 

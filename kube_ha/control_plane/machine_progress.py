@@ -1,14 +1,16 @@
 """Decide from the agents' reports whether the machines run what an update declared. Does no I/O."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Final
 
+from kube_ha.node.base import codes
 from kube_ha.node.base.messages import describe_phase, one_line
 from kube_ha.node.etcd.membership import NO_QUORUM
+from kube_ha.node.healing.agent_status import Status
 from kube_ha.node.healing.group_report import GroupReport, GroupStatus
-from kube_ha.node.healing.heartbeat import Heartbeat
+from kube_ha.node.healing.heartbeat import Heartbeat, Report
 from kube_ha.node.verify import roll_state
 from kube_ha.settings.versions.kubernetes_version import minor
 
@@ -59,12 +61,40 @@ class Deadline:
         return ""
 
 
-def from_reasons(reasons: Mapping[str, str], stopped: Collection[str]) -> Progress:
-    """Return the progress of machines that report directly. The application checks have failed on `stopped`."""
-    failures = [f"{name}: {reason}" for name, reason in reasons.items() if name in stopped]
-    if lost := [name for name, reason in reasons.items() if NO_QUORUM in reason]:
+@dataclass(frozen=True)
+class Pending:
+    """Why a machine that reports directly has not finished."""
+
+    reason: str
+    has_stopped: bool = False
+    """Whether the application checks have stopped the update at this machine."""
+    lacks_quorum: bool = False
+
+
+def pending_of(report: Report | Status, *, is_outdated: bool) -> Pending | None:
+    """Return why a machine has not finished, or None. `is_outdated` means that the update must still change it."""
+    # New settings may be the repair of failed checks.
+    is_failing = codes.CHECKS_FAILED in report.codes and codes.RECONFIGURING not in report.codes
+    if not report.ready:
+        reason = describe_phase(report.phase, report.message)
+    elif is_outdated:
+        reason = WAITING
+    elif codes.CHECKS & set(report.codes):
+        reason = report.message
+    else:
+        return None
+    return Pending(reason, is_failing and not is_outdated, codes.NO_QUORUM in report.codes)
+
+
+def reasons_of(machines: Mapping[str, Pending]) -> dict[str, str]:
+    return {name: pending.reason for name, pending in machines.items()}
+
+
+def of_machines(machines: Mapping[str, Pending]) -> Progress:
+    failures = [f"{name}: {pending.reason}" for name, pending in machines.items() if pending.has_stopped]
+    if lost := [name for name, pending in machines.items() if pending.lacks_quorum]:
         failures.append(f"{', '.join(lost)}: {NO_QUORUM}. If most etcd members lost their disks, run `kube-ha restore`")
-    return Progress(reasons, len(reasons), failures)
+    return Progress(reasons_of(machines), len(machines), failures)
 
 
 @dataclass(frozen=True)
@@ -96,8 +126,8 @@ def of_control_plane(
                 pending[name] = reason
             if beat is None or beat.template != group.template:
                 outdated += 1
-            elif roll_state.FAILED in beat.warnings:
-                failures.append(f"{name}: {beat.warnings[roll_state.FAILED]}")
+            elif codes.CHECKS_FAILED in beat.warnings:
+                failures.append(f"{name}: {beat.warnings[codes.CHECKS_FAILED]}")
         if (status := group.status_in(report)) and status.failure:
             silent = ", ".join(name for name in group.machines if name not in beats)
             failures.append(f"{silent or group.name}: {status.failure}")
@@ -114,7 +144,7 @@ def _pending_reason(beat: Heartbeat | None, group: WantedGroup) -> str:
         return describe_phase(beat.phase, beat.message)
     if beat.template != group.template:
         return WAITING
-    return beat.warnings.get(roll_state.FAILED) or beat.warnings.get(roll_state.PENDING, "")
+    return beat.warnings.get(codes.CHECKS_FAILED) or beat.warnings.get(codes.CHECKS_PENDING, "")
 
 
 def of_workers(groups: Sequence[WantedGroup], report: GroupReport | None) -> Progress:

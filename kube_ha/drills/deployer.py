@@ -15,9 +15,10 @@ from kube_ha.drills.clouds.injector import InjectionError
 from kube_ha.drills.fault import Machine
 from kube_ha.local.clients.bucket_client import BucketClient
 from kube_ha.local.clients.client import CloudRefusalError, UnreachableError
+from kube_ha.node.base import codes
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.waiting import wait_until
-from kube_ha.node.configuration import DESIRED, RECONFIGURING, WORKING, Configuration, Part, Progress, progress_key
+from kube_ha.node.configuration import DESIRED, WORKING, Configuration, Part, Progress, progress_key
 
 REVISION_PREFIX: Final = "drill-"
 """Start of the names of a drill's revisions. The names of Pulumi's revisions start with a digit."""
@@ -57,7 +58,7 @@ def rollout_problems(progress: Progress, machines: Sequence[Machine], *, broken:
     tried = {
         failure.machine,
         *(name for name, role in progress.applied.items() if role is Role.MASTER),
-        *(name for name, note in progress.notes.items() if note.startswith(RECONFIGURING)),
+        *progress.in_stage(codes.RECONFIGURING),
     }
     return [f"more than one node tried the broken flag: {', '.join(sorted(tried))}"] if len(tried) > 1 else []
 

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from kube_ha.hosts.fleet import Fleet, Host
 from kube_ha.hosts.nodes import Nodes
-from kube_ha.hosts.session import RemoteStore, Session, agent_problem
+from kube_ha.hosts.session import RemoteStore, Session, agent_of, agent_problem
 from kube_ha.hosts.ssh import HostError, UnreachableError
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.node.base.cloud import NotFoundError
@@ -236,7 +236,7 @@ class Patch:
             return str(status["error"])
         if "boot_id" not in status or status["switching"] or status["release"] != host.release:
             return "the host does not run the current release of kube-ha. Run `kube-ha up`"
-        if host.role is not HostRole.WORKER and (problem := agent_problem(status["agent"])):
+        if host.role is not HostRole.WORKER and (problem := agent_problem(agent_of(status))):
             return problem
         if registered is None or host.role is HostRole.ETCD:
             return ""

@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from kube_ha.hosts.fleet import Fleet, Host
 from kube_ha.hosts.nodes import Nodes
-from kube_ha.hosts.session import Session, agent_problem
+from kube_ha.hosts.session import Session, agent_of, agent_problem
 from kube_ha.hosts.ssh import HostError, Target
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.node.etcd.record import Keys, Record, peer_url
@@ -73,7 +73,7 @@ def require_healthy_others(others: Sequence[Target], uid: str, replaced: Sequenc
     """Raise `HostError` unless the members that stay are ready, so that etcd keeps its quorum without the replaced."""
     for target in others:
         with Session(target, uid) as session:
-            problem = agent_problem(session.call("status")["agent"])
+            problem = agent_problem(agent_of(session.call("status")))
         if problem:
             raise HostError(
                 f"{target.name}: the host is not ready ({problem}),"

@@ -11,17 +11,18 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from kube_ha.control_plane import machine_progress
+from kube_ha.control_plane.machine_progress import Pending
 from kube_ha.hosts import first_start, removal
 from kube_ha.hosts.firewalls.apply import Firewalls
 from kube_ha.hosts.firewalls.rules import Policy
 from kube_ha.hosts.fleet import Fleet, Host
 from kube_ha.hosts.nodes import Nodes
-from kube_ha.hosts.session import agent_problem
+from kube_ha.hosts.session import agent_of, agent_problem
 from kube_ha.hosts.ssh import HostError
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.hosts.workers import WorkerRollout, node_problem
 from kube_ha.node.backup import sealing
-from kube_ha.node.base import size
+from kube_ha.node.base import codes, size
 from kube_ha.node.base.cloud import CloudError, NotFoundError
 from kube_ha.node.hosts.release import BUCKET_KEY, ROSTER_KEY, Roster
 from kube_ha.node.verify import roll_state
@@ -71,7 +72,7 @@ class Rollout:
         fleet = self._fleet
         statuses = fleet.each(fleet.hosts, lambda host: fleet[host].call("status"))
         new = [host for host in fleet.hosts if not (statuses[host.name]["release"] or statuses[host.name]["switching"])]
-        if any(status["agent"] and roll_state.has_failed(status["agent"]["message"]) for status in statuses.values()):
+        if any(agent and codes.CHECKS_FAILED in agent.codes for agent in map(agent_of, statuses.values())):
             self._earliest_failure = time.monotonic() + roll_state.REPAIR_SECONDS
         # Removed hosts keep their access until they have left.
         names = {host.name for host in fleet.inventory.hosts}
@@ -181,31 +182,29 @@ class Rollout:
             # The host is stuck in a bad release, and only its agent would otherwise start the switch.
             self._silent_since.clear()
             self._fleet[host].call("switch")
-        agent = status["agent"]
-        has_failed = agent and agent["template"] == host.release and roll_state.has_failed(agent["message"])
-        if has_failed and time.monotonic() >= self._earliest_failure:
-            self._stopped = f"{host.name}: {roll_state.find(agent['message'])}"
-        return describe(host, status)
+        pending = pending_of(host, status)
+        if pending and pending.has_stopped and time.monotonic() >= self._earliest_failure:
+            self._stopped = f"{host.name}: {pending.reason}"
+        return pending.reason if pending else ""
 
 
 def observe(fleet: Fleet, *, pod_network: bool) -> machine_progress.Progress:
     """Return the hosts that do not work, without changing anything. Raises `CloudError`."""
     try:
-        reasons = fleet.each(fleet.with_agent, lambda host: describe(host, fleet[host].call("status")))
-        if fleet.workers and not any(reasons.values()):
+        hosts = fleet.each(fleet.with_agent, lambda host: pending_of(host, fleet[host].call("status")))
+        if fleet.workers and not any(hosts.values()):
             registered = Nodes(fleet).all()
             reasons = {host.name: node_problem(registered.get(host.name), pod_network) for host in fleet.workers}
+            hosts = {name: Pending(reason) for name, reason in reasons.items() if reason}
     except HostError as error:
         raise CloudError(str(error)) from None
-    pending = {name: reason for name, reason in reasons.items() if reason}
-    return machine_progress.from_reasons(pending, [name for name in pending if roll_state.has_failed(pending[name])])
+    return machine_progress.of_machines({name: pending for name, pending in hosts.items() if pending})
 
 
-def describe(host: Host, status: Mapping[str, Any]) -> str:
-    """Return why a host with an agent has not finished, or an empty string."""
-    agent = status["agent"]
+def pending_of(host: Host, status: Mapping[str, Any]) -> Pending | None:
+    """Return why a host with an agent has not finished, or None."""
     if status["switching"]:
-        return "switching to the new release"
-    return agent_problem(agent) or (
-        roll_state.find(agent["message"]) if agent["template"] == host.release else "waiting for its turn"
-    )
+        return Pending("switching to the new release")
+    if (agent := agent_of(status)) is None:
+        return Pending(agent_problem(agent))
+    return machine_progress.pending_of(agent, is_outdated=agent.template != host.release)

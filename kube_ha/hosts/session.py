@@ -14,6 +14,7 @@ from kube_ha.hosts import ssh as openssh
 from kube_ha.hosts.ssh import HostError, Ssh, Target, UnreachableError
 from kube_ha.node.base.cloud import AccessDeniedError, CloudError, ConflictError, NotFoundError, StoredObject
 from kube_ha.node.base.messages import describe_phase
+from kube_ha.node.healing.agent_status import Status, parse_status
 from kube_ha.node.hosts import layout
 from kube_ha.node.hosts.control import CHUNK_BYTES, GREETING
 
@@ -21,11 +22,16 @@ ERRORS: Final = {kind.__name__: kind for kind in (CloudError, AccessDeniedError,
 START_SECONDS: Final = 120
 
 
-def agent_problem(agent: Mapping[str, Any] | None) -> str:
-    """Return why an agent is not ready, or an empty string. `agent` is that field of a host's status."""
+def agent_of(status: Mapping[str, Any]) -> Status | None:
+    """Return the agent's part of a host's status, or None if the agent is not running."""
+    return parse_status(status["agent"]) if status["agent"] else None
+
+
+def agent_problem(agent: Status | None) -> str:
+    """Return why an agent is not ready, or an empty string."""
     if agent is None:
         return "the agent is not running"
-    return "" if agent["ready"] else describe_phase(agent["phase"], agent["message"])
+    return "" if agent.ready else describe_phase(agent.phase, agent.message)
 
 
 class Session:

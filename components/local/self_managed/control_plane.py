@@ -270,10 +270,7 @@ async def observe(network: str, machines: Sequence[str]) -> machine_progress.Pro
     except (CloudRefusalError, UnreachableError) as error:
         raise CloudError(str(error)) from None
     templates = {view.group: view.desired_template for view in views}
-    reasons = {view.machine: progress.not_ready_reason(view, templates) for view in views}
-    pending = {name: reason for name in machines if (reason := reasons.get(name, "machine not found"))}
-    stopped = [view.machine for view in views if progress.has_stopped_update(view, templates)]
-    return machine_progress.from_reasons(pending, stopped)
+    return machine_progress.of_machines(progress.pending_machines(machines, views, templates))
 
 
 def load_balancer_files(proxy: Proxy) -> Sequence[artifacts.Artifact]:

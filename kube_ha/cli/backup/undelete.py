@@ -13,9 +13,9 @@ from kube_ha.cli.base.confirmation import confirm
 from kube_ha.cli.base.engine import Engine
 from kube_ha.cli.base.object_store import open_storage
 from kube_ha.node.backup.objects import object_recovery
-from kube_ha.node.backup.objects.outcome import FAILURES
 from kube_ha.node.backup.snapshot_store import SnapshotStore
-from kube_ha.node.backup.snapshots import RequestKind, Response, Snapshot
+from kube_ha.node.backup.snapshots import Recovery, RequestKind, Response, Snapshot
+from kube_ha.node.base import released_sentences
 from kube_ha.operations.backup.requests import notify_machines, request_and_wait
 from kube_ha.operations.base.object_store import ClusterStorage
 from kube_ha.operations.base.refused import RefusedError
@@ -70,13 +70,12 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
     print_info(f"{description} {preview.report[0]}")
     for line in preview.report[1:]:
         print_info(f"  {line}")
-    if preview.report[0].endswith("nothing"):
+    if recovery_of(preview).is_empty:
         console.print(
             "Nothing was recovered. To use another point in time, add --at TIME. `kube-ha changes` shows when"
             " objects were deleted. To also revert changed objects, add --overwrite"
         )
-        exists = any(line.startswith(object_recovery.EXISTING) for line in preview.report)
-        return 0 if exists and is_complete(preview) else 1
+        return 0 if recovery_of(preview).has_existing and is_complete(preview) else 1
     if not options.yes:
         confirm(engine.cluster, "restore these objects")
     state = State(preview.snapshot, preview.revision)
@@ -85,7 +84,7 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
     )
     for line in result.report:
         print_info(line)
-    if result.report[0].endswith("nothing"):
+    if recovery_of(result).is_empty:
         console.print("Nothing was recovered, because the cluster changed after the preview. Run this command again")
         return 1
     if not is_complete(result):
@@ -95,7 +94,11 @@ def undelete(engine: Engine, options: UndeleteOptions) -> int:
 
 
 def is_complete(response: Response) -> bool:
-    return not response.earlier_revision and not any(line.startswith(FAILURES) for line in response.report)
+    return not response.earlier_revision and not recovery_of(response).has_failures
+
+
+def recovery_of(response: Response) -> Recovery:
+    return response.recovery or Recovery(**released_sentences.recovery_in(response.report))
 
 
 @dataclass(frozen=True)

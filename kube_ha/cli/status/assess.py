@@ -9,15 +9,14 @@ from kube_ha.cli.status.model import Instance, Issue, MachineStatus, Observation
 from kube_ha.cli.upgrades import held_drains
 from kube_ha.components.aws.images import OLD_IMAGE_DAYS
 from kube_ha.control_plane import exposed_keys
+from kube_ha.node.base import codes
 from kube_ha.node.base.cloud import OUTAGES
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.messages import describe_phase
-from kube_ha.node.configuration import RECONFIGURING
 from kube_ha.node.healing.group_report import FAILING
 from kube_ha.node.healing.heartbeat import STALE_SECONDS, Heartbeat
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.overload.subjects import CAUSES, OTHER_MEMORY, STRAINED
-from kube_ha.node.verify import roll_state
 from kube_ha.operations.base.stack_state import is_managed
 
 WORKER: Final = "worker"
@@ -125,7 +124,7 @@ def workers_without_nodes(observed: Observations) -> list[Instance]:
 
 
 def is_changing(beat: Heartbeat) -> bool:
-    return beat.message.startswith(RECONFIGURING) or roll_state.PENDING in beat.warnings
+    return codes.RECONFIGURING in beat.codes or codes.CHECKS_PENDING in beat.codes
 
 
 def declared_machines(declaration: Mapping[str, Any]) -> dict[str, tuple[str, str]]:

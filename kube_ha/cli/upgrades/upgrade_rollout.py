@@ -11,6 +11,7 @@ from kube_ha.cli.base.engine import Engine, EngineError
 from kube_ha.cli.checks import verify
 from kube_ha.cli.stack.up import up
 from kube_ha.cli.upgrades.upgrade_state import DesiredVersions, absent_workers, fetch_node_versions
+from kube_ha.node.base import codes, released_sentences
 from kube_ha.node.verify import roll_state
 from kube_ha.node.verify.results import Result, regressions
 from kube_ha.operations.base.refused import RefusedError
@@ -105,8 +106,10 @@ def require_not_stopped(nodes: Iterable[Mapping[str, Any]]) -> None:
     """Raise `EngineError` if an agent reports in its Node's conditions that its checks have stopped the update."""
     for node in nodes:
         for condition in node.get("status", {}).get("conditions", ()):
-            if roll_state.has_failed(message := condition.get("message", "")):
-                raise EngineError(f"{node['metadata']['name']}: {roll_state.find(message)}")
+            message = condition.get("message", "")
+            has_stopped = condition.get("reason") == roll_state.CONDITION_REASON
+            if has_stopped or codes.CHECKS_FAILED in released_sentences.codes_in(message):
+                raise EngineError(f"{node['metadata']['name']}: {message}")
 
 
 def await_first_step(engine: Engine, desired: DesiredVersions, target: str) -> None:

@@ -6,6 +6,7 @@ import json
 from dataclasses import dataclass
 
 from kube_ha.control_plane.configuration.build import UserConfiguration
+from kube_ha.node.base import codes
 from kube_ha.node.configuration import Failure, Progress
 from kube_ha.node.configuration.host_configuration import DEFAULT
 from kube_ha.settings.plans.topology import Topology
@@ -57,11 +58,9 @@ def is_done(progress: Progress, topology: Topology) -> bool:
 
 def describe(progress: Progress, topology: Topology) -> str:
     total = len(topology.masters) + (len(topology.members) if topology.external_etcd else 0)
-    notes = [f"{machine}: {text}" for machine, text in sorted(progress.notes.items())]
-    active = [note for note in notes if ": waiting" not in note]
-    return "; ".join(
-        [f"{min(len(progress.applied), total)} of {total} machines have the new settings", *(active or notes)]
-    )
+    shown = progress.notes.keys() - progress.in_stage(codes.WAITING) or progress.notes.keys()
+    notes = [f"{machine}: {progress.notes[machine]}" for machine in sorted(shown)]
+    return "; ".join([f"{min(len(progress.applied), total)} of {total} machines have the new settings", *notes])
 
 
 def describe_failure(failure: Failure) -> str:

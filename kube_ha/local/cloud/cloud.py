@@ -213,7 +213,7 @@ class Cloud:
         slot, running, last = keeper.place.slot, keeper.running, keeper.incarnation
         group, _ = self.hardware.slot(name, slot.machine)
         status = keeper.status if running and keeper.phase == "running" else None
-        checks = update.messages.get(slot.machine) if (update := self._worker_updates.get(name)) else None
+        checks = update.checks.get(slot.machine) if (update := self._worker_updates.get(name)) else None
         return MachineView(
             network=name,
             group=group.name,
@@ -229,7 +229,8 @@ class Cloud:
             quick_deaths=keeper.quick_deaths,
             ready=status.ready if status else False,
             phase=status.phase if status else keeper.phase,
-            message=(checks or status.message) if status else keeper.message,
+            message=(checks or status).message if status else keeper.message,
+            codes=(checks or status).codes if status else (),
             template=last.template if last else "",
             desired_template=group.template,
             rolling=keeper.rolling,

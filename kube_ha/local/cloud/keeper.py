@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from pathlib import Path
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import ConfigDict, Field
 
 from kube_ha.local.cloud.specs import MachineGroup
 from kube_ha.local.linux import cgroups, disks, machines, netns, network, processors, starvation, volumes
@@ -20,6 +20,7 @@ from kube_ha.local.linux.commands import CommandError
 from kube_ha.local.linux.machines import BootError, Incarnation, MachineLocation
 from kube_ha.local.linux.processes import POWER_OFF_SIGNAL
 from kube_ha.node.base.messages import describe_error
+from kube_ha.node.healing.heartbeat import Report
 
 POWER_OFF_TIMEOUT = 120.0
 """Seconds allowed for a graceful shutdown. A control plane node may need about 70 seconds to drain."""
@@ -48,12 +49,11 @@ WATCH_CONSOLE = 300.0
 """Seconds between checks of the console log's size."""
 
 
-class Status(BaseModel):
-    model_config = ConfigDict(frozen=True, extra="forbid")
+class Status(Report):
+    model_config = ConfigDict(extra="forbid")
 
-    ready: bool
-    phase: str
-    message: str = ""
+    codes: tuple[str, ...] = Field(default=(), exclude=True)
+    """Not saved, because released versions could not read the state. Agents repeat their report every 30 seconds."""
 
 
 class Order(Enum):

@@ -5,7 +5,7 @@ The source address identifies the caller. A machine cannot reach this API during
     GET /v1/instance
         Return {"id", "group", "machine", "zone", "address", "template", "desired_template"}.
         The machine booted from `template`. `desired_template` is the group's current template.
-    PUT /v1/instance/status
+    PUT /v1/instance/status?codes=<JSON list>
         Report {"ready", "phase", "message"} for `Readiness` and `kube-ha machines`.
     POST /v1/instance/replace
         Replace the caller from its group's template. Takes {"reason"} and returns 202.
@@ -36,6 +36,7 @@ Each role can access only the objects listed in `bucket_access` (otherwise 403).
 A request body needs a Content-Length (otherwise 411).
 """
 
+import json
 import socket
 import threading
 from collections.abc import Iterator
@@ -138,7 +139,10 @@ class MachineApi:
 
     def _report(self, request: Request) -> AnyResponse:
         _, _, keeper = self._caller(request)
-        keeper.report(Status.model_validate(request.json()))
+        status = Status.model_validate(request.json())
+        if "codes" in request.query:
+            status = status.model_copy(update={"codes": tuple(map(str, json.loads(request.query["codes"])))})
+        keeper.report(status)
         return Response()
 
     def _replace(self, request: Request) -> AnyResponse:

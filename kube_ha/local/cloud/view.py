@@ -1,11 +1,9 @@
 """The status of a local machine, as the local cloud's supervisor daemon returns it to clients."""
 
-from pydantic import BaseModel, ConfigDict
+from kube_ha.node.healing.heartbeat import Report
 
 
-class MachineView(BaseModel):
-    model_config = ConfigDict(frozen=True)
-
+class MachineView(Report):
     network: str
     group: str
     machine: str
@@ -25,9 +23,6 @@ class MachineView(BaseModel):
     """Whether cloud-init has started on the machine's current instance."""
     quick_deaths: int = 0
     """Number of consecutive boots that failed or ended within seconds."""
-    ready: bool
-    phase: str
-    message: str
     template: str
     """Hash of the configuration (user data, image and memory) that the machine booted with. Empty before the first
     boot.

@@ -12,7 +12,9 @@ from kube_ha.local.clients.faults import MACHINE_PATH, enter
 from kube_ha.local.cloud.rolling import is_outdated, next_outdated
 from kube_ha.local.cloud.specs import MASTER
 from kube_ha.local.cloud.view import MachineView
+from kube_ha.node.base import codes
 from kube_ha.node.base.messages import describe_error, printable
+from kube_ha.node.healing.heartbeat import Report
 from kube_ha.node.kubernetes.api.kubectl import KUBECONFIG
 from kube_ha.node.verify import roll_state
 from kube_ha.node.verify.run import ApiError
@@ -26,8 +28,8 @@ class WorkerUpdate:
         self._replace, self._skipped_checks = replace, skipped_checks
         self._tested: dict[str, str] = {}
         """Maps each group to the template for which a worker was last chosen for the checks."""
-        self.messages: dict[str, str] = {}
-        """Maps the worker that must still pass the checks to its status message."""
+        self.checks: dict[str, Report] = {}
+        """Maps the worker that must still pass the checks to their state."""
         self.thread: threading.Thread | None = None
         self._retry_at = 0.0
 
@@ -36,7 +38,7 @@ class WorkerUpdate:
         if self.thread and self.thread.is_alive():
             return
         following = {view.machine: view for view in views}.get(next_outdated(views) or "")
-        first = next((view for view in views if view.machine in self.messages), None)
+        first = next((view for view in views if view.machine in self.checks), None)
         if first and not is_outdated(first):
             if first.ready and time.monotonic() >= self._retry_at:
                 self._start(self._test, first, views)
@@ -61,14 +63,18 @@ class WorkerUpdate:
         # Only a check that passed before the update can stop it.
         with suppress(ApiError):
             checks.before_update(worker)
-            self.messages, self._retry_at = {worker: roll_state.PENDING_TEXT}, 0.0
+            self.checks, self._retry_at = {worker: _report(codes.CHECKS_PENDING, roll_state.PENDING_TEXT)}, 0.0
         self._replace(worker)
 
     def _test(self, checks: WorkerChecks, worker: str) -> None:
         with suppress(ApiError):
             failure = checks.failure(worker)
-            self.messages = {worker: printable(roll_state.failure_text(failure))} if failure else {}
+            self.checks = {worker: _report(codes.CHECKS_FAILED, roll_state.failure_text(failure))} if failure else {}
         self._retry_at = time.monotonic() + RETRY_SECONDS
+
+
+def _report(code: str, message: str) -> Report:
+    return Report(ready=True, phase="ready", message=printable(message), codes=(code,))
 
 
 def kubectl(init_pid: int | None, *arguments: str, stdin: str | None = None) -> str:

@@ -1,10 +1,12 @@
 """Format progress and error messages for machines that are starting."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 
+from kube_ha.control_plane import machine_progress
+from kube_ha.control_plane.machine_progress import Pending
 from kube_ha.local.cloud.view import MachineView
 from kube_ha.node.base.messages import describe_phase
-from kube_ha.node.verify import roll_state
 
 CONSOLE_LINES = 20
 """Number of console log lines that a timeout error shows for each machine that is not ready."""
@@ -15,21 +17,36 @@ At this usage or more, a timeout error mentions the CPU load as a possible cause
 """
 
 
-def not_ready_reason(view: MachineView, templates: Mapping[str, str]) -> str | None:
+def pending_of(view: MachineView, templates: Mapping[str, str]) -> Pending | None:
     """Return why a machine is not ready, or None if it is ready.
 
     `templates` maps each machine group to the hash of its desired boot configuration. A machine that booted with
     another configuration counts as not ready.
     """
-    desired_template = templates.get(view.group)
-    if desired_template and view.template != desired_template:
-        return f"the machine has not booted with its new configuration yet ({describe_status(view)})"
-    return (roll_state.find(view.message) or None) if view.ready else describe_status(view)
+    is_outdated = templates.get(view.group, "") not in ("", view.template)
+    pending = machine_progress.pending_of(view, is_outdated=is_outdated)
+    if pending and is_outdated:
+        reason = f"the machine has not booted with its new configuration yet ({describe_status(view)})"
+        return replace(pending, reason=reason)
+    return pending
+
+
+def pending_machines(
+    names: Iterable[str], views: Iterable[MachineView], templates: Mapping[str, str]
+) -> dict[str, Pending]:
+    found = {view.machine: pending_of(view, templates) for view in views}
+    return {name: pending for name in sorted(names) if (pending := found.get(name, Pending("machine not found")))}
+
+
+def not_ready_reason(view: MachineView, templates: Mapping[str, str]) -> str | None:
+    pending = pending_of(view, templates)
+    return pending.reason if pending else None
 
 
 def has_stopped_update(view: MachineView, templates: Mapping[str, str]) -> bool:
     """Return whether applications stopped working on a machine with the desired boot configuration."""
-    return roll_state.has_failed(view.message) and templates.get(view.group) == view.template
+    pending = pending_of(view, templates)
+    return pending is not None and pending.has_stopped
 
 
 def describe_status(view: MachineView) -> str:

@@ -13,6 +13,7 @@ from kube_ha.local.cloud.specs import MachineGroup, Readiness
 from kube_ha.local.cloud.view import MachineView
 from kube_ha.local.linux.processors import Ticks, scale_timeout
 from kube_ha.local.provider import progress
+from kube_ha.node.base import codes
 from kube_ha.node.verify import roll_state
 
 BOOT_TIMEOUT = 120.0
@@ -100,7 +101,7 @@ class MachineWaiter:
                 last_line = line
                 self._log_status(urn, line)
             seconds = time.monotonic() - start_time
-            stopped = [name for name, reason in missing.items() if roll_state.has_failed(reason)]
+            stopped = [name for name in missing if name in views and codes.CHECKS_FAILED in views[name].codes]
             if earliest_failure is None:
                 # This update may bring the settings that repair the failure of an earlier update.
                 earliest_failure = roll_state.REPAIR_SECONDS if stopped else 0.0

@@ -5,6 +5,7 @@ import traceback
 from collections.abc import Sequence
 from typing import Final
 
+from kube_ha.node.base import codes
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.messages import describe_error, display_name
 from kube_ha.node.base.step import Context, NotYetError, Step
@@ -35,7 +36,7 @@ class Loop:
         self._reporter = reporter
         self._done: list[Step] = []
         self._last_healthy_at = time.monotonic()
-        context.announce = lambda phase, message: reporter.publish(ready=False, phase=phase, message=message)
+        context.announce = self._announce
 
     def forever(self, rolling: Rolling) -> None:
         """Run the loop.
@@ -76,16 +77,20 @@ class Loop:
             except Exception as error:
                 self._context.log(step.name, f"shutdown failed: {describe_error(error)}")
 
+    def _announce(self, phase: str, message: str) -> None:
+        reason = codes.RECONFIGURING if self._context.reconfiguring else ""
+        self._reporter.publish(ready=False, phase=phase, message=message, reason=reason)
+
     def _tick_completed_steps(self) -> Step | None:
         unhealthy_step = None
         for step in self._done:
             try:
-                message = step.tick(self._context)
+                message, reason = step.tick(self._context), ""
             except Exception as error:
-                message = self._record_failure(step, error)
+                message, reason = self._record_failure(step, error)
             if message is not None and unhealthy_step is None:
                 unhealthy_step = step
-                self._publish_problem(step, message)
+                self._publish_problem(step, message, reason)
         return unhealthy_step
 
     def _run_pending_steps(self) -> Step | None:
@@ -97,7 +102,7 @@ class Loop:
             try:
                 step.run(self._context)
             except Exception as error:
-                self._publish_problem(step, self._record_failure(step, error))
+                self._publish_problem(step, *self._record_failure(step, error))
                 return step
             self._done.append(step)
             elapsed = time.monotonic() - started
@@ -105,16 +110,17 @@ class Loop:
             self._context.log(step.name, f"done in {elapsed:.1f} s")
         return None
 
-    def _publish_problem(self, step: Step, message: str) -> None:
+    def _publish_problem(self, step: Step, message: str, reason: str) -> None:
         """Report the machine as not ready. Add the warnings, because one of them often names the cause."""
         warnings = [warning for warning in tuple(self._context.warnings.values()) if warning not in message]
-        self._reporter.publish(ready=False, phase=step.name, message="; ".join([message, *warnings]))
+        self._reporter.publish(ready=False, phase=step.name, message="; ".join([message, *warnings]), reason=reason)
 
-    def _record_failure(self, step: Step, error: Exception) -> str:
+    def _record_failure(self, step: Step, error: Exception) -> tuple[str, str]:
+        """Log an error, and return its message and its code."""
         if not isinstance(error, NotYetError | CloudError):
             self._context.metrics.count("step_failures_total", {"step": step.name})
             self._context.log.changed(
                 f"{display_name(step.name)} traceback", " | ".join(traceback.format_exception(error)[-4:])
             )
         self._context.log.changed(step.name, describe_error(error))
-        return describe_error(error)
+        return describe_error(error), error.reason if isinstance(error, NotYetError) else ""

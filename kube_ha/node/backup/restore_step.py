@@ -18,9 +18,10 @@ from kube_ha.node.base.files import write
 from kube_ha.node.base.machine import Authorities, Machine, Role
 from kube_ha.node.base.step import Context, NotYetError, Step
 from kube_ha.node.base.waiting import wait_until
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd.client.etcdctl import Etcdctl, EtcdctlError
-from kube_ha.node.etcd.cluster import SERVING_PATH, responds_ok
-from kube_ha.node.etcd.etcd import client_url, metrics_url
+from kube_ha.node.etcd.etcd import client_url
+from kube_ha.node.etcd.health import Level
 from kube_ha.node.etcd.record import Keys, RestoreOrder, Stored
 from kube_ha.node.keys.master_keys import write_encryption_configuration
 from kube_ha.node.kubernetes import kubelet, stray_manifests
@@ -134,7 +135,7 @@ class MemberRestore:
         order = self.orders.current(context)
         if order is None or order.finished or order.generation != generation:
             return
-        if not responds_ok(metrics_url(context.machine.address, SERVING_PATH), timeout=1.5):
+        if not health.reaches(context.machine.address, Level.SERVING, 1.5):
             return
         if (progress := self.orders.unfinished(context)) is None:
             # An older agent finished the restore and tracked restored members elsewhere. Mark all members as restored.

@@ -121,6 +121,16 @@ class Request(Stored):
     """ID of the dry run that this request carries out. The machine that served the dry run still has the objects."""
 
 
+class Recovery(Stored):
+    """The result of an undelete or of its preview."""
+
+    is_empty: bool
+    """Whether there is no object to create or change."""
+    has_existing: bool
+    """Whether some of the requested objects are already in the cluster."""
+    has_failures: bool
+
+
 class Response(Stored):
     """An agent's response to an operator's `Request`, stored as `requests/<kind>-answer.json`."""
 
@@ -141,6 +151,8 @@ class Response(Stored):
 
     Only the agents can decrypt a Secret to see when its deletion began.
     """
+    recovery: Recovery | None = None
+    """None for other requests than an undelete, and from agents of release 0.4.0 and earlier."""
 
 
 @dataclass(frozen=True, order=True)

@@ -15,10 +15,11 @@ from kube_ha.node.backup.snapshots import Metadata, Reason, Snapshot
 from kube_ha.node.backup.snapshots import retention_seconds as life_seconds
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.step import Context, NotYetError, StepError
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd.client.etcdctl import Etcdctl, EtcdctlError
-from kube_ha.node.etcd.cluster import responds_ok
 from kube_ha.node.etcd.defragmentation import database_size
-from kube_ha.node.etcd.etcd import Files, client_url, metrics_url
+from kube_ha.node.etcd.etcd import Files, client_url
+from kube_ha.node.etcd.health import Level
 from kube_ha.node.etcd.lock import ClusterLock, LockedError, LockLostError
 from kube_ha.node.etcd.record import Keys, Record
 
@@ -72,7 +73,7 @@ def is_serving(address: str) -> bool:
     """Return whether the etcd member at `address` is part of a quorum. Ignore a NOSPACE alarm, since snapshots still
     work.
     """
-    return responds_ok(metrics_url(address, "/health?exclude=NOSPACE"), timeout=2)
+    return health.reaches(address, Level.INTACT)
 
 
 def take(context: Context, lock: ClusterLock, address: str, reason: Reason) -> Snapshot:

@@ -194,7 +194,7 @@ class Lifecycle(Protocol):
 
         Args:
             certificate_days: Days until the next certificate expiry, or None if the machine has no certificates yet.
-            concerns: Names of the active warnings, such as a failed restore test. Warnings do not affect readiness.
+            concerns: The machine's codes (`codes.py`). Most are warnings, which do not affect readiness.
         """
 
     def replace_me(self, reason: str) -> None:

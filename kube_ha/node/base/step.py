@@ -25,6 +25,11 @@ class StepError(Exception):
 class NotYetError(Exception):
     """An agent step cannot finish yet and will be retried. The message says what the step is waiting for."""
 
+    def __init__(self, *message: object, reason: str = "") -> None:
+        super().__init__(*message)
+        self.reason = reason
+        """One of `codes.REASONS`, if other programs act on this cause."""
+
 
 @dataclass(frozen=True)
 class Paths:

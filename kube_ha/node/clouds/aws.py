@@ -27,6 +27,7 @@ import boto3
 from botocore.config import Config
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
+from kube_ha.node.base import codes
 from kube_ha.node.base.cloud import OUTAGES, Cloud, CloudError, Instance, KnownMachine
 from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.clouds import aws_machines, aws_network, aws_slots
@@ -179,7 +180,7 @@ class Aws(Objects, Groups):
         values = {
             "Unwell": 0.0 if ready else 1.0,
             "CertificateDays": certificate_days,
-            "Concerns": float(len(concerns)),
+            "Concerns": float(len(set(concerns) - codes.REASONS)),
             "Outages": float(len(OUTAGES.intersection(concerns))),
         }
         data = [

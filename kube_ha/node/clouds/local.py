@@ -136,7 +136,9 @@ class Local:
     def report(
         self, *, ready: bool, phase: str, message: str, certificate_days: float | None, concerns: Collection[str]
     ) -> None:
-        self._json("PUT", "/v1/instance/status", {"ready": ready, "phase": phase, "message": message})
+        # The local cloud of a released version rejects unknown fields, but ignores the query.
+        path = f"/v1/instance/status?codes={quote(json.dumps(list(concerns)), safe='')}"
+        self._json("PUT", path, {"ready": ready, "phase": phase, "message": message})
 
     def route(self, cidr: str, via: str | None = None) -> None:
         self._json("PUT", "/v1/routes", {"cidr": cidr} if via is None else {"cidr": cidr, "via": via})

@@ -10,6 +10,7 @@ from typing import Any, Final, Self
 
 from pydantic import Field
 
+from kube_ha.node.base import released_sentences
 from kube_ha.node.base.machine import Machine, Role, Snapshots
 from kube_ha.node.configuration import host_configuration
 from kube_ha.node.etcd.record import Stored
@@ -19,7 +20,7 @@ DESIRED: Final = f"{PREFIX}desired.json"
 WORKING: Final = f"{PREFIX}working.json"
 FILES: Final = "/etc/kubernetes/files"
 """Directory in which a control plane component finds the user's files."""
-RECONFIGURING: Final = "reconfiguring"
+RECONFIGURING: Final = released_sentences.RECONFIGURING
 """First word of an agent's note and heartbeat message while it tries a revision. The note stays if the agent
 rejects the revision."""
 
@@ -135,6 +136,8 @@ class Progress(Stored):
     """Maps the name of each machine that runs the revision to its role."""
     notes: dict[str, str] = Field(default_factory=dict)
     """Maps a machine's name to what it is doing or waiting for."""
+    stages: dict[str, str] = Field(default_factory=dict)
+    """Maps each key of `notes` to its code. An agent of release 0.4.0 drops this field."""
     unfinished: int = 0
     """Number of attempts that have started since a machine last finished one."""
     lease_request: str = ""
@@ -143,6 +146,11 @@ class Progress(Stored):
     """Whether a control plane node has run the application checks before and after the change."""
     workers_done: bool = False
     failure: Failure | None = None
+
+    def in_stage(self, code: str) -> set[str]:
+        """Return the keys of the notes that have this code."""
+        stages = {name: self.stages.get(name) or released_sentences.stage_in(text) for name, text in self.notes.items()}
+        return {name for name, stage in stages.items() if stage == code}
 
     def count(self, role: Role) -> int:
         return sum(applied is role for applied in self.applied.values())

@@ -12,9 +12,10 @@ from kube_ha.node.base.timeouts import LOAD_BALANCER, grace_period_seconds
 from kube_ha.node.base.waiting import attempts, wait_until
 from kube_ha.node.configuration import Part, host_configuration, leadership
 from kube_ha.node.configuration.host_configuration import START_SECONDS, error_line
-from kube_ha.node.etcd.cluster import responds_ok
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd.defragmentation import database_size
-from kube_ha.node.etcd.etcd import UNIT, metrics_url
+from kube_ha.node.etcd.etcd import UNIT
+from kube_ha.node.etcd.health import Level
 from kube_ha.node.etcd.member import cluster
 from kube_ha.node.healing.component_checks import check_controller
 from kube_ha.node.kubernetes import elections, node_lease, phases, stray_manifests
@@ -71,12 +72,12 @@ def _quota_error(context: Context) -> str | None:
 
 
 def _restart_etcd(context: Context) -> str | None:
-    health = metrics_url(context.machine.address, "/health?exclude=NOSPACE")
+    address = context.machine.address
     if not cluster(context).reconfigure():
         return None
     # etcd reads its whole database before it serves.
-    seconds = START_SECONDS + database_size(context.machine.address).file_bytes / ETCD_START_BYTES_PER_SECOND
-    return host_configuration.restart_unit(UNIT, lambda: responds_ok(health, timeout=1.5), seconds=seconds)
+    seconds = START_SECONDS + database_size(address).file_bytes / ETCD_START_BYTES_PER_SECOND
+    return host_configuration.restart_unit(UNIT, lambda: health.reaches(address, Level.INTACT, 1.5), seconds=seconds)
 
 
 def _replace_static_pod(context: Context, part: Part, *, testing: bool) -> str | None:
@@ -106,10 +107,10 @@ def _replace_static_pod(context: Context, part: Part, *, testing: bool) -> str |
         write(path, manifest)
     pod.fails_on_exit = testing
 
-    def health() -> str | None:
+    def problem() -> str | None:
         return not_ready(context.machine.address, context.paths.authority) if is_api_server else check_controller(part)
 
-    if (error := stopped or pod.wait(health, START_SECONDS, quote_log=True)) is not None:
+    if (error := stopped or pod.wait(problem, START_SECONDS, quote_log=True)) is not None:
         return error
     for request in requests:
         if (error := pod.wait(request, 5)) is not None:

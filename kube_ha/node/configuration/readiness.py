@@ -6,8 +6,8 @@ from kube_ha.node.backup.restore_step import Orders
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.step import Context
 from kube_ha.node.configuration import Part
-from kube_ha.node.etcd.cluster import SERVING_PATH, responds_ok
-from kube_ha.node.etcd.etcd import metrics_url
+from kube_ha.node.etcd import health
+from kube_ha.node.etcd.health import Health
 from kube_ha.node.healing import other_machines
 from kube_ha.node.kubernetes import phases
 from kube_ha.node.kubernetes.api_server import not_ready
@@ -22,42 +22,25 @@ def reason_to_wait(context: Context, parts: Sequence[Part]) -> str:
     machine = context.machine
     if Orders().unfinished(context) is not None:
         return "a restore of etcd is running"
-    serving = {
-        member.name: responds_ok(metrics_url(member.address, SERVING_PATH), timeout=2)
-        for member in machine.etcd.members
-    }
-    if Part.ETCD in parts and not serving[machine.name]:
+    members = {member.name: health.observe(member.address) for member in machine.etcd.members}
+    if Part.ETCD in parts and not members[machine.name].is_serving:
         return "" if parts == [Part.ETCD] or machine.role is Role.MEMBER else _setup_reason(context)
-    if not any(serving.values()):
+    if not any(member.is_serving for member in members.values()):
         return "etcd has no quorum"
     if machine.role is Role.MASTER:
         if reason := _setup_reason(context):
             return reason
         if Part.ETCD not in parts and _needs_repair(context):
             return ""
-    is_full = Part.ETCD in parts and _is_full(context)
-    return _quorum_reason(context, serving) if is_full else other_machines.describe_blocking(context)
+    is_full = Part.ETCD in parts and members[machine.name].is_full
+    return quorum_reason(members) if is_full else other_machines.describe_blocking(context)
 
 
-def _quorum_reason(context: Context, serving: Mapping[str, bool]) -> str:
+def quorum_reason(members: Mapping[str, Health]) -> str:
     """Judge the quorum alone. A full etcd makes every machine unhealthy, and a larger quota is its remedy."""
-    down = [
-        member.name
-        for member in context.machine.etcd.members
-        if not (serving[member.name] and responds_ok(metrics_url(member.address, "/readyz/non_learner"), timeout=2))
-    ]
-    can_spare_one = len(serving) - len(down) - 1 > len(serving) // 2
+    down = [name for name, member in members.items() if not member.is_voter]
+    can_spare_one = len(members) - len(down) - 1 > len(members) // 2
     return "" if can_spare_one else ", ".join(f"etcd member {name} is down or still a learner" for name in down)
-
-
-def _is_full(context: Context) -> bool:
-    """Return whether the NOSPACE alarm is the only fault of this machine's etcd member."""
-    own = next(member for member in context.machine.etcd.members if member.name == context.machine.name)
-    health = metrics_url(own.address, "/health")
-    return all(
-        not responds_ok(health, timeout=2) and responds_ok(f"{health}?exclude=NOSPACE", timeout=2)
-        for _ in range(2)  # An election can also end between two requests.
-    )
 
 
 def _needs_repair(context: Context) -> bool:

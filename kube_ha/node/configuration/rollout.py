@@ -8,7 +8,7 @@ import time
 from contextlib import suppress
 from typing import Final
 
-from kube_ha.node.base import size
+from kube_ha.node.base import codes, released_sentences, size
 from kube_ha.node.base.background import Background
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.machine import Machine, Role
@@ -147,7 +147,7 @@ class Configure(Step):
             trial.attempt(context, new, self._apply)
             return
         if reason := reason_to_wait(context, changed):
-            note(context, revision, f"waiting, because {reason}")
+            note(context, revision, f"{released_sentences.WAITING}, because {reason}", stage=codes.WAITING)
             return
         with context.lock.hold_while_alive(PURPOSE, LOCK_SECONDS):
             check = self._check_before(context, revision) if new is desired else None
@@ -173,16 +173,18 @@ class Configure(Step):
             if check is None:
                 return None
             with suppress(CloudError):
-                note(context, revision, f"{message}: testing whether applications still work")
+                note(
+                    context, revision, f"{message}: testing whether applications still work", stage=codes.RECONFIGURING
+                )
             if check.has_pods:
                 leadership.take(context, [part for part in changed if part in ELECTED])
             return check.failure(context)
 
         message = f"{RECONFIGURING} {', '.join(changed)}"
-        note(context, revision, message)
-        context.announce(self.name, message)
+        note(context, revision, message, stage=codes.RECONFIGURING)
         context.reconfiguring = True
         try:
+            context.announce(self.name, message)
             failure = trial.attempt(context, new, self._apply, run_checks)
         finally:
             context.reconfiguring = False

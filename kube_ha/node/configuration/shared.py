@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from typing import Any, Final
 
+from kube_ha.node.base import codes
 from kube_ha.node.base.cloud import CloudError, ConflictError, NotFoundError
 from kube_ha.node.base.step import Context
 from kube_ha.node.configuration import WORKING, Configuration, Progress, progress_key
@@ -43,10 +44,13 @@ def update_progress(context: Context, revision: str, changes: Callable[[Progress
     raise CloudError(f"cannot record the progress of configuration {revision}, because other machines keep writing it")
 
 
-def note(context: Context, revision: str, text: str, subject: str = "") -> None:
+def note(context: Context, revision: str, text: str, subject: str = "", *, stage: str = codes.WORKING) -> None:
     """Record what this machine, or `subject`, is doing or waiting for. `pulumi up` shows the text."""
     context.log.changed(f"configuration {subject}".strip(), f"revision {revision}: {text}")
-    update_progress(context, revision, lambda old: {"notes": {**old.notes, subject or context.machine.name: text}})
+    key = subject or context.machine.name
+    update_progress(
+        context, revision, lambda old: {"notes": {**old.notes, key: text}, "stages": {**old.stages, key: stage}}
+    )
 
 
 def _read(context: Context, revision: str) -> tuple[Progress, str | None]:

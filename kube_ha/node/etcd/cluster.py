@@ -4,8 +4,6 @@ import json
 import shutil
 import subprocess
 import time
-import urllib.error
-import urllib.request
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import contextmanager, suppress
@@ -23,9 +21,11 @@ from kube_ha.node.base.parallel import parallel_any, parallel_map
 from kube_ha.node.base.step import NotYetError
 from kube_ha.node.base.systemd import Services
 from kube_ha.node.base.waiting import attempts, wait_until
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd.client.etcdctl import Etcdctl, EtcdctlError, ListedMember, MemberList
 from kube_ha.node.etcd.etcd import UNIT, Files, Start, client_url, configuration, metrics_url, unit
 from kube_ha.node.etcd.folders import SET_ASIDE, Folders
+from kube_ha.node.etcd.health import Level
 from kube_ha.node.etcd.membership import Data, Quorum, Voter
 from kube_ha.node.etcd.record import RestoreOrder, Static
 from kube_ha.node.overload.budget import Budget
@@ -38,15 +38,6 @@ LIST_SECONDS: Final = 2.0
 
 It is short because a request to a member that is down always waits for the whole timeout.
 """
-
-SERVING_PATH: Final = "/health?exclude=NOSPACE&exclude=CORRUPT"
-"""URL path of the etcd health check that passes if the member is part of a quorum.
-
-It ignores alarms, because an alarm would make the check fail on every member.
-"""
-
-LIVENESS_PATH: Final = "/livez"
-"""Health path that checks whether a member is running and has passed its corruption check, with or without quorum."""
 
 TURN_SECONDS: Final = 3.0
 """Seconds allowed for one etcd member to start, when the whole cluster starts after a loss of quorum.
@@ -99,7 +90,7 @@ class EtcdCluster:
     services: Services
     cloud: Cloud
     hand_over: str
-    fetch_health: Callable[[str], bool] = field(default=lambda url: responds_ok(url, HEALTH_SECONDS))
+    fetch_health: Callable[[str], bool] = field(default=lambda url: health.responds_ok(url, HEALTH_SECONDS))
     _endpoints: tuple[str, ...] = ()
     budget: Budget | None = None
 
@@ -123,7 +114,7 @@ class EtcdCluster:
         members = self._first_list(endpoints, static.cluster_id)
         if members is None:
             return None
-        urls = [metrics_url(urlsplit(member.peer_urls[0]).hostname or "", SERVING_PATH) for member in members]
+        urls = [metrics_url(urlsplit(member.peer_urls[0]).hostname or "", Level.SERVING) for member in members]
         healthy = parallel_map(self.fetch_health, urls)
         return Quorum(
             tuple(
@@ -153,7 +144,7 @@ class EtcdCluster:
         self._await_log(data)
         if has_log and not check_corruption:
             # etcd must have read its configuration. Otherwise all members would wait 5 s for each other's check.
-            wait_until(lambda: self.fetch_health(metrics_url(self.me.address, LIVENESS_PATH)), TURN_SECONDS, 0.1)
+            wait_until(lambda: self.fetch_health(metrics_url(self.me.address, Level.LIVE)), TURN_SECONDS, 0.1)
         self._configure(Start.with_log(path))
 
     def reconfigure(self) -> bool:
@@ -302,8 +293,8 @@ class EtcdCluster:
             (member for member in self.etcd.members if member.name != self.me.name), key=lambda member: member.name
         )
         earlier = [member for member in others if member.name < self.me.name]
-        ready = [metrics_url(member.address, LIVENESS_PATH) for member in earlier[-1:]]
-        ready += [metrics_url(member.address, SERVING_PATH) for member in others]
+        ready = [metrics_url(member.address, Level.LIVE) for member in earlier[-1:]]
+        ready += [metrics_url(member.address, Level.SERVING) for member in others]
         deadline = time.monotonic() + TURN_SECONDS * len(earlier)
         while time.monotonic() < deadline and not parallel_any(self.fetch_health, ready):
             time.sleep(0.1)
@@ -352,11 +343,3 @@ def _retry_later_if_unsafe() -> Iterator[None]:
         if any(reason in str(error) for reason in TEMPORARY_ERRORS):
             raise NotYetError(str(error)) from None
         raise
-
-
-def responds_ok(url: str, timeout: float) -> bool:
-    try:
-        with urllib.request.urlopen(url, timeout=timeout) as response:  # noqa: S310 the URL is built from the document
-            return bool(response.status == 200)
-    except (urllib.error.URLError, OSError):
-        return False

@@ -7,11 +7,13 @@ from typing import Final
 
 from kube_ha.node.backup.snapshot_file import timeout_for_size
 from kube_ha.node.base.step import Context
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd.client.etcdctl import Etcdctl
 from kube_ha.node.etcd.client.metrics_page import fetch
-from kube_ha.node.etcd.cluster import LIVENESS_PATH, EtcdCluster, responds_ok
-from kube_ha.node.etcd.etcd import client_url, metrics_url
+from kube_ha.node.etcd.cluster import EtcdCluster
+from kube_ha.node.etcd.etcd import client_url
 from kube_ha.node.etcd.hand_over import hand_over
+from kube_ha.node.etcd.health import Level
 from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.overload.budget import MIB, Budget
 
@@ -109,7 +111,7 @@ def defragment(context: Context, etcdctl: Etcdctl) -> None:
 
 def is_live(address: str) -> bool:
     """Return whether the etcd member at `address` can read its data. The result is False during defragmentation."""
-    return responds_ok(metrics_url(address, LIVENESS_PATH), timeout=2)
+    return health.reaches(address, Level.LIVE)
 
 
 def database_size(address: str) -> Size:

@@ -9,12 +9,14 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final, TypeVar
 
+from kube_ha.node.base import codes
 from kube_ha.node.base.cloud import CloudError, ConflictError
 from kube_ha.node.base.common_objects import read_order, read_record, restored_by, update_object
 from kube_ha.node.base.step import NotYetError
 from kube_ha.node.etcd.interfaces import Cluster, Disk
 from kube_ha.node.etcd.lock import ClusterLock, LockedError, Store
 from kube_ha.node.etcd.membership import (
+    NO_QUORUM_ROW,
     UNREADABLE,
     Action,
     Data,
@@ -207,7 +209,8 @@ class Joining:
         """Carry out the action in `decision`, such as joining or restoring, and return whether etcd was started."""
         match decision.action:
             case Action.WAIT | Action.REFUSE:
-                raise NotYetError(f"{decision.action.value}: {decision.reason}")
+                reason = codes.NO_QUORUM if decision.row == NO_QUORUM_ROW else ""
+                raise NotYetError(f"{decision.action.value}: {decision.reason}", reason=reason)
             case Action.SET_ASIDE if situation.data:
                 self.cluster.stop()
                 self.disk.set_aside(situation.data)

@@ -23,8 +23,9 @@ from kube_ha.node.base.step import Context, Step
 from kube_ha.node.base.timeouts import LEADER_PORT
 from kube_ha.node.etcd import local_proxy
 from kube_ha.node.etcd.etcd import METRICS_PORT
+from kube_ha.node.etcd.health import Level
 
-PATH: Final = "/health?exclude=NOSPACE&exclude=CORRUPT"
+PATH: Final = Level.SERVING.value
 """URL path of etcd's health check. The check fails immediately if the member has no leader. The request hangs if the
 member wrongly considers itself the leader.
 """

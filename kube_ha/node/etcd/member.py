@@ -14,12 +14,13 @@ from kube_ha.node.base.standalone import command
 from kube_ha.node.base.step import Context, NotYetError, Step
 from kube_ha.node.boot import host
 from kube_ha.node.etcd import downgrade_step as downgrade
-from kube_ha.node.etcd import reserve
+from kube_ha.node.etcd import health, reserve
 from kube_ha.node.etcd.client.etcdctl import EtcdctlError
-from kube_ha.node.etcd.cluster import SERVING_PATH, EtcdCluster, SnapshotError, responds_ok
+from kube_ha.node.etcd.cluster import EtcdCluster, SnapshotError
 from kube_ha.node.etcd.defragmentation import Defragmentation
-from kube_ha.node.etcd.etcd import UNIT, Files, metrics_url
+from kube_ha.node.etcd.etcd import UNIT, Files
 from kube_ha.node.etcd.folders import Folders
+from kube_ha.node.etcd.health import Level
 from kube_ha.node.etcd.joining import Joining
 from kube_ha.node.etcd.lock import LockedError, LockLostError
 from kube_ha.node.etcd.membership import Action, Situation, decide
@@ -75,12 +76,16 @@ class Etcd(Step):
             self._handle_restore_order(context)
             if _healthy(context):
                 return self._tick_healthy(context)
-            if responds_ok(metrics_url(context.machine.address, SERVING_PATH), timeout=1.5):
+            if health.reaches(context.machine.address, Level.SERVING, 1.5):
                 return self._tick_with_alarm(context)
             return self._tick_unhealthy(context)
         except (NotYetError, EtcdctlError, CloudError, LockedError, LockLostError) as error:
             # Check again, because the failed operation may have stopped etcd or taken a long time.
-            return None if _healthy(context) else str(error)
+            if _healthy(context):
+                return None
+            if isinstance(error, NotYetError) and error.reason:
+                raise
+            return str(error)
 
     def leave(self, context: Context) -> None:
         # The unit's stop command transfers leadership first.
@@ -106,7 +111,7 @@ class Etcd(Step):
                 self._resizing = Resizing()
             self._recheck_membership(context)
             # A learner passes health checks, so an interrupted join would otherwise never finish.
-            if not responds_ok(metrics_url(context.machine.address, "/readyz/non_learner"), timeout=1.5):
+            if not health.is_voter(context.machine.address, 1.5):
                 self._joining(context).promote_if_learner()
         self._defragmentation.tick(context, cluster(context), context.lock)
         if time.monotonic() - self._resized > RESIZE_SECONDS:
@@ -182,7 +187,7 @@ class Etcd(Step):
 
 
 def _healthy(context: Context) -> bool:
-    healthy = responds_ok(metrics_url(context.machine.address, "/health"), timeout=1.5)
+    healthy = health.reaches(context.machine.address, Level.HEALTHY, 1.5)
     context.metrics.set("etcd_healthy", healthy)
     return healthy
 

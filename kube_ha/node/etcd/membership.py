@@ -15,10 +15,12 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Final
 
+from kube_ha.node.base import released_sentences
 from kube_ha.node.etcd.record import Record, RestoreOrder, State
 
-NO_QUORUM: Final = "no data, the cluster exists, and no quorum of it answers"
+NO_QUORUM: Final = released_sentences.NO_QUORUM
 """Status message of a member with an empty disk while it waits for a quorum."""
+NO_QUORUM_ROW: Final = 9
 
 
 class Unreadable(Enum):
@@ -338,7 +340,7 @@ def _row_8_not_in_the_list(situation: Situation) -> Decision | None:
 
 
 def _row_9_refuse(situation: Situation) -> Decision | None:
-    return Decision(9, Action.REFUSE, NO_QUORUM)
+    return Decision(NO_QUORUM_ROW, Action.REFUSE, NO_QUORUM)
 
 
 ROWS: Final[tuple[Callable[[Situation], Decision | None], ...]] = (

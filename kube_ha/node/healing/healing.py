@@ -13,9 +13,8 @@ from kube_ha.node.base.background import Background
 from kube_ha.node.base.machine import Machine, Role
 from kube_ha.node.base.step import Context, Step
 from kube_ha.node.base.store_clock import store_time
-from kube_ha.node.etcd import reserve
-from kube_ha.node.etcd.cluster import responds_ok
-from kube_ha.node.etcd.etcd import metrics_url
+from kube_ha.node.etcd import health, reserve
+from kube_ha.node.etcd.health import Level
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.healing.component_checks import check_components
 from kube_ha.node.healing.node_conditions import NodeConditions
@@ -120,9 +119,7 @@ class Healing(Step):
 
 
 def etcd_has_quorum(context: Context) -> bool:
-    return any(
-        responds_ok(metrics_url(member.address, "/health"), timeout=2) for member in context.machine.etcd.members
-    )
+    return any(health.reaches(member.address, Level.HEALTHY) for member in context.machine.etcd.members)
 
 
 def restart(context: Context, part: Part) -> None:

@@ -2,6 +2,9 @@
 
 from typing import Final
 
+from pydantic import model_validator
+
+from kube_ha.node.base.released_sentences import with_codes
 from kube_ha.node.etcd.record import Stored
 
 REPEAT_SECONDS: Final = 60.0
@@ -18,16 +21,28 @@ class EtcdMember(Stored):
     learner: bool
 
 
-class Heartbeat(Stored):
+class Report(Stored):
+    """What every kind of report says about a machine."""
+
+    ready: bool
+    phase: str
+    message: str = ""
+    codes: tuple[str, ...] = ()
+    """See `base/codes.py`."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _add_codes(cls, fields: object) -> object:
+        return with_codes(fields)
+
+
+class Heartbeat(Report):
     time: float
     """Unix time of this status report, on the machine's clock."""
     instance: str
     """The cloud's ID of the instance, which changes when the machine is replaced."""
     template: str = ""
     """The boot configuration that the instance started with. Empty for agents of kube-ha 0.4.0 and earlier."""
-    ready: bool
-    phase: str
-    message: str
     warnings: dict[str, str] = {}  # noqa: RUF012 - pydantic copies defaults
     """The agent's current warnings. Maps the subject of each warning to its message."""
     culprits: dict[str, tuple[str, str]] = {}  # noqa: RUF012 - as above

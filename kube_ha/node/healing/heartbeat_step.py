@@ -5,6 +5,7 @@ import time
 from contextlib import suppress
 from typing import Final
 
+from kube_ha.node.base import codes
 from kube_ha.node.base.background import Background
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.machine import Role
@@ -46,6 +47,7 @@ class HeartbeatWriter:
         if status is None:
             return
         machine = context.machine
+        warnings = dict(context.warnings)
         current = heartbeat.Heartbeat(
             time=now,
             instance=status.incarnation,
@@ -53,7 +55,8 @@ class HeartbeatWriter:
             ready=status.ready,
             phase=status.phase,
             message=status.message,
-            warnings=dict(context.warnings),
+            codes=(*warnings, *codes.REASONS.intersection(status.codes)),
+            warnings=warnings,
             culprits=dict(context.culprits),
             kubernetes_version=machine.kubernetes.version.removeprefix("v") if machine.role is Role.MASTER else "",
             etcd=read_member(machine.address) if machine.carries_member else None,

@@ -9,8 +9,10 @@ from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
+from kube_ha.node.base import codes
 from kube_ha.node.base.step import Context
 from kube_ha.node.kubernetes.api.kubectl import KUBECONFIG, KubectlError, endpoint_kubectl, local_kubectl
+from kube_ha.node.verify.roll_state import CONDITION_REASON
 
 CONDITIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "ControlPlaneProblem": (),
@@ -102,10 +104,11 @@ def conditions_to_update(
         message = "; ".join(
             warning for subject, warning in warnings.items() if subject in (subjects or warnings.keys() - _NAMED)
         )
+        reason = kind if message else f"No{kind}"
         desired = {
             "type": kind,
             "status": "True" if message else "False",
-            "reason": kind if message else f"No{kind}",
+            "reason": CONDITION_REASON if not subjects and codes.CHECKS_FAILED in warnings else reason,
             "message": message or "no problems detected",
         }
         previous = by_type.get(kind, {})

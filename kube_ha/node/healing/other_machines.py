@@ -1,7 +1,6 @@
 """Check whether the cluster's other machines are healthy, before this machine stops serving."""
 
 import json
-import urllib.request
 from collections.abc import Mapping
 from typing import Any
 
@@ -9,10 +8,9 @@ from kube_ha.node.base import size
 from kube_ha.node.base.common_objects import read_record
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.step import Context
-from kube_ha.node.base.timeouts import AGENT_PORT
-from kube_ha.node.etcd.cluster import responds_ok
-from kube_ha.node.etcd.etcd import metrics_url
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd.record import Keys
+from kube_ha.node.healing.agent_status import Status, fetch_status
 from kube_ha.node.overload.subjects import ETCD_FULL, LACK_OF_MEMORY
 
 
@@ -23,7 +21,9 @@ def describe_unhealthy(context: Context) -> str:
     if stack is not None and (listed := [name for name in recorded_members(context) or () if stack.is_removed(name)]):
         return f"etcd still lists members that were removed from the stack: {', '.join(listed)}"
     registrations = _registrations(context, stack)
-    ready = {entry["machine"]: entry["machine"] == machine.name or _ready(entry) for entry in registrations}
+    ready = {
+        entry["machine"]: entry["machine"] == machine.name or is_ready(entry["address"]) for entry in registrations
+    }
     desired_count = machine.kubernetes.masters if stack is None else stack.masters
     masters = {entry["machine"] for entry in registrations if entry["role"] == Role.MASTER}
     if len(masters) > desired_count and sum(ready[name] for name in masters) >= desired_count:
@@ -42,7 +42,7 @@ def describe_unhealthy(context: Context) -> str:
     moved = (stack and machine.platform.updates_in_place and stack.members) or {}
     for member in machine.etcd.members:
         stays = member.name != machine.name and not (stack and stack.is_removed(member.name))
-        if stays and not is_healthy_voter(moved.get(member.name, member.address)):
+        if stays and not health.is_healthy_voter(moved.get(member.name, member.address)):
             problems.append(f"etcd member {member.name} is unhealthy or still a learner")
     return ", ".join(problems)
 
@@ -58,35 +58,35 @@ def describe_blocking(context: Context) -> str:
         return problems
     name = context.machine.name
     statuses = {
-        entry["machine"]: _status(entry["address"])
+        entry["machine"]: fetch_status(entry["address"])
         for entry in _registrations(context, None)
         if entry["role"] != Role.BALANCER
     }
-    voters = {member.name: is_healthy_voter(member.address) for member in context.machine.etcd.members}
+    voters = {member.name: health.is_healthy_voter(member.address) for member in context.machine.etcd.members}
     # A full etcd fails the health check, but needs a larger quota first. No new machine could become ready.
     return "" if ETCD_FULL not in context.warnings and shares_fault(name, statuses, voters) else problems
 
 
-def shares_fault(name: str, statuses: Mapping[str, Mapping[str, Any]], voters: Mapping[str, bool]) -> bool:
+def shares_fault(name: str, statuses: Mapping[str, Status | None], voters: Mapping[str, bool]) -> bool:
     """Return whether a machine can stop without making a common fault worse.
 
     Args:
         name: The machine's name.
-        statuses: The status of each control plane node and etcd machine. It is empty if the agent does not respond.
+        statuses: The status of each control plane node and etcd machine, or None if its agent does not respond.
         voters: Whether each etcd member is a healthy voter.
     """
-    own = statuses.get(name, {})
-    if not own or not all(statuses.values()) or (voters.get(name) and not all(voters.values())):
+    own, known = statuses.get(name), [status for status in statuses.values() if status]
+    if own is None or len(known) < len(statuses) or (voters.get(name) and not all(voters.values())):
         return False
-    if own.get("ready"):
-        return not own.get("fit", True) and all(status.get("ready") for status in statuses.values())
+    if own.ready:
+        return not own.fit and all(status.ready for status in known)
     # Without a quorum, even a machine that has enough memory cannot become ready.
-    others_share = all(status.get("ready") or status.get("lacks_memory") for status in statuses.values())
-    return bool(own.get("lacks_memory")) and (others_share or not any(voters.values()))
+    others_share = all(status.ready or status.lacks_memory for status in known)
+    return own.lacks_memory and (others_share or not any(voters.values()))
 
 
 def is_ready(address: str) -> bool:
-    return _ready({"address": address})
+    return _is_fit(fetch_status(address))
 
 
 def control_plane_addresses(context: Context) -> list[str]:
@@ -95,9 +95,9 @@ def control_plane_addresses(context: Context) -> list[str]:
     return [entry["address"] for entry in entries if entry["role"] == Role.MASTER]
 
 
-def control_plane_statuses(context: Context) -> list[dict[str, Any]]:
+def control_plane_statuses(context: Context) -> list[Status]:
     """Return the status of each other control plane node whose agent responds."""
-    return [status for status in map(_status, control_plane_addresses(context)) if status]
+    return [status for status in map(fetch_status, control_plane_addresses(context)) if status]
 
 
 def _registrations(context: Context, stack: size.Size | None) -> list[dict[str, Any]]:
@@ -137,20 +137,5 @@ def _delete_records(context: Context, name: str) -> None:
     )
 
 
-def is_healthy_voter(address: str) -> bool:
-    """Return whether the member at `address` is healthy and not a learner. Learners also pass `/health`."""
-    return all(responds_ok(metrics_url(address, path), timeout=2) for path in ("/health", "/readyz/non_learner"))
-
-
-def _ready(entry: dict[str, str]) -> bool:
-    status = _status(entry["address"])
-    return bool(status.get("ready") and status.get("fit", True))
-
-
-def _status(address: str) -> dict[str, Any]:
-    """Return the status of the agent at `address`, or an empty mapping if it does not respond."""
-    try:
-        with urllib.request.urlopen(f"http://{address}:{AGENT_PORT}/status", timeout=2) as response:
-            return dict(json.loads(response.read()))
-    except (OSError, ValueError):
-        return {}
+def _is_fit(status: Status | None) -> bool:
+    return status is not None and status.ready and status.fit

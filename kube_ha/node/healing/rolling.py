@@ -15,14 +15,13 @@ from kube_ha.node.base.cloud import CloudError, DrainingTermination
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.step import Context, NotYetError
 from kube_ha.node.etcd import downgrade_step as downgrade
-from kube_ha.node.etcd.cluster import LIVENESS_PATH, responds_ok
-from kube_ha.node.etcd.etcd import metrics_url
+from kube_ha.node.etcd import health
+from kube_ha.node.etcd.health import Level
 from kube_ha.node.etcd.lock import LockedError
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.healing.other_machines import (
     describe_blocking,
     describe_unhealthy,
-    is_healthy_voter,
     recorded_members,
 )
 from kube_ha.node.kubernetes.api import nodes
@@ -246,9 +245,11 @@ class Rolling:
             return False
         if machine.role is Role.BALANCER or not_ready(machine.address, context.paths.authority) is None:
             return False
-        if not machine.carries_member or not responds_ok(metrics_url(machine.address, LIVENESS_PATH), timeout=2):
+        if not machine.carries_member or not health.reaches(machine.address, Level.LIVE):
             return True
-        return all(is_healthy_voter(member.address) for member in machine.etcd.members if member.name != machine.name)
+        return all(
+            health.is_healthy_voter(member.address) for member in machine.etcd.members if member.name != machine.name
+        )
 
     def _must_wait_for_others(self) -> bool:
         if self._never_served():

@@ -6,7 +6,7 @@ import re
 import threading
 import time
 from contextlib import suppress
-from dataclasses import asdict, dataclass
+from dataclasses import asdict
 from functools import lru_cache
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Final
@@ -19,6 +19,7 @@ from kube_ha.node.base.messages import describe_error, describe_phase, printable
 from kube_ha.node.base.step import Context
 from kube_ha.node.base.timeouts import AGENT_PORT, READINESS_PATH
 from kube_ha.node.healing import component_metrics
+from kube_ha.node.healing.agent_status import Status
 from kube_ha.node.healing.component_checks import PORTS
 from kube_ha.node.keys.expiry import days_left
 from kube_ha.node.kubernetes.api.kubectl import ReadError
@@ -34,23 +35,6 @@ RELAY_SECONDS: Final = 1.0
 """Time for which a component's metrics are reused, so that clients cannot keep the component busy."""
 
 
-@dataclass(frozen=True)
-class Status:
-    machine: str
-    ready: bool
-    phase: str
-    """Name of the agent step that is in progress or unhealthy, or `ready` if all steps are healthy."""
-    message: str
-    template: str
-    incarnation: str
-    fit: bool = True
-    """Whether this machine passes the user's health check script, or True if there is no script.
-
-    A rolling update continues only while this is true on the other machines.
-    """
-    lacks_memory: bool = False
-
-
 class Reporter:
     def __init__(self, context: Context) -> None:
         self._context = context
@@ -62,17 +46,28 @@ class Reporter:
     def last_status(self) -> Status | None:
         return self._last_status
 
-    def publish(self, *, ready: bool, phase: str, message: str) -> None:
-        """Publish the status if it changed. Also report it to the cloud every `REPORT_SECONDS`."""
+    def publish(self, *, ready: bool, phase: str, message: str, reason: str = "") -> None:
+        """Publish the status if it changed. Also report it to the cloud every `REPORT_SECONDS`.
+
+        `reason` is one of `codes.REASONS`, or empty.
+        """
         # Warnings quote the cluster's objects, and Pulumi prints this message.
         context, now, message = self._context, time.monotonic(), printable(message)
-        self._warning_subjects.update(tuple(context.warnings))
+        warnings = tuple(context.warnings)
+        self._warning_subjects.update(warnings)
         for subject in self._warning_subjects:
-            context.metrics.set("concern", subject in context.warnings, {"subject": subject})
-        instance = context.instance
-        fit = context.probe_failure is None
-        lacks_memory = any(subject in context.warnings for subject in subjects.LACK_OF_MEMORY)
-        status = Status(context.machine.name, ready, phase, message, instance.template, instance.id, fit, lacks_memory)
+            context.metrics.set("concern", subject in warnings, {"subject": subject})
+        status = Status(
+            machine=context.machine.name,
+            ready=ready,
+            phase=phase,
+            message=message,
+            template=context.instance.template,
+            incarnation=context.instance.id,
+            fit=context.probe_failure is None,
+            lacks_memory=any(subject in warnings for subject in subjects.LACK_OF_MEMORY),
+            codes=(*warnings, reason) if reason else warnings,
+        )
         changed = status != self._last_status
         if changed:
             # A full disk must not stop the agent or its reports to the cloud.
@@ -86,7 +81,7 @@ class Reporter:
             try:
                 days = days_left(context.paths.root, context.metrics)
                 context.cloud.report(
-                    ready=ready, phase=phase, message=message, certificate_days=days, concerns=tuple(context.warnings)
+                    ready=ready, phase=phase, message=message, certificate_days=days, concerns=status.codes
                 )
                 self._reported = now
             except CloudError as error:

@@ -7,11 +7,10 @@ one line of standard output. Secrets therefore never appear on a command line.
 import json
 import sys
 import tempfile
-import urllib.request
 from base64 import b64decode, b64encode
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from dataclasses import asdict
 from functools import cached_property
 from pathlib import Path
@@ -20,7 +19,8 @@ from typing import IO, Any, Final
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.files import write
 from kube_ha.node.base.step import Paths, StepError
-from kube_ha.node.base.timeouts import AGENT_PORT, API_PORT
+from kube_ha.node.base.timeouts import API_PORT
+from kube_ha.node.healing.agent_status import fetch_status
 from kube_ha.node.hosts import faults, layout, patching, probes, rewrapping, switch, units
 from kube_ha.node.hosts.adapter import Hosts
 from kube_ha.node.hosts.commands import interface_with, node_changes, run
@@ -53,15 +53,11 @@ class Control:
         return tempfile.NamedTemporaryFile(dir=layout.STATE, prefix=".transfer-")
 
     def status(self) -> dict[str, Any]:
-        agent = None
-        with suppress(OSError, ValueError):
-            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-            with opener.open(f"http://127.0.0.1:{AGENT_PORT}/status", timeout=3) as response:
-                agent = json.load(response)
+        agent = fetch_status("127.0.0.1", timeout=3)
         return {
             "release": layout.CURRENT.resolve().name if layout.CURRENT.exists() else "",
             "switching": layout.NEXT.exists(),
-            "agent": agent,
+            "agent": agent and asdict(agent),
             "joined": Path(specification.CERTIFICATE).exists(),
             "has_etcd_data": any(Paths().etcd_volume.glob("*/member/wal/*.wal")),
             "boot_id": patching.boot_id(),

@@ -8,6 +8,7 @@ import time
 from contextlib import suppress
 from typing import Final
 
+from kube_ha.node.base import codes
 from kube_ha.node.base.background import PeriodicStep
 from kube_ha.node.base.cloud import CloudError, NotFoundError
 from kube_ha.node.base.machine import Role
@@ -62,15 +63,14 @@ def before_leaving(context: Context) -> None:
         passed = record.passed
     else:
         passed = tuple(sorted(guard.before(context, name).passed))
-    others = {status["machine"]: status["template"] for status in other_machines.control_plane_statuses(context)}
+    others = {status.machine: status.template for status in other_machines.control_plane_statuses(context)}
     write_record(context, RollRecord(machine=name, old_template=template, passed=passed, others=others))
 
 
 def reason_to_wait(context: Context) -> str:
     """Return why another node's checks hold up the update, or an empty string."""
     statuses = other_machines.control_plane_statuses(context)
-    reasons = {status["machine"]: roll_state.find(status["message"]) for status in statuses}
-    return ", ".join(f"{machine}: {reason}" for machine, reason in reasons.items() if reason)
+    return ", ".join(f"{status.machine}: {status.message}" for status in statuses if codes.CHECKS & set(status.codes))
 
 
 class RollChecks(PeriodicStep):
@@ -97,7 +97,7 @@ class RollChecks(PeriodicStep):
             is_open = record and not record.is_verified and record.machine == context.machine.name
             if record and is_open and record.old_template != context.instance.template:
                 self._record = record
-                context.warnings[roll_state.PENDING] = roll_state.PENDING_TEXT
+                context.warnings[codes.CHECKS_PENDING] = roll_state.PENDING_TEXT
 
     def look(self, context: Context) -> None:
         if not self._is_loaded:
@@ -110,14 +110,14 @@ class RollChecks(PeriodicStep):
         if (failure := self._check(context, self._record)) is None:
             write_record(context, self._record.model_copy(update={"is_verified": True}))
             self._record = None
-            context.warnings.pop(roll_state.FAILED, None)
+            context.warnings.pop(codes.CHECKS_FAILED, None)
             context.log(self.name, "every check that passed before the update passes, so the update continues")
         else:
             self._retry_at = time.monotonic() + RETRY_SECONDS[min(self._failures, len(RETRY_SECONDS) - 1)]
             self._failures += 1
-            context.warnings[roll_state.FAILED] = roll_state.failure_text(failure)
-            context.log(self.name, context.warnings[roll_state.FAILED])
-        context.warnings.pop(roll_state.PENDING, None)
+            context.warnings[codes.CHECKS_FAILED] = roll_state.failure_text(failure)
+            context.log(self.name, context.warnings[codes.CHECKS_FAILED])
+        context.warnings.pop(codes.CHECKS_PENDING, None)
 
     @staticmethod
     def _check(context: Context, record: RollRecord) -> str | None:

@@ -11,6 +11,7 @@ from kube_ha.node.base.cloud import NotFoundError
 from kube_ha.node.base.messages import describe_phase
 from kube_ha.node.base.timeouts import AGENT_PORT
 from kube_ha.node.etcd.record import Keys, Lock
+from kube_ha.node.healing.agent_status import parse_status
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.operations.backup.restore_orders import read_last_order, read_progress, require_no_active_restore
 from kube_ha.operations.base.finding import Finding, note, problem
@@ -68,15 +69,15 @@ def check_agents(kubectl: Kubectl, control_plane: Collection[str], expected_coun
         try:
             # kubectl would pass a timeout on as a query parameter, which the agent does not accept.
             path = f"/api/v1/nodes/http:{name}:{AGENT_PORT}/proxy/status"
-            status = json.loads(kubectl.run("get", f"--raw={path}", "--request-timeout=0"))
+            status = parse_status(json.loads(kubectl.run("get", f"--raw={path}", "--request-timeout=0")))
         except (RefusedError, ValueError) as error:
             yield problem(
                 f"cannot read the status of {name} ({error}). Check `kube-ha logs {name}` and docs/on-call.md"
             )
             continue
-        if not status["ready"]:
+        if not status.ready:
             yield problem(
-                f"{name} is not ready ({describe_phase(status['phase'], status['message'])}). Check"
+                f"{name} is not ready ({describe_phase(status.phase, status.message)}). Check"
                 f" `kube-ha logs {name}` and docs/on-call.md"
             )
 

@@ -22,6 +22,7 @@ from kube_ha.node.backup import take_snapshot
 from kube_ha.node.backup.snapshot_file import Contents
 from kube_ha.node.base.cloud import CloudError, Instance
 from kube_ha.node.base.machine import Machine
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd.record import Keys, Record, State
 from kube_ha.node.healing import heartbeat_step as heartbeat
 from kube_ha.node.healing import other_machines, rolling
@@ -57,9 +58,9 @@ def running(folder: Path, workers: int) -> Iterator["Cluster"]:
         boto3.setup_default_session(aws_access_key_id="role", aws_secret_access_key="role", aws_session_token="role")  # noqa: S106
         patch.setattr(os, "fsync", lambda descriptor: None)
         patch.setattr(heartbeat, "read_member", lambda address: None)
-        patch.setattr(other_machines, "_status", lambda address: {})
-        patch.setattr(other_machines, "_ready", lambda entry: True)
-        patch.setattr(other_machines, "is_healthy_voter", lambda address: True)
+        patch.setattr(other_machines, "fetch_status", lambda address: None)
+        patch.setattr(other_machines, "is_ready", lambda address: True)
+        patch.setattr(health, "is_healthy_voter", lambda address: True)
         cluster = Cluster(folder, list(documents.values()), Bucket(lifecycle.inputs["rules"]), patch)
         cluster.change_workers(launch=workers)
         # With the default threshold, the garbage collector would scan the bucket's objects again and again.

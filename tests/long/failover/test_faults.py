@@ -7,8 +7,8 @@ import pytest
 
 from kube_ha.drills.fault import Cut, Fault, Heal, TargetSelector
 from kube_ha.node.base.timeouts import API_PORT, shutdown_delay_seconds
-from kube_ha.node.etcd.cluster import responds_ok
 from kube_ha.node.etcd.etcd import metrics_url
+from kube_ha.node.etcd.health import responds_ok
 from tests.support.machines.drilling import builtin_fault, drill, failover
 from tests.support.machines.stack import Stack
 

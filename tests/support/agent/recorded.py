@@ -6,6 +6,7 @@ from pathlib import Path
 from kube_ha.node.base.cloud import Instance
 from kube_ha.node.base.machine import Peer, Role
 from kube_ha.node.base.step import Context, Step
+from kube_ha.node.healing.agent_status import Status, parse_status
 from tests.support.agent.fixtures import context_of, document
 from tests.support.agent.memory_cloud import MemoryCloud
 
@@ -46,3 +47,9 @@ def only_master(folder: Path, cloud: Callable[[Instance], MemoryCloud] = MemoryC
 def cloud_of(context: Context) -> MemoryCloud:
     assert isinstance(context.cloud, MemoryCloud)
     return context.cloud
+
+
+def agent_status(**fields) -> Status:
+    """Return another agent's status. Without `codes`, it is the status of a released agent."""
+    usual = {"machine": "", "ready": True, "phase": "ready", "message": "healthy", "template": "old", "incarnation": ""}
+    return parse_status(usual | fields)

@@ -15,9 +15,9 @@ from kube_ha.node.base.machine import Peer
 from kube_ha.node.base.step import Context
 from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.etcd.client.etcdctl import EndpointStatus, EtcdctlError
-from kube_ha.node.etcd.cluster import SERVING_PATH, responds_ok
 from kube_ha.node.etcd.etcd import UNIT, client_url, metrics_url
 from kube_ha.node.etcd.folders import Folders
+from kube_ha.node.etcd.health import Level, responds_ok
 from kube_ha.node.etcd.member import cluster
 from tests.support.agent.fixtures import World
 from tests.support.agent.processes import eventually
@@ -143,7 +143,7 @@ class Machines(World):
         return next(name for name in self.names if name != leader)
 
     def serving(self, name: str) -> bool:
-        return responds_ok(metrics_url(self.machines[name].machine.address, SERVING_PATH), timeout=2)
+        return responds_ok(metrics_url(self.machines[name].machine.address, Level.SERVING), timeout=2)
 
     def voters(self) -> set[str]:
         for name in self.names:

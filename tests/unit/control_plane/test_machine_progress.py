@@ -4,9 +4,9 @@ import pytest
 
 from kube_ha.control_plane import machine_progress
 from kube_ha.control_plane.machine_progress import Deadline, Order, Progress, WantedGroup
+from kube_ha.node.base import codes
 from kube_ha.node.healing.group_report import GroupReport, GroupStatus
 from kube_ha.node.healing.heartbeat import Heartbeat
-from kube_ha.node.verify import roll_state
 
 MASTERS = WantedGroup("masters", "lt:2", machines=["master-1", "master-2"])
 WORKERS = WantedGroup("general", "lt:2", minimum=2)
@@ -32,7 +32,7 @@ def control_plane(second, **report):
         (beat("lt:1"), "waiting for its turn"),
         (beat(""), "waiting for its turn"),
         (beat(ready=False, phase="etcd", message="no\nquorum\x1b"), "etcd: no\\nquorum\\x1b"),
-        (beat(warnings={roll_state.PENDING: "testing"}), "testing"),
+        (beat(warnings={codes.CHECKS_PENDING: "testing"}), "testing"),
     ],
 )
 def test_unfinished_machine_is_named_with_its_reason(second, reason):
@@ -47,7 +47,7 @@ def test_ready_machines_finish_the_update_once_the_load_balancer_answers():
 
 @pytest.mark.parametrize(("template", "failures"), [("lt:2", ["master-2: broken"]), ("lt:1", [])])
 def test_only_a_failure_of_the_declared_template_fails_the_update(template, failures):
-    assert control_plane(beat(template, warnings={roll_state.FAILED: "broken"})).failures == failures
+    assert control_plane(beat(template, warnings={codes.CHECKS_FAILED: "broken"})).failures == failures
     assert (
         control_plane(None, groups={"masters": GroupStatus(template=template, failure="broken")}).failures == failures
     )

@@ -15,7 +15,7 @@ from kube_ha.node.hosts.release import Entry, HostRole, Roster
 from kube_ha.node.hosts.store.copies import snapshots_to_delete
 from kube_ha.node.verify import roll_state
 
-READY = {"ready": True, "template": "new", "message": "healthy"}
+READY = {"machine": "", "incarnation": "", "phase": "ready", "ready": True, "template": "new", "message": "healthy"}
 BLANK = {"release": "", "switching": False, "agent": None, "has_etcd_data": False}
 RUNNING = {**BLANK, "release": "new", "agent": READY, "has_etcd_data": True}
 

@@ -15,7 +15,7 @@ from kube_ha.components.hosts.self_managed.releases import ROLES
 from kube_ha.components.hosts.self_managed.resources import HOST
 from kube_ha.hosts import recovery, survey
 from kube_ha.hosts.fleet import Fleet, Host
-from kube_ha.hosts.session import agent_problem
+from kube_ha.hosts.session import agent_of, agent_problem
 from kube_ha.hosts.ssh import HostError, Ssh
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.node.backup.snapshots import RequestKind
@@ -126,7 +126,7 @@ def describe(fleet: Fleet, host: Host) -> Instance:
     except HostError as error:
         reason = str(error).removeprefix(f"{host.name}: ")
         return Instance(host.name, host.name, role, host.zone, problem=reason, next_step=START_OR_REPLACE)
-    agent = status["agent"]
+    agent = agent_of(status)
     return Instance(
         id=status["release"] if agent else host.name,
         machine=host.name,
@@ -134,6 +134,6 @@ def describe(fleet: Fleet, host: Host) -> Instance:
         zone=host.zone,
         outdated=status["release"] != host.release,
         problem="" if host.role is HostRole.WORKER else agent_problem(agent),
-        ready=bool(agent and agent["ready"]),
+        ready=bool(agent and agent.ready),
         reboot_reason=status.get("reboot_reason", ""),
     )

@@ -4,12 +4,12 @@ import time
 from typing import Final
 
 from kube_ha.cli.base.engine import Engine, EngineError
+from kube_ha.control_plane.machine_progress import Pending, reasons_of
 from kube_ha.local.clients.client import Client, root
 from kube_ha.local.cloud import state
 from kube_ha.local.cloud.specs import Kind, Readiness, parse
 from kube_ha.local.linux.processors import scale_timeout
 from kube_ha.local.provider import progress
-from kube_ha.node.etcd.membership import NO_QUORUM
 from kube_ha.node.verify import roll_state
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.base.stack_state import LOCAL_GROUP, resource_name
@@ -58,20 +58,20 @@ def await_ready(engine: Engine, client: Client | None = None) -> None:
     readiness = parse(Kind.READINESS, {key: value for key, value in waits[0].items() if not key.startswith("__")})
     assert isinstance(readiness, Readiness)  # noqa: S101 - for the type checker
     client = client or Client()
-    if not (missing := unready_machines(client, readiness)):
+    if not pending_machines(client, readiness):
         return
     started = no_quorum_since = time.monotonic()
     with step("waiting for the machines to become ready"):
-        while missing := unready_machines(client, readiness):
-            summary = progress.summary("ready", len(readiness.machines), missing)
-            if any(map(roll_state.has_failed, missing.values())):
+        while missing := pending_machines(client, readiness):
+            summary = progress.summary("ready", len(readiness.machines), reasons_of(missing))
+            if any(pending.has_stopped for pending in missing.values()):
                 raise EngineError(f"stack {engine.stack}: {summary}\n{roll_state.ADVICE}")
             if time.monotonic() > started + scale_timeout(readiness.timeout_seconds):
                 raise EngineError(
                     f"timed out waiting for stack {engine.stack}: {summary}. For details, run `kube-ha status"
                     f" --stack {engine.stack}`"
                 )
-            if not any(NO_QUORUM in reason for reason in missing.values()):
+            if not any(pending.lacks_quorum for pending in missing.values()):
                 no_quorum_since = time.monotonic()
             elif time.monotonic() - no_quorum_since > NO_QUORUM_SECONDS:
                 raise EngineError(
@@ -82,11 +82,11 @@ def await_ready(engine: Engine, client: Client | None = None) -> None:
             time.sleep(POLL_SECONDS)
 
 
+def pending_machines(client: Client, readiness: Readiness) -> dict[str, Pending]:
+    views = client.machines(network=readiness.network)
+    return progress.pending_machines(readiness.machines, views, readiness.templates)
+
+
 def unready_machines(client: Client, readiness: Readiness) -> dict[str, str]:
     """Return a map from the name of each machine that is not ready to the reason."""
-    views = {view.machine: view for view in client.machines(network=readiness.network)}
-    reasons = {
-        name: progress.not_ready_reason(views[name], readiness.templates) if name in views else "machine not found"
-        for name in readiness.machines
-    }
-    return {name: reason for name, reason in sorted(reasons.items()) if reason}
+    return reasons_of(pending_machines(client, readiness))

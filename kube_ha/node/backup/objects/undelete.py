@@ -15,7 +15,7 @@ from kube_ha.node.backup.objects.recreation import FAILED
 from kube_ha.node.backup.objects.versions import revision_before_deletion, versions
 from kube_ha.node.backup.restore_drill import LOCK_SECONDS, ROUND_SECONDS, control_plane_inputs
 from kube_ha.node.backup.snapshot_file import DamagedError
-from kube_ha.node.backup.snapshots import Request, RequestKind, Response
+from kube_ha.node.backup.snapshots import Recovery, Request, RequestKind, Response
 from kube_ha.node.backup.state import snapshot_at_revision
 from kube_ha.node.backup.take_snapshot import store
 from kube_ha.node.backup.throwaway import open_snapshot
@@ -129,6 +129,11 @@ def undelete(context: Context, request: Request) -> Response:
             report=tuple(report),
             revision=request.revision,
             earlier_revision=plan.earlier_revision,
+            recovery=Recovery(
+                is_empty=not (plan.objects or plan.changed or plan.unlinked),
+                has_existing=bool(plan.existing),
+                has_failures=any(line.startswith(outcome.FAILURES) for line in report),
+            ),
         )
     target = " ".join(filter(None, (request.object, f"namespace {request.namespace}" if request.namespace else "")))
     raise NotYetError(

@@ -12,8 +12,9 @@ from kube_ha.node.base import size
 from kube_ha.node.base.cloud import AccessDeniedError, Instance
 from kube_ha.node.base.machine import Peer, Role
 from kube_ha.node.clouds.local import Local
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd.record import Keys
-from kube_ha.node.healing import other_machines, rolling
+from kube_ha.node.healing import rolling
 from tests.support.agent.fixtures import context_of, document
 from tests.support.provider.loopback import machine_api
 
@@ -47,7 +48,7 @@ def test_balancer_has_the_access_that_a_rolling_update_needs(
     bucket.put(KEYS.presence("gone"), iter([b'{"machine": "gone", "member": true}']))
     instance = Instance("i-1", "balancers", NAME, "z", "127.0.0.1", "old", "new")
     monkeypatch.setattr(cloud, "instance", lambda: instance)
-    monkeypatch.setattr(other_machines, "is_healthy_voter", lambda _: True)
+    monkeypatch.setattr(health, "is_healthy_voter", lambda _: True)
     monkeypatch.setattr(rolling, "TERMINATION_TIMEOUT_SECONDS", 0)
     context = context_of(MASTER.model_copy(update={"name": NAME, "role": Role.BALANCER}), tmp_path, lambda _: cloud)
     context.instance = instance

@@ -1,6 +1,7 @@
 """Tests of the pre-upgrade checks."""
 
 import json
+from dataclasses import asdict
 from typing import Any
 
 import pytest
@@ -14,6 +15,7 @@ from kube_ha.operations.base.object_store import ClusterStorage
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.upgrades import upgrade_checks
 from tests.support.agent.memory_cloud import MemoryCloud
+from tests.support.agent.recorded import agent_status
 
 
 class FakeApiServers:
@@ -81,7 +83,7 @@ def test_missing_unready_and_unreachable_control_plane_nodes_are_reported() -> N
             name = path.partition("nodes/http:")[2].partition(":9900/proxy/status")[0]
             if name not in answers:
                 raise RefusedError("kubectl: no route to host")
-            return json.dumps(answers[name])
+            return json.dumps(asdict(agent_status(**answers[name])))
 
     found = upgrade_checks.check_agents(Asked(), ("master-1", "master-2", "master-3"), 4)  # type: ignore[arg-type]
     assert [finding.text for finding in found] == [

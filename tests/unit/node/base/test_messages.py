@@ -49,7 +49,7 @@ def test_api_server_that_does_not_finish_the_handshake(tmp_path, monkeypatch):
 def test_workstation_translates_the_step_names_that_agents_report():
     report = {"ready": False, "phase": "passthrough", "message": "in progress"}
     lines = {
-        agent_problem(report),
+        agent_problem(Mock(**report)),
         describe_status(Mock(**report)),
         machine_problem(None, Mock(**report, warnings={}), None, cloud_known=False),
     }

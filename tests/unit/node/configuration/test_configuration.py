@@ -14,6 +14,7 @@ from kube_ha.node.configuration.host_configuration import ERROR, KUBELET_SETTING
 from kube_ha.node.configuration.rollout import REJECTED, Configure
 from kube_ha.node.configuration.shared import read_progress
 from kube_ha.node.configuration.workers import Plan, plan
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.healing import other_machines
 from kube_ha.node.kubernetes import phases
@@ -210,10 +211,9 @@ def test_a_node_restarts_only_what_the_cluster_can_spare(tmp_path, monkeypatch, 
         presence = {"machine": member.name, "role": "master", "address": member.address}
         context.cloud.put(Keys("u1").presence(member.name), json.dumps(presence).encode())
     write(phases.fingerprint_file(context), b"")
-    monkeypatch.setattr(other_machines, "_ready", lambda entry: entry["address"].split(".")[2] in healthy)
+    monkeypatch.setattr(other_machines, "is_ready", lambda address: address.split(".")[2] in healthy)
     monkeypatch.setattr(readiness, "not_ready", lambda address, _: None if address.split(".")[2] in api_servers else "")
-    for module in (readiness, other_machines):
-        monkeypatch.setattr(module, "responds_ok", lambda url, timeout: url.split(".")[2] in members)
+    monkeypatch.setattr(health, "responds_ok", lambda url, timeout: url.split(".")[2] in members)
     assert bool(readiness.reason_to_wait(context, [part])) is waits
 
 

@@ -5,7 +5,7 @@ import pytest
 
 from kube_ha.node.base.machine import Peer, Role
 from kube_ha.node.configuration import Part, host_configuration, parts, readiness
-from kube_ha.node.etcd import etcd
+from kube_ha.node.etcd import etcd, health
 from kube_ha.node.etcd.defragmentation import Size
 from kube_ha.node.overload.budget import Budget
 from tests.support.agent.fixtures import context_of, document
@@ -21,7 +21,7 @@ def test_full_etcd_gets_a_new_quota_unless_a_restart_would_cost_the_quorum(tmp_p
     def responds_ok(url, timeout):
         return not url.endswith("/health") and not any(peer.address in url for peer in peers[members - down :])
 
-    monkeypatch.setattr(readiness, "responds_ok", responds_ok)
+    monkeypatch.setattr(health, "responds_ok", responds_ok)
     assert bool(readiness.reason_to_wait(context, [Part.ETCD])) is waits
 
 

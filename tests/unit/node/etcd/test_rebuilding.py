@@ -9,8 +9,7 @@ import pytest
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.step import Context, NotYetError
 from kube_ha.node.base.systemd import written_after
-from kube_ha.node.etcd import cluster as module
-from kube_ha.node.etcd import member
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd.client.etcdctl import Etcdctl, ListedMember, MemberList
 from kube_ha.node.etcd.cluster import EtcdCluster
 from kube_ha.node.etcd.etcd import client_url
@@ -41,7 +40,7 @@ def damaged(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
         ListedMember(RECORD.member_id(peer.name), peer.name, (peer_url(peer.address),), learner=False) for peer in PEERS
     )
     monkeypatch.setattr(EtcdCluster, "_list", lambda self, endpoint: MemberList(RECORD.cluster_id, listed))
-    monkeypatch.setattr(module, "responds_ok", lambda url, timeout: ME.address not in url)
+    monkeypatch.setattr(health, "responds_ok", lambda url, timeout: ME.address not in url)
     return context
 
 
@@ -104,7 +103,7 @@ def test_only_new_crash_output_triggers_a_rebuild_even_if_the_clock_goes_back(
 def test_data_is_kept_if_the_other_members_have_no_quorum(
     damaged: Context, done: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "responds_ok", lambda url, timeout: OTHER.address in url)
+    monkeypatch.setattr(health, "responds_ok", lambda url, timeout: OTHER.address in url)
     with pytest.raises(NotYetError, match="until the other members have quorum without it"):
         Repair(joining).rebuild(damaged, cluster(damaged), "crc mismatch")
     assert done == []
@@ -114,7 +113,7 @@ def test_data_is_kept_if_the_other_members_have_no_quorum(
 def test_lock_whose_release_failed_is_released_at_the_next_tick(
     damaged: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(member, "responds_ok", lambda url, timeout: True)
+    monkeypatch.setattr(health, "responds_ok", lambda url, timeout: True)
     step = Etcd()
     step.tick(damaged)
     with pytest.raises(CloudError), damaged.lock.hold("repair", 180):
@@ -127,7 +126,7 @@ def test_lock_whose_release_failed_is_released_at_the_next_tick(
 def test_learner_is_promoted_before_alarms_are_handled(damaged: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     """A learner cannot list alarms, compact or defragment, and the other members wait for it to free space."""
     calls: list[str] = []
-    monkeypatch.setattr(member, "responds_ok", lambda url, timeout: not url.endswith("/health"))
+    monkeypatch.setattr(health, "responds_ok", lambda url, timeout: not url.endswith("/health"))
     monkeypatch.setattr(Joining, "promote_if_learner", lambda self: calls.append("promoted"))
     monkeypatch.setattr(Repair, "handle_alarms", lambda self, context, etcd: calls.append("alarms") or "an alarm")
     assert Etcd().tick(damaged) == "an alarm"

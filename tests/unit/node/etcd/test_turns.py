@@ -10,8 +10,9 @@ import pytest
 
 from kube_ha.node.base.machine import Peer
 from kube_ha.node.etcd import cluster as etcd_cluster
-from kube_ha.node.etcd.cluster import LIVENESS_PATH, SERVING_PATH, TURN_SECONDS, EtcdCluster
+from kube_ha.node.etcd.cluster import TURN_SECONDS, EtcdCluster
 from kube_ha.node.etcd.etcd import metrics_url
+from kube_ha.node.etcd.health import Level
 from kube_ha.node.etcd.member import cluster
 from tests.support.agent.fixtures import ME, OTHER, THIRD, document, idle_member
 
@@ -48,28 +49,26 @@ def test_member_waits_one_turn_for_each_earlier_member(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(("member", "before"), [(SECOND, FIRST), (LAST, SECOND)])
 def test_wait_ends_when_the_previous_member_is_live(tmp_path: Path, member: Peer, before: Peer) -> None:
-    assert (
-        seconds_waited(tmp_path, member, lambda url: url == metrics_url(before.address, LIVENESS_PATH)) < TURN_SECONDS
-    )
+    assert seconds_waited(tmp_path, member, lambda url: url == metrics_url(before.address, Level.LIVE)) < TURN_SECONDS
 
 
 def test_last_member_keeps_waiting_if_only_the_first_is_live(tmp_path: Path) -> None:
-    waited = seconds_waited(tmp_path, LAST, lambda url: url == metrics_url(FIRST.address, LIVENESS_PATH))
+    waited = seconds_waited(tmp_path, LAST, lambda url: url == metrics_url(FIRST.address, Level.LIVE))
     assert waited >= 2 * TURN_SECONDS
 
 
 def test_member_does_not_wait_if_a_quorum_already_serves(tmp_path: Path) -> None:
-    assert seconds_waited(tmp_path, LAST, lambda url: url == metrics_url(FIRST.address, SERVING_PATH)) < TURN_SECONDS
+    assert seconds_waited(tmp_path, LAST, lambda url: url == metrics_url(FIRST.address, Level.SERVING)) < TURN_SECONDS
 
 
 def test_hanging_member_does_not_block_checks_of_the_others(tmp_path: Path) -> None:
     released, returned = threading.Event(), threading.Event()
 
     def answers(url: str) -> bool:
-        if url == metrics_url(FIRST.address, SERVING_PATH):
+        if url == metrics_url(FIRST.address, Level.SERVING):
             released.wait(60)
             returned.set()
-        return url == metrics_url(SECOND.address, LIVENESS_PATH)
+        return url == metrics_url(SECOND.address, Level.LIVE)
 
     assert seconds_waited(tmp_path, LAST, answers) == 0
     assert not returned.is_set()

@@ -11,7 +11,7 @@ import pytest
 from kube_ha.node.agent.loop import Loop
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.step import NotYetError
-from kube_ha.node.etcd import member, repair, reserve
+from kube_ha.node.etcd import health, member, repair, reserve
 from kube_ha.node.healing import exits
 from kube_ha.node.healing.clock import ClockCheck
 from kube_ha.node.healing.status import Reporter
@@ -42,7 +42,7 @@ def test_full_volume_is_named_and_no_repair_starts(tmp_path, monkeypatch):
     context.paths.etcd_volume.mkdir(parents=True, exist_ok=True)
     (context.paths.etcd_volume / "filler").write_bytes(b"x" * MIB)
     set_free(monkeypatch, 0)
-    monkeypatch.setattr(member, "responds_ok", lambda url, timeout: False)
+    monkeypatch.setattr(health, "responds_ok", lambda url, timeout: False)
     monkeypatch.setattr(member, "RECONSIDER_SECONDS", -1)
     monkeypatch.setattr(repair.Repair, "handle_crash", crash := Mock())
     for _ in range(3):

@@ -11,14 +11,16 @@ from kube_ha.node.agent.loop import Loop
 from kube_ha.node.base import size
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.step import Context
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd.lock import ClusterLock
 from kube_ha.node.etcd.record import Keys, Record, State
 from kube_ha.node.healing import other_machines
 from kube_ha.node.healing import rolling as rolling_module
+from kube_ha.node.healing.agent_status import Status
 from kube_ha.node.healing.rolling import LOCK_SECONDS, PURPOSE, Rolling
 from kube_ha.node.healing.status import Reporter
 from kube_ha.node.verify import roll_state
-from tests.support.agent.recorded import MEMBERS, RecordingStep, cloud_of, first_master
+from tests.support.agent.recorded import MEMBERS, RecordingStep, agent_status, cloud_of, first_master
 from tests.support.rendering.fixtures import with_kubernetes
 
 
@@ -33,11 +35,11 @@ def messages(monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
     by_name: dict[str, str] = {}
     names = {member.address: member.name for member in MEMBERS}
 
-    def status(address: str) -> dict[str, str]:
+    def status(address: str) -> Status:
         name = names.get(address, "")
-        return {"machine": name, "template": "old", "message": by_name.get(name, "healthy")}
+        return agent_status(machine=name, message=by_name.get(name, "healthy"))
 
-    monkeypatch.setattr(other_machines, "_status", status)
+    monkeypatch.setattr(other_machines, "fetch_status", status)
     return by_name
 
 
@@ -48,12 +50,11 @@ def others(context: Context, monkeypatch: pytest.MonkeyPatch) -> set[str]:
     for member in MEMBERS:
         presence = {"machine": member.name, "role": "master", "address": member.address}
         context.cloud.put(Keys("u1").presence(member.name), json.dumps(presence).encode())
-    names = {member.address: member.name for member in MEMBERS}
-    monkeypatch.setattr(other_machines, "_ready", lambda entry: entry["machine"] not in unhealthy)
-    for module in (rolling_module, other_machines):
-        monkeypatch.setattr(
-            module, "responds_ok", lambda url, timeout: names[url.split("/")[2].split(":")[0]] not in unhealthy
-        )
+    names = {member.address: member.name for member in MEMBERS} | {f"10.0.9.{n}": f"master-{n}" for n in (4, 5)}
+    monkeypatch.setattr(other_machines, "is_ready", lambda address: names[address] not in unhealthy)
+    monkeypatch.setattr(
+        health, "responds_ok", lambda url, timeout: names[url.split("/")[2].split(":")[0]] not in unhealthy
+    )
     monkeypatch.setattr(rolling_module, "TERMINATION_TIMEOUT_SECONDS", 0)
     return unhealthy
 
@@ -116,7 +117,7 @@ def test_no_machine_is_replaced_while_a_member_is_a_learner(
 ) -> None:
     """A learner passes health checks, but does not count for quorum."""
     change_template(context)
-    monkeypatch.setattr(other_machines, "responds_ok", lambda url, timeout: not url.endswith("non_learner"))
+    monkeypatch.setattr(health, "responds_ok", lambda url, timeout: not url.endswith("non_learner"))
     assert not replaced(context)
 
 
@@ -146,7 +147,7 @@ def test_two_machines_with_a_broken_template_do_not_wait_for_each_other(
     context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch, *, booted, api, away, goes
 ) -> None:
     monkeypatch.setattr(rolling_module, "BOOT_SECONDS", 0)
-    monkeypatch.setattr(other_machines, "_ready", lambda entry: entry["machine"] != "master-2")
+    monkeypatch.setattr(other_machines, "is_ready", lambda address: address != MEMBERS[1].address)
     monkeypatch.setattr(rolling_module, "not_ready", lambda *_: api)
     context.booted = booted
     others.update(away)
@@ -177,7 +178,7 @@ def test_removed_control_plane_nodes_do_not_block_a_replacement(context: Context
     change_template(context)
     keys = Keys("u1")
     for name in ("master-4", "master-5"):
-        presence = {"machine": name, "role": "master", "address": "10.0.9.21"}
+        presence = {"machine": name, "role": "master", "address": f"10.0.9.{name[-1]}"}
         context.cloud.put(keys.presence(name), json.dumps(presence).encode())
         others.add(name)
     context.cloud.put(size.KEY, size.Size(masters=5).encode())

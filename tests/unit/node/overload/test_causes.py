@@ -22,7 +22,7 @@ from kube_ha.node.overload import clients, memory_kills, restrictions, subjects
 from kube_ha.node.overload.clients import Load
 from kube_ha.node.overload.processors import Processors
 from kube_ha.node.overload.usage import Group
-from tests.support.agent.recorded import only_master
+from tests.support.agent.recorded import agent_status, only_master
 
 UID = "be181ca1-39f3-4956-af67-5f33e5e98c1e"
 POD = f"/kubepods.slice/kubepods-pod{UID.replace('-', '_')}.slice/cri-containerd-1.scope"
@@ -125,7 +125,8 @@ BROKEN, UNFIT = {"ready": False}, {"ready": True, "fit": False}
     ],
 )
 def test_first_machine_may_stop_only_if_a_common_fault_gets_no_worse(statuses, voters, may_stop):
-    assert shares_fault(0, dict(enumerate(statuses)), dict(enumerate(voters))) is may_stop
+    parsed = (agent_status(**fields) if fields else None for fields in statuses)
+    assert shares_fault(0, dict(enumerate(parsed)), dict(enumerate(voters))) is may_stop
 
 
 @pytest.mark.parametrize(("writes", "named"), [(1, ""), (20, "writer")])

@@ -1,10 +1,12 @@
 """The first new node of a rolling update must pass the checks that its predecessor passed."""
 
 import dataclasses
+from types import SimpleNamespace
 
 import pytest
 
 from kube_ha.local.provider import progress
+from kube_ha.node.base import codes
 from kube_ha.node.base.machine import Role
 from kube_ha.node.configuration import leadership
 from kube_ha.node.healing import other_machines
@@ -13,7 +15,7 @@ from kube_ha.node.verify import guard, roll, roll_state
 from kube_ha.node.verify.results import Check, Outcome, Result, failed
 from tests.support.agent.fixtures import context_of, document
 from tests.support.agent.memory_cloud import MemoryCloud
-from tests.support.agent.recorded import MEMBERS
+from tests.support.agent.recorded import MEMBERS, agent_status
 
 
 class Cluster:
@@ -40,7 +42,12 @@ class Cluster:
 
     def statuses(self, context):
         return [
-            {"machine": name, "template": other.instance.template, "message": "; ".join(other.warnings.values())}
+            agent_status(
+                machine=name,
+                template=other.instance.template,
+                message="; ".join(other.warnings.values()),
+                codes=tuple(other.warnings),
+            )
             for name, other in self.nodes.items()
             if other is not context
         ]
@@ -94,14 +101,16 @@ def test_the_user_can_accept_a_failure(cluster):
     look, context = cluster.replace("master-1", "new"), cluster.nodes["master-1"]
     cluster.broken.add(Check.DNS)
     look()
-    assert "add [dns] to kube-ha:skipChecks" in context.warnings[roll_state.FAILED]
+    assert "add [dns] to kube-ha:skipChecks" in context.warnings[codes.CHECKS_FAILED]
     context.configuration = context.configuration.model_copy(update={"revision": "1-a", "skipped_checks": ("dns",)})
     look()
     assert not context.warnings
 
 
 def test_a_rollback_does_not_fail_for_the_machine_that_it_replaces():
-    view = type("View", (), {"group": "g", "template": "bad", "message": roll_state.failure_text("no")})
+    view = SimpleNamespace(
+        group="g", template="bad", ready=True, phase="ready", message="", codes=[codes.CHECKS_FAILED]
+    )
     assert progress.has_stopped_update(view, {"g": "bad"})
     assert not progress.has_stopped_update(view, {"g": "old"})
 

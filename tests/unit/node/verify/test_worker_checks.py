@@ -10,7 +10,6 @@ from kube_ha.hosts.ssh import HostError
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.local.cloud import worker_update
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
-from kube_ha.node.verify import roll_state
 from kube_ha.node.verify.results import Check, Outcome, Result, failed
 from kube_ha.node.verify.worker_checks import WorkerChecks
 from tests.support.provider.views import machine
@@ -58,7 +57,7 @@ class Cluster:
             )
             self.supervisor.advance([machine("master-1"), *views])
             self.supervisor.thread.join()
-        return "".join(self.supervisor.messages.values())
+        return "".join(report.message for report in self.supervisor.checks.values())
 
     def update_hosts(self, release):
         self.wanted, hosts = release, [SimpleNamespace(name=name) for name in GROUPS]
@@ -89,7 +88,7 @@ def test_first_worker_of_each_group_is_tested_before_and_after(update, monkeypat
 def test_bad_release_stays_on_one_worker_until_it_is_repaired(update, release, skipped, monkeypatch):
     cluster = Cluster(monkeypatch)
     for _ in range(2):
-        assert roll_state.has_failed(update(cluster, "bad"))
+        assert "the update stopped at this machine" in update(cluster, "bad")
         assert list(cluster.releases.values()) == ["bad", "old", "old"]
     assert json.loads(cluster.stored)["data"] == {"worker-1": "dns pods"}
     cluster.skipped = skipped

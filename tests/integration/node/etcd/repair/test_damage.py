@@ -11,8 +11,8 @@ import pytest
 
 from kube_ha.node.etcd import defragmentation, repair
 from kube_ha.node.etcd.client.etcdctl import AlarmKind
-from kube_ha.node.etcd.cluster import responds_ok
 from kube_ha.node.etcd.etcd import UNIT, client_url, metrics_url
+from kube_ha.node.etcd.health import responds_ok
 from kube_ha.node.etcd.member import cluster
 from tests.support.agent.processes import eventually
 from tests.support.healing.case import case

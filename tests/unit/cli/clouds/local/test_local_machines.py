@@ -12,7 +12,7 @@ from kube_ha.cli.clouds.local import local_machines
 from kube_ha.local.cloud import state
 from kube_ha.local.cloud.specs import Kind, parse
 from kube_ha.local.cloud.state import Owner, Resource, State
-from kube_ha.node.etcd.membership import NO_QUORUM
+from kube_ha.node.base import codes
 from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.engines import DeployedEngine, resource
 
@@ -52,14 +52,21 @@ def test_up_is_refused_when_machines_in_the_state_are_missing(tmp_path: Path, mo
 class RollingCloud:
     """Fake local cloud that returns the next template and readiness of master-1 at each poll."""
 
-    def __init__(self, *looks: tuple[str, bool]) -> None:
+    def __init__(self, *looks: tuple[str, bool], codes: tuple[str, ...] = ()) -> None:
+        self.codes = codes
         self.looks: Iterator[tuple[str, bool]] = iter(looks)
 
     def machines(self, *, network: str) -> list[Any]:
         template, ready = next(self.looks)
         return [
             SimpleNamespace(
-                machine="master-1", group="local-master-1", template=template, ready=ready, phase="addons", message=""
+                machine="master-1",
+                group="local-master-1",
+                template=template,
+                ready=ready,
+                phase="addons",
+                message="",
+                codes=self.codes,
             )
         ]
 
@@ -80,10 +87,10 @@ def test_timeout_names_the_unready_machines(monkeypatch: pytest.MonkeyPatch) -> 
 
 
 def test_lost_quorum_ends_the_wait_early_and_suggests_a_restore(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(local_machines, "unready_machines", lambda client, wanted: {"master-1": f"etcd: {NO_QUORUM}"})
+    rolling: Any = RollingCloud(*[(NEW, False)] * 1000, codes=(codes.NO_QUORUM,))
     monkeypatch.setattr("time.monotonic", iter(range(0, 100_000, 10)).__next__)
     with pytest.raises(EngineError, match="restore a snapshot with `kube-ha restore --stack prod-aws`"):
-        local_machines.await_ready(DeployedEngine(readiness(seconds=600)), RollingCloud())  # type: ignore[arg-type]
+        local_machines.await_ready(DeployedEngine(readiness(seconds=600)), rolling)
 
 
 def test_cloud_stack_has_no_local_machines_to_wait_for() -> None:

@@ -13,6 +13,7 @@ from kube_ha.node.backup.restore_step import DISABLED_MANIFESTS, MemberRestore, 
 from kube_ha.node.base.common_objects import read_order
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.step import Context, NotYetError
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd.record import Keys, RestoreOrder
 from kube_ha.node.kubernetes import kubelet
 from kube_ha.node.kubernetes.static_pods import MANIFESTS
@@ -138,7 +139,7 @@ def test_a_newer_order_is_not_withdrawn_with_an_older_one(master: Context) -> No
 
 def test_order_finished_by_an_earlier_release_is_closed(master: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     """The closed order itself records the end of the restore, so deleting other objects cannot restart it."""
-    monkeypatch.setattr("kube_ha.node.backup.restore_step.responds_ok", lambda url, timeout: True)
+    monkeypatch.setattr(health, "responds_ok", lambda url, timeout: True)
     order(master, prepared=3)
     master.cloud.put(KEYS.finished, Finished(member="member-1").encode())
     MemberRestore().finish(master, None, ORDER.generation)
@@ -175,7 +176,7 @@ def test_member_waits_for_the_majority_once_and_then_wakes_the_main_loop(
 def test_leases_are_released_before_the_control_plane_may_start(
     master: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "responds_ok", lambda url, timeout: True)
+    monkeypatch.setattr(health, "responds_ok", lambda url, timeout: True)
     markers = []
     monkeypatch.setattr(
         module.restored_leases, "release_all", lambda *_: markers.append(master.cloud.list(KEYS.finished))

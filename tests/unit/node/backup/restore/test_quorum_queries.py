@@ -7,6 +7,7 @@ from unittest.mock import Mock, call
 import pytest
 
 from kube_ha.node.base.step import NotYetError
+from kube_ha.node.etcd import health
 from kube_ha.node.etcd import member as module
 from kube_ha.node.etcd.member import Etcd
 from kube_ha.node.etcd.membership import Action, decide
@@ -52,7 +53,7 @@ def test_restore_order_is_checked_before_etcd_health(tmp_path: Path, monkeypatch
     steps.observe.side_effect = NotYetError("1 of 2 members have the snapshot")
     steps.answers.return_value = False
     monkeypatch.setattr(module, "joining", lambda *_: steps)
-    monkeypatch.setattr(module, "responds_ok", steps.answers)
+    monkeypatch.setattr(health, "responds_ok", steps.answers)
     assert Etcd().tick(context) == "1 of 2 members have the snapshot"
     assert steps.mock_calls[0] == call.observe()
 
