@@ -15,60 +15,19 @@ from kube_ha.platforms.registry import PLATFORMS, Cloud, Management
 from kube_ha.reference.arguments import NO_ARGUMENTS, field_docstrings, platform_arguments
 from kube_ha.releases import CONTAINERD, ETCD, RELEASES, RUNC
 from kube_ha.settings.group import Group
-from kube_ha.settings.identities import USED, IdentitySettings
 from kube_ha.settings.stack import NAMESPACE, Settings
-from kube_ha.settings.state.change_effects import RULES, Effect
+from kube_ha.settings.state.change_effects import RULES
 from kube_ha.settings.text.errors import group_at
+from kube_ha.settings.traits import Effect, declared, limits_of, platform_name
 
-SERVICES: Final = {Cloud.AWS: "EKS", Cloud.AZURE: "AKS", Cloud.GCP: "GKE"}
-PLATFORM_NAMES: Final = {
-    SERVICES[cloud] if management is Management.MANAGED else str(cloud): (cloud, management)
-    for cloud, management in PLATFORMS
-}
-NOT_LOCAL: Final = tuple(name for name in PLATFORM_NAMES if name not in (Cloud.LOCAL, Cloud.HOSTS))
-NOT_HOSTS: Final = tuple(name for name in PLATFORM_NAMES if name != Cloud.HOSTS)
-SELF_MANAGED: Final = tuple(name for name in PLATFORM_NAMES if name not in SERVICES.values())
-
+PLATFORM_NAMES: Final = {platform_name(*platform): platform for platform in PLATFORMS}
+DECLARED: Final = {setting.path: setting for setting in declared(Settings)}
 RESTRICTED: Final[Mapping[str, tuple[str, ...]]] = {
-    **{f"addOns.{key}": ("aws",) for key in ("podIdentity", "loadBalancers", "autoscaler")},
-    **{f"loadBalancer.{key}": SELF_MANAGED for key in ("endpoint", "address", "probe")},
-    **{f"loadBalancer.{key}": NOT_LOCAL for key in ("public", "cidrs")},
-    **{f"network.existing.{key}": ("GKE",) for key in ("podRange", "serviceRange")},
-    **{f"workers[N].{key}": NOT_LOCAL for key in ("types", "min", "max", "spot")},
-    **{
-        f"machines.{key}": ("aws",)
-        for key in ("masterType", "memberType", "image", "workerSessionManager", "workerPolicyArns")
-    },
-    **{
-        f"identities.{field.alias}": tuple(
-            name for name, platform in PLATFORM_NAMES.items() if key in USED.get(platform, ())
-        )
-        for key, field in IdentitySettings.model_fields.items()
-    },
-    "workers[N].diskGb": NOT_LOCAL,
-    "workers[N].gpu": ("GKE",),
-    "workers[N].securityGroupIds": ("aws",),
-    "access[N].namespaces": ("EKS", "AKS"),
-    "cloudAddOns[N].version": ("EKS",),
-    "cloudAddOns[N].configuration": ("EKS", "AKS"),
-    **dict.fromkeys(("workers[N].kubelet", "workers[N].containerd"), SELF_MANAGED),
-    "backups.copyRegion": ("aws",),
-    **dict.fromkeys(("backups.bucket", "loadBalancer.virtualAddress", "network.vxlanPort"), ("hosts",)),
-    "network.nodePortAddresses": ("hosts",),
-    **dict.fromkeys(("network.cidr", "workers[N].count", "workers[N].zones"), NOT_HOSTS),
-    **dict.fromkeys(("etcd.members", "etcd.diskGb"), ("local", "aws")),
-    "network.dnsDomain": SELF_MANAGED,
-    "loadBalancer.kind": ("local",),
-    "loadBalancer.certificate": ("aws",),
-    "network.existing": NOT_LOCAL,
-    "network.existing.publicSubnets": ("aws",),
-    "network.podCidr": tuple(name for name in PLATFORM_NAMES if name != "EKS"),
+    path: tuple(name for name, platform in PLATFORM_NAMES.items() if setting.applies_to(*platform))
+    for path, setting in DECLARED.items()
+    if "." in path and limits_of(setting.field)
 }
-"""Maps a nested setting to the platforms that support it.
-
-A setting that is not listed is supported on the same platforms as its parent. A test compares this table with the
-validators.
-"""
+"""Maps each nested setting that limits its platforms to those that support it."""
 
 TYPE_NAMES: Final = {
     Any: "value",

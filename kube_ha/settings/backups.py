@@ -11,6 +11,14 @@ from pydantic import AfterValidator, Field, field_validator, model_validator
 from kube_ha.settings.group import Group
 from kube_ha.settings.hosts import BucketSettings
 from kube_ha.settings.plans.scenarios import SnapshotPlan, Tier
+from kube_ha.settings.traits import (
+    AWS,
+    HOSTS,
+    IN_PLACE,
+    REFUSED,
+    change,
+    only,
+)
 
 UNITS: Final = {"m": timedelta(minutes=1), "h": timedelta(hours=1), "d": timedelta(days=1), "w": timedelta(weeks=1)}
 DAY: Final = UNITS["d"]
@@ -53,15 +61,17 @@ class RetentionSettings(Group):
 class BackupSettings(Group):
     """Schedule, retention and second copy of the etcd snapshots."""
 
-    interval: Duration | None = None
+    interval: Annotated[Duration | None, change(IN_PLACE)] = None
     """Time between snapshots, from 1m to 1d. Default: depends on the scenario."""
-    retention: tuple[RetentionSettings, ...] = Field(default=(), min_length=1)
+    retention: Annotated[tuple[RetentionSettings, ...], change(IN_PLACE)] = Field(default=(), min_length=1)
     """Retention rules. Every snapshot is kept for at least one day. Default: depends on the scenario."""
-    copy_region: str | None = None
+    copy_region: Annotated[str | None, only(AWS), change(IN_PLACE + REFUSED, "The copy is protected from removal.")] = (
+        None
+    )
     """On AWS: a second region to which S3 copies all new backups. To change or remove this setting later, first
     deploy with `deletionProtection: false`.
     """
-    bucket: BucketSettings | None = None
+    bucket: Annotated[BucketSettings | None, only(HOSTS), change(IN_PLACE)] = None
     """On your own hosts: an S3-compatible bucket that receives copies of the backups (docs/hosts.md). Required in the
     critical scenario.
     """

@@ -10,6 +10,9 @@ from pydantic import AliasChoices, BeforeValidator, Field, field_validator, mode
 
 from kube_ha.settings.group import Group
 from kube_ha.settings.text.extra_args import ExtraArgs
+from kube_ha.settings.traits import (
+    Secrecy,
+)
 
 DNS_LABEL: Final = r"[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?"
 DNS_NAME: Final = rf"{DNS_LABEL}(?:\.{DNS_LABEL})*"
@@ -30,7 +33,7 @@ class FileSettings(Group):
     """File name. Flags and other files refer to the file as /etc/kubernetes/files/NAME."""
     path: str | None = None
     """Path of the file on your workstation, relative to the Pulumi project."""
-    content: File | None = Field(default=None, repr=False)
+    content: Annotated[File | None, Secrecy.SECRET] = Field(default=None, repr=False)
     """Content of the file, instead of `path`. It may be a secret."""
 
     @model_validator(mode="after")
@@ -49,15 +52,15 @@ class ApiServerSettings(Group):
         default=(), alias="certSANs", validation_alias=AliasChoices("certSANs", "certSans")
     )
     """Additional DNS names and IP addresses for the API server's certificate."""
-    audit_policy: File | None = Field(default=None, repr=False)
+    audit_policy: Annotated[File | None, Secrecy.SECRET] = Field(default=None, repr=False)
     """Path or content of an audit Policy. It replaces kube-ha's policy."""
-    audit_webhook: File | None = Field(default=None, repr=False)
+    audit_webhook: Annotated[File | None, Secrecy.SECRET] = Field(default=None, repr=False)
     """Path or content of a kubeconfig for a webhook that also receives the audit events. It may be a secret."""
-    admission_config: File | None = Field(default=None, repr=False)
+    admission_config: Annotated[File | None, Secrecy.SECRET] = Field(default=None, repr=False)
     """Path or content of an AdmissionConfiguration."""
-    authentication_config: File | None = Field(default=None, repr=False)
+    authentication_config: Annotated[File | None, Secrecy.SECRET] = Field(default=None, repr=False)
     """Path or content of an AuthenticationConfiguration, for several OIDC issuers or a private CA."""
-    authorization_config: File | None = Field(default=None, repr=False)
+    authorization_config: Annotated[File | None, Secrecy.SECRET] = Field(default=None, repr=False)
     """Path or content of an AuthorizationConfiguration. It must include the Node and RBAC authorizers."""
 
     @field_validator("cert_sans")
@@ -88,5 +91,5 @@ class SchedulerSettings(Group):
 
     extra_args: ExtraArgs = Field(default_factory=dict)
     """Flags of kube-scheduler, such as `v: 2`."""
-    config: File | None = Field(default=None, repr=False)
+    config: Annotated[File | None, Secrecy.SECRET] = Field(default=None, repr=False)
     """Path or content of a KubeSchedulerConfiguration."""

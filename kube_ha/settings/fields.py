@@ -1,8 +1,8 @@
-"""A stack's settings, their defaults, and the values that follow from them."""
+"""A stack's settings, their defaults, and the values that follow from them. `traits.py` explains the annotations."""
 
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
 from pydantic import Field
 
@@ -32,13 +32,30 @@ from kube_ha.settings.plans.topology import Topology, managed, plan
 from kube_ha.settings.pod_security import PodSecuritySettings
 from kube_ha.settings.registries import ProxySettings, RegistrySettings
 from kube_ha.settings.rules import host_rules
-from kube_ha.settings.rules.applicability import not_applicable
 from kube_ha.settings.self_managed import (
+    UNPROTECT_FIRST,
     AddOnSettings,
     AuthenticationSettings,
     EtcdSettings,
     MachineSettings,
     NetworkPlugin,
+)
+from kube_ha.settings.traits import (
+    AKS,
+    EKS,
+    GKE,
+    HOSTS,
+    IN_PLACE,
+    LOCAL,
+    MANAGED,
+    NEW_POOL,
+    REFUSED,
+    ROLL,
+    SELF_MANAGED,
+    TAGGED,
+    change,
+    not_on,
+    only,
 )
 from kube_ha.settings.workers import WorkerGroup
 
@@ -49,160 +66,184 @@ KUBERNETES_VERSIONS: Final = tuple(release.kubernetes for release in RELEASES)
 class SettingFields(Group):
     """The fields of `Settings`, which also validates them."""
 
-    cloud: Cloud
+    cloud: Annotated[Cloud, change(REFUSED)]
     """Cloud to deploy to."""
-    scenario: Scenario
+    scenario: Annotated[
+        Scenario,
+        change(
+            ROLL + REFUSED,
+            "Self-managed AWS can go from development to production, and GKE from production to critical. EKS"
+            " needs a control plane in three zones for production and critical.",
+            AKS=REFUSED,
+            EKS=IN_PLACE + REFUSED,
+        ),
+    ]
     """Level of availability. It determines the number of zones and machines, and the backup schedule."""
-    control_plane: Management = Management.SELF_MANAGED
+    control_plane: Annotated[Management, change(REFUSED)] = Management.SELF_MANAGED
     """Kind of control plane. `managed` selects EKS, AKS or GKE, and is required on Azure and Google Cloud."""
-    region: str = "local"
+    region: Annotated[str, not_on(HOSTS), change(REFUSED)] = "local"
     """Cloud region, such as eu-west-1. A stack file must set it. Default: a component uses the region of its Pulumi
     provider.
     """
-    zones: tuple[str, ...] = Field(default=(), min_length=1)
+    zones: Annotated[
+        tuple[str, ...],
+        not_on(HOSTS),
+        change(
+            NEW_POOL + REFUSED,
+            "Zones can only be added at the end of the list. EKS's control plane and AKS's system pool keep their"
+            " zones. A self-managed cluster uses a new zone only for new machines, and never moves an etcd member.",
+            aws=IN_PLACE + REFUSED,
+        ),
+    ] = Field(default=(), min_length=1)
     """Availability zones, in order. Default: the region's first zones. A component in an existing network uses the
     zones of its subnets.
     """
-    hosts: tuple[HostSettings, ...] = Field(default=(), max_length=MAX_HOSTS)
+    hosts: Annotated[tuple[HostSettings, ...], only(HOSTS)] = Field(default=(), max_length=MAX_HOSTS)
     """Your own servers, up to 100 (docs/hosts.md). Required with `cloud: hosts`."""
-    ssh: SshSettings = SshSettings()
+    ssh: Annotated[SshSettings, only(HOSTS), change(IN_PLACE)] = SshSettings()
     """How kube-ha connects to your own servers."""
-    manage_firewall: bool = False
+    manage_firewall: Annotated[bool, only(HOSTS), change(IN_PLACE, "Turning it off keeps the rules.")] = False
     """On your own hosts: add the cluster's rules to firewalld, ufw or nftables, and remove them together with kube-ha.
     Default: kube-ha only prints the commands.
     """
-    kubernetes_version: str = KUBERNETES_VERSIONS[0]
+    kubernetes_version: Annotated[
+        str, change(ROLL + REFUSED, "An upgrade moves by one minor version.", aws=ROLL, hosts=ROLL)
+    ] = KUBERNETES_VERSIONS[0]
     """Any patch of a supported Kubernetes version, such as 1.37.2. For a managed control plane, use a minor version in
     quotes, such as "1.36". `kube-ha upgrade` changes this setting (docs/upgrades.md). Default: a running cluster keeps
     its minor version. A new self-managed cluster gets the newest tested version, and a new managed cluster gets the
     cloud's default.
     """
-    allow_untested_version: bool = False
+    allow_untested_version: Annotated[bool, SELF_MANAGED, change(IN_PLACE)] = False
     """Allow a pre-release of Kubernetes, or the minor version after the newest that kube-ha has tested."""
-    containerd_version: str | None = None
+    containerd_version: Annotated[str | None, SELF_MANAGED, change(ROLL)] = None
     """Any patch of a supported containerd version, such as 2.4.2. Default: the patch that comes with kube-ha, unless
     the cluster runs a newer one.
     """
-    runc_version: str | None = None
+    runc_version: Annotated[str | None, SELF_MANAGED, change(ROLL)] = None
     """Any patch of a supported runc version, such as 1.5.2. Default: the patch that comes with kube-ha, unless the
     cluster runs a newer one.
     """
-    debian_snapshot: str | None = None
+    debian_snapshot: Annotated[str | None, SELF_MANAGED, not_on(LOCAL), change(ROLL)] = None
     """Time whose versions of HAProxy and Debian's other programs the machines get, such as 20261231T060000Z. `kube-ha
     upgrade` writes this setting. Default: the versions that come with kube-ha, unless the cluster runs newer ones.
     """
-    allow_end_of_life: bool = False
+    allow_end_of_life: Annotated[bool, SELF_MANAGED, change(IN_PLACE)] = False
     """Allow a Kubernetes version that no longer gets security fixes."""
-    allow_substitutes: bool = False
+    allow_substitutes: Annotated[bool, change(IN_PLACE)] = False
     """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable. Local
     stacks always allow them (docs/installation.md).
     """
-    deletion_protection: bool = True
+    deletion_protection: Annotated[bool, change(IN_PLACE)] = True
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first."""
-    wait_for_machines: bool = True
+    wait_for_machines: Annotated[bool, SELF_MANAGED, not_on(LOCAL, HOSTS), change(IN_PLACE)] = True
     """Make `pulumi up` wait until all machines run what it declared. Set it to false if a pipeline's time is short."""
-    masters: int | None = None
+    masters: Annotated[int | None, SELF_MANAGED, not_on(HOSTS), change(ROLL + REFUSED, UNPROTECT_FIRST)] = None
     """Number of control plane nodes. Default: depends on the scenario."""
-    expected_nodes: int | None = Field(default=None, ge=1, le=MAX_NODES)
+    expected_nodes: Annotated[
+        int | None, SELF_MANAGED, change(ROLL, "Removing it keeps the machine types and volumes.")
+    ] = Field(default=None, ge=1, le=MAX_NODES)
     """Largest number of workers that you expect, up to 5000. It chooses the defaults for the machine types, the disks,
     etcd's quota and the pod range (docs/sizing.md). Set it before the first update, because the pod range cannot
     change. Default: sizes for 10 workers, and a pod range for 230.
     """
-    etcd: EtcdSettings = EtcdSettings()
+    etcd: Annotated[EtcdSettings, SELF_MANAGED] = EtcdSettings()
     """Version, size and timing of etcd."""
-    api_server: ApiServerSettings = ApiServerSettings()
+    api_server: Annotated[ApiServerSettings, SELF_MANAGED, change(IN_PLACE)] = ApiServerSettings()
     """Flags, certificate names and configuration files of the API server (docs/configuration.md)."""
-    controller_manager: ControllerManagerSettings = ControllerManagerSettings()
+    controller_manager: Annotated[ControllerManagerSettings, SELF_MANAGED, change(IN_PLACE)] = (
+        ControllerManagerSettings()
+    )
     """Flags of the controller manager."""
-    scheduler: SchedulerSettings = SchedulerSettings()
+    scheduler: Annotated[SchedulerSettings, SELF_MANAGED, change(IN_PLACE)] = SchedulerSettings()
     """Flags and configuration file of the scheduler."""
-    feature_gates: Mapping[str, bool] = Field(default_factory=dict)
+    feature_gates: Annotated[Mapping[str, bool], SELF_MANAGED, change(IN_PLACE)] = Field(default_factory=dict)
     """Kubernetes feature gates for the API server, the controller manager, the scheduler and the kubelets."""
-    files: tuple[FileSettings, ...] = ()
+    files: Annotated[tuple[FileSettings, ...], SELF_MANAGED, change(IN_PLACE)] = ()
     """Files that flags or other configuration files name."""
-    kubelet: Mapping[str, Any] = Field(default_factory=dict)
+    kubelet: Annotated[Mapping[str, Any], SELF_MANAGED, change(IN_PLACE)] = Field(default_factory=dict)
     """Fields of KubeletConfiguration for all nodes, such as `maxPods: 200`."""
-    registries: tuple[RegistrySettings, ...] = ()
+    registries: Annotated[tuple[RegistrySettings, ...], SELF_MANAGED, change(IN_PLACE)] = ()
     """Mirrors, logins and CAs of container registries."""
-    proxy: ProxySettings = ProxySettings()
+    proxy: Annotated[ProxySettings, SELF_MANAGED, change(IN_PLACE)] = ProxySettings()
     """HTTP proxy for image pulls and for the API server's outbound requests."""
-    trusted_certificates: tuple[File, ...] = ()
+    trusted_certificates: Annotated[tuple[File, ...], SELF_MANAGED, change(IN_PLACE)] = ()
     """Paths or contents of CA certificates that containerd and the API server trust, besides the system's."""
-    skip_checks: tuple[str, ...] = ()
+    skip_checks: Annotated[tuple[str, ...], SELF_MANAGED, change(IN_PLACE)] = ()
     """Checks of `kube-ha verify` that do not apply to this cluster, and must not stop a change."""
-    backups: BackupSettings = BackupSettings()
+    backups: Annotated[BackupSettings, SELF_MANAGED] = BackupSettings()
     """Schedule, retention and second copy of the etcd snapshots."""
-    schedule_on_control_plane: bool | None = None
+    schedule_on_control_plane: Annotated[bool | None, SELF_MANAGED, change(IN_PLACE)] = None
     """Run applications on the control plane nodes. Default: only without workers, in a development stack or on your
     own hosts.
     """
     network: NetworkSettings = NetworkSettings()
     """Address ranges of machines, pods and Services."""
-    network_plugin: NetworkPlugin = NetworkPlugin.REFERENCE
+    network_plugin: Annotated[NetworkPlugin, SELF_MANAGED, change(REFUSED)] = NetworkPlugin.REFERENCE
     """Pod network plugin. With `none`, you install a plugin such as Cilium or Calico yourself, and nodes are not Ready
     until then (docs/networking.md).
     """
-    network_policies: bool = True
+    network_policies: Annotated[bool, SELF_MANAGED, change(ROLL)] = True
     """Enforce NetworkPolicies in the built-in pod network. Not allowed if the network plugin is `none`."""
-    add_ons: AddOnSettings = AddOnSettings()
+    add_ons: Annotated[AddOnSettings, SELF_MANAGED, change(ROLL)] = AddOnSettings()
     """Optional add-ons in the cluster."""
     load_balancer: LoadBalancerSettings = LoadBalancerSettings()
     """Access to the Kubernetes API."""
-    machines: MachineSettings = MachineSettings()
+    machines: Annotated[MachineSettings, not_on(LOCAL, HOSTS, AKS, GKE)] = MachineSettings()
     """Instance types, image and IAM settings of the machines."""
-    authentication: AuthenticationSettings = AuthenticationSettings()
+    authentication: Annotated[AuthenticationSettings, SELF_MANAGED, change(ROLL)] = AuthenticationSettings()
     """User authentication, in addition to the administrator's kubeconfig."""
-    pod_security: PodSecuritySettings = PodSecuritySettings()
+    pod_security: Annotated[PodSecuritySettings, SELF_MANAGED, change(IN_PLACE)] = PodSecuritySettings()
     """Default Pod Security level, and its exemptions (docs/security.md)."""
-    overload: OverloadSettings = OverloadSettings()
+    overload: Annotated[OverloadSettings, SELF_MANAGED, change(IN_PLACE)] = OverloadSettings()
     """Protection of the control plane from its own clients (docs/overload.md)."""
-    cluster_dns: ClusterDnsSettings = ClusterDnsSettings()
+    cluster_dns: Annotated[ClusterDnsSettings, SELF_MANAGED, change(IN_PLACE)] = ClusterDnsSettings()
     """Size of CoreDNS."""
-    local_memory: LocalMemorySettings = LocalMemorySettings()
+    local_memory: Annotated[LocalMemorySettings, only(LOCAL)] = LocalMemorySettings()
     """Memory of a local stack's machines."""
-    authorities: AuthoritySettings = AuthoritySettings()
+    authorities: Annotated[AuthoritySettings, SELF_MANAGED, change(ROLL)] = AuthoritySettings()
     """Progress of the CA rotation: which CAs sign certificates, and which CAs are trusted. `kube-ha rotate-cas` writes
     this setting (docs/security.md).
     """
-    keys: AuthoritySettings = AuthoritySettings()
+    keys: Annotated[AuthoritySettings, SELF_MANAGED, change(ROLL)] = AuthoritySettings()
     """Progress of the rotation of the keys that sign service account tokens and encrypt Secrets. `kube-ha rotate-keys`
     writes this setting (docs/security.md).
     """
-    nodes: NodeSettings = NodeSettings()
+    nodes: Annotated[NodeSettings, MANAGED] = NodeSettings()
     """Machine type and number of the nodes in a managed cluster's default node pool."""
     workers: tuple[WorkerGroup, ...] = ()
     """Groups of worker machines. You can add, change and remove groups at any time (docs/workers.md). In a managed
     cluster they are node pools.
     """
-    administrators: tuple[str, ...] = ()
+    administrators: Annotated[tuple[str, ...], MANAGED, change(IN_PLACE)] = ()
     """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM members.
     """
-    access: tuple[AccessGrant, ...] = ()
+    access: Annotated[tuple[AccessGrant, ...], MANAGED, change(IN_PLACE)] = ()
     """Users, groups and roles that may view or edit the cluster's objects, but not administer it."""
-    cloud_add_ons: tuple[CloudAddOn, ...] = ()
+    cloud_add_ons: Annotated[tuple[CloudAddOn, ...], MANAGED] = ()
     """The cloud's add-ons to install, configure or remove, compared with kube-ha's choice (docs/managed.md)."""
-    encryption_key: str | None = None
+    encryption_key: Annotated[
+        str | None, MANAGED, change(REFUSED, "AKS accepts a new version of the same key.", AKS=IN_PLACE + REFUSED)
+    ] = None
     """ID of your own key for the cluster's Secrets and node disks. Volumes and backups differ by cloud
     (docs/managed.md). Default: the stack creates the keys that its scenario needs.
     """
-    identities: IdentitySettings = IdentitySettings()
+    identities: Annotated[IdentitySettings, not_on(LOCAL, HOSTS)] = IdentitySettings()
     """Your own cloud identities (docs/identities.md). Default: the stack creates them."""
-    log_workspace: str | None = None
+    log_workspace: Annotated[
+        str | None, only(AKS), change(REFUSED, "A change would delete a workspace of the stack with its logs.")
+    ] = None
     """Resource ID of your own Log Analytics workspace, in the AKS cluster's region. Default: the stack creates a
     workspace, except in development.
     """
-    maintenance: MaintenanceSettings = MaintenanceSettings()
+    maintenance: Annotated[MaintenanceSettings, only(AKS, GKE), change(IN_PLACE)] = MaintenanceSettings()
     """Maintenance window and release channel."""
-    dns: DnsSettings = DnsSettings()
+    dns: Annotated[DnsSettings, only(EKS), change(IN_PLACE)] = DnsSettings()
     """DNS failover between two clusters."""
-    monitoring: MonitoringSettings = MonitoringSettings()
+    monitoring: Annotated[MonitoringSettings, not_on(LOCAL, HOSTS), change(IN_PLACE)] = MonitoringSettings()
     """Recipients of alarms."""
-    tags: Mapping[str, str] = Field(default_factory=dict)
+    tags: Annotated[Mapping[str, str], only(TAGGED), change(ROLL, AKS=IN_PLACE)] = Field(default_factory=dict)
     """Up to 40 tags for every resource that supports tags. On Google Cloud they are labels."""
-
-    @property
-    def inapplicable_settings(self) -> tuple[str, tuple[str, ...]]:
-        return not_applicable(self.cloud, self.control_plane)
 
     @property
     def on_eks(self) -> bool:

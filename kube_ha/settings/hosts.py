@@ -12,6 +12,13 @@ from kube_ha.node.hosts.release import HostRole
 from kube_ha.platforms.platform_spec import UNKNOWN
 from kube_ha.settings.group import Group
 from kube_ha.settings.network import validate_range
+from kube_ha.settings.traits import (
+    IN_PLACE,
+    REFUSED,
+    ROLL,
+    Secrecy,
+    change,
+)
 
 MAX_HOSTS: Final = 100
 """Largest number of hosts. Every update connects to all of them, and the pod network sends ARP requests to all."""
@@ -40,21 +47,23 @@ class HostSettings(Group):
 
     model_config = ConfigDict(str_strip_whitespace=True, coerce_numbers_to_str=True)
 
-    name: str
+    name: Annotated[str, change(ROLL + REFUSED, "A majority of etcd must stay as it is.")]
     """The server's hostname in lower case, which becomes the name of its Node."""
-    address: str
+    address: Annotated[str, change(ROLL + REFUSED, "A majority of etcd must stay as it is.")]
     """Fixed IPv4 address on one of the server's interfaces, at which the other hosts reach it."""
-    role: HostRole = HostRole.CONTROL_PLANE
+    role: Annotated[HostRole, change(ROLL + REFUSED, "A majority of etcd must stay as it is.")] = HostRole.CONTROL_PLANE
     """Role of the host. Control plane hosts also run etcd, unless some hosts have the role `etcd`."""
-    zone: str | None = Field(default=None, pattern=ZONE)
+    zone: Annotated[str | None, change(ROLL)] = Field(default=None, pattern=ZONE)
     """Failure domain of the host, such as a rack or a hypervisor. Default: the host's name."""
-    group: str | None = None
+    group: Annotated[str | None, change(ROLL)] = None
     """Name of the entry of `workers` that gives a worker its labels, taints and kubelet settings."""
-    ssh: Destination | None = None
+    ssh: Annotated[Destination | None, change(IN_PLACE)] = None
     """SSH destination as [user@]host[:port], or an alias from your SSH configuration. Default: `address`."""
-    host_key: str | None = None
+    host_key: Annotated[str | None, change(IN_PLACE)] = None
     """The server's public SSH key, as in /etc/ssh/ssh_host_ed25519_key.pub. Default: the key in your known_hosts."""
-    etcd_device: str | None = Field(default=None, pattern=r"^/dev/[\w./:+@=-]+$")
+    etcd_device: Annotated[str | None, change(ROLL + REFUSED, "A majority of etcd must stay as it is.")] = Field(
+        default=None, pattern=r"^/dev/[\w./:+@=-]+$"
+    )
     """A blank disk for etcd's data, such as /dev/disk/by-id/nvme-…. Default: the folder /var/lib/etcd."""
 
     @field_validator("name")
@@ -108,7 +117,7 @@ class SshSettings(Group):
     """Path of an SSH configuration to use instead of ~/.ssh/config."""
     jump_host: Destination | None = None
     """Bastion as [user@]host[:port]. Default: `ProxyJump` from your SSH configuration."""
-    private_key: str | None = None
+    private_key: Annotated[str | None, Secrecy.LOGIN] = None
     """Private key without a passphrase, as a secret. Default: your SSH agent and your usual keys."""
     accept_new_host_keys: bool = False
     """Trust the key of a host that is not in known_hosts yet, and record it there. A changed key is always refused."""
@@ -130,11 +139,11 @@ class BucketSettings(Group):
     """The bucket's endpoint and name, such as https://s3.example.com/backups."""
     region: str = Field(default="us-east-1", pattern=r"^[\w-]+$")
     """Region with which requests are signed."""
-    access_key_id: str = Field(min_length=1)
+    access_key_id: Annotated[str, Secrecy.SECRET] = Field(min_length=1)
     """ID of an access key that may list, read, write and delete objects in the bucket."""
-    secret_access_key: str = Field(min_length=1)
+    secret_access_key: Annotated[str, Secrecy.LOGIN] = Field(min_length=1)
     """Secret part of that access key."""
-    passphrase: str = Field(min_length=MIN_PASSPHRASE)
+    passphrase: Annotated[str, Secrecy.LOGIN] = Field(min_length=MIN_PASSPHRASE)
     """Secret of 16 or more characters that encrypts the cluster's keys in the bucket. Keep a copy outside the cluster
     and outside Pulumi's state, because a recovery from the bucket needs it.
     """

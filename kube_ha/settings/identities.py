@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterator
-from typing import Final
+from typing import Annotated, Final
 
 from pydantic import ConfigDict
 from pydantic.alias_generators import to_camel
@@ -10,6 +10,16 @@ from pydantic.alias_generators import to_camel
 from kube_ha.platforms.platform_spec import UNKNOWN
 from kube_ha.platforms.registry import Cloud, Management
 from kube_ha.settings.group import Group
+from kube_ha.settings.traits import (
+    AKS,
+    AWS,
+    EKS,
+    GKE,
+    IN_PLACE,
+    REFUSED,
+    change,
+    only,
+)
 
 AZURE_ID: Final = r"(?i)/subscriptions/[^/]+/resourceGroups/[^/]+/providers/Microsoft\.{}/[\w-]+"
 WORKSPACE: Final = AZURE_ID.format("OperationalInsights/workspaces")
@@ -17,12 +27,6 @@ FORMATS: Final = {
     Cloud.AWS: (r"arn:aws[a-z-]*:iam::\d{12}:role/(\S+/)?[\w+=,.@-]+", "the ARN of an IAM role"),
     Cloud.AZURE: (AZURE_ID.format("ManagedIdentity/userAssignedIdentities"), "the resource ID of a managed identity"),
     Cloud.GCP: (r"[\w-]+@[\w.-]+\.gserviceaccount\.com", "the email address of a service account"),
-}
-USED: Final = {
-    (Cloud.AWS, Management.SELF_MANAGED): ("control_plane", "etcd", "workers", "backups", "flow_logs"),
-    (Cloud.AWS, Management.MANAGED): ("control_plane", "workers", "backups", "flow_logs", "storage", "metrics"),
-    (Cloud.AZURE, Management.MANAGED): ("control_plane", "workers"),
-    (Cloud.GCP, Management.MANAGED): ("workers",),
 }
 IMMUTABLE: Final = ("controlPlane", "etcd", "workers")
 
@@ -32,27 +36,24 @@ class IdentitySettings(Group):
 
     model_config = ConfigDict(str_strip_whitespace=True)
 
-    control_plane: str | None = None
+    control_plane: Annotated[str | None, only(AWS, EKS, AKS), change(REFUSED)] = None
     """Identity of the control plane, on AWS and AKS."""
-    etcd: str | None = None
+    etcd: Annotated[str | None, only(AWS), change(REFUSED)] = None
     """Role of separate etcd machines, on self-managed AWS."""
-    workers: str | None = None
+    workers: Annotated[str | None, only(AWS, EKS, AKS, GKE), change(REFUSED)] = None
     """Identity of the workers, or of all nodes of a managed cluster."""
-    backups: str | None = None
+    backups: Annotated[str | None, only(AWS, EKS), change(IN_PLACE)] = None
     """Role of AWS Backup on EKS, or of the replication to `backups.copyRegion` on self-managed AWS."""
-    flow_logs: str | None = None
+    flow_logs: Annotated[str | None, only(AWS, EKS), change(IN_PLACE)] = None
     """Role that writes the flow logs of a VPC that kube-ha creates on AWS."""
-    storage: str | None = None
+    storage: Annotated[str | None, only(EKS), change(IN_PLACE)] = None
     """Role of the EBS CSI driver on EKS."""
-    metrics: str | None = None
+    metrics: Annotated[str | None, only(EKS), change(IN_PLACE)] = None
     """Role of the CloudWatch agent on EKS."""
 
     def errors(self, cloud: Cloud, management: Management) -> Iterator[str]:
-        used = USED.get((cloud, management), ())
         for name, value in self.model_dump(exclude_none=True).items():
-            if name not in used:
-                yield f"{to_camel(name)}: this setting does not apply to a {management} cluster on {cloud}. Remove it"
-            elif UNKNOWN not in value and not re.fullmatch(FORMATS[cloud][0], value):
+            if UNKNOWN not in value and not re.fullmatch(FORMATS[cloud][0], value):
                 yield f"{to_camel(name)}: got {value!r}; expected {FORMATS[cloud][1]}"
         if management is Management.SELF_MANAGED and self.workers and self.workers in (self.control_plane, self.etcd):
             yield "workers: with the role of the control plane, workers could read the CA keys. Use a separate role"

@@ -13,6 +13,21 @@ from kube_ha.platforms.registry import Cloud, Management
 from kube_ha.settings.group import Group
 from kube_ha.settings.network import NetworkSettings, validate_range
 from kube_ha.settings.plans.scenarios import SHAPES, Scenario
+from kube_ha.settings.traits import (
+    AKS,
+    AWS,
+    EKS,
+    GKE,
+    HOSTS,
+    IN_PLACE,
+    LOCAL,
+    REFUSED,
+    ROLL,
+    SELF_MANAGED,
+    change,
+    not_on,
+    only,
+)
 
 HOST_ON_LOCAL: Final = 255 * 256 + 2
 """Offset of the workstation's IP address within a local stack's /16 network. The address is x.x.255.2.
@@ -28,6 +43,7 @@ NAME: Final = re.compile(rf"(?=.{{1,253}}$)({LABEL}\.)*{LABEL}")
 """Pattern of a host name that Kubernetes accepts (RFC 1123)."""
 
 ACM: Final = re.compile(r"arn:aws[a-z-]*:acm:(?P<region>[a-z0-9-]+):[0-9]{12}:certificate/[0-9a-f-]+")
+UNLOCK_FIRST: Final = "On self-managed AWS, remove it with `kube-ha up`, which lifts the load balancer's protection."
 
 
 def is_ip_address(host: str) -> bool:
@@ -62,32 +78,36 @@ def validate_acm_arn(value: str) -> str:
 class LoadBalancerSettings(Group):
     """Access to the Kubernetes API."""
 
-    endpoint: Annotated[str, AfterValidator(host_and_port)] | None = None
+    endpoint: Annotated[
+        Annotated[str, AfterValidator(host_and_port)] | None, not_on(EKS, AKS, GKE, has_own_error=True), change(REFUSED)
+    ] = None
     """IPv4 address or DNS name of a load balancer that you run yourself, with an optional port
     (docs/load-balancers.md). Not allowed in the critical scenario on AWS. Default: kube-ha creates a load balancer,
     except in the development scenario.
     """
-    address: IPv4Address | None = None
+    address: Annotated[IPv4Address | None, not_on(EKS, AKS, GKE, has_own_error=True), change(IN_PLACE)] = None
     """IPv4 address of your own load balancer, if `endpoint` is a DNS name. Needed to generate F5 and NetScaler
     configurations.
     """
-    virtual_address: IPv4Address | None = None
+    virtual_address: Annotated[IPv4Address | None, only(HOSTS), change(REFUSED)] = None
     """On your own hosts: a free address in the subnet of the control plane hosts. One healthy host holds it, and serves
     the API on port 7443. It cannot change later.
     """
-    kind: Proxy = Proxy.HAPROXY
+    kind: Annotated[Proxy, not_on(HOSTS), only(LOCAL, has_own_error=True)] = Proxy.HAPROXY
     """Local clusters only: the proxy software that runs on the load balancer machines."""
-    certificate: Annotated[str, AfterValidator(validate_acm_arn)] | None = None
+    certificate: Annotated[
+        Annotated[str, AfterValidator(validate_acm_arn)] | None, only(AWS), change(IN_PLACE, UNLOCK_FIRST)
+    ] = None
     """Self-managed AWS only: ARN of an ACM certificate. Setting it adds an Application Load Balancer for clients that
     authenticate with tokens.
     """
-    probe: str | None = None
+    probe: Annotated[str | None, SELF_MANAGED, change(ROLL)] = None
     """Path of a script that must succeed before a control plane node receives traffic."""
-    public: bool = False
+    public: Annotated[bool, not_on(LOCAL, HOSTS), change(IN_PLACE, UNLOCK_FIRST, aws=ROLL)] = False
     """Make the API reachable from the internet, but only from the ranges in `cidrs`. On self-managed AWS this adds a
     second, public load balancer, and is not allowed in the development scenario.
     """
-    cidrs: tuple[IPv4Network, ...] = ()
+    cidrs: Annotated[tuple[IPv4Network, ...], not_on(LOCAL, HOSTS), change(IN_PLACE)] = ()
     """Address ranges that may reach the API, in addition to the cluster's own network. If `public` is false, list
     private networks that are connected to the cluster's network. AKS supports this setting only if `public` is true.
     The limit is 200 ranges on AKS, 99 on GKE, 40 on a public EKS endpoint, and otherwise 50 on AWS.
@@ -147,8 +167,6 @@ def endpoint_error(
     The error starts with the name of the setting, without the prefix `loadBalancer.`.
     """
     local = cloud is Cloud.LOCAL
-    if local and (unsupported := settings.model_fields_set - {"endpoint", "address", "kind", "probe"}):
-        return f"{min(unsupported)}: this setting does not apply to a local stack. Remove it"
     if settings.endpoint is None:
         return None
     if management is Management.MANAGED:

@@ -7,6 +7,17 @@ from pydantic import BeforeValidator, Field, field_validator, model_validator
 
 from kube_ha.platforms.registry import Cloud
 from kube_ha.settings.group import Group, require_unique
+from kube_ha.settings.traits import (
+    EKS,
+    GKE,
+    IN_PLACE,
+    NEW_POOL,
+    REFUSED,
+    ROLL,
+    change,
+    not_on,
+    only,
+)
 
 
 def lower_case(value: Any) -> Any:
@@ -35,11 +46,21 @@ DEFAULT_WINDOWS: Final = {
 class NodeSettings(Group):
     """Machine type and number of the nodes in a managed cluster's default node pool."""
 
-    type: str | None = Field(default=None, min_length=1)
+    type: Annotated[
+        str | None,
+        change(
+            NEW_POOL,
+            "On AKS it is refused in the development scenario. AKS's system pool keeps its machines.",
+            AKS=NEW_POOL + REFUSED,
+            GKE=ROLL,
+        ),
+    ] = Field(default=None, min_length=1)
     """Machine type. Default: depends on the scenario (docs/levers.md)."""
-    per_zone: int = Field(default=1, ge=1, le=100)
+    per_zone: Annotated[int, change(IN_PLACE)] = Field(default=1, ge=1, le=100)
     """Number of nodes in each zone, up to 100."""
-    disk_gb: int | None = Field(default=None, ge=30, le=2048)
+    disk_gb: Annotated[
+        int | None, change(ROLL, "On AKS it is refused in the development scenario.", AKS=NEW_POOL + REFUSED)
+    ] = Field(default=None, ge=30, le=2048)
     """Size of each node's disk in GiB. Default: 50, or on AKS a size that depends on the machine type."""
 
 
@@ -50,7 +71,7 @@ class AccessGrant(Group):
     """User, group or role, in the same format as in `administrators`."""
     role: Literal["view", "edit"]
     """`view` reads most objects, but not Secrets. `edit` also reads Secrets and changes applications."""
-    namespaces: tuple[Namespace, ...] = ()
+    namespaces: Annotated[tuple[Namespace, ...], not_on(GKE, has_own_error=True)] = ()
     """Namespaces that the role applies to. Default: the whole cluster. On GKE, every cluster in the project."""
 
     @field_validator("namespaces")
@@ -64,13 +85,19 @@ class CloudAddOn(Group):
     """An add-on that EKS, AKS or GKE installs and maintains."""
 
     # With `\w`, which includes all of Unicode, this pattern would take 60 ms to compile at every start.
-    name: str = Field(pattern=r"^[A-Za-z][A-Za-z0-9_-]{0,99}$")
+    name: Annotated[str, change(REFUSED, "On AKS and GKE, turn an add-on off before you remove it.", EKS=IN_PLACE)] = (
+        Field(pattern=r"^[A-Za-z][A-Za-z0-9_-]{0,99}$")
+    )
     """The cloud's name for the add-on, such as vpc-cni, azureKeyvaultSecretsProvider or gcsFuseCsiDriver."""
-    enabled: bool = True
+    enabled: Annotated[bool, change(IN_PLACE)] = True
     """Install the add-on. Set this to false to remove it."""
-    version: str | None = Field(default=None, pattern=r"^v\d\S*$")
+    version: Annotated[str | None, only(EKS, has_own_error=True), change(IN_PLACE)] = Field(
+        default=None, pattern=r"^v\d\S*$"
+    )
     """Version of the add-on, such as v1.20.4-eksbuild.1. Default: EKS's default for the Kubernetes version."""
-    configuration: Mapping[str, Any] = Field(default_factory=dict)
+    configuration: Annotated[Mapping[str, Any], not_on(GKE, has_own_error=True), change(IN_PLACE)] = Field(
+        default_factory=dict
+    )
     """The add-on's own configuration. It is merged over kube-ha's values, and is not stored as a secret."""
 
 

@@ -10,6 +10,19 @@ from pydantic import AfterValidator, Field, field_validator, model_validator
 
 from kube_ha.settings.components import DNS_NAME
 from kube_ha.settings.group import Group
+from kube_ha.settings.traits import (
+    AWS,
+    EKS,
+    GKE,
+    HOSTS,
+    LOCAL,
+    REFUSED,
+    ROLL,
+    SELF_MANAGED,
+    change,
+    not_on,
+    only,
+)
 
 DEFAULT_DNS_DOMAIN: Final = "cluster.local"
 UNUSABLE: Final = {
@@ -37,40 +50,49 @@ class ExistingNetworkSettings(Group):
     supports.
     """
 
-    vpc: str
+    vpc: Annotated[str, change(REFUSED)]
     """ID of the network, in the cloud's own format."""
-    private_subnets: Mapping[str, str] = Field(min_length=1)
+    private_subnets: Annotated[
+        Mapping[str, str],
+        change(
+            REFUSED,
+            "Only a self-managed cluster without a load balancer can move to other subnets.",
+            aws=ROLL + REFUSED,
+        ),
+    ] = Field(min_length=1)
     """Subnets for machines. On AWS, a map from zone to subnet, and each subnet needs outbound access and its own route
     table. On other clouds, the keys are `nodes` and `controlPlane`.
     """
-    public_subnets: Mapping[str, str] = Field(default_factory=dict)
+    public_subnets: Annotated[Mapping[str, str], only(AWS), change(REFUSED)] = Field(default_factory=dict)
     """Map from zone to subnet, for a public load balancer."""
-    pod_range: str = "pods"
+    pod_range: Annotated[str, only(GKE), change(REFUSED)] = "pods"
     """Google Cloud only: name of the node subnet's secondary range for pods."""
-    service_range: str = "services"
+    service_range: Annotated[str, only(GKE), change(REFUSED)] = "services"
     """Google Cloud only: name of the node subnet's secondary range for Services."""
 
 
 class NetworkSettings(Group):
     """Address ranges. They must not overlap."""
 
-    cidr: Range = IPv4Network("10.77.0.0/16")
+    cidr: Annotated[Range, not_on(HOSTS), change(REFUSED)] = IPv4Network("10.77.0.0/16")
     """Address range of the machines, a /16. Not allowed with an existing network."""
-    existing: ExistingNetworkSettings | None = None
+    existing: Annotated[ExistingNetworkSettings | None, not_on(LOCAL, HOSTS, has_own_error=True)] = None
     """Existing network to use. Default: the stack creates its own network."""
-    pod_cidr: Range = IPv4Network("10.244.0.0/16")
+    pod_cidr: Annotated[Range, not_on(EKS, has_own_error=True), change(REFUSED)] = IPv4Network("10.244.0.0/16")
     """Address range of the pods, from /8 to /20. Each node gets a /24. Not allowed on EKS, where pods get addresses
     from the machines' range.
     """
-    service_cidr: Range = IPv4Network("10.96.0.0/16")
+    service_cidr: Annotated[Range, change(REFUSED)] = IPv4Network("10.96.0.0/16")
     """Address range of the Services, from /12 to /24."""
-    vxlan_port: int = Field(default=8472, ge=1024, le=29_999)
+    vxlan_port: Annotated[int, only(HOSTS), change(REFUSED)] = Field(default=8472, ge=1024, le=29_999)
     """On your own hosts: UDP port of the pod network. It cannot change later. VMware NSX may drop the default port."""
-    node_port_addresses: tuple[IPv4Network, ...] = Field(default=(), max_length=32)
+    node_port_addresses: Annotated[tuple[IPv4Network, ...], only(HOSTS), change(ROLL)] = Field(
+        default=(), max_length=32
+    )
     """On your own hosts: ranges of the hosts' addresses that serve NodePorts. 0.0.0.0/0 selects every address,
     including the virtual address. Default: only each host's `address`.
     """
-    dns_domain: str = DEFAULT_DNS_DOMAIN
+    dns_domain: Annotated[str, SELF_MANAGED, change(REFUSED)] = DEFAULT_DNS_DOMAIN
     """DNS domain of the cluster's Services. It cannot change later."""
 
     @field_validator("dns_domain")

@@ -1,12 +1,15 @@
 """Settings for how machines pull images: registries, mirrors and the HTTP proxy."""
 
 import re
-from typing import Final, Self
+from typing import Annotated, Final, Self
 
 from pydantic import Field, field_validator, model_validator
 
 from kube_ha.settings.components import DNS_NAME, File
 from kube_ha.settings.group import Group
+from kube_ha.settings.traits import (
+    Secrecy,
+)
 
 HOST: Final = rf"{DNS_NAME}(?::\d{{1,5}})?"
 ALL_REGISTRIES: Final = "*"
@@ -22,7 +25,7 @@ class RegistrySettings(Group):
     """URLs of mirrors to try in order before the registry. For a mirror's login or CA, add an entry with its host."""
     username: str | None = Field(default=None, pattern=r"^[^:\s]+$")
     """User name for the registry."""
-    password: str | None = Field(default=None, min_length=1, repr=False)
+    password: Annotated[str | None, Secrecy.LOGIN] = Field(default=None, min_length=1, repr=False)
     """Password or token for the registry. In a stack file it must be a secret."""
     ca: File | None = None
     """Path or content of the CA certificates that the registry's certificate is verified with."""
@@ -56,9 +59,9 @@ class RegistrySettings(Group):
 class ProxySettings(Group):
     """The HTTP proxy for image pulls and for the API server's outbound requests."""
 
-    http: str | None = Field(default=None, repr=False)
+    http: Annotated[str | None, Secrecy.SECRET] = Field(default=None, repr=False)
     """URL of the proxy for HTTP, such as http://proxy.example.com:3128. A URL with a login must be a secret."""
-    https: str | None = Field(default=None, repr=False)
+    https: Annotated[str | None, Secrecy.SECRET] = Field(default=None, repr=False)
     """URL of the proxy for HTTPS. Default: the proxy for HTTP."""
     no_proxy: tuple[str, ...] = ()
     """Hosts, domains and address ranges to reach directly. The cluster's own ranges and domain are always included."""

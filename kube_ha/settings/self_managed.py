@@ -12,6 +12,16 @@ from kube_ha.releases import NEWEST_ETCD, minor_of
 from kube_ha.settings.group import Group, require_unique
 from kube_ha.settings.rules.issuer_url import issuer_url_problem
 from kube_ha.settings.text.extra_args import ExtraArgs
+from kube_ha.settings.traits import (
+    AWS,
+    HOSTS,
+    IN_PLACE,
+    REFUSED,
+    ROLL,
+    change,
+    not_on,
+    only,
+)
 from kube_ha.settings.versions import program_versions
 
 QUOTA_GB: Final = 8
@@ -21,6 +31,9 @@ LOCAL_DISK_GB: Final = 10
 MIN_DISK_PER_QUOTA: Final = LOCAL_DISK_GB / QUOTA_GB
 
 POLICY_ARN: Final = re.compile(r"arn:aws:iam::(aws|\d{12}):policy/([!-~]+/)?[\w+=,.@-]{1,128}", re.ASCII)
+UNPROTECT_FIRST: Final = (
+    "`kube-ha up` can also lower the number. A plain `pulumi up` needs `deletionProtection: false`."
+)
 
 
 def _validate_policy_arn(text: str) -> str:
@@ -39,29 +52,33 @@ def default_disk_gb(cloud: str) -> int:
 class EtcdSettings(Group):
     """Version, size and timing of etcd."""
 
-    version: str = NEWEST_ETCD
+    version: Annotated[str, change(ROLL)] = NEWEST_ETCD
     """Minor version of etcd, or a patch such as 3.7.3. A running cluster keeps its minor version unless this is set.
     Without a patch, it gets the patch that comes with kube-ha, or keeps a newer one (docs/upgrades.md).
     """
-    members: int | None = None
+    members: Annotated[int | None, not_on(HOSTS), change(ROLL + REFUSED, UNPROTECT_FIRST)] = None
     """Number of etcd members: an odd number up to 7. With stacked etcd it must equal `masters`. Default: depends on the
     scenario.
     """
-    heartbeat_ms: int = Field(default=40, ge=10, le=1000)
+    heartbeat_ms: Annotated[int, change(ROLL)] = Field(default=40, ge=10, le=1000)
     """Heartbeat interval in milliseconds."""
-    election_ms: int = Field(default=400, ge=100, le=50_000)
+    election_ms: Annotated[int, change(ROLL)] = Field(default=400, ge=100, le=50_000)
     """Election timeout in milliseconds, at least five heartbeat intervals. The default suits zones that are less than 2
     ms apart. etcd's own default is 1000 (docs/timeouts.md).
     """
-    changes: bool = True
+    changes: Annotated[bool, change(ROLL)] = True
     """Copy every write to the backup bucket within seconds, for point-in-time restores (docs/snapshots.md). This costs
     about 4 USD a month on S3.
     """
-    extra_args: ExtraArgs = Field(default_factory=dict)
+    extra_args: Annotated[ExtraArgs, change(IN_PLACE)] = Field(default_factory=dict)
     """Flags of etcd, such as `max-request-bytes: 3145728`."""
-    quota_gb: int = Field(default=QUOTA_GB, ge=1, le=100)
+    quota_gb: Annotated[int, change(IN_PLACE + REFUSED, "A volume cannot shrink.")] = Field(
+        default=QUOTA_GB, ge=1, le=100
+    )
     """Maximum size of etcd's database in GiB. At this size, etcd rejects writes."""
-    disk_gb: int | None = Field(default=None, ge=10, le=16_384)
+    disk_gb: Annotated[int | None, not_on(HOSTS), change(IN_PLACE + REFUSED, "A volume cannot shrink.")] = Field(
+        default=None, ge=10, le=16_384
+    )
     """Size of each member's volume in GiB. It must be at least a quarter larger than the quota. A volume grows in
     place, but cannot shrink. Default: 2.5 times the quota and at least 20, or half of that in a local stack.
     """
@@ -104,24 +121,26 @@ class EtcdSettings(Group):
 class MachineSettings(Group):
     """Instance types and image of the machines."""
 
-    master_type: str | None = Field(default=None, min_length=1)
+    master_type: Annotated[str | None, only(AWS), change(ROLL + REFUSED, "The CPU architecture cannot change.")] = (
+        Field(default=None, min_length=1)
+    )
     """Instance type of the control plane nodes, with at least 4 GiB of memory. All machines of a stack use the CPU
     architecture of this type (amd64 or arm64), so choose it before the first update. Default: m7a.large, or t3a.medium
     in the development scenario. If a zone lacks the default type, the next best type that all zones offer is used.
     """
-    member_type: str | None = Field(default=None, min_length=1)
+    member_type: Annotated[str | None, only(AWS), change(ROLL)] = Field(default=None, min_length=1)
     """Instance type of the etcd machines in the critical scenario, with at least 2 GiB of memory. Default: m7a.medium,
     or the next best type that all zones offer.
     """
-    image: str | None = Field(default=None, min_length=1)
+    image: Annotated[str | None, only(AWS), change(ROLL)] = Field(default=None, min_length=1)
     """ID of a Debian 12 or 13 AMI. `kube-ha patch` writes this setting (docs/upgrades.md). Default: the newest
     Debian 13 image at the first update. Later updates keep that image.
     """
-    worker_session_manager: bool = False
+    worker_session_manager: Annotated[bool, only(AWS), change(ROLL)] = False
     """Install the SSM agent on workers too, for shell access. A change replaces the workers."""
-    worker_policy_arns: tuple[PolicyArn, ...] = ()
+    worker_policy_arns: Annotated[tuple[PolicyArn, ...], only(AWS), change(IN_PLACE)] = ()
     """ARNs of additional IAM managed policies for the workers' role. By default, AWS allows ten per role."""
-    permissions_boundary: PolicyArn | None = None
+    permissions_boundary: Annotated[PolicyArn | None, change(IN_PLACE)] = None
     """ARN of an IAM policy to set as the permissions boundary of every role that the stack creates."""
 
     @field_validator("worker_policy_arns")
@@ -140,13 +159,13 @@ class AddOnSettings(Group):
     """Install a default StorageClass and its provisioner, unless the cluster already has one."""
     network_probe: bool = True
     """Run a small pod on every node, so that `kube-ha status` notices when pods lose the network, Services or DNS."""
-    pod_identity: bool = False
+    pod_identity: Annotated[bool, only(AWS, has_own_error=True)] = False
     """On AWS: enable IAM roles for service accounts. The OIDC discovery documents need a publicly readable bucket."""
-    load_balancers: bool = False
+    load_balancers: Annotated[bool, only(AWS, has_own_error=True)] = False
     """On AWS: create load balancers for Services of type LoadBalancer. This gives control plane nodes more IAM
     permissions.
     """
-    autoscaler: bool = False
+    autoscaler: Annotated[bool, only(AWS, has_own_error=True)] = False
     """On AWS: install cluster-autoscaler, for worker groups with `min` and `max`."""
 
 

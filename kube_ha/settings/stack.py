@@ -18,7 +18,6 @@ from kube_ha.platforms.registry import OFFERS, REGIONS, Cloud, Management
 from kube_ha.settings import keys as setting_keys
 from kube_ha.settings import load_balancer
 from kube_ha.settings.fields import SettingFields
-from kube_ha.settings.group import Group
 from kube_ha.settings.identities import WORKSPACE
 from kube_ha.settings.plans.managed import (
     CLIENT_RANGES,
@@ -30,11 +29,7 @@ from kube_ha.settings.plans.managed import (
 )
 from kube_ha.settings.plans.scenarios import SHAPES
 from kube_ha.settings.rules import existing_network, host_rules, managed_checks, node_pools, tagging
-from kube_ha.settings.rules.applicability import (
-    NESTED_EC2_ONLY,
-    NESTED_HOSTS_ONLY,
-    NESTED_SELF_MANAGED_ONLY,
-)
+from kube_ha.settings.rules.applicability import describe_platform, inapplicable_paths, not_applicable
 from kube_ha.settings.self_managed import (
     NetworkPlugin,
 )
@@ -62,6 +57,10 @@ VERBATIM: Final = ("files", "registries", "backups")
 
 class Settings(SettingFields):
     """A stack's settings with every default filled in."""
+
+    @property
+    def inapplicable_settings(self) -> tuple[str, tuple[str, ...]]:
+        return not_applicable(self.cloud, self.control_plane)
 
     @field_validator("skip_checks")
     @classmethod
@@ -131,31 +130,9 @@ class Settings(SettingFields):
                 f"controlPlane: this setting is required. On {self.cloud}, set it to one of:"
                 f" {', '.join(OFFERS[self.cloud])}"
             )
-        platform, inapplicable = self.inapplicable_settings
-        for name in inapplicable:
-            value = getattr(self, name)
-            if name in self.model_fields_set and (value.model_fields_set if isinstance(value, Group) else True):
-                raise ValueError(f"{to_camel(name)}: this setting does not apply to {platform}. Remove it")
-        return self
-
-    @model_validator(mode="after")
-    def reject_inapplicable_nested_settings(self) -> Self:
-        platform = self.inapplicable_settings[0]
-        self_managed = self.control_plane is Management.SELF_MANAGED
-        on_ec2 = self_managed and self.cloud is Cloud.AWS
-        applies = {
-            **dict.fromkeys(NESTED_SELF_MANAGED_ONLY, self_managed),
-            **dict.fromkeys(NESTED_EC2_ONLY, on_ec2),
-            **dict.fromkeys(NESTED_HOSTS_ONLY, self.cloud is Cloud.HOSTS),
-            "disk_gb": on_ec2 or not self_managed,
-            "gpu": self.cloud is Cloud.GCP,
-        }
-        groups = {"network": self.network, "backups": self.backups, "machines": self.machines}
-        groups["loadBalancer"] = self.load_balancer
-        for path, group in (*groups.items(), *((f"workers[{i}]", group) for i, group in enumerate(self.workers))):
-            for name in sorted(group.model_fields_set):
-                if not applies.get(name, True):
-                    raise ValueError(f"{path}.{to_camel(name)}: this setting does not apply to {platform}. Remove it")
+        for path in inapplicable_paths(self, self.cloud, self.control_plane):
+            platform = describe_platform(self.cloud, self.control_plane)
+            raise ValueError(f"{path}: this setting does not apply to {platform}. Remove it")
         return self
 
     @model_validator(mode="after")

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any, Final, Self
+from typing import Annotated, Any, Final, Self
 
 from pydantic import Field, field_validator, model_validator
 
@@ -11,6 +11,19 @@ from kube_ha.platforms.platform_spec import UNKNOWN
 from kube_ha.platforms.registry import Cloud
 from kube_ha.settings.group import Group, require_unique
 from kube_ha.settings.plans.managed import NODE_TYPES
+from kube_ha.settings.traits import (
+    AWS,
+    GKE,
+    HOSTS,
+    IN_PLACE,
+    LOCAL,
+    NEW_POOL,
+    ROLL,
+    SELF_MANAGED,
+    change,
+    not_on,
+    only,
+)
 
 NAME: Final = r"^[a-z][a-z0-9]{0,11}$"
 """Pattern of a valid worker group name. It is the pattern for AKS node pools, because AKS is the strictest cloud."""
@@ -46,37 +59,41 @@ class GpuSettings(Group):
 class WorkerGroup(Group):
     """A group of identical worker machines."""
 
-    name: str = Field(pattern=NAME)
+    name: Annotated[str, change(NEW_POOL, hosts=ROLL)] = Field(pattern=NAME)
     """Name of the group: up to 12 lower-case letters and digits."""
-    types: tuple[str, ...] = ()
+    types: Annotated[tuple[str, ...], not_on(LOCAL, HOSTS), change(NEW_POOL, aws=ROLL)] = ()
     """Machine types, in order of preference. Only AWS accepts more than one. Default: depends on the scenario."""
-    count: int | None = Field(default=None, ge=0, le=MAX_GROUP_SIZE)
+    count: Annotated[int | None, not_on(HOSTS), change(IN_PLACE)] = Field(default=None, ge=0, le=MAX_GROUP_SIZE)
     """Number of machines. Default: one in each zone of the group. On GKE, every zone must get the same number."""
-    min: int | None = Field(default=None, ge=0, le=MAX_GROUP_SIZE)
+    min: Annotated[int | None, not_on(LOCAL, HOSTS), change(IN_PLACE)] = Field(default=None, ge=0, le=MAX_GROUP_SIZE)
     """Minimum number of machines for autoscaling. Set `min` and `max` instead of `count`. A self-managed AWS cluster
     also needs the `autoscaler` add-on.
     """
-    max: int | None = Field(default=None, ge=1, le=MAX_GROUP_SIZE)
+    max: Annotated[int | None, not_on(LOCAL, HOSTS), change(IN_PLACE)] = Field(default=None, ge=1, le=MAX_GROUP_SIZE)
     """Maximum number of machines for autoscaling."""
-    zones: tuple[str, ...] = ()
+    zones: Annotated[tuple[str, ...], not_on(HOSTS), change(NEW_POOL, aws=ROLL)] = ()
     """Zones of the group, chosen from the cluster's zones. Default: all of them."""
-    spot: bool = False
+    spot: Annotated[
+        bool, not_on(LOCAL, HOSTS), change(NEW_POOL, "On AWS it affects only new instances.", aws=IN_PLACE)
+    ] = False
     """Use spot machines. They are cheaper, but the cloud may reclaim them at any time."""
-    labels: Mapping[str, str] = Field(default_factory=dict)
+    labels: Annotated[Mapping[str, str], change(IN_PLACE, aws=ROLL, hosts=ROLL)] = Field(default_factory=dict)
     """Labels of the group's nodes."""
-    taints: tuple[str, ...] = ()
+    taints: Annotated[tuple[str, ...], change(IN_PLACE, aws=ROLL, hosts=ROLL)] = ()
     """Taints of the group's nodes, such as dedicated=batch:NoSchedule."""
-    kubelet: Mapping[str, Any] = Field(default_factory=dict)
+    kubelet: Annotated[Mapping[str, Any], SELF_MANAGED, change(IN_PLACE)] = Field(default_factory=dict)
     """Fields of KubeletConfiguration for this group. They override the cluster's `kubelet` setting."""
-    containerd: str = Field(default="", max_length=16_384)
+    containerd: Annotated[str, SELF_MANAGED, change(IN_PLACE)] = Field(default="", max_length=16_384)
     """Additional configuration of containerd for this group, as TOML of version 3. It can add container runtimes, such
     as NVIDIA's or gVisor's (docs/configuration.md).
     """
-    disk_gb: int | None = Field(default=None, ge=20, le=16_384)
+    disk_gb: Annotated[int | None, not_on(LOCAL, HOSTS), change(NEW_POOL, aws=ROLL)] = Field(
+        default=None, ge=20, le=16_384
+    )
     """Size of each machine's disk in GiB. Default: 50, or on AKS a size that depends on the machine type."""
-    gpu: GpuSettings | None = None
+    gpu: Annotated[GpuSettings | None, only(GKE), change(NEW_POOL, hosts=ROLL)] = None
     """GPUs of each machine. GKE installs their driver. On EKS and AKS, the machine type alone selects the GPUs."""
-    security_group_ids: tuple[str, ...] = ()
+    security_group_ids: Annotated[tuple[str, ...], only(AWS), change(ROLL)] = ()
     """On AWS: IDs of up to four additional security groups."""
 
     @field_validator("types", "zones")
@@ -195,9 +212,6 @@ def machine_types_error(group: WorkerGroup, cloud: Cloud) -> str | None:
 
 
 def local_group_error(group: WorkerGroup, others: Sequence[WorkerGroup], zones: Sequence[str]) -> str | None:
-    unsupported = [name for name in ("types", "min", "max", "spot") if name in group.model_fields_set]
-    if unsupported:
-        return f"{unsupported[0]}: the local cloud does not support this setting. Remove it"
     total = sum(member.sizes(len(member.zones or zones))[1] for member in (*others, group))
     return (
         f"count: the worker groups have {total} workers in total, but a local stack supports up to"

@@ -24,12 +24,6 @@ VPC: Final[Mapping[Cloud, tuple[re.Pattern[str], str]]] = {
 SUBNET: Final = re.compile(r"[\w.-]+")
 """Pattern of a subnet's short name or ID. A full resource path with slashes does not match."""
 
-UNSUPPORTED_KEYS: Final[Mapping[Cloud, tuple[str, ...]]] = {
-    Cloud.AWS: ("pod_range", "service_range"),
-    Cloud.AZURE: ("public_subnets", "pod_range", "service_range"),
-    Cloud.GCP: ("public_subnets",),
-}
-
 
 def validation_errors(
     network: NetworkSettings, cloud: Cloud, management: Management, zones: Sequence[str], *, public: bool
@@ -53,12 +47,6 @@ def validation_errors(
     pattern, example = VPC[cloud]
     if not pattern.fullmatch(existing.vpc):
         yield f"existing.vpc: got {existing.vpc!r}; expected the ID of a network on {cloud}, such as {example}"
-    for name in ("public_subnets", *UNSUPPORTED_KEYS[cloud]) if on_eks else UNSUPPORTED_KEYS.get(cloud, ()):
-        if name in existing.model_fields_set:
-            yield (
-                f"existing.{to_camel(name)}: this setting does not apply to"
-                f" {'EKS' if on_eks else f'a stack on {cloud}'}. Remove it"
-            )
     fixed_ranges = ("cidr", "pod_cidr", "service_cidr") if cloud is Cloud.GCP else ("cidr",)
     for name in fixed_ranges:
         if name in network.model_fields_set:

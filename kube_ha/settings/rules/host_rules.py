@@ -7,8 +7,6 @@ from collections.abc import Iterator, Mapping
 from ipaddress import IPv4Address
 from typing import TYPE_CHECKING, Any, Final
 
-from pydantic.alias_generators import to_camel
-
 from kube_ha.node.base.timeouts import API_PORT
 from kube_ha.node.hosts.layout import BALANCER_PORT
 from kube_ha.node.hosts.release import HostRole
@@ -21,13 +19,6 @@ from kube_ha.settings.workers import WorkerGroup
 if TYPE_CHECKING:
     from kube_ha.settings.fields import SettingFields
 
-INAPPLICABLE: Final = ("region", "zones", "masters", "machines", "monitoring", "tags")
-INAPPLICABLE_NESTED: Final = {
-    "network": ("cidr",),
-    "etcd": ("members", "disk_gb"),
-    "load_balancer": ("kind", "certificate", "public", "cidrs"),
-}
-INAPPLICABLE_TO_WORKERS: Final = ("types", "count", "min", "max", "zones", "spot")
 SAVED_MEMBERS: Final = "hostMembers"
 """Key under which the stack's state saves the address and the etcd device of each member, by name."""
 
@@ -37,11 +28,6 @@ def errors(settings: SettingFields) -> Iterator[str]:
     if not settings.hosts:
         yield "hosts: this setting is required. List your servers, such as [{name: a, address: 192.0.2.11}]"
         return
-    groups = [(to_camel(path), getattr(settings, path), names) for path, names in INAPPLICABLE_NESTED.items()]
-    groups += [(f"workers[{index}]", group, INAPPLICABLE_TO_WORKERS) for index, group in enumerate(settings.workers)]
-    for path, group, names in groups:
-        for name in sorted(group.model_fields_set & set(names)):
-            yield f"{path}.{to_camel(name)}: this setting does not apply to a stack on your own hosts. Remove it"
     yield from host_errors(settings)
     yield from (f"hosts: {error}" for error in count_errors(settings))
     yield from (f"loadBalancer.{error}" for error in endpoint_errors(settings))

@@ -4,34 +4,14 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from kube_ha.settings.fields import SettingFields
 from kube_ha.settings.text.dotted import dotted
+from kube_ha.settings.traits import Secrecy, declared
 
-SECRET: Final = frozenset(
-    {
-        "apiServer.admissionConfig",
-        "apiServer.auditPolicy",
-        "apiServer.auditWebhook",
-        "apiServer.authenticationConfig",
-        "apiServer.authorizationConfig",
-        "backups.bucket.accessKeyId",
-        "backups.bucket.passphrase",
-        "backups.bucket.secretAccessKey",
-        "files.*.content",
-        "proxy.http",
-        "proxy.https",
-        "registries.*.password",
-        "scheduler.config",
-        "ssh.privateKey",
-    }
-)
+_SECRECY: Final = {setting.path.replace("[N]", ".*"): setting.secrecy for setting in declared(SettingFields)}
+SECRET: Final = frozenset(name for name, secrecy in _SECRECY.items() if secrecy)
 """Names of the settings that may be secrets. `*` stands for any index of a list."""
-
-LOGINS: Final = (
-    "backups.bucket.passphrase",
-    "backups.bucket.secretAccessKey",
-    "registries.*.password",
-    "ssh.privateKey",
-)
+LOGINS: Final = tuple(name for name, secrecy in _SECRECY.items() if secrecy is Secrecy.LOGIN)
 """Names of the settings that a stack file must encrypt."""
 
 PUBLIC: Final = re.compile(r"(apiServer|controllerManager|scheduler|etcd)(\.extraArgs.*)?|(workers\.\*\.)?kubelet.*")

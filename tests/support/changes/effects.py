@@ -9,7 +9,7 @@ import pulumi
 
 from kube_ha.reference import settings as reference
 from kube_ha.settings.stack import load
-from kube_ha.settings.state.change_effects import Effect
+from kube_ha.settings.traits import Effect
 from tests.support.changes.examples import examples
 from tests.support.changes.replacements import changed_paths, replacement_reasons
 from tests.support.changes.updates import config_with, update

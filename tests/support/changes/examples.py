@@ -3,12 +3,12 @@
 from datetime import UTC, datetime
 
 import yaml
-from pydantic.alias_generators import to_camel
 
 from kube_ha.platforms.registry import REGIONS, Cloud
 from kube_ha.settings.fields import KUBERNETES_VERSIONS
-from kube_ha.settings.identities import USED
+from kube_ha.settings.identities import IdentitySettings
 from kube_ha.settings.plans.scenarios import Scenario
+from kube_ha.settings.traits import declared
 from tests.support.aws.published.variants import CERTIFICATE, POLICY, SCRIPT
 from tests.support.changes.updates import AZURE_NETWORK, GCP_NETWORK
 from tests.support.program.configuration import AUTHORIZERS, CA, FILES, WEBHOOK, flags
@@ -134,7 +134,15 @@ def common(settings):
         "workers[N].zones": [(group, nested("workers[N]", {"name": "general", "zones": zones[:1]}))] * (len(zones) > 1),
         **each("workers[N]", {"name": "general", "min": 1, "max": 4}, min=2, max=8),
         **each("machines", {}, group, permissionsBoundary=POLICY),
-        **each("identities", {}, **{to_camel(name): IDENTITIES[cloud] for name in USED[cloud, settings.control_plane]}),
+        **each(
+            "identities",
+            {},
+            **{
+                one.path: IDENTITIES[cloud]
+                for one in declared(IdentitySettings)
+                if one.applies_to(cloud, settings.control_plane)
+            },
+        ),
     }
 
 

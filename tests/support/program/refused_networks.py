@@ -34,7 +34,7 @@ NETWORKS: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**MANAGED, "network": {"existing": {**EXISTING, "publicSubnets": {"eu-west-1a": "subnet-2"}}}},
-        "kube-ha:network.existing.publicSubnets: this setting does not apply to EKS. Remove it",
+        "kube-ha:network.existing.publicSubnets: this setting does not apply to a managed control plane on aws",
     ),
     *[
         ({**cloud, "network": {"existing": {**existing, **overrides}, **more}}, f"kube-ha:network.{message}")
@@ -51,7 +51,7 @@ NETWORKS: list[tuple[dict[str, Any], str]] = [
                 EXISTING,
                 {"podRange": "pods"},
                 {},
-                "existing.podRange: this setting does not apply to a stack on aws. Remove it",
+                "existing.podRange: this setting does not apply to a self-managed control plane. Remove it",
             ),
             (
                 AZURE,
@@ -81,7 +81,7 @@ NETWORKS: list[tuple[dict[str, Any], str]] = [
                 VNET,
                 {"publicSubnets": {"1": "a"}},
                 {},
-                "existing.publicSubnets: this setting does not apply to a stack on azure",
+                "existing.publicSubnets: this setting does not apply to a managed control plane on azure",
             ),
             (
                 GCP,

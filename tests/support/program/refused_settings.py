@@ -95,7 +95,7 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {**MANAGED, "loadBalancer": {"probe": "probe.sh"}},
-        "kube-ha:loadBalancer.probe: the load balancer that aws provides does not support this setting",
+        "kube-ha:loadBalancer.probe: this setting does not apply to a managed control plane on aws",
     ),
     (
         {"scenario": "development", "loadBalancer": {"probe": "probe.sh"}},

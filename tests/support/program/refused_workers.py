@@ -22,7 +22,7 @@ WORKERS: list[tuple[dict[str, Any], str]] = [
         "workers[0].zones: the stack does not use these zones of the worker group: zone-d. Choose from the stack's"
         " zones: zone-a, zone-b",
     ),
-    (workers(name="a", spot=True), "workers[0].spot: the local cloud does not support this setting. Remove it."),
+    (workers(name="a", spot=True), "workers[0].spot: this setting does not apply to a local stack. Remove it."),
     (
         workers(name="a", count=101),
         "workers[0].count: the worker groups have 101 workers in total, but a local stack supports up to 100",
