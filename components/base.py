@@ -21,6 +21,7 @@ from kube_ha.operations.steps import Step
 from kube_ha.platforms.registry import CLOUDS
 from kube_ha.settings.plans.topology import Topology
 from kube_ha.settings.stack import Settings, SettingsError
+from kube_ha.settings.state.records import Saved
 
 if TYPE_CHECKING:
     from kube_ha.operations.cluster import Cluster
@@ -42,7 +43,7 @@ class ControlPlaneArgs:
     topology: Topology
     workers_version: str = ""
     """Kubernetes version of the workers, or empty if it equals the control plane's version."""
-    saved: Mapping[str, Any] = field(default_factory=dict)
+    saved: Saved = field(default_factory=Saved)
     """Values that the last successful Pulumi update saved in the stack's state."""
     versions: StackVersions | None = None
     """Versions and checksums of a self-managed control plane. Default: those of `settings` and `saved`."""

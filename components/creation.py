@@ -27,6 +27,7 @@ from kube_ha.settings import pod_security
 from kube_ha.settings.rules import stack_name
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, load
 from kube_ha.settings.state import saved_settings, secret_settings, state_secrets
+from kube_ha.settings.state.records import Saved
 from kube_ha.settings.versions import end_of_life, kubernetes_version, program_versions
 from kube_ha.toolchain.debian import debian_lock
 
@@ -44,7 +45,7 @@ def prepare_upgrade(cluster: Callable[[], "Cluster"], target: str) -> None:
         guard.prepare(cluster(), target, running_cluster.report, preview=pulumi.runtime.is_dry_run())
 
 
-def verified_versions(resolved: resolution.Resolution, saved: Mapping[str, Any]) -> StackVersions | None:
+def verified_versions(resolved: resolution.Resolution, saved: Saved) -> StackVersions | None:
     """Return the versions and checksums of a self-managed control plane. Raise RunError if a version does not exist."""
     if (settings := resolved.settings).control_plane is Management.MANAGED:
         return None
@@ -61,7 +62,7 @@ def warn_about_old_packages(settings: Settings) -> None:
         pulumi.warn(adapt_commands(warning))
 
 
-def preview_pod_security(settings: Settings, saved: Mapping[str, Any], cluster: Callable[[], "Cluster"]) -> None:
+def preview_pod_security(settings: Settings, saved: Saved, cluster: Callable[[], "Cluster"]) -> None:
     """In a preview, list the workloads that a stricter Pod Security level would refuse."""
     is_preview = pulumi.runtime.is_dry_run() and not downloads.is_mocked()
     if (

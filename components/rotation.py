@@ -1,7 +1,7 @@
 """Connect the checks and the follow-up work of a rotation to the program."""
 
-from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 import pulumi
 
@@ -11,14 +11,13 @@ from kube_ha.operations.steps import Step
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.stack import Settings
 from kube_ha.settings.state import rotation_steps
+from kube_ha.settings.state.records import Saved
 
 if TYPE_CHECKING:
     from kube_ha.operations.cluster import Cluster
 
 
-def guard_rotation(
-    name: str, settings: Settings, saved: Mapping[str, Any], cluster: Callable[[], "Cluster"]
-) -> list[Step]:
+def guard_rotation(name: str, settings: Settings, saved: Saved, cluster: Callable[[], "Cluster"]) -> list[Step]:
     """Raise RunError if the update takes an unsafe rotation step. Return the steps that must follow the update."""
     changed = rotation_steps.changed(settings, saved)
     if not changed and settings.authorities == settings.keys == AuthoritySettings():

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import pulumi
 
@@ -18,7 +18,8 @@ from kube_ha.places import adapt_commands
 from kube_ha.platforms.registry import CLOUDS
 from kube_ha.pulumi_sdk import CONFIG, get_config_env, unwrap_rpc_secret
 from kube_ha.settings.stack import Settings
-from kube_ha.settings.state import rotation_steps
+from kube_ha.settings.state import records, rotation_steps
+from kube_ha.settings.state.records import Saved
 from kube_ha.settings.text.config_text import config_text
 from kube_ha.settings.versions.kubernetes_version import VERSION
 from kube_ha.toolchain import progress
@@ -46,7 +47,7 @@ def from_state(
     name: str,
     settings: Settings,
     state: Mapping[str, Any],
-    saved: Mapping[str, Any],
+    saved: Saved,
     opts: pulumi.ResourceOptions | None,
 ) -> "Cluster":
     """Return the cluster as the last update left it. This imports the cloud's SDK, so call it only when needed."""
@@ -87,7 +88,7 @@ def control_plane_outputs(state: Mapping[str, Any], name: str) -> Mapping[str, A
     return {}
 
 
-def rebuild_declaration(settings: Settings, outputs: Mapping[str, Any], saved: Mapping[str, Any]) -> dict[str, Any]:
+def rebuild_declaration(settings: Settings, outputs: Mapping[str, Any], saved: Saved) -> records.Declaration:
     """Return the main parts of the declaration for a state without a copy, as kube-ha 0.4.0 and earlier wrote it."""
     if not saved:
         return {}
@@ -95,8 +96,9 @@ def rebuild_declaration(settings: Settings, outputs: Mapping[str, Any], saved: M
         "cloud": str(settings.cloud),
         "controlPlane": str(settings.control_plane),
         VERSION: saved.get(VERSION, settings.kubernetes_version),
-        **{role: [{"name": machine} for machine in outputs.get(role, ())] for role in ("masters", "members")},
-        **json.loads(saved.get(rotation_steps.SAVED, "{}")),
+        "masters": [{"name": machine} for machine in outputs.get("masters", ())],
+        "members": [{"name": machine} for machine in outputs.get("members", ())],
+        **cast(records.Declaration, json.loads(saved.get(rotation_steps.SAVED, "{}"))),
     }
 
 

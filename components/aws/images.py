@@ -1,8 +1,9 @@
 """Debian's official images on EC2. Makes no API calls."""
 
 import re
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
+
+from kube_ha.settings.state.records import Saved
 
 RELEASES: Final = (12, 13)
 """The Debian releases that machines can run, oldest first."""
@@ -22,6 +23,6 @@ def parameter(release: int, architecture: str) -> str:
     return f"/aws/service/debian/release/{release}/latest/{architecture}"
 
 
-def default_release(saved: Mapping[str, Any]) -> int:
+def default_release(saved: Saved) -> int:
     """Return the newest release for a new stack, and otherwise the release that the stack started with."""
     return int(saved.get(SAVED_RELEASE, RELEASES[0] if saved else RELEASES[-1]))

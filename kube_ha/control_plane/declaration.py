@@ -21,14 +21,15 @@ from kube_ha.settings.plans.managed import MANAGED_PLANS
 from kube_ha.settings.plans.scenarios import SnapshotPlan
 from kube_ha.settings.plans.topology import Master, Member, Topology
 from kube_ha.settings.stack import Settings
+from kube_ha.settings.state.records import Declaration, Placement
 from kube_ha.settings.versions import program_versions
 from kube_ha.settings.versions.end_of_life import ALLOWED
 from kube_ha.settings.versions.kubernetes_version import WORKERS
 
 
-def declaration(settings: Settings, topology: Topology, workers_version: str = "") -> dict[str, Any]:
+def declaration(settings: Settings, topology: Topology, workers_version: str = "") -> Declaration:
     """Return the inputs of a control plane's component resource. Keys are camelCase, and no value is an Output."""
-    common = {
+    common: Declaration = {
         "cloud": str(settings.cloud),
         "controlPlane": str(settings.control_plane),
         "scenario": str(topology.scenario),
@@ -46,7 +47,7 @@ def declaration(settings: Settings, topology: Topology, workers_version: str = "
     return {**common, **specific}
 
 
-def managed(settings: Settings) -> dict[str, Any]:
+def managed(settings: Settings) -> Declaration:
     plan = MANAGED_PLANS[settings.cloud][settings.scenario]
     return {
         "kubernetesVersion": settings.managed_version or "the cloud's default",
@@ -57,8 +58,8 @@ def managed(settings: Settings) -> dict[str, Any]:
     }
 
 
-def self_managed(settings: Settings, topology: Topology) -> dict[str, Any]:
-    return {
+def self_managed(settings: Settings, topology: Topology) -> Declaration:
+    declared: Declaration = {
         "kubernetesVersion": settings.kubernetes_version,
         program_versions.SAVED: StackVersions(settings, {}).chosen(),
         "networkPlugin": str(settings.network_plugin),
@@ -74,11 +75,13 @@ def self_managed(settings: Settings, topology: Topology) -> dict[str, Any]:
         "shutdownDelaySeconds": shutdown_delay_seconds(settings.cloud),
         "gracePeriodSeconds": grace_period_seconds(settings.cloud),
         "snapshots": snapshots(topology.snapshots),
-        **({"backupBucket": settings.backups.bucket is not None} if settings.hosts else {}),
     }
+    if settings.hosts:
+        declared["backupBucket"] = settings.backups.bucket is not None
+    return declared
 
 
-def machine_placements(machines: Sequence[Master | Member]) -> list[dict[str, str]]:
+def machine_placements(machines: Sequence[Master | Member]) -> list[Placement]:
     return [{"name": machine.name, "zone": machine.zone} for machine in machines]
 
 

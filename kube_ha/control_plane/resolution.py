@@ -13,6 +13,7 @@ from kube_ha.settings.plans.topology import Topology
 from kube_ha.settings.rules import cluster_size
 from kube_ha.settings.stack import NAMESPACE, Settings
 from kube_ha.settings.state import immutable, rotation_steps
+from kube_ha.settings.state.records import Saved
 from kube_ha.settings.versions import end_of_life, etcd_version, kubernetes_version, program_versions
 
 
@@ -26,13 +27,13 @@ class Resolution:
     to_save: Mapping[str, Any]
 
 
-def with_versions(settings: Settings, saved: Mapping[str, Any]) -> Settings:
+def with_versions(settings: Settings, saved: Saved) -> Settings:
     """Return the settings with the versions that an update would deploy."""
     settings = etcd_version.keep_running_version(kubernetes_version.keep_running_version(settings, saved), saved)
     return settings if settings.control_plane is Management.MANAGED else program_versions.fill_in(settings, saved)
 
 
-def resolve(settings: Settings, saved: Mapping[str, Any], warn: Callable[[str], object]) -> Resolution:
+def resolve(settings: Settings, saved: Saved, warn: Callable[[str], object]) -> Resolution:
     """Return what an update deploys.
 
     Raises:

@@ -1,6 +1,6 @@
 """The versions and checksums with which a self-managed stack downloads its files, and saves them in its state."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any
@@ -8,6 +8,7 @@ from typing import Any
 from kube_ha import releases
 from kube_ha.platforms.registry import Cloud
 from kube_ha.settings.stack import Settings
+from kube_ha.settings.state.records import Saved
 from kube_ha.settings.versions import program_versions
 from kube_ha.toolchain.debian import debian_lock
 from kube_ha.toolchain.downloads import first_use, pins
@@ -17,7 +18,7 @@ from kube_ha.toolchain.tools import versions
 
 
 class StackVersions:
-    def __init__(self, settings: Settings, saved: Mapping[str, Any]) -> None:
+    def __init__(self, settings: Settings, saved: Saved) -> None:
         self.cloud = settings.cloud
         self.release = program_versions.release_of(settings)
         self.pins = pins.Pins.from_saved(saved, settings.debian_snapshot or "")

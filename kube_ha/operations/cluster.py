@@ -16,6 +16,7 @@ from kube_ha.operations.base.refused import RefusedError, UnreachableError
 from kube_ha.operations.base.stack_state import Resource, outputs_of
 from kube_ha.platforms.registry import Management
 from kube_ha.settings.stack import Settings
+from kube_ha.settings.state.records import Declaration, Saved
 from kube_ha.toolchain.environment import no_proxy_variables
 from kube_ha.toolchain.tools.install_method import InstallMethodError
 
@@ -36,9 +37,9 @@ class Cluster:
     resources: Sequence[Resource] = field(default=(), repr=False)
     """The `urn`, `type` and decrypted `outputs` of each of the cluster's resources."""
     kubeconfig: str = field(default="", repr=False)
-    declaration: Mapping[str, Any] = field(default_factory=dict)
+    declaration: Declaration = field(default_factory=Declaration)
     """Declaration of the last update, even if that update did not finish. Empty for a new cluster."""
-    saved: Mapping[str, Any] = field(default_factory=dict)
+    saved: Saved = field(default_factory=Saved)
     allows_substitutes: bool = False
     has_mock_provider: bool = False
 

@@ -4,11 +4,12 @@ import os
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.operations.base.refused import PostponedError, RefusedError
 from kube_ha.operations.base.stack_state import Resource
+from kube_ha.settings.state.records import Declaration
 from kube_ha.settings.versions import program_versions
 from kube_ha.settings.versions.kubernetes_version import VERSION
 from kube_ha.toolchain.progress import print_info, warn
@@ -47,7 +48,7 @@ class Step:
     is_wanted: bool = True
 
 
-def versions_of(declaration: Mapping[str, Any]) -> dict[str, str]:
+def versions_of(declaration: Declaration) -> dict[str, str]:
     """Return the declared versions. The record holds those of the last update that succeeded."""
     return {"kubernetes": declaration[VERSION], **declaration.get(program_versions.SAVED, {})}
 

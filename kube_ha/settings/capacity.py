@@ -1,11 +1,11 @@
 """Settings for the load that a self-managed cluster accepts, and for the size of CoreDNS and of local machines."""
 
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 from pydantic import Field
 
 from kube_ha.settings.group import Group
+from kube_ha.settings.state.records import Saved
 
 FIRST_PROTECTION: Final = "firstOverloadProtection"
 """Key in the saved settings that exists if the cluster was created with `overload.protect`."""
@@ -23,7 +23,7 @@ class OverloadSettings(Group):
     control plane nodes.
     """
 
-    def first_protection(self, saved: Mapping[str, Any]) -> bool:
+    def first_protection(self, saved: Saved) -> bool:
         """Return the value of `protect` with which machines boot. It never changes, so it replaces no machine."""
         return FIRST_PROTECTION in saved if saved else self.protect
 

@@ -1,7 +1,6 @@
 """The setting `podSecurity`, and its changes on a running cluster."""
 
 import re
-from collections.abc import Mapping
 from enum import StrEnum
 from typing import Any, Final, Self
 
@@ -10,6 +9,7 @@ from pydantic import ValidationInfo, field_validator, model_validator
 from kube_ha.node.base.machine import PodSecurity
 from kube_ha.settings.components import DNS_LABEL, DNS_NAME
 from kube_ha.settings.group import Group
+from kube_ha.settings.state.records import Saved
 
 CURRENT: Final = "podSecurity"
 """Key of the last update's level and exemptions in the saved settings."""
@@ -73,21 +73,21 @@ class PodSecuritySettings(Group):
         )
 
 
-def first(settings: PodSecuritySettings, saved: Mapping[str, Any]) -> PodSecurity | None:
+def first(settings: PodSecuritySettings, saved: Saved) -> PodSecurity | None:
     """Return the level with which the cluster's machines boot."""
     if saved:
-        return _read(saved, FIRST)
+        return _parse(saved.get(FIRST))
     return settings.enforced if len(settings.model_dump_json()) <= FIRST_BYTES else None
 
 
-def to_save(settings: PodSecuritySettings, saved: Mapping[str, Any]) -> dict[str, str]:
+def to_save(settings: PodSecuritySettings, saved: Saved) -> dict[str, str]:
     values = {CURRENT: settings.enforced, FIRST: first(settings, saved)}
     return {key: value.model_dump_json(exclude_defaults=True) for key, value in values.items() if value}
 
 
-def is_stricter(settings: PodSecuritySettings, saved: Mapping[str, Any]) -> bool:
+def is_stricter(settings: PodSecuritySettings, saved: Saved) -> bool:
     """Return whether a running cluster would refuse workloads that it accepts now."""
-    new, old = settings.enforced, _read(saved, CURRENT)
+    new, old = settings.enforced, _parse(saved.get(CURRENT))
     if not saved or new is None:
         return False
     return (
@@ -97,5 +97,5 @@ def is_stricter(settings: PodSecuritySettings, saved: Mapping[str, Any]) -> bool
     )
 
 
-def _read(saved: Mapping[str, Any], key: str) -> PodSecurity | None:
-    return PodSecurity.model_validate_json(saved[key]) if key in saved else None
+def _parse(text: str | None) -> PodSecurity | None:
+    return None if text is None else PodSecurity.model_validate_json(text)

@@ -112,7 +112,11 @@ class Rollout(pulumi.ComponentResource):
             beats, report = reports.heartbeats(node.name for node in plane.topology.masters), reports.groups()
             is_api_up = any(beat.ready for beat in beats.values())
         # Until the workers have been upgraded, a silent control plane node may still have their version.
-        servers = [*map(args.saved.get, (VERSION, WORKERS)), *(beat.kubernetes_version for beat in beats.values())]
+        servers = [
+            args.saved.get(VERSION),
+            args.saved.get(WORKERS),
+            *(beat.kubernetes_version for beat in beats.values()),
+        ]
         kubelets = [args.saved.get(WORKERS), *(report.worker_versions if report else ())]
         version, rotated = plane.settings.kubernetes_version, rotation_steps.changed(plane.settings, args.saved)
         order = machine_progress.order(

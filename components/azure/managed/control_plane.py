@@ -57,7 +57,7 @@ class ControlPlane(control_plane.ControlPlane):
         """Outputs of the running cluster, or an empty mapping."""
         # Without saved settings the first update has not finished, so assume that it had the current size.
         saved_disk_gb = args.saved.get(running.DISK) if args.saved else args.settings.nodes.disk_gb
-        self.saved_disk_gb = saved_disk_gb and int(saved_disk_gb)
+        self.saved_disk_gb = None if saved_disk_gb is None else int(saved_disk_gb)
         with report_settings_errors(name):
             for_users_key = running.has_disks_for_users_key(name, args.deployed)
             running.validate(args.settings, self.running, self.saved_disk_gb, disks_for_users_key=for_users_key)

@@ -28,7 +28,7 @@ def open_storage(engine: Engine) -> ClusterStorage:
     resources = engine.resources()
     uids = [resource["outputs"]["uid"] for resource in resources if resource["type"] == "kube-ha:index:Pki"]
     if (declaration := control_plane_inputs(resources)) and is_managed(declaration):
-        backups, log = MANAGED_ALTERNATIVES[declaration["cloud"]]
+        backups, log = MANAGED_ALTERNATIVES[Cloud(declaration["cloud"])]
         raise EngineError(
             f"stack {engine.stack} has a managed control plane, so kube-ha cannot access its etcd. To check"
             f" whether the stack has backups, run `pulumi stack output backups --stack {engine.stack}`. If it"

@@ -31,7 +31,7 @@ def run(engine: Engine, *, as_json: bool = False) -> int:
 
 def machine_names(resources: Sequence[Resource]) -> set[str]:
     declaration = control_plane_inputs(resources) or {}
-    return {machine["name"] for role in ("masters", "members") for machine in declaration.get(role, ())}
+    return {machine["name"] for machine in (*declaration.get("masters", ()), *declaration.get("members", ()))}
 
 
 def print_results(storage: ClusterStorage, expected: Collection[str] = (), *, as_json: bool = False) -> int:

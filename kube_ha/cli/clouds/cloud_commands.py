@@ -181,7 +181,8 @@ def require_program(name: str, page: str) -> None:
         )
 
 
-def for_cloud(cloud: Cloud) -> CloudCommands:
+def for_cloud(cloud: str) -> CloudCommands:
+    cloud = Cloud(cloud)
     try:
         return (CLOUDS[cloud].commands or CloudCommands)()
     except ModuleNotFoundError as error:

@@ -4,15 +4,13 @@ Each rotation creates a numbered version of the CAs or keys, called a generation
 use.
 """
 
-from collections.abc import Mapping
-from typing import Any
-
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine
 from kube_ha.operations.base.stack_state import control_plane_inputs
 from kube_ha.operations.keys.generations import CERTIFICATE_AUTHORITIES, SERVICE_KEYS, KeySet, require_single_step
 from kube_ha.platforms.registry import Management
 from kube_ha.settings.authorities import AuthoritySettings
+from kube_ha.settings.state.records import Declaration
 
 
 def validate_rotation_step(engine: Engine) -> None:
@@ -28,7 +26,7 @@ def validate_rotation_step(engine: Engine) -> None:
         require_single_step(key_set, key_set.from_record(declaration), key_set.from_settings(settings), engine.stack)
 
 
-def deployed_declaration(engine: Engine) -> Mapping[str, Any] | None:
+def deployed_declaration(engine: Engine) -> Declaration | None:
     declaration = control_plane_inputs(engine.resources())
     return declaration if declaration and declaration.get("controlPlane") == Management.SELF_MANAGED else None
 

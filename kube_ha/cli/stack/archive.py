@@ -1,10 +1,9 @@
 """`kube-ha archive`: writes the files that a stack needs into one archive."""
 
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import nullcontext
 from pathlib import Path
-from typing import Any
 
 from kube_ha.cli.base import configuration
 from kube_ha.cli.base.engine import Engine, EngineError
@@ -13,6 +12,7 @@ from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.operations.base import stack_state
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.platforms.registry import Cloud, Management
+from kube_ha.settings.state.records import Saved
 from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.downloads import archive, sources
 from kube_ha.toolchain.downloads.fetcher import Fetcher
@@ -54,7 +54,7 @@ def run(engine: Engine, file: Path, architectures: Sequence[str], workstations: 
     return 0
 
 
-def saved_settings(engine: Engine) -> Mapping[str, Any]:
+def saved_settings(engine: Engine) -> Saved:
     """Return what the last update saved. A computer with internet access often cannot reach the stack's state."""
     try:
         saved = stack_state.saved_settings(engine.resources())

@@ -5,7 +5,6 @@ decision is left to the program.
 """
 
 import re
-from collections.abc import Mapping
 from contextlib import chdir, suppress
 from pathlib import Path
 from typing import Any, Final
@@ -18,6 +17,7 @@ from kube_ha.platforms.platform_spec import UNKNOWN
 from kube_ha.settings.rules import stack_name
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, load
 from kube_ha.settings.state import secret_settings, state_secrets
+from kube_ha.settings.state.records import Saved
 from kube_ha.settings.text import text_files
 from kube_ha.settings.text.config_text import config_text
 from kube_ha.toolchain.cache import MissingToolError
@@ -57,13 +57,13 @@ def validate(stack: str, project: Path, file: Path) -> None:
         resolve(settings, saved_settings(stack, project))
 
 
-def resolve(settings: Settings, saved: Mapping[str, Any]) -> None:
+def resolve(settings: Settings, saved: Saved) -> None:
     from kube_ha.control_plane import resolution  # noqa: PLC0415 - slow to import, and a mistyped setting fails before
 
     resolution.resolve(settings, saved, warn=lambda _: None)
 
 
-def saved_settings(stack: str, project: Path) -> Mapping[str, Any]:
+def saved_settings(stack: str, project: Path) -> Saved:
     try:
         resources = Engine(stack, project).resources()
     except (EngineError, MissingToolError):

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Final
+from typing import Final
 
 from kube_ha.cli.status import causes
 from kube_ha.cli.status.model import Instance, Issue, MachineStatus, Observations, Report
@@ -18,6 +18,7 @@ from kube_ha.node.healing.heartbeat import STALE_SECONDS, Heartbeat
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.overload.subjects import CAUSES, OTHER_MEMORY, STRAINED
 from kube_ha.operations.base.stack_state import is_managed
+from kube_ha.settings.state.records import Declaration
 
 WORKER: Final = "worker"
 MAX_NAMES: Final = 5
@@ -127,7 +128,7 @@ def is_changing(beat: Heartbeat) -> bool:
     return codes.RECONFIGURING in beat.codes or codes.CHECKS_PENDING in beat.codes
 
 
-def declared_machines(declaration: Mapping[str, Any]) -> dict[str, tuple[str, str]]:
+def declared_machines(declaration: Declaration) -> dict[str, tuple[str, str]]:
     """Return a map from machine name to (role, zone) for all control plane nodes and etcd members."""
     machines = {entry["name"]: (str(Role.MASTER), entry["zone"]) for entry in declaration["masters"]}
     for entry in declaration["members"]:

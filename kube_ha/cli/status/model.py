@@ -8,6 +8,7 @@ from kube_ha.cli.upgrades.machine_images import Image
 from kube_ha.cli.upgrades.outdated.report import Behind
 from kube_ha.node.backup.snapshots import Proof, Snapshot
 from kube_ha.node.healing.heartbeat import Heartbeat
+from kube_ha.settings.state.records import Declaration
 
 
 @dataclass(frozen=True)
@@ -49,7 +50,7 @@ class ManagedPart:
 class Observations:
     stack: str
     time: float
-    declaration: Mapping[str, Any]
+    declaration: Declaration
     """Inputs of the ControlPlane component in the Pulumi state. They describe the planned machines and zones."""
     nodes: Sequence[Mapping[str, Any]] = ()
     api_error: str = ""

@@ -1,7 +1,7 @@
 """The published versions to which `kube-ha upgrade` can change a self-managed stack."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import Final
 
 from kube_ha import releases
 from kube_ha.control_plane import downloads, resolution
@@ -9,6 +9,7 @@ from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.releases import minor_of, order
 from kube_ha.settings.stack import NAMESPACE, Settings
+from kube_ha.settings.state.records import Saved
 from kube_ha.settings.versions import kubernetes_version, program_versions
 from kube_ha.toolchain.downloads import published
 from kube_ha.toolchain.downloads.fetcher import Fetcher
@@ -23,7 +24,7 @@ def title(program: str) -> str:
     return TITLES.get(program, program)
 
 
-def require_published(settings: Settings, saved: Mapping[str, Any]) -> None:
+def require_published(settings: Settings, saved: Saved) -> None:
     """Raise `RefusedError` if a version in the settings does not exist, or its checksums cannot be read."""
     try:
         StackVersions(resolution.with_versions(settings, saved), saved).verify(
@@ -33,7 +34,7 @@ def require_published(settings: Settings, saved: Mapping[str, Any]) -> None:
         raise RefusedError(f"{error}. Nothing was changed") from None
 
 
-def kubernetes_choices(running: str, saved: Mapping[str, Any], versions: Sequence[str]) -> list[str]:
+def kubernetes_choices(running: str, saved: Saved, versions: Sequence[str]) -> list[str]:
     """Return the newer patches of the running version, and the newest patch of each other reachable minor version."""
     others = (
         published.newest(versions, minor) or published.newest(versions, minor, pre_releases=True)
@@ -66,7 +67,7 @@ def read_published() -> dict[str, list[str]]:
     return found
 
 
-def lines(stack: str, running: str, saved: Mapping[str, Any], versions: Mapping[str, Sequence[str]]) -> Iterator[str]:
+def lines(stack: str, running: str, saved: Saved, versions: Mapping[str, Sequence[str]]) -> Iterator[str]:
     command = f"kube-ha upgrade --stack {stack}"
     for version in kubernetes_choices(running, saved, versions["kubernetes"]):
         note = f" (untested: needs {NAMESPACE}:allowUntestedVersion)" if program_versions.untested(version) else ""
@@ -77,5 +78,5 @@ def lines(stack: str, running: str, saved: Mapping[str, Any], versions: Mapping[
             yield f"  {program} {newest} (now {current}): {command} --{program} {newest}"
 
 
-def print_available(stack: str, running: str, saved: Mapping[str, Any]) -> None:
+def print_available(stack: str, running: str, saved: Saved) -> None:
     print_info("\n".join(lines(stack, running, saved, read_published())) or "  none")

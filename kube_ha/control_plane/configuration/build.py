@@ -20,6 +20,7 @@ from kube_ha.settings.component_tables.tables import minor
 from kube_ha.settings.plans.scenarios import SHAPES
 from kube_ha.settings.self_managed import QUOTA_GB, EtcdSettings
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
+from kube_ha.settings.state.records import Saved
 from kube_ha.settings.versions import etcd_version, kubernetes_version
 
 SUMMARY: Final = "configuration"
@@ -153,7 +154,7 @@ def saved_summary(configuration: UserConfiguration) -> str:
     return json.dumps(configuration.summary, sort_keys=True)
 
 
-def reject_change_during_upgrade(settings: Settings, new: UserConfiguration, saved: Mapping[str, Any]) -> None:
+def reject_change_during_upgrade(settings: Settings, new: UserConfiguration, saved: Saved) -> None:
     """Refuse to change flags and a minor version in the same update.
 
     New machines boot with the flags of the last update, which were checked only against the old version.

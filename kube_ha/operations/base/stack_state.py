@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from kube_ha.platforms.registry import Cloud, Management
+from kube_ha.settings.state.records import Declaration, Saved
 
 CONTROL_PLANES: Final = {f"kube-ha:{cloud}:ControlPlane" for cloud in Cloud}
 STACK: Final = "pulumi:pulumi:Stack"
@@ -42,7 +43,7 @@ def stack_outputs(resources: Sequence[Resource]) -> dict[str, Any]:
     return next((resource.get("outputs") or {} for resource in resources if resource["type"] == STACK), {})
 
 
-def control_plane_inputs(resources: Sequence[Resource]) -> dict[str, Any] | None:
+def control_plane_inputs(resources: Sequence[Resource]) -> Declaration | None:
     """Return the inputs of the ControlPlane component, or None if the stack is not deployed."""
     return next((resource.get("inputs") for resource in resources if resource["type"] in CONTROL_PLANES), None)
 
@@ -52,7 +53,7 @@ def deployed_cloud(resources: Sequence[Resource]) -> Cloud | None:
     return next((Cloud(kind.split(":")[1]) for kind in types), None)
 
 
-def is_managed(declaration: Mapping[str, Any]) -> bool:
+def is_managed(declaration: Declaration) -> bool:
     return declaration.get("controlPlane") == Management.MANAGED
 
 
@@ -68,12 +69,12 @@ def outputs_of(resources: Sequence[Resource], kind: str, cluster: str) -> dict[s
     return dict(matches[0]["outputs"]) if matches else {}
 
 
-def saved_settings(resources: Sequence[Resource]) -> dict[str, Any]:
+def saved_settings(resources: Sequence[Resource]) -> Saved:
     """Return the stack settings that the last complete update saved in the Pulumi state.
 
     The result is empty if that update was run by an older kube-ha version, which saved no settings.
     """
-    return next((resource["outputs"]["input"] for resource in resources if saved_cloud(resource)), {})
+    return next((resource["outputs"]["input"] for resource in resources if saved_cloud(resource)), Saved())
 
 
 def saved_cloud(resource: Mapping[str, Any]) -> str:

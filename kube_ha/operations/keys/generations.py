@@ -7,13 +7,14 @@ use.
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from kube_ha.node.etcd.record import Keys
 from kube_ha.operations.base.object_store import ClusterStorage
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.stack import NAMESPACE, Settings
+from kube_ha.settings.state.records import Declaration
 
 
 @dataclass(frozen=True)
@@ -26,7 +27,7 @@ class KeySet:
     It is `authorities` for the CAs, and `keys` for the service account and Secret encryption keys. The same name is
     used in the ControlPlane component's inputs, and in the status that each machine writes to the bucket.
     """
-    machine_roles: tuple[str, ...]
+    machine_roles: tuple[Literal["masters", "members"], ...]
     """Roles of the machines that hold these keys: `masters` (control plane nodes) or `members` (etcd members)."""
 
     @property
@@ -74,12 +75,12 @@ def require_arrival(pending: Sequence[str], current: AuthoritySettings) -> None:
         )
 
 
-def machine_names(declaration: Mapping[str, Any], key_set: KeySet) -> set[str]:
+def machine_names(declaration: Declaration, key_set: KeySet) -> set[str]:
     return {machine["name"] for role in key_set.machine_roles for machine in declaration[role]}
 
 
 def pending_machines(
-    declaration: Mapping[str, Any], machines: Iterable[Mapping[str, Any]], key_set: KeySet, desired: AuthoritySettings
+    declaration: Declaration, machines: Iterable[Mapping[str, Any]], key_set: KeySet, desired: AuthoritySettings
 ) -> Sequence[str]:
     """Return the names of the machines that a rotation step has not reached yet.
 

@@ -17,6 +17,7 @@ from kube_ha.operations.steps import Step
 from kube_ha.settings.authorities import FIRST, AuthoritySettings
 from kube_ha.settings.stack import Settings
 from kube_ha.settings.state import rotation_steps
+from kube_ha.settings.state.records import Declaration
 from kube_ha.toolchain.progress import warn
 
 NOW_VARIABLE: Final = "KUBE_HA_ROTATE_NOW"
@@ -103,9 +104,10 @@ def finish_keys(cluster: Cluster) -> None:
 def require_updated_machines(cluster: Cluster, key_set: KeySet) -> None:
     """Raise `PostponedError` if a machine lacks the step, as after an update with `waitForMachines: false`."""
     settings, storage = cluster.settings, cluster.storage()
-    declared = {
-        role: [{"name": item.name} for item in getattr(settings.topology, role)] for role in key_set.machine_roles
-    }
+    declared = Declaration(
+        masters=[{"name": machine.name} for machine in settings.topology.masters],
+        members=[{"name": machine.name} for machine in settings.topology.members],
+    )
 
     def pending() -> str:
         records = generations.read_machine_records(storage)

@@ -1,11 +1,11 @@
 """The steps with which updates end. Each imports its code when it runs, because most updates have no open step."""
 
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from kube_ha.control_plane import verification
 from kube_ha.operations.steps import Step
 from kube_ha.platforms.registry import Cloud
+from kube_ha.settings.state.records import Saved
 
 if TYPE_CHECKING:
     from kube_ha.operations.cluster import Cluster
@@ -49,7 +49,7 @@ def unused_files() -> Step:
     return Step("unused-files", "delete unused files from the bucket", run, repeats=True)
 
 
-def application_checks(saved: Mapping[str, Any]) -> Step:
+def application_checks(saved: Saved) -> Step:
     def run(cluster: "Cluster") -> str:
         from kube_ha.operations.checks import applications
 

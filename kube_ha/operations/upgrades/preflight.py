@@ -1,8 +1,7 @@
 """The preflight checks and the snapshot that `kube-ha upgrade` and a plain `pulumi up` share."""
 
 import json
-from collections.abc import Collection, Mapping, Sequence
-from typing import Any
+from collections.abc import Collection, Sequence
 
 from kube_ha.node.backup.snapshot_store import SnapshotStore
 from kube_ha.node.backup.snapshots import RequestKind
@@ -14,6 +13,7 @@ from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.upgrades import upgrade_checks
 from kube_ha.operations.upgrades.upgrade_state import NodeVersions
 from kube_ha.settings.stack import NAMESPACE
+from kube_ha.settings.state.records import Declaration
 from kube_ha.settings.versions.kubernetes_version import SKIP_CHECKS_HINT, VERSION, minor, version_change_error
 from kube_ha.toolchain.progress import print_info
 
@@ -23,7 +23,7 @@ class UpgradeBlockedError(RefusedError):
 
 
 def check_self_managed(
-    kubectl: Kubectl, declaration: Mapping[str, Any], actual: NodeVersions, target: str, absent: Collection[str]
+    kubectl: Kubectl, declaration: Declaration, actual: NodeVersions, target: str, absent: Collection[str]
 ) -> list[Finding]:
     """Run the checks that need the API of a self-managed cluster."""
     servers, drains = len(actual.control_plane), bool(actual.grouped)

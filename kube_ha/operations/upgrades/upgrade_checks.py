@@ -20,6 +20,7 @@ from kube_ha.operations.base.object_store import ClusterStorage
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.keys.generations import CERTIFICATE_AUTHORITIES, SERVICE_KEYS, describe_generations
 from kube_ha.operations.upgrades import evictions
+from kube_ha.settings.state.records import Declaration
 from kube_ha.settings.versions.kubernetes_version import SKEW, minor
 
 REQUESTS_PER_SERVER: Final = 4
@@ -37,7 +38,7 @@ LABEL: Final = re.compile(r'(\w+)="([^"]*)"')
 Object = dict[str, Any]
 
 
-def check_running_operations(storage: ClusterStorage, declaration: Mapping[str, Any]) -> Iterator[Finding]:
+def check_running_operations(storage: ClusterStorage, declaration: Declaration) -> Iterator[Finding]:
     order, _ = read_last_order(storage)
     try:
         require_no_active_restore(read_progress(storage, order) if order else None, time.time())

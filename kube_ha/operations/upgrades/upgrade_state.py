@@ -2,19 +2,20 @@
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, Self
+from typing import Self
 
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.operations.base.stack_state import is_managed
+from kube_ha.settings.state.records import Declaration, Saved
 from kube_ha.settings.versions.kubernetes_version import VERSION, WORKERS
 
 
 @dataclass(frozen=True)
 class DeclaredVersions:
-    declaration: Mapping[str, Any]
+    declaration: Declaration
     """Inputs of the ControlPlane component from the most recent Pulumi update, even if it did not finish."""
-    saved: Mapping[str, Any]
+    saved: Saved
     """The stack settings that the last complete Pulumi update saved in the state."""
 
     @property

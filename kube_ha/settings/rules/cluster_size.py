@@ -1,22 +1,23 @@
 """Apply the `expectedNodes` setting, and refuse more workers than the pod range or the route tables hold."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from ipaddress import IPv4Network
 from math import inf
-from typing import Any, Final
+from typing import Final
 
 from kube_ha.platforms.registry import Cloud, Management
 from kube_ha.settings.plans import sizing
 from kube_ha.settings.self_managed import NetworkPlugin
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 from kube_ha.settings.state.immutable import DISK
+from kube_ha.settings.state.records import Saved
 
 POD_CIDR: Final = "network.podCidr"
 MOST_WORKERS: Final = "mostWorkers"
 """Key under which the stack's state saves the largest number of workers that the settings allow."""
 
 
-def apply(settings: Settings, before: Mapping[str, Any], warn: Callable[[str], object]) -> Settings:
+def apply(settings: Settings, before: Saved, warn: Callable[[str], object]) -> Settings:
     """Return the settings with the defaults that `expectedNodes` implies, and check that the nodes fit.
 
     Args:
@@ -38,7 +39,7 @@ def apply(settings: Settings, before: Mapping[str, Any], warn: Callable[[str], o
     return sized
 
 
-def with_defaults(settings: Settings, before: Mapping[str, Any]) -> Settings:
+def with_defaults(settings: Settings, before: Saved) -> Settings:
     """Return the settings with the pod range, etcd's quota and etcd's disk for `expectedNodes`.
 
     The user's own values take priority. A running stack keeps its pod range, and its disks never shrink.
@@ -50,7 +51,7 @@ def with_defaults(settings: Settings, before: Mapping[str, Any]) -> Settings:
     return settings.model_copy(update={"network": network, "etcd": etcd})
 
 
-def pod_range(settings: Settings, before: Mapping[str, Any]) -> IPv4Network:
+def pod_range(settings: Settings, before: Saved) -> IPv4Network:
     network = settings.network
     if "pod_cidr" in network.model_fields_set:
         return network.pod_cidr
@@ -59,7 +60,7 @@ def pod_range(settings: Settings, before: Mapping[str, Any]) -> IPv4Network:
     return sizing.enlarged(network.pod_cidr, most_nodes(settings))
 
 
-def etcd_sizes(settings: Settings, before: Mapping[str, Any]) -> dict[str, int]:
+def etcd_sizes(settings: Settings, before: Saved) -> dict[str, int]:
     etcd, size = settings.etcd, sizing.for_nodes(settings.expected_nodes)
     if etcd.disk_gb is not None:
         # The user's disk may be too small for a larger quota.

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from kube_ha.platforms.registry import Cloud, Management
 from kube_ha.settings import identities
@@ -12,6 +12,7 @@ from kube_ha.settings.plans.topology import Topology, spread
 from kube_ha.settings.rules import host_rules
 from kube_ha.settings.self_managed import default_disk_gb
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
+from kube_ha.settings.state.records import Saved
 from kube_ha.settings.versions import etcd_version
 from kube_ha.settings.versions.kubernetes_version import VERSION, configured_version, minor, version_change_error
 
@@ -65,7 +66,7 @@ UNSAVED_DEFAULTS: Final = {
 """Values of the settings that are saved only if they differ from these defaults."""
 
 SavedSettings = Mapping[str, Any]
-"""Map from a setting's name in the stack file to its value."""
+"""The keys of `records.Saved`, and those that this module only compares."""
 
 
 def settings_to_save(settings: Settings, topology: Topology) -> dict[str, Any]:
@@ -186,7 +187,7 @@ def validate_changes(now: SavedSettings, before: SavedSettings) -> None:
         before
         and not managed
         and target_etcd_version
-        and (reason := etcd_version.version_change_error(target_etcd_version, before))
+        and (reason := etcd_version.version_change_error(target_etcd_version, cast(Saved, before)))
     ):
         lines.append(f"{NAMESPACE}:{etcd_version.VERSION}: got {reason}.")
     lines.extend(
@@ -210,7 +211,7 @@ def version_error(now: SavedSettings, before: SavedSettings, *, managed: bool) -
     """Check a version change. An upgrade of a managed cluster is checked later, against the cloud's running version."""
     if not now[VERSION] or not before.get(VERSION) or (managed and minor(now[VERSION]) >= minor(before[VERSION])):
         return None
-    return version_change_error(now[VERSION], before, managed=managed)
+    return version_change_error(now[VERSION], cast(Saved, before), managed=managed)
 
 
 def zone_order_errors(now: SavedSettings, before: SavedSettings) -> Iterator[str]:

@@ -1,16 +1,16 @@
 """Refuse an update that skips a step of a CA or key rotation. This also guards components and plain `pulumi up`."""
 
 import json
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
+from kube_ha.settings.state.records import Saved
 
 SAVED: Final = "rotationSteps"
 
 
-def to_save(settings: Settings, saved: Mapping[str, Any]) -> dict[str, str]:
+def to_save(settings: Settings, saved: Saved) -> dict[str, str]:
     """Return the steps of this update, for the next update to compare. Raise SettingsError if a step is skipped."""
     steps = {"authorities": settings.authorities, "keys": settings.keys}
     for name, value in json.loads(saved.get(SAVED, "{}")).items():
@@ -24,7 +24,7 @@ def to_save(settings: Settings, saved: Mapping[str, Any]) -> dict[str, str]:
     return {SAVED: json.dumps({name: step.model_dump() for name, step in steps.items()})}
 
 
-def changed(settings: Settings, saved: Mapping[str, Any]) -> list[str]:
+def changed(settings: Settings, saved: Saved) -> list[str]:
     """Return the rotation settings that differ from those of the last complete update."""
     before = json.loads(saved.get(SAVED, "{}"))
     names = ("authorities", "keys") if saved else ()

@@ -5,12 +5,13 @@ The state is used because a preview can read it with any Pulumi backend.
 
 import time
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, cast
 
 import pulumi
 from pulumi.runtime import invoke
 
 from kube_ha.settings import keys
+from kube_ha.settings.state.records import Saved
 
 STACK: Final = "pulumi:pulumi:Stack"
 STASH: Final = "pulumi:index:Stash"
@@ -20,7 +21,7 @@ RETRY_DELAYS: Final = (0.1, 0.2, 0.4, 0.8, 1.6)
 """Seconds between attempts to read a state file that is being written."""
 
 
-def load(name: str = "", state: Mapping[str, Any] | None = None) -> dict[str, Any]:
+def load(name: str = "", state: Mapping[str, Any] | None = None) -> Saved:
     """Return the saved settings of a control plane. `name` defaults to the stack name.
 
     A new control plane has no saved settings. For a stack created by kube-ha 0.1.0, the zones and machine counts come
@@ -30,13 +31,14 @@ def load(name: str = "", state: Mapping[str, Any] | None = None) -> dict[str, An
     resources = read_state(current_stack()) if state is None else state
     for urn, resource in resources.items():
         if resource["type"] == STASH and urn.endswith(f"::{name or stack}"):
-            return dict(resource["outputs"]["input"])
+            return cast(Saved, dict(resource["outputs"]["input"]))
     outputs: dict[str, Any] = next((item["outputs"] for item in resources.values() if item["type"] == STACK), {})
     if name not in ("", stack) or not outputs.get("zones"):
         return {}
     masters, members = outputs.get("masters", []), outputs.get("members", [])
-    counts = {"masters": 0, "etcd.members": len(members)} if masters != members else {"masters": len(masters)}
-    return {"zones": outputs["zones"], **counts}
+    if masters == members:
+        return {"zones": outputs["zones"], "masters": len(masters)}
+    return {"zones": outputs["zones"], "masters": 0, "etcd.members": len(members)}
 
 
 def current_stack() -> str:

@@ -1,11 +1,11 @@
 """Choose the etcd minor version for an update, and check that the version change is possible."""
 
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 from kube_ha.platforms.registry import Management
 from kube_ha.releases import ETCD
 from kube_ha.settings.stack import Settings
+from kube_ha.settings.state.records import Saved
 from kube_ha.settings.versions.kubernetes_version import minor
 
 VERSION: Final = "etcd.version"
@@ -13,7 +13,7 @@ VERSION: Final = "etcd.version"
 LEGACY_VERSION: Final = "3.7"
 """etcd version to assume if the stack's state does not record one. Older kube-ha releases did not record it."""
 
-SavedSettings = Mapping[str, Any]
+SavedSettings = Saved
 
 
 def keep_running_version(settings: Settings, before: SavedSettings) -> Settings:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from kube_ha import releases
 from kube_ha.platforms.registry import Management
+from kube_ha.settings.state.records import Saved
 
 if TYPE_CHECKING:
     from kube_ha.settings.stack import Settings
@@ -24,7 +24,7 @@ SKEW: Final = 3
 CHECKS: Final = "KUBE_HA_UPGRADE_CHECKS"
 SKIP_CHECKS_HINT: Final = f"run `pulumi up` or `kube-ha up` with the environment variable {CHECKS}=no"
 
-SavedSettings = Mapping[str, Any]
+SavedSettings = Saved
 
 
 @dataclass(frozen=True)

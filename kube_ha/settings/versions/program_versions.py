@@ -7,7 +7,6 @@ so the same settings and state always give the same versions.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -16,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Final
 from kube_ha import releases
 from kube_ha.releases import Release, minor_of, order
 from kube_ha.settings.keys import NAMESPACE
+from kube_ha.settings.state.records import Saved
 
 if TYPE_CHECKING:
     from kube_ha.settings.stack import Settings
@@ -72,11 +72,11 @@ def validate_snapshot(value: str) -> str:
     return value.strip()
 
 
-def running(saved: Mapping[str, Any]) -> dict[str, str]:
+def running(saved: Saved) -> dict[str, str]:
     """Return the versions of the last complete update, by program. The result is empty for a new stack."""
     if not saved:
         return {}
-    unsaved = {"etcd": UNSAVED_ETCD.get(saved.get(SETTINGS["etcd"], "3.7"), ""), **UNSAVED}
+    unsaved = {"etcd": UNSAVED_ETCD.get(saved.get("etcd.version", "3.7"), ""), **UNSAVED}
     kubernetes = {"kubernetes": saved["kubernetesVersion"]} if "kubernetesVersion" in saved else {}
     return {**(saved.get(SAVED) or unsaved), **kubernetes}
 
@@ -107,7 +107,7 @@ def choose(program: str, wanted: str, current: str = "") -> str:
     return max(default, current, key=order) if minor_of(current) == minor_of(default) else default
 
 
-def fill_in(settings: Settings, saved: Mapping[str, Any]) -> Settings:
+def fill_in(settings: Settings, saved: Saved) -> Settings:
     """Return the settings with the full version of each program."""
     current, wanted = running(saved), named(settings)
     chosen = {program: choose(program, wanted[program], current.get(program, "")) for program in DEFAULTS}
@@ -133,7 +133,7 @@ def is_newer(program: str, version: str, than: str) -> bool:
     return version > than if program == DEBIAN else order(version) > order(than)
 
 
-def has_named_upgrade(settings: Settings, saved: Mapping[str, Any]) -> bool:
+def has_named_upgrade(settings: Settings, saved: Saved) -> bool:
     """Return whether the settings name a newer patch or snapshot than the cluster runs."""
     current = running(saved)
     return bool(current) and any(

@@ -8,8 +8,9 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from typing import Any, Final, Self
+from typing import Final, Self
 
+from kube_ha.settings.state.records import Saved
 from kube_ha.toolchain.tools.install_method import InstallMethodError
 
 CHECKSUMS: Final = "checksums"
@@ -27,7 +28,7 @@ class Pins:
     debian_snapshot: str = ""
 
     @classmethod
-    def from_saved(cls, saved: Mapping[str, Any], debian_snapshot: str = "") -> Self:
+    def from_saved(cls, saved: Saved, debian_snapshot: str = "") -> Self:
         return cls(dict(saved.get(CHECKSUMS, {})), dict(saved.get(DEBIAN, {})), debian_snapshot)
 
     def to_save(self) -> dict[str, dict[str, str]]:

@@ -1,9 +1,9 @@
 """Look up the published versions of a stack's programs, and print those that are newer."""
 
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Final
+from typing import Final
 
 from kube_ha import releases
 from kube_ha.cli.base import configuration
@@ -15,6 +15,7 @@ from kube_ha.control_plane import resolution
 from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.releases import minor_of, order
+from kube_ha.settings.state.records import Saved
 from kube_ha.settings.versions import program_versions
 from kube_ha.settings.versions.program_versions import DEBIAN
 from kube_ha.toolchain.debian import debian_index, debian_lock
@@ -52,7 +53,7 @@ def run(engine: Engine, *, as_json: bool = False) -> int:
     return 0 if is_complete else INCOMPLETE
 
 
-def look(stack: str, planned: StackVersions, saved: Mapping[str, Any], fetcher: Fetcher) -> Report:
+def look(stack: str, planned: StackVersions, saved: Saved, fetcher: Fetcher) -> Report:
     """Compare the versions of the last update with the published ones. `planned` is what the next update deploys."""
     following, deployed = planned.programs(), program_versions.running(saved)
     # Earlier releases saved only some of the versions.
@@ -99,9 +100,7 @@ def compare(stack: str, program: str, running: str, planned: str, versions: Sequ
     return Behind(name=name, running=running, fix=fix, newest=newest, next_step=next_step, source=program)
 
 
-def outdated_packages(
-    stack: str, cloud: str, purpose: str, saved: Mapping[str, Any], fetcher: Fetcher
-) -> Iterator[Behind]:
+def outdated_packages(stack: str, cloud: str, purpose: str, saved: Saved, fetcher: Fetcher) -> Iterator[Behind]:
     """Yield the Debian packages that have a newer version. Debian's stable releases publish only fixes."""
     date, own_date = program_versions.running(saved).get(DEBIAN, ""), debian_lock.built_in_date()
     if date and date < own_date:
