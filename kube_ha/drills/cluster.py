@@ -142,7 +142,7 @@ def scenario(machines: Sequence[Machine]) -> str:
 
 class Cluster:
     def __init__(self, config: Path, injector: Injector) -> None:
-        self.access = kubeconfig.load(config)
+        self.access = kubeconfig.load(config).with_fast_handshakes()
         self.api = Api(self.access)
         self._injector = injector
         self.machines = tuple(injector.machines())

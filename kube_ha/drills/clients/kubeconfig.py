@@ -1,16 +1,20 @@
 """Read the server address and credentials from a kubeconfig."""
 
 import base64
+import socket
 import ssl
 import tempfile
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, Final, Self
 from urllib.parse import urlsplit
 
 from kube_ha import cluster_tls
 from kube_ha.drills.errors import DrillError
 from kube_ha.settings.text.text_files import UnreadableError, read_yaml
+
+HANDSHAKE_SECONDS: Final = 3.0
 
 
 @dataclass(frozen=True)
@@ -25,10 +29,25 @@ class Access:
     token: str | None
     server_name: str | None = None
     """Name to expect in the server's certificate, if `host` is the local end of a tunnel."""
+    curve: str = ""
+    """Curve for the key exchange. Default: the host's preference."""
+
+    def with_fast_handshakes(self) -> Self:
+        """Return this access with the curve P-256, if the server accepts it.
+
+        Some hosts prefer P-384. Its handshakes are so slow that the test clients would saturate a small host.
+        """
+        fast = replace(self, curve="prime256v1")
+        with suppress(OSError), socket.create_connection((self.host, self.port), HANDSHAKE_SECONDS) as plain:
+            fast.tls().wrap_socket(plain, server_hostname=self.server_name or self.host).close()
+            return fast
+        return self
 
     def tls(self, *protocols: str) -> ssl.SSLContext:
         """Return a client TLS context that trusts only the cluster CA and offers `protocols` through ALPN."""
         context = cluster_tls.client_context(self.ca)
+        if self.curve:
+            context.set_ecdh_curve(self.curve)
         if protocols:
             context.set_alpn_protocols(list(protocols))
         if self.certificate and self.key:

@@ -253,7 +253,7 @@ async def run(plan: Plan) -> Probe:
     Requests that are still in flight at the end are recorded with an unknown outcome.
     """
     with Path(plan.records).open("w", encoding="utf-8", buffering=1) as output:
-        probe = Probe(kubeconfig.load(Path(plan.kubeconfig)), output)
+        probe = Probe(kubeconfig.load(Path(plan.kubeconfig)).with_fast_handshakes(), output)
         start = time.monotonic() + 0.1
         async with asyncio.TaskGroup() as group:
             tasks = [

@@ -65,3 +65,11 @@ def test_the_server_name_of_a_tunnel_is_verified_instead_of_its_address(api: Fak
     asyncio.run(connect(access.server_name))
     with pytest.raises(ConnectError, match="certificate is not valid"):
         asyncio.run(connect(None))
+
+
+@pytest.mark.parametrize(("accepted", "chosen"), [("prime256v1", "prime256v1"), ("secp384r1", "")])
+def test_fast_curve_is_used_only_if_the_server_accepts_it(api: FakeApi, accepted: str, chosen: str) -> None:
+    api._tls.set_ecdh_curve(accepted)
+    access = kubeconfig.load(api.kubeconfig).with_fast_handshakes()
+    assert access.curve == chosen
+    Api(access).ensure("/api/v1/namespaces", {"metadata": {"name": "a"}})
