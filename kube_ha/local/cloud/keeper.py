@@ -37,6 +37,11 @@ Without this limit, the machine would never become ready on a busy host. The lim
 An overloaded host does not use idle priority for booting. A starved node would delay its own clients there
 (docs/timeouts.md).
 """
+BOOT_WEIGHT, BOOT_WEIGHT_SECONDS = 10, 240.0
+"""CPU weight of a booting machine that no longer has idle priority, and the longest time for which it applies.
+
+The machine then takes processor time from the host's other programs, but hardly from the machines that serve clients.
+"""
 HEAL_IDLE_SECONDS = 2.0
 """Time for which a machine stays at idle CPU priority after it is reconnected to the network.
 
@@ -99,6 +104,13 @@ def needs_idle_priority(*, cut_off: bool, seconds_since_heal: float, ready: bool
     return cut_off or seconds_since_heal < HEAL_IDLE_SECONDS or (not ready and age < BOOT_IDLE_SECONDS and not crowded)
 
 
+def cpu_weight(*, cut_off: bool, was_ready: bool, age: float, crowded: bool) -> int:
+    """Return the CPU weight of a machine without idle priority. `was_ready` is whether its boot has ever finished."""
+    if cut_off:
+        return 1
+    return cgroups.DEFAULT if was_ready or age >= BOOT_WEIGHT_SECONDS or crowded else BOOT_WEIGHT
+
+
 class Keeper(threading.Thread):
     """Thread that keeps one local machine running. It boots a replacement whenever the machine stops."""
 
@@ -126,6 +138,7 @@ class Keeper(threading.Thread):
         self.started = False
         """Whether the current machine has started cloud-init."""
         self._starvation, self._is_idle = starvation.Starvation(), False
+        self._was_ready = False
         self._priority_lock = threading.Lock()
         self._healed_at = -math.inf
         self._hooks = hooks
@@ -167,8 +180,10 @@ class Keeper(threading.Thread):
             # On a saturated host, idle priority would stop the boot, and would lower the weight of all other machines.
             was_idle, self._is_idle = self._is_idle, only_idle and not self._starvation.check()
             cgroups.set_idle_priority(self.place.label, only_idle=self._is_idle)
-            if self._starvation.is_found:
-                cgroups.set_weight(self.place.label, 1 if cut_off else cgroups.DEFAULT)
+            self._was_ready = self._was_ready or ready
+            if not self._is_idle:
+                weight = cpu_weight(cut_off=cut_off, was_ready=self._was_ready, age=age, crowded=crowded)
+                cgroups.set_weight(self.place.label, weight)
             if not only_idle:
                 self._starvation = starvation.Starvation()
             if cut_off and self._is_idle and not was_idle:
@@ -214,7 +229,7 @@ class Keeper(threading.Thread):
 
     def _boot(self) -> Incarnation:
         self.status, self.started, self._starvation = None, False, starvation.Starvation()
-        self.phase, self.message = "booting", ""
+        self.phase, self.message, self._was_ready = "booting", "", False
         self._order = Order.NONE
         network.plug(self.place.addresses, self.place.slot)
         self._hooks.plugged()
@@ -249,10 +264,10 @@ class Keeper(threading.Thread):
             return max(0.0, power_off_by - time.monotonic()) + 0.01
         if not self.started:
             return WATCH_STARTED
-        booting = incarnation.booted + BOOT_IDLE_SECONDS - time.time()
+        booting = [incarnation.booted + seconds - time.time() for seconds in (BOOT_IDLE_SECONDS, BOOT_WEIGHT_SECONDS)]
         healing = self._healed_at + HEAL_IDLE_SECONDS - time.monotonic()
         starving = starvation.PERIOD_SECONDS / 3 * self._is_idle
-        return min((seconds + 0.01 for seconds in (booting, healing, starving) if seconds > 0), default=WATCH_CONSOLE)
+        return min((seconds + 0.01 for seconds in (*booting, healing, starving) if seconds > 0), default=WATCH_CONSOLE)
 
     def _cloud_init_started(self, incarnation: Incarnation) -> bool:
         # The machine has its own /run, which is visible only through one of the machine's processes.

@@ -82,15 +82,20 @@ def test_machine_that_never_becomes_ready_gets_normal_priority(monkeypatch: pyte
     assert [(round(age), only_idle) for age, only_idle in priority_changes] == [(BOOT_IDLE_SECONDS, False)]
 
 
-def test_starved_machine_loses_idle_priority_and_has_the_least_weight_only_while_it_is_cut_off(monkeypatch):
+def test_starved_machine_loses_idle_priority_and_gets_its_full_weight_once_it_has_booted(monkeypatch):
     groups, hooks = MagicMock(DEFAULT=100), MagicMock()
     monkeypatch.setattr(keeper, "os", MagicMock())
     monkeypatch.setattr(keeper, "cgroups", groups)
     monkeypatch.setattr(keeper.processors, "is_overloaded", lambda machines: False)
     machine_keeper = Keeper(SimpleNamespace(label="m"), None, None, hooks)
-    machine_keeper._starvation.is_found = True
-    for cut_off, weight in ((True, 1), (False, 100)):
-        hooks.cut_off.return_value = cut_off
+    for cut_off, ready, weight in ((True, False, 1), (False, False, 10), (False, True, 100), (False, False, 100)):
+        machine_keeper._starvation.is_found = True
+        hooks.cut_off.return_value, machine_keeper.status = cut_off, SimpleNamespace(ready=ready)
         machine_keeper.update_cpu_priority()
         groups.set_idle_priority.assert_called_with("m", only_idle=False)
         groups.set_weight.assert_called_with("m", weight)
+
+
+@pytest.mark.parametrize(("age", "crowded", "weight"), [(239, False, 10), (240, False, 100), (0, True, 100)])
+def test_low_weight_of_a_boot_ends_after_four_minutes_and_spares_a_crowded_host(age, crowded, weight):
+    assert keeper.cpu_weight(cut_off=False, was_ready=False, age=age, crowded=crowded) == weight
