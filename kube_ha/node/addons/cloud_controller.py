@@ -38,7 +38,7 @@ CONTROLLERS: Final = ("cloud-node-controller", "cloud-node-lifecycle-controller"
 MASTERS: Final[Document] = {"apiGroup": GROUP, "kind": "User", "name": "system:kube-controller-manager"}
 """RBAC subject that the agents on control plane nodes use to release leader election Leases.
 
-An agent releases the Lease of a stopped cloud controller manager. See `agent/kubernetes/leases.py`.
+An agent releases the Lease of a stopped cloud controller manager. See `kubernetes/leases.py`.
 """
 
 

@@ -1,4 +1,4 @@
-"""Wakes the agent's threads when a command has left a notice in the bucket. See `backup/notice_watch.py`."""
+"""Wakes the agent's threads when a command has left a notice in the bucket. See `notice_watch.py`."""
 
 import threading
 

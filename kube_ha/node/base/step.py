@@ -116,7 +116,7 @@ class Context:
     restored_generation: int = 0
     """ID of the last etcd restore after which this node's control plane has started."""
     watched_nodes: Mapping[str, Mapping[str, Any]] | None = None
-    """Summaries of all Nodes by name, or None while the agent has no watch. See `kubernetes/node_watch.py`."""
+    """Summaries of all Nodes by name, or None while the agent has no watch. See `api/node_watch.py`."""
     announce: Callable[[str, str], None] = lambda phase, message: None
     """Function that reports this machine as not ready, for a step that is about to block the main loop."""
     wake: threading.Event = field(default_factory=threading.Event)

@@ -2,7 +2,7 @@
 
 The API server's `/readyz` detects this too, but needs three checks that each wait a second for etcd. HAProxy applies an
 `agent-check` result immediately: `down` closes the node's connections, `up` defers to `/readyz`, and no response
-changes nothing. The result of the user's health check script (`health/probe.py`) is reported in the same way.
+changes nothing. The result of the user's health check script (`healing/probe.py`) is reported in the same way.
 """
 
 import socket

@@ -1,7 +1,7 @@
 """Removes etcd members that the stack no longer includes, and updates the cluster's membership record in the bucket.
 
 The remaining members do the removal, whether or not the removed machine is still running. A machine counts toward the
-quorum until its member is removed, so `health/rolling.py` asks the cloud to delay the machine's termination.
+quorum until its member is removed, so `healing/rolling.py` asks the cloud to delay the machine's termination.
 """
 
 from collections.abc import Mapping

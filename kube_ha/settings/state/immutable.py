@@ -39,7 +39,7 @@ It cannot change, because it is part of certificates, kubeconfigs and every kube
 MEMBER_NAMES: Final = "members"
 """Key under which the stack's state saves the names of the etcd members.
 
-If the key is missing, the machines run an older kube-ha that cannot remove members from etcd (`node/size.py`).
+If the key is missing, the machines run an older kube-ha that cannot remove members from etcd (`node/base/size.py`).
 """
 
 POD_IDENTITY: Final = "addOns.podIdentity"
