@@ -36,6 +36,7 @@ fi
 for path; do
   # A container runtime such as NVIDIA's may already have a drop-in file.
   case $path in /etc/containerd) ignored=conf.d ;; *) ignored=lost+found ;; esac
+  # shellcheck disable=SC2010 # Only the presence of another name matters.
   if [ -f "$path" ] || ls -A "$path" 2>/dev/null | grep -qvx "$ignored"; then echo "used_paths $path"; fi
 done
 for folder in /opt/kube-ha /opt/cni; do

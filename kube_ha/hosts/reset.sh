@@ -15,7 +15,7 @@
     systemctl disable --quiet "$unit" 2>/dev/null
     systemctl reset-failed "$unit" 2>/dev/null
   done
-  for attempt in 1 2 3 4 5 6 7 8 9 10; do
+  for _ in 1 2 3 4 5 6 7 8 9 10; do
     processes=$(grep -lE '/kubepods|/containerd\.service' /proc/[0-9]*/cgroup 2>/dev/null | cut -d / -f 3)
     [ -n "$processes" ] || break
     kill -KILL $processes 2>/dev/null

@@ -6,7 +6,7 @@ import pytest
 
 from kube_ha.settings.state.change_effects import RULES
 from tests.support.changes import effects
-from tests.support.official.provider import INSTALLER
+from tests.support.conda import INSTALLER
 
 pytestmark = pytest.mark.skipif(not shutil.which(INSTALLER), reason=f"the providers are installed by {INSTALLER}")
 

@@ -8,8 +8,9 @@ import pytest
 from tests.emulation.providers.gcp.package import KINDS
 from tests.integration.components.gcp import test_published as gcp
 from tests.support.aws.published.recorded_resources import record_resources
+from tests.support.conda import INSTALLER
 from tests.support.official.facts import BETA
-from tests.support.official.provider import INSTALLER, OfficialProvider
+from tests.support.official.provider import OfficialProvider
 from tests.support.program.stacks import settings_of
 
 pytestmark = [

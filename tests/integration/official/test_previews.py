@@ -8,10 +8,11 @@ import pytest
 from kube_ha.offline.plugins.mock_provider import UNKNOWN
 from tests.emulation.providers.bridge import facts, values
 from tests.support.aws.published.recorded_resources import record_resources
+from tests.support.conda import INSTALLER
 from tests.support.gcp.stacks import example_resources, with_name
 from tests.support.official.facts import BETA, PROVIDERS, terraform_members, terraform_name
 from tests.support.official.plans import plan
-from tests.support.official.provider import INSTALLER, OfficialProvider
+from tests.support.official.provider import OfficialProvider
 from tests.support.official.terraform import listed, type_of
 from tests.support.program.stacks import settings_of
 

@@ -12,7 +12,8 @@ from kube_ha.settings.stack import Settings
 from tests.emulation.providers.aws.kinds import KINDS
 from tests.emulation.runs.emulation import emulator
 from tests.support.aws.published.recorded_resources import ARNS, EC2, RecordedResource, RecordingAws, record_resources
-from tests.support.official.provider import INSTALLER, OfficialProvider
+from tests.support.conda import INSTALLER
+from tests.support.official.provider import OfficialProvider
 from tests.support.official.terraform import block, type_of
 from tests.support.program.stacks import settings_of
 

@@ -5,12 +5,10 @@ import shutil
 import subprocess
 from contextlib import contextmanager, suppress
 
-import pytest
-
 from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.hosts.release import Bucket
 from kube_ha.node.hosts.s3 import S3Bucket
-from kube_ha.toolchain import cache
+from tests.support import conda
 from tests.support.hosts.site import BASTION, PREFIX, ROOT
 
 VERSION = "4.18"
@@ -24,13 +22,7 @@ SECRETS = ("secretAccessKey", "passphrase")
 
 
 def program():
-    folder = cache.root() / "tests" / f"seaweedfs-{VERSION}"
-    if not (folder / "bin/weed").exists():
-        if not shutil.which("micromamba"):
-            pytest.skip("installing SeaweedFS needs micromamba")
-        create = ("micromamba", "create", "--yes", "--quiet", f"--prefix={folder}", "--channel=conda-forge")
-        subprocess.run([*create, f"seaweedfs={VERSION}"], check=True)
-    return folder / "bin/weed"
+    return conda.installed("seaweedfs", {"seaweedfs": VERSION}) / "bin/weed"
 
 
 @contextmanager

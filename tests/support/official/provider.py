@@ -1,17 +1,13 @@
 """Validate resources with the official providers, run by OpenTofu. `pulumi preview` refuses the same inputs."""
 
-import fcntl
 import json
 import re
-import shutil
 import subprocess
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-import pytest
-
-from kube_ha.toolchain import cache
+from tests.support import conda
 from tests.support.official.terraform import Schema, UnknownPropertyError, block, type_of
 
 PACKAGES = {
@@ -22,35 +18,20 @@ PACKAGES = {
     "terraform-provider-tls": "4.3.0",
 }
 """Versions of the conda-forge packages."""
-INSTALLER = "micromamba"
 
 Resource = tuple[str, str, Mapping[str, Any]]
 """Type, name and inputs of a resource."""
-
-
-def installed() -> Path:
-    """Install OpenTofu and the providers once, and return their directory."""
-    folder = cache.root() / "tests" / "-".join(["official", *PACKAGES.values()])
-    folder.parent.mkdir(parents=True, exist_ok=True)
-    with (folder.parent / "lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not folder.exists():
-            partial_folder = folder.parent / f"{folder.name}.part"
-            shutil.rmtree(partial_folder, ignore_errors=True)
-            wanted = [f"{name}={version}" for name, version in PACKAGES.items()]
-            create = (INSTALLER, "create", "--yes", "--quiet", f"--prefix={partial_folder}", "--channel=conda-forge")
-            result = subprocess.run([*create, *wanted], capture_output=True, text=True, check=False)
-            if result.returncode != 0:
-                pytest.skip(f"cannot install the providers from conda-forge: {(result.stdout + result.stderr)[-300:]}")
-            partial_folder.rename(folder)
-    return folder
 
 
 class OfficialProvider:
     """An official provider. Without settings it has no credentials and only validates."""
 
     def __init__(self, name: str, folder: Path) -> None:
-        self.source, self.folder, self.tools = f"registry.terraform.io/hashicorp/{name}", folder, installed()
+        self.source, self.folder, self.tools = (
+            f"registry.terraform.io/hashicorp/{name}",
+            folder,
+            conda.installed("official", PACKAGES),
+        )
         self.name = name
         self.write({})
         self.run("init", f"-plugin-dir={self.tools / 'plugins'}")

@@ -1,0 +1,42 @@
+"""ShellCheck accepts the repository's shell scripts, and those that kube-ha writes for machines."""
+
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from kube_ha.hosts import install
+from kube_ha.node.base.machine import Artifact
+from kube_ha.node.boot import cloud_init
+from kube_ha.node.workers import join_units, worker_files, worker_session_manager
+from kube_ha.toolchain.machines import userland
+from tests.support import conda
+from tests.support.machines.clone import REPOSITORY
+from tests.support.rendering.machines import AGENT, MACHINES
+from tests.support.rendering.worker import make_worker
+
+FILES = [REPOSITORY / "bin/kube-ha", REPOSITORY / ".ci/run", *sorted(REPOSITORY.glob("kube_ha/**/*.sh"))]
+KUBELET = Artifact(name="kubelet", key="artifacts/0/kubelet", sha256="0", path="/opt/kube-ha/bin/kubelet")
+
+
+def scripts():
+    yield from ((str(file.relative_to(REPOSITORY)), file.read_text()) for file in FILES)
+    for cloud in ("local", "aws"):
+        worker = make_worker(cloud=cloud, secret="token", token="", group="general")  # noqa: S106 - a secret's name
+        machine = MACHINES["balancer"].model_copy(update={"cloud": cloud})
+        yield f"{cloud} bootstrap", cloud_init.bootstrap(machine, AGENT)
+        yield f"{cloud} download", worker_files.script(cloud, "bucket", [KUBELET], own_plugin=False)
+        yield f"{cloud} join", join_units.complete(worker)
+        yield f"{cloud} preparation", join_units.prepare(worker)
+    yield "session manager", worker_session_manager.script()
+    yield "extraction", install.extract_script("a", "b") + install.start_test(Path("/python3"))
+    # POSIX lacks `ulimit -c`, but dash, bash and BusyBox have it.
+    yield "launcher", userland.NFT_LAUNCHER.replace("\n", "\n# shellcheck disable=SC3045\n", 1)
+
+
+@pytest.mark.parametrize("text", [pytest.param(text, id=name) for name, text in scripts()])
+def test_script_has_no_findings(text):
+    shellcheck = conda.installed("shellcheck", {"shellcheck": "0.11.0"}) / "bin/shellcheck"
+    command = [shellcheck, "--shell=sh", "--severity=warning", "--format=gcc", "-"]
+    result = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
+    assert (result.stdout + result.stderr, result.returncode) == ("", 0)
