@@ -30,6 +30,7 @@ DESTINATION: Final = re.compile(r"(?:(?P<user>\w[\w.@-]*)@)?(?P<host>\w[\w.-]*)(
 ZONE: Final = r"^[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$"
 HOST_KEY: Final = re.compile(r"(?:\S+\s+)??((?:ssh|ecdsa|sk)-[\w@.-]+)\s+([A-Za-z0-9+/]+=*)(?:\s.*)?")
 """Pattern of a public key, which may be a line from a `.pub` file or from `ssh-keyscan`."""
+MEMBER_CHANGE: Final = change(ROLL + REFUSED, "A majority of etcd must stay as it is.")
 
 
 def _validate_destination(text: str) -> str:
@@ -47,11 +48,11 @@ class HostSettings(Group):
 
     model_config = ConfigDict(str_strip_whitespace=True, coerce_numbers_to_str=True)
 
-    name: Annotated[str, change(ROLL + REFUSED, "A majority of etcd must stay as it is.")]
+    name: Annotated[str, MEMBER_CHANGE]
     """The server's hostname in lower case, which becomes the name of its Node."""
-    address: Annotated[str, change(ROLL + REFUSED, "A majority of etcd must stay as it is.")]
+    address: Annotated[str, MEMBER_CHANGE]
     """Fixed IPv4 address on one of the server's interfaces, at which the other hosts reach it."""
-    role: Annotated[HostRole, change(ROLL + REFUSED, "A majority of etcd must stay as it is.")] = HostRole.CONTROL_PLANE
+    role: Annotated[HostRole, MEMBER_CHANGE] = HostRole.CONTROL_PLANE
     """Role of the host. Control plane hosts also run etcd, unless some hosts have the role `etcd`."""
     zone: Annotated[str | None, change(ROLL)] = Field(default=None, pattern=ZONE)
     """Failure domain of the host, such as a rack or a hypervisor. Default: the host's name."""
@@ -61,9 +62,7 @@ class HostSettings(Group):
     """SSH destination as [user@]host[:port], or an alias from your SSH configuration. Default: `address`."""
     host_key: Annotated[str | None, change(IN_PLACE)] = None
     """The server's public SSH key, as in /etc/ssh/ssh_host_ed25519_key.pub. Default: the key in your known_hosts."""
-    etcd_device: Annotated[str | None, change(ROLL + REFUSED, "A majority of etcd must stay as it is.")] = Field(
-        default=None, pattern=r"^/dev/[\w./:+@=-]+$"
-    )
+    etcd_device: Annotated[str | None, MEMBER_CHANGE] = Field(default=None, pattern=r"^/dev/[\w./:+@=-]+$")
     """A blank disk for etcd's data, such as /dev/disk/by-id/nvme-…. Default: the folder /var/lib/etcd."""
 
     @field_validator("name")

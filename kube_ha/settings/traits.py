@@ -1,4 +1,4 @@
-"""What a setting's field declares besides its type: its platforms, the effect of a change, and its secrecy.
+"""Annotations with which a setting's field declares its platforms, the effect of a change, and its secrecy.
 
     masters: Annotated[int | None, SELF_MANAGED, change(ROLL + REFUSED)] = None
 

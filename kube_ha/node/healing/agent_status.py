@@ -36,6 +36,11 @@ def _adapter() -> TypeAdapter[Status]:
     return TypeAdapter(Status)
 
 
+@cache
+def _direct_opener() -> urllib.request.OpenerDirector:
+    return urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
 def parse_status(fields: object) -> Status:
     """Return the status in the JSON of any release's agent. Raise `ValueError` if it is not a status."""
     try:
@@ -47,8 +52,7 @@ def parse_status(fields: object) -> Status:
 def fetch_status(address: str, timeout: float = 2) -> Status | None:
     """Return the status of the agent at `address`, or None if it does not respond."""
     try:
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(f"http://{address}:{AGENT_PORT}/status", timeout=timeout) as response:
+        with _direct_opener().open(f"http://{address}:{AGENT_PORT}/status", timeout=timeout) as response:
             return parse_status(json.load(response))
     except (OSError, ValueError, HTTPException):
         return None

@@ -22,7 +22,7 @@ class EtcdMember(Stored):
 
 
 class Report(Stored):
-    """What every kind of report says about a machine."""
+    """The fields that all reports about a machine share."""
 
     ready: bool
     phase: str
