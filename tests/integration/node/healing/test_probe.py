@@ -13,7 +13,7 @@ from kube_ha.node.base.machine import Artifact, Role
 from kube_ha.node.base.step import Context, Paths
 from kube_ha.node.base.timeouts import PROBE
 from kube_ha.node.etcd.leader_check import MemberCheck, Watch
-from kube_ha.node.healing import other_machines, status
+from kube_ha.node.healing import agent_status, other_machines, status
 from kube_ha.node.healing.probe import ARTIFACT, Probe, run_script
 from tests.support.agent.fixtures import ME, OTHER, document
 
@@ -113,7 +113,7 @@ def test_step_applies_only_with_a_probe_script() -> None:
 
 def test_rolling_update_waits_for_a_node_whose_probe_fails(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     reporter = status.Reporter(context)
-    monkeypatch.setattr(other_machines, "AGENT_PORT", status.serve(context, reporter, 0).server_port)
+    monkeypatch.setattr(agent_status, "AGENT_PORT", status.serve(context, reporter, 0).server_port)
     heard = []
     for context.probe_failure in (None, "exit status 1"):
         reporter.publish(ready=True, phase="ready", message="healthy")
