@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from threading import Thread
+from unittest.mock import Mock
 
 import pytest
 
@@ -61,7 +62,7 @@ class Machines:
 
 def test_only_the_last_known_leader_is_queried(etcd: Etcd, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each metrics request costs etcd 8 ms of CPU, which would distort the measurement."""
-    monkeypatch.setattr(kubeconfig, "load", lambda config: None)
+    monkeypatch.setattr(kubeconfig, "load", lambda config: Mock())
     monkeypatch.setattr(cluster, "Api", lambda access: None)
     target = Cluster(Path(), Machines())  # type: ignore[arg-type]
     assert [target.leader() for _ in range(3)] == ["master-1"] * 3
