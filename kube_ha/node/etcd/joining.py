@@ -16,8 +16,8 @@ from kube_ha.node.base.step import NotYetError
 from kube_ha.node.etcd.interfaces import Cluster, Disk
 from kube_ha.node.etcd.lock import ClusterLock, LockedError, Store
 from kube_ha.node.etcd.membership import (
-    NO_QUORUM_ROW,
     UNREADABLE,
+    WITHOUT_QUORUM,
     Action,
     Data,
     Decision,
@@ -209,7 +209,7 @@ class Joining:
         """Carry out the action in `decision`, such as joining or restoring, and return whether etcd was started."""
         match decision.action:
             case Action.WAIT | Action.REFUSE:
-                reason = codes.NO_QUORUM if decision.row == NO_QUORUM_ROW else ""
+                reason = codes.NO_QUORUM if decision == WITHOUT_QUORUM else ""
                 raise NotYetError(f"{decision.action.value}: {decision.reason}", reason=reason)
             case Action.SET_ASIDE if situation.data:
                 self.cluster.stop()

@@ -20,7 +20,6 @@ from kube_ha.node.etcd.record import Record, RestoreOrder, State
 
 NO_QUORUM: Final = released_sentences.NO_QUORUM
 """Status message of a member with an empty disk while it waits for a quorum."""
-NO_QUORUM_ROW: Final = 9
 
 
 class Unreadable(Enum):
@@ -339,8 +338,11 @@ def _row_8_not_in_the_list(situation: Situation) -> Decision | None:
     return Decision(8, Action.JOIN, "the etcd cluster has a quorum, and this machine is not one of its members")
 
 
+WITHOUT_QUORUM: Final = Decision(9, Action.REFUSE, NO_QUORUM)
+
+
 def _row_9_refuse(situation: Situation) -> Decision | None:
-    return Decision(NO_QUORUM_ROW, Action.REFUSE, NO_QUORUM)
+    return WITHOUT_QUORUM
 
 
 ROWS: Final[tuple[Callable[[Situation], Decision | None], ...]] = (

@@ -12,8 +12,9 @@ from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.timeouts import ETCD_PROXY
 from kube_ha.node.etcd import local_proxy
 from kube_ha.node.etcd.client.etcdctl import EtcdctlError
-from kube_ha.node.etcd.cluster import EtcdCluster, responds_ok
+from kube_ha.node.etcd.cluster import EtcdCluster
 from kube_ha.node.etcd.etcd import metrics_url
+from kube_ha.node.etcd.health import responds_ok
 from kube_ha.node.etcd.member import cluster
 from tests.support.agent.front import start_local_proxy
 from tests.support.agent.processes import eventually
