@@ -4,6 +4,8 @@ import shutil
 from collections.abc import Mapping
 from typing import Any, Final
 
+from kube_ha.hosts.fleet import Host
+from kube_ha.hosts.rollout import pending_of
 from kube_ha.node.base.step import StepError
 from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.boot import packages
@@ -32,3 +34,8 @@ def label_selector(selector: Mapping[str, Any]) -> str:
 def await_gpgv() -> None:
     if not wait_until(lambda: shutil.which("gpgv"), packages.TIMEOUT_SECONDS, 1):
         raise StepError("gpgv is not installed yet")
+
+
+def describe_host(host: Host, status: Mapping[str, Any]) -> str:
+    pending = pending_of(host, status)
+    return pending.reason if pending else ""

@@ -12,6 +12,12 @@ SELF_MANAGED_ONLY: Final = (
     "expected_nodes", "skip_checks", "pod_security", "allow_untested_version", "containerd_version", "runc_version",
     "debian_snapshot",
 )  # fmt: skip
+NESTED_SELF_MANAGED_ONLY: Final = ("dns_domain", "kubelet", "containerd")
+NESTED_EC2_ONLY: Final = (
+    "copy_region", "security_group_ids", "master_type", "member_type", "image", "worker_session_manager",
+    "worker_policy_arns",
+)  # fmt: skip
+NESTED_HOSTS_ONLY: Final = ("bucket", "virtual_address", "vxlan_port", "node_port_addresses")
 HOSTS_ONLY: Final = ("hosts", "ssh", "manage_firewall")
 MANAGED_ONLY: Final = ("nodes", "administrators", "access", "cloud_add_ons", "encryption_key", "maintenance", "dns")
 INAPPLICABLE: Final = ("region", "zones", "masters", "machines", "monitoring", "tags")
