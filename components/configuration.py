@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -11,9 +11,11 @@ import pulumi
 from kube_ha.control_plane import downloads
 from kube_ha.control_plane.configuration import rollout
 from kube_ha.control_plane.configuration.build import UserConfiguration
+from kube_ha.control_plane.published_programs import Programs
 from kube_ha.node import configuration
 from kube_ha.node.base.cloud import CloudError
-from kube_ha.node.configuration import Progress, host_configuration
+from kube_ha.node.configuration import Progress
+from kube_ha.node.kubernetes import host_configuration
 from kube_ha.places import adapt_commands
 from kube_ha.settings.plans.topology import Topology
 
@@ -42,10 +44,15 @@ class ConfigurationArgs:
     """Function that takes a bucket name and a key, and returns the object's content, or None if it is missing."""
     is_replacing: Callable[[], bool] = lambda: False
     """Function that returns whether the update is waiting for machines. That wait has its own time limit."""
+    programs: Programs | None = None
+    uploads: Sequence[pulumi.Resource] = ()
+    """Resources that put the programs into the bucket."""
+    balancers: int = 0
+    """Number of load balancer machines that run the agent."""
 
 
 class Configuration(pulumi.ComponentResource):
-    """The settings that machines apply in place."""
+    """The settings and the programs that machines apply in place."""
 
     applied: pulumi.Output[str]
     """Name of the revision. It gets its value only after every machine has applied the revision."""
@@ -58,12 +65,20 @@ class Configuration(pulumi.ComponentResource):
         super().__init__(TYPE, name, None, opts)
         self._name, self._args = name, args
         revision = args.secret.apply(
-            lambda secret: rollout.revision(args.configuration, secret, attempted=args.attempted, applied=args.applied)
+            lambda secret: rollout.revision(
+                args.configuration, secret, attempted=args.attempted, applied=args.applied, programs=args.programs
+            )
         )
         revision_name = pulumi.Output.unsecret(revision.apply(lambda value: value.name))
         self.register_outputs({"revision": revision_name})
 
-        desired = self._write(revision, host_configuration.DESIRED, configuration.DESIRED)
+        # Agents look for the program when they see a new revision.
+        program = args.put(
+            configuration.PROGRAM,
+            revision.apply(lambda value: value.program),
+            pulumi.ResourceOptions(parent=self, depends_on=args.uploads),
+        )
+        desired = self._write(revision, host_configuration.DESIRED, configuration.DESIRED, program)
         # The URN resolves after the object is written. The ID would too, but can be unknown in a preview.
         started = pulumi.Output.all(revision_name, args.uid, args.bucket, desired.urn)
         self.applied = started.apply(lambda values: self._wait(*values[:3]))
@@ -71,11 +86,13 @@ class Configuration(pulumi.ComponentResource):
         working = self._write(self.applied.apply(lambda _: revision), host_configuration.WORKING, configuration.WORKING)
         self.recorded = pulumi.Output.all(self.applied, working.urn).apply(lambda values: str(values[0]))
 
-    def _write(self, revision: pulumi.Output[rollout.Revision], workers_key: str, key: str) -> pulumi.CustomResource:
+    def _write(
+        self, revision: pulumi.Output[rollout.Revision], workers_key: str, key: str, *first: pulumi.Resource
+    ) -> pulumi.CustomResource:
         put = self._args.put
         secret: pulumi.Output[rollout.Revision] = pulumi.Output.secret(revision)
         workers = put(workers_key, secret.apply(lambda value: value.workers), pulumi.ResourceOptions(parent=self))
-        after_workers = pulumi.ResourceOptions(parent=self, depends_on=[workers])
+        after_workers = pulumi.ResourceOptions(parent=self, depends_on=[workers, *first])
         return put(key, secret.apply(lambda value: value.control_plane), after_workers)
 
     async def _wait(self, revision: str, uid: str, bucket: str) -> str:
@@ -93,9 +110,9 @@ class Configuration(pulumi.ComponentResource):
                 progress = Progress() if content is None else Progress.model_validate_json(content)
                 if progress.failure is not None:
                     raise pulumi.RunError(f"stack {self._name}:\n{rollout.describe_failure(progress.failure)}")
-                if rollout.is_done(progress, args.topology):
+                if rollout.is_done(progress, args.topology, args.balancers):
                     return revision
-                if (line := rollout.describe(progress, args.topology)) != shown:
+                if (line := rollout.describe(progress, args.topology, args.balancers)) != shown:
                     shown, changed_at = line, time.monotonic()
                     pulumi.log.info(line, self, ephemeral=True)
             if args.is_replacing():

@@ -1,7 +1,6 @@
 """Import each cloud's public component classes only when they are first used.
 
-This avoids a circular import. The settings module imports each cloud's package to get its regions, and the component
-classes import the settings module.
+Importing a cloud's package therefore does not load that cloud's SDK, which is slow and may not be installed.
 """
 
 from collections.abc import Callable, Collection

@@ -10,8 +10,9 @@ from kube_ha.components.base import ControlPlane, report_settings_errors
 from kube_ha.components.configuration import APPLIED, Configuration, ConfigurationArgs
 from kube_ha.components.pki import Pki, PkiArgs
 from kube_ha.components.waiting import Waiter, after
-from kube_ha.control_plane import machine_document, probe
+from kube_ha.control_plane import machine_document, probe, published_programs
 from kube_ha.control_plane.configuration.build import SUMMARY, UserConfiguration, saved_summary
+from kube_ha.control_plane.published_programs import Programs
 from kube_ha.control_plane.stack_versions import StackVersions
 from kube_ha.node.base.machine import PodSecurity
 from kube_ha.node.kubernetes.pod_security import first_configuration
@@ -26,6 +27,11 @@ class SelfManaged(ControlPlane):
 
     A subclass sets `member_addresses`, calls `create_pki()`, creates its other resources, and calls `finish()`.
     """
+
+    own_programs: Programs | None = None
+    """kube-ha's own programs, which machines update in place."""
+    program_uploads: Sequence[pulumi.Resource] = ()
+    balancer_count: int = 0
 
     @cached_property
     def versions(self) -> StackVersions:
@@ -92,10 +98,15 @@ class SelfManaged(ControlPlane):
         """Return the current content of a JSON object that an agent writes, or None if it does not exist."""
         raise NotImplementedError
 
+    def changes_programs(self) -> bool:
+        """Return whether machines may run other programs than the published ones, also after a failed update."""
+        names = (name for _, name in self.args.deployed.resources)
+        return self.own_programs is not None and self.own_programs.differ_from(self.args.saved, names)
+
     def apply_configuration(self, host: pulumi.Output[str]) -> pulumi.Output[str] | None:
         """Roll out the settings that machines apply in place. Return an Output that resolves after the rollout.
 
-        Return None if the stack has only ever used the configuration with which its machines boot.
+        Return None if the stack has only ever used the configuration and the programs with which its machines boot.
         """
         args, applied = self.args, self.args.saved.get(APPLIED, "")
         protect = self.settings.overload.first_protection(args.saved)
@@ -104,17 +115,17 @@ class SelfManaged(ControlPlane):
         )
         # A caller that builds this class from settings alone passes an empty configuration, and keeps its level.
         has_first_level = self.settings.pod_security.enforced == self.first_pod_security
-        if (
+        is_first = (
             has_first_level
             and self.settings.overload.protect == protect
             and args.configuration in (first, UserConfiguration())
-            and not (applied or args.attempted_revision)
-        ):
+        )
+        if is_first and not (self.changes_programs() or applied or args.attempted_revision):
             return None
         rollout = Configuration(
             self.name,
             ConfigurationArgs(
-                configuration=args.configuration,
+                configuration=first if is_first else args.configuration,
                 topology=self.topology,
                 uid=self.pki.uid,
                 secret=self.pki.secrets["bootstrap-token"],
@@ -124,6 +135,9 @@ class SelfManaged(ControlPlane):
                 put=self.put_object,
                 get=self.get_object,
                 is_replacing=lambda: self.waiter.is_waiting,
+                programs=self.own_programs,
+                uploads=self.program_uploads,
+                balancers=self.balancer_count,
             ),
             opts=self.child,
         )
@@ -150,6 +164,8 @@ class SelfManaged(ControlPlane):
         self.kubeconfig = self.pki.kubeconfig(self.name, host)
         self.backups = backups
         self.to_save |= self.versions.to_save()
+        if self.own_programs:
+            self.to_save[published_programs.SAVED] = self.own_programs.to_save(self.args.saved)
         if self.pki.has_derived_keys:
             self.to_save[immutable.KEY] = immutable.DERIVED_KEYS
         # The state gets these outputs even if the machines or the new settings fail, because commands need them then.

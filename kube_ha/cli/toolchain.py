@@ -3,6 +3,7 @@
 import argparse
 import os
 import signal
+import subprocess
 import sys
 from collections.abc import Sequence
 
@@ -86,9 +87,8 @@ def run(options: argparse.Namespace) -> int:
 
 def exports(*, emulated: bool) -> str:
     if emulated:
-        from tests.emulation.runs import __main__ as rehearsal  # noqa: PLC0415 - needs the test libraries
-
-        return rehearsal.exports()
+        command = [sys.executable, "-m", "tests.emulation.runs", "env"]
+        return subprocess.check_output(command, cwd=environment.REPOSITORY, text=True).removesuffix("\n")
     return environment.exports(environment.variables())
 
 

@@ -28,7 +28,7 @@ RELEASE_0_2: Final = {
 """Maps each module name of kube-ha 0.2 to its current name. An entry also covers the module's submodules."""
 
 RELEASE_0_1: Final = {
-    "bench": "kube_ha.bench",
+    "bench": "tests.bench",
     "cli": "kube_ha.cli",
     "components.aws": EMPTY_PACKAGE,
     "components.aws.managed": "kube_ha.components.aws.managed.control_plane",

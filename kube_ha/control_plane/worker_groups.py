@@ -31,9 +31,9 @@ def worker_config(
         ca_certificate: Kubernetes CA certificate, as PEM. Empty if the CA does not exist yet and only the size matters.
         host: Properties of the worker machines, such as the cgroup version.
         secret: Name of the secret with the bootstrap token.
-        bucket: Bucket from which a worker downloads its settings and `files`, which its machine image lacks.
+        bucket: Bucket from which a worker downloads its program, its settings and `files`.
         lifecycle_hook: Name of the Auto Scaling group's lifecycle hook.
-        drain_program: The program that drains a worker before it stops, unless it is downloaded as one of `files`.
+        drain_program: A released argument without effect.
     """
     return Worker(
         endpoint=endpoint,
@@ -44,7 +44,7 @@ def worker_config(
         authority_hash=public_key_hash(ca_certificate) if ca_certificate else f"sha256:{0:064}",
         pod_cidr=None if settings.network_plugin is NetworkPlugin.NONE else str(settings.network.pod_cidr),
         service_cidr=str(settings.network.service_cidr),
-        drain_program=drain_program,
+        has_session_manager=settings.machines.worker_session_manager,
         lifecycle_hook=lifecycle_hook,
         labels={REGION_LABEL: settings.region, ZONE_LABEL: "$ZONE", GROUP_LABEL: group.name, **group.labels},
         taints=group.taints,

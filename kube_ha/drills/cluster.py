@@ -11,13 +11,14 @@ from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.drills.clients import kubeconfig
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.drills.clouds.injector import InjectionError, Injector
 from kube_ha.drills.fault import Machine, View
 from kube_ha.drills.results.server_latency import Counts, parse_counts
 from kube_ha.node.addons import ebs, local_storage, metrics_server
 from kube_ha.node.balancers.keepalived import STANDS_BY
 from kube_ha.node.base.timeouts import AGENT_PORT
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.verify import watch
 
 API_PORT: Final = 6443

@@ -15,7 +15,6 @@ from typing import Final
 
 from kube_ha.drills import fault as faults
 from kube_ha.drills.clients import application, generator, probe, record, registers
-from kube_ha.drills.clients.api import ApiError
 from kube_ha.drills.clients.child import Child, run_child
 from kube_ha.drills.clients.crds import delete_crds
 from kube_ha.drills.clients.drain import uncordon
@@ -37,6 +36,7 @@ from kube_ha.drills.targets import resolve_target
 from kube_ha.drills.tenants.scene import Scene
 from kube_ha.local.linux.processors import Ticks
 from kube_ha.node.base.waiting import wait_until, wait_until_empty
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.toolchain.progress import heartbeat
 
 BASELINE_SECONDS: Final = 3.2

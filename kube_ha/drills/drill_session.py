@@ -13,7 +13,6 @@ from kube_ha.drills import fault as faults
 from kube_ha.drills.alteration import Alteration
 from kube_ha.drills.alterer import Alterer
 from kube_ha.drills.clients import leftovers
-from kube_ha.drills.clients.api import ApiError
 from kube_ha.drills.clients.load import Declaration
 from kube_ha.drills.clouds.injector import InjectionError
 from kube_ha.drills.clouds.location import ClusterLocation
@@ -24,6 +23,7 @@ from kube_ha.drills.fault import Fault, View
 from kube_ha.drills.guard import guarded
 from kube_ha.drills.results import store
 from kube_ha.drills.results.judge import is_inconclusive
+from kube_ha.node.kubernetes.api.errors import ApiError
 
 
 @dataclass(frozen=True)

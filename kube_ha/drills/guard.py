@@ -12,11 +12,12 @@ from typing import Final
 
 from kube_ha.drills.alterer import Alterer
 from kube_ha.drills.clients import leftovers
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.drills.clients.kubeconfig import load
 from kube_ha.drills.clouds.injector import InjectionError
 from kube_ha.drills.clouds.location import ClusterLocation
 from kube_ha.drills.cluster import Cluster, UnhealthyError
+from kube_ha.node.kubernetes.api.errors import ApiError
 
 DONE: Final = "done"
 API_TIMEOUT: Final = 60.0

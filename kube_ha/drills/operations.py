@@ -14,7 +14,6 @@ from kube_ha.drills import control
 from kube_ha.drills import fault as faults
 from kube_ha.drills.alteration import KUBEADM_REFERENCE
 from kube_ha.drills.clients import load
-from kube_ha.drills.clients.api import ApiError
 from kube_ha.drills.clouds.injector import InjectionError
 from kube_ha.drills.clouds.location import ClusterLocation, resolve_location
 from kube_ha.drills.cluster import UnhealthyError, scenario
@@ -28,6 +27,7 @@ from kube_ha.drills.results.judge import Verdict
 from kube_ha.drills.results.store import StoreError
 from kube_ha.drills.results.summary import rollout_lines, summarize, tenant_lines
 from kube_ha.drills.results.thresholds import slo_limits
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.toolchain.progress import print_json
 
 WIDTH: Final = 200

@@ -1,6 +1,7 @@
 """Upload a release to a host, or remove kube-ha from a host. An upload does not affect the running release."""
 
 import os
+import shlex
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
@@ -8,13 +9,15 @@ from typing import Final
 
 from kube_ha.hosts import compression, facts, receiver
 from kube_ha.hosts.ssh import HostError, Ssh
+from kube_ha.node.base import scripts
 from kube_ha.node.base.files import sha256_of
 from kube_ha.node.hosts import layout
 from kube_ha.node.hosts.release import Release
-from kube_ha.node.workers.specification import PATH
 
 CLAIM: Final = Path(__file__).with_name("claim.sh")
 RESET: Final = Path(__file__).with_name("reset.sh")
+EXTRACT: Final = Path(__file__).with_name("extract.sh")
+RUN: Final = Path(__file__).with_name("run.sh")
 
 RECEIVE: Final = (
     'cd "$1" && gzip -dc | cat > "$2.part" && sync "$2.part"'
@@ -108,46 +111,32 @@ fi
 
 def extract_script(*archives: str) -> str:
     """Return a script that unpacks each uploaded archive, unless the archive is unpacked already."""
-    return f"""\
-set -eu
-umask 022
-cd {layout.UNPACKED}
-extracted=
-for archive in {" ".join(archives)}; do
-  [ ! -d $archive ] || continue
-  rm -rf $archive.part
-  mkdir $archive.part
-  tar --extract --no-same-owner --touch --file {layout.FILES}/$archive --directory $archive.part
-  extracted="$extracted $archive"
-done
-[ -z "$extracted" ] || sync --file-system .
-for archive in $extracted; do mv -T $archive.part $archive; done
-"""
+    return with_variables(EXTRACT, archives=" ".join(archives), files=layout.FILES, unpacked=layout.UNPACKED)
+
+
+def with_variables(script: Path, **variables: object) -> str:
+    assignments = "".join(f"{name}={shlex.quote(str(value))}\n" for name, value in variables.items())
+    return f"#!/bin/sh\n{assignments}{scripts.without_comments(script.read_text(), '.sh')}"
 
 
 def unpack_script(release: Release) -> str:
     archives, folder = release.archives, layout.RELEASES / release.id
-    run = f"""\
-#!/bin/sh
-umask 022
-export PATH={PATH}
-export PYTHONPATH={layout.UNPACKED}/{archives.agent}:{layout.UNPACKED}/{archives.libraries}
-exec {layout.UNPACKED}/{archives.userland}/bin/python3 -P -s -u -m kube_ha.node.hosts {folder} "$@"
-"""
+    unpacked = {name: layout.UNPACKED / checksum for name, checksum in archives.model_dump().items()}
+    run = with_variables(RUN, release=folder, program=unpacked.pop("agent"), **unpacked)
+    # A release that exists already gets the new program, but the host's services keep theirs until the rollout.
     return f"""\
-{extract_script(*archives.model_dump().values())}if [ ! -d {folder} ]; then
-  umask 077
-  rm -rf {layout.HOME}/incoming
-  mkdir {layout.HOME}/incoming
-  cd {layout.HOME}/incoming
-  > release.json {here_document(release.encode().decode())}
-  > run {here_document(run)}
-  chmod 700 run
-  sync release.json run .
-  mv -T {layout.HOME}/incoming {folder}
-fi
+{extract_script(*archives.model_dump().values())}umask 077
+rm -rf {layout.HOME}/incoming
+mkdir {layout.HOME}/incoming
+cd {layout.HOME}/incoming
+> release.json {here_document(release.encode().decode())}
+> run {here_document(run)}
+echo {archives.agent} > program
+chmod 700 run
+sync release.json run program .
+if [ -d {folder} ]; then mv run program release.json {folder}; else mv -T {layout.HOME}/incoming {folder}; fi
 ln -sfnT {folder} {layout.LATEST}
-sync {layout.FILES} {layout.UNPACKED} {layout.RELEASES} {layout.HOME}
+sync {layout.FILES} {layout.UNPACKED} {folder} {layout.RELEASES} {layout.HOME}
 """
 
 

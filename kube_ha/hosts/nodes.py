@@ -7,10 +7,12 @@ from typing import Final
 
 from kube_ha.hosts import lost
 from kube_ha.hosts.fleet import Fleet
+from kube_ha.hosts.session import Session
 from kube_ha.hosts.ssh import HostError
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.node.hosts.commands import drain_arguments
 from kube_ha.node.kubernetes.api import nodes
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.kubernetes.api.kubectl import as_json_list
 from kube_ha.node.workers import bootstrap_token
 
@@ -20,8 +22,20 @@ DRAIN_SECONDS: Final = 600
 APPLY: Final = ("apply", "--server-side", "--force-conflicts", "--validate=false", "--filename=-")
 
 
+class HostApiError(ApiError, HostError):
+    """kubectl failed on a host, or the host did not respond."""
+
+
+def run_kubectl(session: Session, *arguments: str, stdin: str | None = None, timeout: float = 60) -> str:
+    """Run kubectl on one control plane host. With its session bound, this function is a `Client`."""
+    try:
+        return str(session.call("kubectl", arguments=arguments, timeout=timeout, stdin=stdin or ""))
+    except HostError as error:
+        raise HostApiError(str(error)) from None
+
+
 class Nodes:
-    """The methods raise `HostError` if kubectl fails on every control plane host."""
+    """The methods raise `HostApiError` if kubectl fails on every control plane host."""
 
     def __init__(self, fleet: Fleet) -> None:
         self._fleet = fleet
@@ -30,12 +44,12 @@ class Nodes:
         errors = []
         for host in self._fleet.control_plane:
             try:
-                return str(self._fleet[host].call("kubectl", arguments=arguments, timeout=timeout, stdin=stdin))
+                return run_kubectl(self._fleet[host], *arguments, stdin=stdin, timeout=timeout)
             except HostError as error:
                 errors.append(str(error))
                 if arguments[0] == "drain":
                     break
-        raise HostError("; ".join(errors))
+        raise HostApiError("; ".join(errors))
 
     def all(self) -> dict[str, nodes.Node]:
         return {nodes.name(node): node for node in json.loads(self.kubectl("get", "nodes", "--output=json"))["items"]}

@@ -5,17 +5,17 @@ from contextlib import suppress
 from typing import Final
 
 from kube_ha.hosts.fleet import Fleet, Host
-from kube_ha.hosts.nodes import Nodes
+from kube_ha.hosts.nodes import Nodes, run_kubectl
 from kube_ha.hosts.session import encode
 from kube_ha.hosts.ssh import HostError
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.node.base.cloud import NotFoundError
-from kube_ha.node.configuration import host_configuration
 from kube_ha.node.hosts.release import JOIN_TOKEN_KEY
+from kube_ha.node.kubernetes import host_configuration
 from kube_ha.node.kubernetes.api import nodes
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.node.verify import roll_state
-from kube_ha.node.verify.run import ApiError
 from kube_ha.node.verify.worker_checks import WorkerChecks
 from kube_ha.settings.versions.kubernetes_version import minor
 
@@ -61,7 +61,7 @@ class WorkerRollout:
         try:
             self._update([host for host in outdated if host not in broken])
         except ApiError as error:
-            raise HostError(f"cannot run the application checks on the workers: {error}") from None
+            raise HostError(f"cannot update and check the workers: {error}") from None
 
     def _update(self, outdated: Sequence[Host]) -> None:
         """Update working hosts one at a time. The first host of each group must pass the application checks."""
@@ -84,11 +84,7 @@ class WorkerRollout:
 
     def _kubectl(self, *arguments: str, stdin: str | None = None) -> str:
         """Run kubectl on one host only. The checks expect some commands to fail, and repeat them."""
-        session = self._fleet[self._fleet.control_plane[0]]
-        try:
-            return str(session.call("kubectl", arguments=arguments, timeout=60, stdin=stdin or ""))
-        except HostError as error:
-            raise ApiError(str(error)) from None
+        return run_kubectl(self._fleet[self._fleet.control_plane[0]], *arguments, stdin=stdin)
 
     def _switch(self, hosts: Sequence[Host]) -> None:
         fleet = self._fleet

@@ -4,9 +4,11 @@ import os
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from typing import Any, Final
 
 from kube_ha.node.base import waiting
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.operations import older_platforms
 from kube_ha.operations.access import kubeconfig
 from kube_ha.operations.access.tunnel import Forwarding, Tunnel, preferred_port
@@ -109,8 +111,8 @@ class Cluster:
         """A managed cluster's kubeconfig has no credentials, and a pipeline's identity may have no role there."""
         waiting.retry_call(
             lambda: kubectl.run("get", "--raw=/api/v1/namespaces/kube-system"),
-            RefusedError,
-            lambda error: not self.saved and "(Forbidden)" in str(error),
+            ApiError,
+            lambda error: not self.saved and error.status == HTTPStatus.FORBIDDEN,
             GRANT_SECONDS,
             10,
         )

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.bench.checkout import copy_cache
 from kube_ha.toolchain import cache
+from tests.bench.checkout import copy_cache
 from tests.support.machines import clone as clones
 from tests.support.machines import configuring
 from tests.support.machines.clone import NOT_CLONED, REPOSITORY

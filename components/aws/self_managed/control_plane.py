@@ -28,20 +28,22 @@ from kube_ha.components.aws.sizes import DEFAULT_WORKER_TYPES
 from kube_ha.components.base import ControlPlaneArgs, report_settings_errors
 from kube_ha.components.self_managed import SelfManaged
 from kube_ha.components.waiting import after
-from kube_ha.control_plane import downloads, machine_document, machine_groups, worker_groups
+from kube_ha.control_plane import downloads, machine_document, machine_groups, worker_groups, worker_user_data
 from kube_ha.control_plane.machine_document import Identity
+from kube_ha.control_plane.published_programs import Programs
 from kube_ha.node.backup.changes import ChangeKeys
 from kube_ha.node.base import size
 from kube_ha.node.base.files import sha256_of
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.timeouts import API_PORT
 from kube_ha.node.kubernetes.kubelet import Host
-from kube_ha.node.workers import worker
 from kube_ha.operations.clouds.aws import obstacles
 from kube_ha.operations.stack import final_steps
 from kube_ha.settings.self_managed import NetworkPlugin
 from kube_ha.settings.state import immutable
 from kube_ha.settings.workers import WorkerGroup as WorkerSettings
+from kube_ha.toolchain import cache
+from kube_ha.toolchain.machines import bundle
 
 WORKER_HOST: Final = Host(container=False, cgroup_v1=False, swap=False)
 
@@ -63,6 +65,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
         self.create_pki()
         self.create_storage()
+        self.program_uploads = [self.store]
         if region := self.settings.backups.copy_region:
             self.copy_backups(region)
         self.create_network()
@@ -135,9 +138,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         worker_provisions = (
             self.provisions if self.args.workers_version in ("", version) else provide(self.args.workers_version)
         )
-        installer = [user_data.session_manager_script()] if self.settings.machines.worker_session_manager else []
-        # Workers download in this order and stop at a failure. Shell access must not wait for the other files.
-        self.worker_files = [*installer, *worker_provisions.worker_files]
+        self.worker_files = worker_provisions.worker_files
+        self.own_programs: Programs = Programs(provisions.agent, bundle.build_worker(cache.root() / "agent", "aws"))
 
     @property
     def routes_pods(self) -> bool:
@@ -199,6 +201,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 uploads={
                     **user_data.uploads(self.worker_files),
                     **self.provisions.uploads,
+                    **{key: Upload(*file) for key, file in self.own_programs.uploads(self.args.saved).items()},
                     size.KEY: Upload(size_file, sha256_of(size_file)),
                 },
                 key_arn=self.key.arn,
@@ -454,7 +457,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
         def render(values: list[str]) -> str:
             endpoint, ca_certificate, secret, bucket, name = values
-            text = worker.render(
+            text = worker_user_data.render(
                 worker_groups.worker_config(
                     self.settings,
                     group,
@@ -472,9 +475,9 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             return text
 
         if not self.args.saved:
-            # The first preview of a stack knows no Output. Empty values give a lower bound for the size, so this
+            # The first preview of a stack knows no Output. Short values give a lower bound for the size, so this
             # check never refuses user data that fits.
-            render([""] * 5)
+            render(["", "", "", "bucket", ""])
         ca_certificate = self.pki.cas["kubernetes-ca"].certificate
         return pulumi.Output.all(self.host, ca_certificate, self.workers.secret, self.store.bucket, group_name).apply(
             render

@@ -1,6 +1,5 @@
 """User data for EC2 machines, and the files that they download. The stock image contains no kube-ha files."""
 
-import hashlib
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
@@ -9,11 +8,9 @@ from kube_ha.components.aws.self_managed.backups import Upload
 from kube_ha.control_plane import downloads, machine_document
 from kube_ha.control_plane.machine_document import Cluster, Identity, document
 from kube_ha.node.boot import cloud_init
-from kube_ha.node.boot.bare_source import bare
-from kube_ha.node.workers import worker_session_manager
 from kube_ha.settings.stack import SettingsError
 from kube_ha.toolchain import cache
-from kube_ha.toolchain.image.catalogue import PROGRAMS, WORKER_ARTIFACT_PATHS
+from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 from kube_ha.toolchain.machines import artifacts, bundle, cloud_artifacts
 from kube_ha.toolchain.platforms import host_platform
 from kube_ha.toolchain.tools import versions
@@ -50,13 +47,7 @@ class Provisions:
 
     def user_data(self, cluster: Cluster, identity: Identity) -> str:
         role_files = [machine_document.artifact(file) for file in self.files if identity.role in file.roles]
-        source = cloud_init.AgentSource(
-            bundle_key=self.agent.key,
-            bundle_sha256=self.agent.sha256,
-            libraries_key=self.libraries.key,
-            libraries_sha256=self.libraries.sha256,
-        )
-        return cloud_init.render(document(cluster, identity, role_files), source)
+        return cloud_init.render(document(cluster, identity, role_files))
 
 
 def provisions(
@@ -88,8 +79,9 @@ def provisions(
             is_mocked=downloads.is_mocked(),
         )
     libraries = next(file for file in provided if file.name == LIBRARIES)
-    files = [*(worker_script(name) for name in PROGRAMS), *(file for file in provided if file is not libraries)]
-    return Provisions(files=files, libraries=libraries, agent=bundle.build(cache.root() / "agent", cloud="aws"))
+    files = [file for file in provided if file is not libraries]
+    agent = bundle.build(cache.root() / "agent", cloud="aws", libraries=libraries.key)
+    return Provisions(files=files, libraries=libraries, agent=agent)
 
 
 def check_worker_size(group: str, user_data: str) -> None:
@@ -99,32 +91,6 @@ def check_worker_size(group: str, user_data: str) -> None:
             f"kube-ha:workers: the user data of group {group} is {excess} bytes over EC2's limit of"
             f" {cloud_init.LIMIT_BYTES // 1024} KiB. Give the group fewer or shorter `labels` and `taints`"
         )
-
-
-def worker_script(name: str) -> artifacts.Artifact:
-    """Write a Python script for worker nodes to the local cache, and return it as a file to upload."""
-    return script_artifact(name, bare(PROGRAMS[name].program()), WORKER_ARTIFACT_PATHS[name])
-
-
-def session_manager_script() -> artifacts.Artifact:
-    return script_artifact("worker-session-manager", worker_session_manager.script(), worker_session_manager.PROGRAM)
-
-
-def script_artifact(name: str, text: str, path: str) -> artifacts.Artifact:
-    content = text.encode()
-    sha256 = hashlib.sha256(content).hexdigest()
-    source = cache.root() / "agent" / f"{name}-{sha256}.py"
-    source.parent.mkdir(parents=True, exist_ok=True)
-    source.write_bytes(content)
-    return artifacts.Artifact(
-        name=name,
-        version="1",
-        source=source,
-        sha256=sha256,
-        path=path,
-        executable=True,
-        roles=(),
-    )
 
 
 def uploads(files: Iterable[artifacts.Artifact]) -> Mapping[str, Upload]:

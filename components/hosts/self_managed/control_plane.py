@@ -17,7 +17,8 @@ from kube_ha.components.inputs import unknown
 from kube_ha.components.running_cluster import reveal
 from kube_ha.components.self_managed import SelfManaged
 from kube_ha.components.waiting import after
-from kube_ha.control_plane import downloads, machine_document
+from kube_ha.control_plane import downloads, machine_document, published_programs
+from kube_ha.control_plane.published_programs import Programs
 from kube_ha.hosts import fleet, survey
 from kube_ha.hosts.facts import ARCHITECTURES
 from kube_ha.hosts.firewalls import advice
@@ -53,6 +54,7 @@ class ControlPlane(SelfManaged):
         self.architectures = self.check_hosts()
         self.files = host_files.Files(args)
         self.agent = bundle.build(cache.root() / "agent", cloud="hosts")
+        self.own_programs = Programs(self.agent, self.agent)
         self.reader: fleet.Fleet | None = None
 
         self.create_pki(exposes_recovery_keys=has_exposed_key(name, args.deployed))
@@ -198,9 +200,21 @@ class ControlPlane(SelfManaged):
 
     def put_object(self, key: str, content: pulumi.Output[str], opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
         inputs = {"inventory": self.inventory, "key": key, "content": content}
-        # New settings may be the repair of a rollout that has stopped, so they must not wait for that rollout.
-        after_rollout = pulumi.ResourceOptions(depends_on=[] if self.resumes_rollout() else [self.rollout])
+        # New settings or a new agent may be the repair that the rollout is waiting for.
+        is_independent = self.resumes_rollout() or self.changes_only_programs()
+        after_rollout = pulumi.ResourceOptions(depends_on=[] if is_independent else [self.rollout])
         return HostsResource(STORE_OBJECT, f"{self.name}-{key}", inputs, opts.merge(after_rollout))
+
+    def changes_programs(self) -> bool:
+        # The state does not show which program a failed update from 0.4.0 has uploaded.
+        is_unknown = published_programs.SAVED not in self.args.saved and self.resumes_rollout()
+        return is_unknown or super().changes_programs()
+
+    def changes_only_programs(self) -> bool:
+        """Return whether the same hosts get a new program that runs with the libraries that they have."""
+        hosts = reveal(self.args.deployed.outputs(ROLLOUT, self.name).get("revisions", {})).keys()
+        has_files = self.files.to_save.keys() <= self.args.saved.get(host_files.SAVED, {}).keys()
+        return self.changes_programs() and hosts == self.member_addresses.keys() and has_files
 
     def resumes_rollout(self) -> bool:
         """Return whether the last update uploaded new releases to the same hosts, but did not finish its rollout."""

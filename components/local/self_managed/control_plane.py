@@ -21,6 +21,7 @@ from kube_ha.components.self_managed import SelfManaged
 from kube_ha.components.waiting import after
 from kube_ha.control_plane import downloads, machine_document, machine_groups, machine_progress
 from kube_ha.control_plane.machine_document import Identity, document
+from kube_ha.control_plane.published_programs import Programs
 from kube_ha.local.clients.bucket_client import BucketClient
 from kube_ha.local.clients.client import Client, CloudRefusalError, UnreachableError
 from kube_ha.local.cloud.rolling import is_outdated
@@ -83,7 +84,8 @@ class ControlPlane(SelfManaged):
             )
         self.check_kernel()
         self.libraries = node.named("agent-libraries")
-        self.agent = bundle.build(cache.root() / "agent", cloud="local")
+        self.agent = bundle.build(cache.root() / "agent", cloud="local", libraries=self.libraries.key)
+        self.own_programs: Programs = Programs(self.agent, bundle.build_worker(cache.root() / "agent", "local"))
         self.balancer_files = load_balancer_files(self.settings.load_balancer.kind)
         self.control_plane_files = self.probe_files()
 
@@ -98,6 +100,8 @@ class ControlPlane(SelfManaged):
         )
         self.store = Backups(name, BackupsArgs(network=self.network.id, uploads=self.uploads()), opts=self.child)
         self.needs = [secrets, *self.store.uploads]
+        self.program_uploads = self.store.uploads
+        self.balancer_count = len(self.addresses.balancers) if self.addresses.virtual else 0
 
         planned = machine_groups.groups(self.topology)
         if self.downgrades_workers():
@@ -166,7 +170,7 @@ class ControlPlane(SelfManaged):
         size_file = self.size_file()
         return {
             self.libraries.key: Upload(self.libraries.source, self.libraries.sha256),
-            self.agent.key: Upload(self.agent.file, self.agent.sha256),
+            **{key: Upload(*file) for key, file in self.own_programs.uploads(self.args.saved).items()},
             size.KEY: Upload(size_file, sha256_of(size_file)),
             **{
                 file.key: Upload(file.source, file.sha256) for file in (*self.balancer_files, *self.control_plane_files)
@@ -243,23 +247,17 @@ class ControlPlane(SelfManaged):
                 authorities=self.pki.cas["kubernetes-ca"].trusted,
                 machines=addresses.workers(self.settings.network.cidr, self.topology.zones, self.settings.workers),
                 control_plane=control_plane_groups,
+                uploads=self.store.uploads,
             ),
             opts=self.child,
         )
 
     def user_data(self, identity: Identity, balancing: Balancing | None = None) -> pulumi.Output[str]:
-        agent = cloud_init.AgentSource(
-            bundle_key=self.agent.key,
-            bundle_sha256=self.agent.sha256,
-            libraries_key=self.libraries.key,
-            libraries_sha256=self.libraries.sha256,
-        )
-
         def render(uid: str) -> str:
             cluster = self.describe(uid, self.name, self.host, [self.host.partition(":")[0]])
             files_by_role = {Role.BALANCER: self.balancer_files, Role.MASTER: self.control_plane_files}
             files = map(machine_document.artifact, files_by_role.get(identity.role, ()))
-            return cloud_init.render(document(cluster, identity, files, balancing), agent)
+            return cloud_init.render(document(cluster, identity, files, balancing))
 
         return self.pki.uid.apply(render)
 

@@ -11,12 +11,11 @@ from kube_ha.components.deployed import Deployed
 from kube_ha.components.local.self_managed.addresses import Worker
 from kube_ha.components.local.self_managed.machines import MEMORY_MB, MachineGroup, MachineGroupArgs, Slot
 from kube_ha.control_plane import worker_groups
+from kube_ha.control_plane.worker_user_data import render
 from kube_ha.local.cloud.specs import MASTER, WORKER
 from kube_ha.local.provider import resources as local
 from kube_ha.node.boot import host
-from kube_ha.node.workers import draining
 from kube_ha.node.workers.bootstrap_token import SECRET
-from kube_ha.node.workers.worker import render
 from kube_ha.settings.stack import Settings
 from kube_ha.settings.workers import WorkerGroup
 
@@ -39,6 +38,8 @@ class WorkersArgs:
     Otherwise, the old control plane machines would still look up to date. Workers would then be replaced before the
     control plane.
     """
+    uploads: Sequence[pulumi.Resource] = ()
+    """Bucket objects that a worker needs to boot."""
 
 
 class Workers(pulumi.ComponentResource):
@@ -74,7 +75,6 @@ class Workers(pulumi.ComponentResource):
                     host=host.container(),
                     secret=SECRET,
                     bucket=args.bucket,
-                    drain_program=draining.program(),
                 )
             )
             # A worker reads its trusted CAs only when it joins, so each step of a CA rotation must replace it.
@@ -92,7 +92,7 @@ class Workers(pulumi.ComponentResource):
                     for worker in args.machines[group.name]
                 ],
                 more_memory_mb=args.settings.local_memory.worker_mb - MEMORY_MB[WORKER],
-                needs=[self.token, *args.control_plane],
+                needs=[self.token, *args.control_plane, *args.uploads],
             ),
             opts=self.child,
         )

@@ -233,8 +233,8 @@ def bench(
     against
         Commit to compare this checkout with, in alternating pairs.
     row
-        Row to measure: all, first-up, idle, help, typo, status, unchanged-up, flag, undelete, restore, kubeadm, down
-        or servers. Can be repeated. Default: all, unless --fault is given.
+        Row to measure: all, first-up, idle, help, typo, status, unchanged-up, verify, flag, rollback, code, undelete,
+        restore, kubeadm, down or servers. Can be repeated. Default: all, unless --fault is given.
     fault
         Drill to run three times on each cluster. Can be repeated.
     pace
@@ -251,7 +251,7 @@ def bench(
     if pace != 1 and not fault:
         raise UsageError("--pace applies only to drills. Add --fault, or remove --pace")
     options += [f"--pace={pace}", *([f"--output={output}"] if output else []), *(f"--nodes={count}" for count in nodes)]
-    exec_module("kube_ha.bench", "--stack", stack, "--runs", str(runs), *options)
+    exec_module("tests.bench", "--stack", stack, "--runs", str(runs), *options)
 
 
 @command(DRILLS, tools=True, emulated=True)

@@ -11,12 +11,14 @@ from kube_ha.cli.access.api_access import admin_kubectl
 from kube_ha.cli.base.engine import Engine
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.cli.clouds.aws import workers
+from kube_ha.control_plane import worker_user_data
 from kube_ha.node.base.machine import Artifact
 from kube_ha.node.boot import host
 from kube_ha.node.keys.certificates import public_key_hash
 from kube_ha.node.kubernetes.api.nodes import CONTROL_PLANE
 from kube_ha.node.kubernetes.kubelet import REGION_LABEL, ZONE_LABEL, Host
-from kube_ha.node.workers import bootstrap_token, draining, specification, worker
+from kube_ha.node.program import WORKER_INDEX
+from kube_ha.node.workers import bootstrap_token, specification
 from kube_ha.operations.base import stack_state
 from kube_ha.operations.base.kubectl import run
 from kube_ha.operations.base.refused import RefusedError
@@ -66,7 +68,7 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
         token = create_token(zone, kubectl.kubeconfig) if local else ""
     cluster = yaml.safe_load(config_map["data"]["ClusterConfiguration"])
     main_bucket = (BUCKET[0], f"::{engine.cluster}")  # A stack can also have a bucket for copies of its backups.
-    text = worker.render(
+    text = worker_user_data.render(
         specification.Worker(
             endpoint=cluster["controlPlaneEndpoint"],
             token=token,
@@ -77,7 +79,6 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
             files=() if local else worker_artifacts(resources),
             pod_cidr=cluster["networking"]["podSubnet"] if declaration.get("networkPlugin") != "none" else None,
             service_cidr=cluster["networking"]["serviceSubnet"],
-            drain_program=draining.program() if local else "",
             labels=labels,
             host=kind or default_host(local=local),
         )
@@ -98,9 +99,15 @@ def worker_artifacts(resources: Sequence[Resource]) -> tuple[Artifact, ...]:
     """Return the binaries that a worker must download from the stack's bucket. The machine image does not include them.
 
     Raises:
-        RefusedError: The bucket has two versions of a file, because an upgrade has not reached the workers yet.
+        RefusedError: The bucket has two versions of a file, because an upgrade has not reached the workers yet. Or it
+            lacks the workers' program.
     """
     keys = [str(resource["outputs"]["key"]) for resource in resources if resource["type"] == OBJECT]
+    if WORKER_INDEX not in keys:
+        raise RefusedError(
+            "cannot add a worker yet, because an earlier release of kube-ha deployed this stack, and its bucket lacks"
+            " the workers' program. Run `kube-ha up` first"
+        )
     key_parts = [key.split("/") for key in keys if key.startswith("artifacts/")]
     names = [name for _, _, name in key_parts if name in WORKER_ARTIFACT_PATHS]
     if len(names) > len(set(names)):

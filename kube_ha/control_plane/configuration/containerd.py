@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from kube_ha.control_plane.configuration.problems import Problems
-from kube_ha.node.configuration.host_configuration import CONTAINERD_SETTINGS
+from kube_ha.node.kubernetes.host_configuration import CONTAINERD_SETTINGS
 from kube_ha.platforms.platform_spec import UNKNOWN
 from kube_ha.settings.workers import WorkerGroup
 

@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 
 from kube_ha.control_plane.configuration import managed, user_files
 from kube_ha.control_plane.configuration.problems import Problems
-from kube_ha.node.configuration import host_configuration as paths
+from kube_ha.node.kubernetes import host_configuration as paths
 from kube_ha.platforms.platform_spec import UNKNOWN
 from kube_ha.settings import component_tables
 from kube_ha.settings.registries import ALL_REGISTRIES, DOCKER_HUB, RegistrySettings

@@ -6,6 +6,7 @@ import socket
 from typing import Any, Final
 
 from kube_ha.drills.clients.kubeconfig import Access
+from kube_ha.node.kubernetes.api.errors import ApiError
 
 TIMEOUT: Final = 15.0
 """Timeout of a Kubernetes API request, in seconds.
@@ -13,21 +14,6 @@ TIMEOUT: Final = 15.0
 During an etcd leader election, a request can be blocked until etcd's own timeout of 7 s ends. This timeout must be
 longer than that.
 """
-
-
-class ApiError(Exception):
-    """An API request failed or got no response. The message names the request."""
-
-    def __init__(self, message: str, status: int | None = None) -> None:
-        super().__init__(message)
-        self.status = status
-        """HTTP status, or None if there was no response."""
-
-    @property
-    def retriable(self) -> bool:
-        """Whether a retry may succeed: there was no response, or the status was 429 or 5xx."""
-        status = self.status or http.client.SERVICE_UNAVAILABLE
-        return status >= http.client.INTERNAL_SERVER_ERROR or status == http.client.TOO_MANY_REQUESTS
 
 
 class Api:

@@ -13,12 +13,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any, Final
 
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.drills.clients.probe import HEALTH, LABEL, NAMESPACE
 from kube_ha.drills.clients.registers import CONFIGMAPS
 from kube_ha.drills.cluster import HEALTH_TIMEOUT, Cluster, UnhealthyError, http_get, ready_node_names
 from kube_ha.drills.targets import entry_node
 from kube_ha.node.base.waiting import wait_until_empty
+from kube_ha.node.kubernetes.api.errors import ApiError
 
 NAME: Final = "application"
 LABELS: Final = {LABEL: NAME}

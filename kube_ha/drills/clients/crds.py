@@ -8,8 +8,9 @@ import time
 from functools import partial
 from typing import Any, Final
 
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.node.base.waiting import retry_call
+from kube_ha.node.kubernetes.api.errors import ApiError
 
 COLLECTION: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 LABEL: Final = "kube-ha.dev/drill"

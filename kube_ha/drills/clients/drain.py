@@ -5,8 +5,9 @@ import time
 from collections.abc import Mapping
 from typing import Any, Final
 
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.drills.clouds.injector import InjectionError
+from kube_ha.node.kubernetes.api.errors import ApiError
 
 CORDONED: Final = "kube-ha.dev/drill-cordoned"
 """Annotation on nodes that a drill cordoned. Drills never uncordon other nodes."""

@@ -12,10 +12,11 @@ from functools import partial
 from typing import Any, Final
 
 from kube_ha.drills.clients import probe
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.drills.clients.record import Connection, Operation, Outcome, Record
 from kube_ha.drills.cluster import API_PORT, Cluster, UnhealthyError, UnreadyError
 from kube_ha.node.base.waiting import retry_call
+from kube_ha.node.kubernetes.api.errors import ApiError
 
 CONFIGMAPS: Final = f"/api/v1/namespaces/{probe.NAMESPACE}/configmaps"
 REGISTER: Final = "register"

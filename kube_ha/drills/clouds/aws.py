@@ -17,7 +17,7 @@ import boto3
 from botocore.exceptions import BotoCoreError, ClientError
 
 from kube_ha.drills.clients import kubeconfig
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.drills.clouds import aws_cut
 from kube_ha.drills.clouds.aws_cut import DRILL_TAG, tags
 from kube_ha.drills.clouds.injector import InjectionError
@@ -37,6 +37,7 @@ from kube_ha.drills.fault import (
 from kube_ha.drills.results.conditions import user_data_hash
 from kube_ha.node.clouds.aws import CLUSTER_TAG, MACHINE_TAG
 from kube_ha.node.clouds.aws_routes import filters, node_address
+from kube_ha.node.kubernetes.api.errors import ApiError
 
 ROLE_TAG: Final = "kube-ha:role"
 EXISTING_STATES: Final = ("pending", "running", "stopping", "stopped")

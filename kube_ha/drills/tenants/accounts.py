@@ -5,8 +5,9 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.node.base.waiting import retry_call, wait_until
+from kube_ha.node.kubernetes.api.errors import ApiError
 
 TENANT: Final = "kube-ha-drill-tenant"
 BYSTANDER: Final = "kube-ha-drill-bystander"

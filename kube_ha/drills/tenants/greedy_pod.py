@@ -1,6 +1,7 @@
 """A pod without limits that takes a control plane node's memory, processors or disk bandwidth for a bounded time."""
 
 import math
+from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.drills.clients.api import Api
@@ -13,24 +14,7 @@ PODS: Final = f"{NAMESPACES}/{TENANT}/pods"
 NAME: Final = "greedy"
 START_SECONDS: Final = 60
 
-PROGRAM: Final = """\
-import os, sys, time
-how, end = sys.argv[1], time.monotonic() + float(sys.argv[2])
-for _ in range(4 * os.cpu_count() if how == "processors" else 0):
-    if os.fork() == 0:
-        break
-kept, block = [], os.urandom(16 << 20) if how != "processors" else b""
-with open("/scratch/file", "wb", buffering=0) as file:
-    while time.monotonic() < end:
-        if how == "memory":
-            if len(kept) * len(block) < int(sys.argv[3]) << 10:
-                kept.append(bytearray(block))
-            time.sleep(0.05)
-        elif how == "disk":
-            file.seek(file.tell() % (256 << 20))
-            file.write(block)
-            os.fsync(file.fileno())
-"""
+PROGRAM: Final = Path(__file__).with_name("greedy_program.py").read_text(encoding="utf-8")
 
 
 def manifest(node: dict[str, Any], how: str, seconds: float) -> dict[str, Any]:

@@ -9,7 +9,6 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager, suppre
 from pathlib import Path
 from typing import Final
 
-from kube_ha.drills.clients.api import ApiError
 from kube_ha.drills.clients.child import Child, run_child
 from kube_ha.drills.cluster import ETCD_METRICS_PORT, Cluster, http_get
 from kube_ha.drills.errors import DrillError
@@ -20,6 +19,7 @@ from kube_ha.drills.tenants import accounts, greedy_pod, traffic
 from kube_ha.drills.tenants.accounts import BYSTANDER, TENANT
 from kube_ha.node.base.timeouts import AGENT_PORT
 from kube_ha.node.base.waiting import attempts, wait_until
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.overload import subjects
 
 SETTLE_SECONDS: Final = 120.0

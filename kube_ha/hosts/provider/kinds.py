@@ -13,9 +13,9 @@ from kube_ha.hosts.nodes import Nodes
 from kube_ha.hosts.rollout import Goal, Rollout
 from kube_ha.hosts.ssh import HostError, Ssh, Target, UnreachableError
 from kube_ha.hosts.waiting import Reporter
-from kube_ha.node.configuration import host_configuration
 from kube_ha.node.hosts import layout
 from kube_ha.node.hosts.release import HostRole, Release
+from kube_ha.node.kubernetes import host_configuration
 
 Inputs = Mapping[str, Any]
 

@@ -15,9 +15,9 @@ from kube_ha.local.cloud.view import MachineView
 from kube_ha.node.base import codes
 from kube_ha.node.base.messages import describe_error, printable
 from kube_ha.node.healing.heartbeat import Report
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.kubernetes.api.kubectl import KUBECONFIG
 from kube_ha.node.verify import roll_state
-from kube_ha.node.verify.run import ApiError
 from kube_ha.node.verify.worker_checks import WorkerChecks
 
 RETRY_SECONDS: Final = 30.0

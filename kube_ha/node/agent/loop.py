@@ -60,7 +60,9 @@ class Loop:
         unhealthy_step = self._tick_completed_steps()
         unhealthy_step = self._run_pending_steps() or unhealthy_step
         if unhealthy_step is None:
-            self._context.booted = True
+            if self._context.is_updating and not self._context.is_healthy:
+                self._context.wake.set()
+            self._context.booted, self._context.problem = True, ""
             message = "; ".join(tuple(self._context.warnings.values())) or "healthy"
             self._reporter.publish(ready=True, phase="ready", message=message)
         return unhealthy_step is None
@@ -112,6 +114,7 @@ class Loop:
 
     def _publish_problem(self, step: Step, message: str, reason: str) -> None:
         """Report the machine as not ready. Add the warnings, because one of them often names the cause."""
+        self._context.problem = f"{step.name}: {message}"
         warnings = [warning for warning in tuple(self._context.warnings.values()) if warning not in message]
         self._reporter.publish(ready=False, phase=step.name, message="; ".join([message, *warnings]), reason=reason)
 

@@ -46,6 +46,7 @@ from kube_ha.node.network.routes import Routes
 from kube_ha.node.network.service_addresses import ServiceAddresses
 from kube_ha.node.overload.busy_clients import BusyClients
 from kube_ha.node.overload.data_limit import DataLimit
+from kube_ha.node.program.update import ProgramUpdate
 from kube_ha.node.verify.pod_traffic import PodTraffic
 from kube_ha.node.verify.roll import RollChecks
 from kube_ha.node.workers.departed import Departed
@@ -58,6 +59,7 @@ from kube_ha.node.workers.worker_token import WorkerToken
 def all_steps() -> tuple[Step, ...]:
     return (
         SessionManager(),  # Give operators shell access, even if a later step is stuck.
+        ProgramUpdate(),  # Update this agent in place, and return to the old one if the new one fails.
         Kernel(),  # Apply the kernel settings that pods and etcd need.
         NetworkRepair(),  # Restore kernel settings, nftables rules and the pod bridge if they are removed.
         Healing(),  # Monitor later steps: restart components, set Node conditions, replace the machine.

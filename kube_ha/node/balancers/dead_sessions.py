@@ -12,9 +12,11 @@ Before it closes the connections of a server whose checks time out, the script t
 the server still responds (`activity.py`).
 """
 
+import json
 from typing import Final
 
 from kube_ha.node.balancers import activity
+from kube_ha.node.base import scripts
 from kube_ha.node.base.timeouts import AGENT_PORT, FRONT
 
 SCRIPT: Final = "/etc/kube-ha/dead-sessions.lua"
@@ -74,70 +76,20 @@ def render(
         agent_port: Port of the agent on this machine.
     """
     slow_etcd = SLOW_ETCD_MILLISECONDS if finishing else 0
-    return f"""\
-local down, ended, patience, busy = {{}}, {{}}, {{}}, {{}}
-
--- Whether a server still sends data. An agent that answers late shows that this whole machine is busy.
-local function is_busy(name, server)
-  if down[name] > {MAX_BUSY_MILLISECONDS} then return false end
-  if down[name] < (busy[name] or 0) then return true end
-  local agent = core.tcp()
-  agent:settimeout(3)
-  local sending = agent:connect("127.0.0.1", {agent_port})
-    and agent:send("GET {activity.PATH}" .. server:get_addr() .. " HTTP/1.0\\r\\n\\r\\n")
-    and (agent:receive("*l") or " 200 "):find(" 200 ")
-  agent:close()
-  -- The server may have passed a check in the meantime.
-  sending = sending or server:get_stats().check_status:find("OK")
-  busy[name] = sending and down[name] + {BUSY_MILLISECONDS} or nil
-  return sending
-end
-
--- Whether the connections to a server that is down end now: those that are still being made come a moment later.
-local function ends(name, now)
-  local since = now - (ended[name] or -math.huge)
-  if since <= 1 then return true end
-  local wait = patience[name] or 0
-  if since < wait then return false end
-  patience[name] = since < 4 * wait and math.min(2 * wait, {MAX_BACKOFF_SECONDS}) or {BACKOFF_SECONDS}
-  ended[name] = now
-  return true
-end
-
-local function look(servers, active)
-  for name, server in pairs(servers) do
-    local stats = server:get_stats()
-    local status = stats.status
-    if active == 0 then
-      down[name], busy[name] = -{RETURN_MILLISECONDS}, nil
-    elseif status:find("^DOWN") and not status:find("/") then -- "DOWN 1/2" has answered again
-      down[name] = (down[name] or 0) + {POLL_MILLISECONDS}
-      local check = not status:find("agent") and stats.check_status or ""
-      local wait = (check:find("L[67]") and {finishing} or 0) + (check:find("L7RSP") and {slow_etcd} or 0)
-      local clients = stats.scur + servers[name .. "{UNCHECKED_SUFFIX}"]:get_stats().scur
-      local due = clients > 0 and down[name] > {connecting} + wait
-      local late = check:find("L[67]TOUT")
-      if due and not (late and is_busy(name, server)) and ends(name, core.now().sec) then
-        server:shut_sess()
-        servers[name .. "{UNCHECKED_SUFFIX}"]:shut_sess()
-      end
-    else
-      down[name], busy[name] = 0, nil
-    end
-  end
-end
-
-core.register_task(function()
-  local backend, most = core.backends["{backend}"], 0
-  while true do
-    local active = backend:get_stats().act
-    most = math.max(most, active)
-    if active < most then
-      look(backend.servers, active)
-    else
-      down, busy = {{}}, {{}}
-    end
-    core.msleep({POLL_MILLISECONDS})
-  end
-end)
-"""
+    constants = {
+        "MAX_BUSY_MILLISECONDS": MAX_BUSY_MILLISECONDS,
+        "AGENT_PORT": agent_port,
+        "ACTIVITY_PATH": activity.PATH,
+        "BUSY_MILLISECONDS": BUSY_MILLISECONDS,
+        "MAX_BACKOFF_SECONDS": MAX_BACKOFF_SECONDS,
+        "BACKOFF_SECONDS": BACKOFF_SECONDS,
+        "RETURN_MILLISECONDS": RETURN_MILLISECONDS,
+        "POLL_MILLISECONDS": POLL_MILLISECONDS,
+        "FINISHING": finishing,
+        "SLOW_ETCD": slow_etcd,
+        "UNCHECKED_SUFFIX": UNCHECKED_SUFFIX,
+        "CONNECTING": connecting,
+        "BACKEND": backend,
+    }
+    header = "".join(f"local {name} = {json.dumps(value)}\n" for name, value in constants.items())
+    return header + scripts.beside(__file__, ".lua")

@@ -1,7 +1,10 @@
-"""Defaults that the policy pack also needs. It starts faster without the models that use them."""
+"""Defaults that the policy pack and workers also need. Neither loads the models that use them."""
 
 from typing import Final
 
+PATH: Final = "/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+"""Search path of kube-ha's services."""
+KUBEADM_API_VERSION: Final = "kubeadm.k8s.io/v1beta4"
 ETCD_QUOTA_BYTES: Final = 8 * 1024**3
 
 LEADER_ELECTION: Final = {

@@ -25,6 +25,15 @@ def write(path: Path, content: bytes, *, mode: int = 0o600) -> bool:
     return True
 
 
+def link(path: Path, target: Path) -> None:
+    """Point the symbolic link `path` at `target`, atomically and durably."""
+    temporary = path.with_name(f".{path.name}.new")
+    temporary.unlink(missing_ok=True)
+    temporary.symlink_to(target)
+    temporary.replace(path)
+    sync_folder(path.parent)
+
+
 def sync_folder(folder: Path) -> None:
     """Flush a directory, so that renames and deletions in it survive a power failure."""
     descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)

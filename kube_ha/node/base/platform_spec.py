@@ -40,6 +40,8 @@ class Platform:
 
     adapt_steps: Callable[[Sequence[Step]], Sequence[Step]] = lambda steps: steps
     """Function that takes the agent's common steps, and returns the steps for this platform."""
+    programs: tuple[str, ...] = ()
+    """Further packages of `kube_ha.node` whose `__main__.py` machines start from the agent's archive."""
 
     updates_in_place: bool = False
     """Whether a replacement reuses the machine, so that its applications can keep running."""

@@ -7,7 +7,7 @@ from os import PathLike
 
 def output_of(
     command: Sequence[str | PathLike[str]],
-    error_type: Callable[[str], Exception],
+    error_type: Callable[[str], BaseException],
     *,
     timeout: float | None,
     stdin: str | None = None,

@@ -4,14 +4,16 @@ Such a module may import only the agent's source code and the Python standard li
 """
 
 import sys
+from pathlib import Path
+
+from kube_ha.node.program import installed
 
 
 def command(module: str, *arguments: object) -> str:
-    """Return a command line for a unit that runs `kube_ha.node.<module>` with `arguments`."""
-    source = next(path for path in sys.path if path and _is_source(path))
-    program = f"/usr/bin/env PYTHONPATH={source} {sys.executable} -m kube_ha.node.{module}"
+    """Return a command line for a unit that runs `kube_ha.node.<module>` with `arguments`.
+
+    On a machine, the line is the same for every program, so an update changes no unit.
+    """
+    source = Path("/", installed.RUNNING) if installed.own_name() else Path(__file__).parents[3]
+    program = f"/usr/bin/env PYTHONPATH={source} {sys.executable} -u -m kube_ha.node.{module}"
     return " ".join([program, *(str(argument) for argument in arguments)])
-
-
-def _is_source(path: str) -> bool:
-    return __file__.startswith(f"{path.rstrip('/')}/kube_ha/")

@@ -16,6 +16,7 @@ from kube_ha.node.configuration import Configuration
 from kube_ha.node.etcd.lock import ClusterLock
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.overload.subjects import STRAINED
+from kube_ha.node.program.installed import Installed
 
 
 class StepError(Exception):
@@ -90,6 +91,7 @@ class Context:
     services: Services
     paths: Paths = field(default_factory=Paths)
     metrics: Metrics = field(default_factory=Metrics)
+    program: Installed = field(default_factory=Installed)
     warnings: dict[str, str] = field(default_factory=dict)
     """Current warning messages, by a short key such as `disk`. Warnings do not affect the machine's readiness."""
     culprits: dict[str, tuple[str, str]] = field(default_factory=dict)
@@ -99,6 +101,12 @@ class Context:
     booted: bool = False
     """Whether every agent step has completed at least once. Until then, an unhealthy component may still be starting.
     """
+    problem: str = "the agent is starting"
+    """Reason why the machine was not ready in the last iteration of the main loop, or an empty string."""
+    is_updating: bool = False
+    """Whether a trial of another program is in progress, or its result is not recorded yet."""
+    desired_revision: str | None = None
+    """Revision of the desired configuration, or None while no step polls for it."""
     write_rejection: str | None = None
     """Reason why the API servers reject writes, such as a user's webhook. None if no rejection is known."""
     probe_failure: str | None = None
@@ -141,6 +149,10 @@ class Context:
             self.warnings[subject] = message
         else:
             self.warnings.pop(subject, None)
+
+    @property
+    def is_healthy(self) -> bool:
+        return not self.problem
 
     @property
     def is_overloaded(self) -> bool:

@@ -1,6 +1,6 @@
 """Strip comments, docstrings and formatting from the Python source that is deployed to machines.
 
-Any change to the deployed source replaces the machines. Stripping it means that editing a comment does not. This module
+Any change to the deployed source updates the machines. Stripping it means that editing a comment does not. This module
 works on tokens, because the output of `ast.unparse` differs between Python versions. Each statement becomes one line,
 so a traceback on a machine shows the whole statement. To find such a line in the source, run:
 

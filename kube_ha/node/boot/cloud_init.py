@@ -1,7 +1,7 @@
 """Render cloud-init user data: the machine configuration, and a systemd service that downloads and runs the agent.
 
-The service does the work instead of cloud-init, because systemd retries where cloud-init would give up. The same user
-data works on stock cloud images and on local machines.
+The service does the work instead of cloud-init, because systemd retries where cloud-init would give up. The user data
+does not name the agent's archive, so a new agent replaces no machine.
 """
 
 import json
@@ -12,12 +12,13 @@ from typing import Any, Final
 
 from kube_ha.node import platforms
 from kube_ha.node.base.machine import MACHINE_FILE, Machine
+from kube_ha.node.program import AGENT_INDEX, installed, launcher
 
 LIMIT_BYTES: Final = 16 * 1024
 """Maximum size of user data before base64 encoding. This is EC2's limit, the smallest of all supported clouds."""
 AGENT_UNIT: Final = "kube-ha-agent.service"
-BOOTSTRAP: Final = "/usr/local/sbin/kube-ha-bootstrap"
-AGENT: Final = "/opt/kube-ha/agent"
+BOOTSTRAP: Final = launcher.SCRIPT
+AGENT: Final = f"/{installed.RUNNING}"
 FETCH: Final[Mapping[str, str]] = {cloud: platform.fetch for cloud, platform in platforms.PLATFORMS.items()}
 """Maps each cloud to a shell command that downloads object `$KEY` from `$BUCKET` to `$FILE`. The command works on the
 cloud's unmodified machine image.
@@ -31,7 +32,7 @@ class UserDataTooLargeError(Exception):
 
 @dataclass(frozen=True, kw_only=True)
 class AgentSource:
-    """Bucket keys and hashes of the tar archives with the agent's source and its Python dependencies."""
+    """Bucket keys and hashes of the agent's archives. With these, the user data pins one agent."""
 
     bundle_key: str
     bundle_sha256: str
@@ -39,16 +40,16 @@ class AgentSource:
     libraries_sha256: str
 
 
-def render(machine: Machine, agent: AgentSource) -> str:
+def render(machine: Machine, agent: AgentSource | None = None) -> str:
     config = {
         "write_files": [
-            _file(str(MACHINE_FILE), machine.model_dump_json(exclude_defaults=True) + "\n", "0644"),
-            _file(BOOTSTRAP, bootstrap(machine, agent), "0755"),
-            _file(f"/etc/systemd/system/{AGENT_UNIT}", service(agent), "0644"),
+            file_entry(str(MACHINE_FILE), machine.model_dump_json(exclude_defaults=True) + "\n", "0644"),
+            file_entry(BOOTSTRAP, bootstrap(machine, agent), "0755"),
+            file_entry(f"/etc/systemd/system/{AGENT_UNIT}", service(), "0644"),
         ],
         "runcmd": [["systemctl", "enable", "--now", "--no-block", AGENT_UNIT]],
     }
-    text = "#cloud-config\n" + json.dumps(config, separators=(",", ":")) + "\n"
+    text = encode(config)
     if len(text) > LIMIT_BYTES:
         raise UserDataTooLargeError(
             f"the user data of {machine.role} {machine.name} is {len(text)} bytes, but the limit is"
@@ -58,66 +59,29 @@ def render(machine: Machine, agent: AgentSource) -> str:
     return text
 
 
-def _file(path: str, content: str, permissions: str) -> dict[str, Any]:
+def encode(config: Mapping[str, Any]) -> str:
+    return "#cloud-config\n" + json.dumps(config, separators=(",", ":")) + "\n"
+
+
+def file_entry(path: str, content: str, permissions: str) -> dict[str, Any]:
     return {"path": path, "permissions": permissions, "content": content}
 
 
-def bootstrap(machine: Machine, agent: AgentSource) -> str:
-    """Render the script that downloads and unpacks the agent and its libraries, unless they are already present."""
+def bootstrap(machine: Machine, agent: AgentSource | None = None) -> str:
+    """Render the script that downloads, verifies and starts the agent."""
     if machine.cloud not in FETCH:
         raise ValueError(
             f"cloud {machine.cloud!r} is not supported, because kube-ha has no command to download the agent"
             f" there. Use one of: {', '.join(FETCH)}"
         )
-    return f"""\
-#!/bin/sh
-# Folders are named by the sha256 of the archive they were unpacked from, and appear complete or not at all.
-set -eu
-BUCKET={shlex.quote(machine.bucket)}
-obtain() {{
-  KEY=$1 SHA256=$2 FOLDER=$3/$2
-  [ ! -d "$FOLDER" ] || return 0
-  mkdir -p "$3"
-  rm -f "$3"/.fetched.*
-  FILE=$(mktemp "$3/.fetched.XXXXXX")
-  {FETCH[machine.cloud]}
-  echo "$SHA256  $FILE" | sha256sum --check --quiet
-  rm -rf "$FOLDER.part"
-  mkdir "$FOLDER.part"
-  tar --extract --no-same-owner --file "$FILE" --directory "$FOLDER.part"
-  rm -f "$FILE"
-  mv -T "$FOLDER.part" "$FOLDER"
-}}
-obtain {shlex.quote(agent.libraries_key)} {agent.libraries_sha256} {LIBRARIES}
-obtain {shlex.quote(agent.bundle_key)} {agent.bundle_sha256} /opt/kube-ha/agents
-ln -sfnT /opt/kube-ha/agents/{agent.bundle_sha256} {AGENT}
-"""
+    fetch, libraries = FETCH[machine.cloud], ""
+    if agent is not None:
+        # A caller of the released form uploads no index, so the script answers that request itself.
+        index = f'(obtain {shlex.quote(agent.libraries_key)} libraries) && echo {agent.bundle_sha256} >"$FILE"'
+        fetch = f'if [ "$KEY" = "$INDEX" ]; then {index}; else {fetch}; fi'
+        libraries = f"{LIBRARIES}/{agent.libraries_sha256}"
+    return launcher.script(launcher.AGENT, fetch=fetch, bucket=machine.bucket, index=AGENT_INDEX, libraries=libraries)
 
 
-def service(agent: AgentSource) -> str:
-    """Render the agent's systemd unit.
-
-    The unit sets PYTHONPATH only for the agent's own process. The agent's libraries are newer than the system's, and
-    would break Python tools such as `aws` that the unit also runs.
-    """
-    libraries = f"{LIBRARIES}/{agent.libraries_sha256}"
-    return f"""\
-[Unit]
-Description=kube-ha: makes this machine what its document says
-StartLimitIntervalSec=0
-
-[Service]
-Environment=PYTHONUNBUFFERED=1
-Environment=PATH=/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-ExecStartPre={BOOTSTRAP}
-ExecStart=/usr/bin/env PYTHONPATH={AGENT}:{libraries} /usr/bin/python3 -m kube_ha.node.agent run
-# What the agent starts, as mounts and pods, outlives it.
-KillMode=process
-OOMScoreAdjust=-998
-TimeoutStartSec=120
-Restart=always
-RestartSec=1
-
-[Install]
-WantedBy=multi-user.target
-"""
+def service(agent: AgentSource | None = None) -> str:
+    return launcher.service("agent")

@@ -3,15 +3,16 @@
 import os
 import pwd
 import subprocess
+from functools import partial
 from pathlib import Path
 
 from kube_ha.node.base.files import write
 from kube_ha.node.base.log import Log
 from kube_ha.node.base.step import Context, Step
-from kube_ha.node.configuration.host_configuration import machine_memory_mib, show_container_memory
 from kube_ha.node.etcd import etcd
+from kube_ha.node.kubernetes.host_configuration import machine_memory_mib
 from kube_ha.node.kubernetes.kubelet import Host
-from kube_ha.node.network.kernel import MODULES, SYSCTLS
+from kube_ha.node.network import kernel
 
 
 class Kernel(Step):
@@ -49,21 +50,9 @@ def container() -> Host:
 
 
 def prepare(host: Host, log: Log) -> None:
-    """Apply the kernel settings. In a container, also remount the paths that the kubelet and runc write to."""
-    if host.container:
-        _remount_writable(Path("/proc/self/mounts").read_text())
-        show_container_memory()
-    for module in MODULES:
-        subprocess.run(["modprobe", "--quiet", module], check=False, capture_output=True)
-    lines = []
-    for name, value in SYSCTLS.items():
-        file = Path("/proc/sys") / name.replace(".", "/")
-        if not file.exists():
-            log("host", f"skipped sysctl {name}, because this kernel does not support it")
-            continue
-        lines.append(f"{name} = {value}\n")
-        if file.read_text().strip() != value:
-            file.write_text(value)
+    """Apply the kernel settings, now and at each boot."""
+    applied = kernel.prepare(is_container=host.container, log=partial(log, "host"))
+    lines = [f"{name} = {value}\n" for name, value in applied.items()]
     write(Path("/etc/sysctl.d/90-kube-ha.conf"), "".join(lines).encode(), mode=0o644)
 
 
@@ -75,22 +64,3 @@ def create_user(name: str) -> None:
             ["useradd", "--system", "--user-group", "--no-create-home", "--shell=/usr/sbin/nologin", name],
             check=True, capture_output=True,
         )  # fmt: skip
-
-
-def read_only_mounts(mounts: str) -> list[str]:
-    """Return the read-only mount points in /proc/self/mounts that runc and the kubelet must write to."""
-    points = []
-    for line in mounts.splitlines():
-        _, point, _, options, *_ = line.split(" ")
-        inside = point in {"/sys", "/proc/sys"} or point.startswith("/sys/fs/cgroup")
-        if inside and "ro" in options.split(","):
-            points.append(point)
-    return points
-
-
-def _remount_writable(mounts: str) -> None:
-    for point in read_only_mounts(mounts):
-        # A plain remount would change the host's superblock and fail with EBUSY.
-        subprocess.run(["mount", "-o", "remount,bind,rw", point], check=True, capture_output=True)
-    # The kubelet must see the volumes that pods mount.
-    subprocess.run(["mount", "--make-rshared", "/"], check=True, capture_output=True)

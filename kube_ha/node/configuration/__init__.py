@@ -12,12 +12,14 @@ from pydantic import Field
 
 from kube_ha.node.base import released_sentences
 from kube_ha.node.base.machine import Machine, Role, Snapshots
-from kube_ha.node.configuration import host_configuration
 from kube_ha.node.etcd.record import Stored
+from kube_ha.node.kubernetes import host_configuration
 
 PREFIX: Final = "agent/configuration/"
 DESIRED: Final = f"{PREFIX}desired.json"
 WORKING: Final = f"{PREFIX}working.json"
+PROGRAM: Final = "agent/program.json"
+"""Key of the desired revision's name and program. This object has no secrets, so load balancers may read it."""
 FILES: Final = "/etc/kubernetes/files"
 """Directory in which a control plane component finds the user's files."""
 RECONFIGURING: Final = released_sentences.RECONFIGURING
@@ -71,6 +73,8 @@ class Configuration(Stored):
     """One revision of the cluster configuration. The default values change nothing."""
 
     revision: str = ""
+    program: str = ""
+    """SHA-256 of the agent's archive. Each agent updates itself before it applies the other fields."""
     components: dict[str, Component] = Field(default_factory=dict)
     certificate_names: tuple[str, ...] = ()
     etcd_options: dict[str, Any] = Field(default_factory=dict)
@@ -144,6 +148,8 @@ class Progress(Stored):
     """Name of the node that requests the controller manager's Lease. Only agents of release 0.3.0 use it."""
     is_checked: bool = False
     """Whether a control plane node has run the application checks before and after the change."""
+    is_program_checked: bool = False
+    """Like `is_checked`, for the update of the agent."""
     workers_done: bool = False
     failure: Failure | None = None
 

@@ -10,17 +10,17 @@ from kube_ha.node.base.files import write
 from kube_ha.node.base.step import Context
 from kube_ha.node.base.timeouts import LOAD_BALANCER, grace_period_seconds
 from kube_ha.node.base.waiting import attempts, wait_until
-from kube_ha.node.configuration import Part, host_configuration, leadership
-from kube_ha.node.configuration.host_configuration import START_SECONDS, error_line
+from kube_ha.node.configuration import Part, leadership
 from kube_ha.node.etcd import health
 from kube_ha.node.etcd.defragmentation import database_size
 from kube_ha.node.etcd.etcd import UNIT
 from kube_ha.node.etcd.health import Level
 from kube_ha.node.etcd.member import cluster
 from kube_ha.node.healing.component_checks import check_controller
-from kube_ha.node.kubernetes import elections, node_lease, phases, stray_manifests
+from kube_ha.node.kubernetes import elections, host_configuration, node_lease, phases, stray_manifests
 from kube_ha.node.kubernetes.api.kubectl import ReadError, local_kubectl
 from kube_ha.node.kubernetes.api_server import not_ready
+from kube_ha.node.kubernetes.host_configuration import START_SECONDS, error_line
 from kube_ha.node.kubernetes.leaders import lease_write_error
 from kube_ha.node.kubernetes.leases import UNRELEASED_LEASES, release_lease
 from kube_ha.node.kubernetes.static_pods import ELECTED, processes, without_prefixes

@@ -20,7 +20,6 @@ from kube_ha.node.configuration import (
     Failure,
     Part,
     Progress,
-    host_configuration,
     leadership,
     parts,
     state,
@@ -41,7 +40,7 @@ from kube_ha.node.etcd import etcd
 from kube_ha.node.etcd.lock import LockedError
 from kube_ha.node.etcd.member import cluster
 from kube_ha.node.healing.rolling import PURPOSE as REPLACEMENT
-from kube_ha.node.kubernetes import containerd, kubelet, phases
+from kube_ha.node.kubernetes import containerd, host_configuration, kubelet, phases
 from kube_ha.node.kubernetes.api.kubectl import KubectlError, ReadError
 from kube_ha.node.kubernetes.static_pods import ELECTED
 from kube_ha.node.verify import guard
@@ -111,7 +110,9 @@ class Configure(Step):
         """Take part in the rollout of the desired revision. Return whether the rollout is in progress."""
         # Other steps report a bucket or an API server that does not respond.
         with suppress(CloudError, ReadError, KubectlError):
-            if (desired := read_configuration(context, DESIRED)) is None:
+            desired = read_configuration(context, DESIRED)
+            context.desired_revision = desired.revision if desired else ""
+            if desired is None:
                 return False
             revision, (finished, checked_at) = desired.revision, self._finished
             if revision == finished and time.monotonic() - checked_at < REVIEW_SECONDS:
@@ -214,9 +215,13 @@ def target(context: Context, desired: Configuration, progress: Progress) -> Conf
     If any machine has rejected the desired revision, the machines that already run it return to the working one.
     """
     saved = state.load(context)
-    if saved is None or saved.touched:
+    if saved is None or saved.touched or context.is_updating:
         return None
     new = desired
+    is_open = progress.failure is None and not progress.workers_done
+    if is_open and desired.program not in ("", context.program.running):
+        # The `program` step goes first, because only the new agent may know all of these settings.
+        return None
     if progress.failure is not None:
         if saved.working.revision != desired.revision:
             return None

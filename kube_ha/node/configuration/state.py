@@ -5,8 +5,9 @@ from pathlib import Path
 
 from kube_ha.node.base.files import write
 from kube_ha.node.base.step import Context
-from kube_ha.node.configuration import FILES, Configuration, Failure, Part, host_configuration
+from kube_ha.node.configuration import FILES, Configuration, Failure, Part
 from kube_ha.node.etcd.record import Stored
+from kube_ha.node.kubernetes import host_configuration
 
 
 class State(Stored):

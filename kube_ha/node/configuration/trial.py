@@ -6,8 +6,9 @@ from typing import Protocol
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.messages import describe_error
 from kube_ha.node.base.step import Context, StepError
-from kube_ha.node.configuration import Configuration, Failure, Part, host_configuration, state
+from kube_ha.node.configuration import Configuration, Failure, Part, state
 from kube_ha.node.configuration.state import State
+from kube_ha.node.kubernetes import host_configuration
 
 
 class Apply(Protocol):

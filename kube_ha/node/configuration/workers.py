@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from kube_ha.node.base.step import Context
-from kube_ha.node.configuration.host_configuration import ERROR, LABEL, REQUEST
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.kubernetes.api.kubectl import METADATA, local_kubectl
+from kube_ha.node.kubernetes.host_configuration import ERROR, LABEL, REQUEST
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
 BATCH_SHARE: Final = 0.1

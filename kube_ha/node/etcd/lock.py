@@ -157,6 +157,20 @@ class ClusterLock:
             self._etag = None
         self._left_behind = None
 
+    def is_taken(self) -> bool:
+        """Return whether `acquire` would fail now, because another machine holds the lock."""
+        current, etag = self.read()
+        return current is not None and current.holder not in ("", self._holder) and not self._abandoned(current, etag)
+
+    def release_inherited(self, purpose: str) -> bool:
+        """Release the lock if an earlier machine or process of this name took it for `purpose`. Return whether so."""
+        current, _ = self.read()
+        if current is None or current.holder != self._holder or current.purpose != purpose:
+            return False
+        self.acquire(purpose, current.seconds)
+        self.release()
+        return True
+
     def release_stale(self, keep_purpose: str) -> None:
         """Release a lock that this machine holds but no longer uses. Other machines then need not wait for it to
         expire.

@@ -10,7 +10,6 @@ from collections.abc import Callable
 from typing import Final
 
 from kube_ha.node.base.step import Context, NotYetError
-from kube_ha.node.configuration.host_configuration import error_line
 from kube_ha.node.etcd.client.etcdctl import Alarm, AlarmKind
 from kube_ha.node.etcd.cluster import EtcdCluster
 from kube_ha.node.etcd.defragmentation import Size, database_size, defragment
@@ -20,6 +19,7 @@ from kube_ha.node.etcd.folders import Folders
 from kube_ha.node.etcd.hand_over import hand_over
 from kube_ha.node.etcd.joining import Joining
 from kube_ha.node.etcd.membership import Action, decide
+from kube_ha.node.kubernetes.host_configuration import error_line
 
 REPAIR_SECONDS: Final = 180.0
 """Time for which a repair may hold the cluster-wide lock. It is long enough to defragment the largest etcd database or

@@ -8,9 +8,9 @@ from typing import Final
 from kube_ha.node.base.files import read_tail
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.step import Context
-from kube_ha.node.configuration.host_configuration import FATAL, error_line
 from kube_ha.node.etcd import etcd
 from kube_ha.node.kubernetes import containerd, kubelet, static_pods
+from kube_ha.node.kubernetes.host_configuration import FATAL, error_line
 
 STATIC_PODS: Final = (static_pods.API_SERVER, *static_pods.ELECTED)
 UNITS: Final = {"etcd": etcd.UNIT, "containerd": containerd.UNIT, "kubelet": kubelet.UNIT}

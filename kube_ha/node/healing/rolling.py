@@ -79,13 +79,15 @@ class Rolling:
 
         Frequent calls are skipped. `healthy` is whether this machine is ready.
         """
-        if time.monotonic() - self._checked < CHECK_SECONDS and not (healthy and not self._released):
+        # During an update in place, the `program` step has the lock.
+        may_release = healthy and not self._released and not self._context.is_updating
+        if time.monotonic() - self._checked < CHECK_SECONDS and not may_release:
             return
         self._checked = time.monotonic()
         context = self._context
         try:
             self._register()
-            if healthy and not self._released:
+            if may_release:
                 self._release()
             if context.cloud.ending():
                 self._handle_termination()
@@ -132,11 +134,7 @@ class Rolling:
         self._registered_at = time.monotonic()
 
     def _release(self) -> None:
-        lock = self._context.lock
-        current, _ = lock.read()
-        if current is not None and current.holder == self._context.machine.name and current.purpose == PURPOSE:
-            lock.acquire(PURPOSE, LOCK_SECONDS)
-            lock.release()
+        if self._context.lock.release_inherited(PURPOSE):
             self._context.log(
                 "rolling",
                 "this new machine is ready, so the rolling update can now replace the next machine",

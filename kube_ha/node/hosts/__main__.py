@@ -12,12 +12,6 @@ from kube_ha.node.hosts.store.service import Service
 from kube_ha.node.kubernetes import static_pods
 
 
-def run_agent(_: Release) -> None:
-    from kube_ha.node.agent import __main__ as agent  # noqa: PLC0415 - the other programs do not need the steps
-
-    agent.main(["run"])
-
-
 def retire(_: Release) -> None:
     units.stop_all()
     # The cluster runs these pods elsewhere now.
@@ -25,7 +19,6 @@ def retire(_: Release) -> None:
 
 
 PROGRAMS: Final[Mapping[str, Callable[[Release], object]]] = {
-    "agent": run_agent,
     "control": control.serve,
     "end-faults": lambda _: faults.end(),
     "network": network.configure,

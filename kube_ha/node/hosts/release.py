@@ -84,7 +84,8 @@ class Release(Stored):
 
     @property
     def id(self) -> str:
-        return hashlib.sha256(self.encode()).hexdigest()[:16]
+        """Hash of everything except kube-ha's own program, which hosts update without a switch of release."""
+        return hashlib.sha256(self.model_dump_json(exclude={"archives": {"agent"}}).encode()).hexdigest()[:16]
 
     @property
     def checksums(self) -> set[str]:

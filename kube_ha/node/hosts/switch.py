@@ -4,49 +4,40 @@ The link `next` records the intention. systemd runs the switch until that link i
 every step can be repeated. etcd's data, the store, images and running applications are kept.
 """
 
-import base64
-import gzip
 import os
 import shutil
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Final
 
-from kube_ha.node.base.files import sync_folder, write
+from kube_ha.node.base.files import link, sync_folder, write
 from kube_ha.node.base.step import Paths
 from kube_ha.node.boot import host
 from kube_ha.node.boot.artifacts import ChecksumCache
 from kube_ha.node.boot.cloud_init import AGENT_UNIT
-from kube_ha.node.configuration import configuring
 from kube_ha.node.etcd import etcd
 from kube_ha.node.hosts import layout, network, units
 from kube_ha.node.hosts.commands import run
 from kube_ha.node.hosts.release import Release, WorkerSettings
 from kube_ha.node.keys.certificates import public_key_hash
 from kube_ha.node.network import cni
-from kube_ha.node.workers import bootstrap_token, specification, worker
+from kube_ha.node.program import installed, launcher
+from kube_ha.node.workers import bootstrap_token, configuring, specification, worker
+from kube_ha.node.workers.worker_configuration import FIRST_PROGRAM
 from kube_ha.node.workers.worker_files import IMAGES
 
 PATHS: Final = Paths()
 REBOOT: Final = layout.HOME / "reboot-after-switch"
+PROGRAM_LINKS: Final = (Path("/", installed.RUNNING), Path("/", installed.WORKING))
 IDENTITY: Final = (
     Path("/etc/kubernetes"),
     Path("/var/lib/kubelet/pki"),
     PATHS.etcd_configuration,
     layout.STORE_CREDENTIALS,
     *(PATHS.state / name for name in ("kubeadm.sha256", "instance.json")),
-    *(PATHS.run / "status.json", layout.STORE_STATUS),
+    *(PATHS.run / "status.json", layout.STORE_STATUS, Path("/", worker.INSTALLED)),
 )
 """Files that a new machine would lack. The agent keeps using old CAs and keys for as long as their files exist."""
-
-
-def link(path: Path, target: Path) -> None:
-    """Point the symbolic link `path` at `target`, atomically and durably."""
-    temporary = path.with_name(f".{path.name}.new")
-    temporary.unlink(missing_ok=True)
-    temporary.symlink_to(target)
-    temporary.replace(path)
-    sync_folder(path.parent)
 
 
 def request(release_id: str, *, reboot: bool = False) -> None:
@@ -88,7 +79,7 @@ def place_files(release: Release) -> None:
         (layout.BINARIES / program.name).symlink_to(program)
     (PATHS.state / "artifacts.json").unlink(missing_ok=True)
     checksums = ChecksumCache(PATHS.state / "artifacts.json")
-    # Files in other folders are copied later, by the agent or by the worker's own script.
+    # Files in other folders are copied later, by the agent or by the worker's program.
     for file in release.files:
         if (path := Path(file.path)).is_relative_to(layout.HOME):
             path.hardlink_to(layout.FILES / file.sha256)
@@ -111,11 +102,30 @@ def write_configuration(release: Release) -> None:
     names = [name for name in texts if name.endswith(".service")]
     if release.worker:
         names += configure_worker(release, release.worker)
+    write_launcher(release)
     run("systemctl", "enable", "--quiet", *names)
+
+
+def write_launcher(release: Release) -> None:
+    """Write the script that starts the agent or the worker's program. The workstation has uploaded all programs."""
+    script = launcher.script(
+        launcher.WORKER if release.worker else launcher.AGENT,
+        fetch='cp "$KEY" "$FILE"',
+        bucket="",
+        index=str(layout.CURRENT / "program"),
+        libraries=str(layout.UNPACKED / release.archives.libraries),
+    )
+    write(Path(launcher.SCRIPT), script.encode(), mode=0o755)
 
 
 def activate(release: Release) -> None:
     previous = layout.CURRENT.resolve()
+    # A repair must not start an uploaded program that has failed its trial.
+    if not REBOOT.exists() or previous != layout.RELEASES / release.id:
+        for path in PROGRAM_LINKS:
+            link(path, layout.UNPACKED / release.archives.agent)
+        for record in (installed.TRIAL, FIRST_PROGRAM):
+            Path("/", record).unlink(missing_ok=True)
     link(layout.CURRENT, layout.RELEASES / release.id)
     if previous != layout.CURRENT.resolve():
         delete_old_releases({previous, layout.CURRENT.resolve(), layout.LATEST.resolve()})
@@ -145,45 +155,33 @@ def enabled_services() -> list[str]:
 
 def configure_worker(release: Release, settings: WorkerSettings) -> list[str]:
     """Write the files that cloud-init writes on a worker in a cloud. Return the units to enable."""
-    config = worker.cloud_config(
-        specification.Worker(
-            endpoint=settings.endpoint,
-            cloud="hosts",
-            secret=bootstrap_token.SECRET,
-            files=release.files,
-            authority_hash=public_key_hash(settings.authorities.encode()),
-            pod_cidr=release.overlay.pod_cidr if release.overlay else None,
-            service_cidr=settings.service_cidr,
-            labels=settings.labels,
-            taints=settings.taints,
-            group=settings.group,
-            name=release.name,
-            address=release.address,
-            mtu=network.mtu(release.address) if release.overlay else None,
-            host=host.detect(),
-        )
+    described = specification.Worker(
+        endpoint=settings.endpoint,
+        cloud="hosts",
+        secret=bootstrap_token.SECRET,
+        files=release.files,
+        authority_hash=public_key_hash(settings.authorities.encode()),
+        pod_cidr=release.overlay.pod_cidr if release.overlay else None,
+        service_cidr=settings.service_cidr,
+        labels=settings.labels,
+        taints=settings.taints,
+        group=settings.group,
+        name=release.name,
+        address=release.address,
+        mtu=network.mtu(release.address) if release.overlay else None,
+        host=host.detect(),
     )
-    for entry in config["write_files"]:
-        content = (
-            gzip.decompress(base64.b64decode(entry["content"])) if "encoding" in entry else entry["content"].encode()
-        )
-        # A shorter shutdown would also affect the user's own services.
-        if entry["path"] != specification.STOPPING:
-            write(Path(entry["path"]), content, mode=int(entry.get("permissions", "0644"), 8))
+    for path, (text, mode) in worker.boot_files(described).items():
+        write(Path(path), text.encode(), mode=mode)
     tags = "".join(
         f"ExecStartPost=-{layout.BINARIES}/ctr --namespace=k8s.io images tag {image} {alias}\n"
         for alias, image in settings.image_aliases.items()
     )
-    drop_ins = {
-        specification.JOIN_UNIT: tags,
-        # systemd does not use PATH to find the program of ExecStart.
-        configuring.UNIT: f"ExecStart=\nExecStart={layout.BINARIES}/python3 -u {configuring.PROGRAM} watch\n",
-    }
-    for name, text in drop_ins.items():
-        write(PATHS.units / f"{name}.d/hosts.conf", f"[Service]\n{text}".encode(), mode=0o644)
+    write(PATHS.units / f"{specification.JOIN_UNIT}.d/hosts.conf", f"[Service]\n{tags}".encode(), mode=0o644)
+    # Releases up to 0.4.0 started another program with this drop-in.
+    (PATHS.units / f"{configuring.UNIT}.d/hosts.conf").unlink(missing_ok=True)
     Path(cni.CONFIGURATION).parent.mkdir(parents=True, exist_ok=True)
-    enabled = (word for command in config["runcmd"] if command[1] == "enable" for word in command[2:])
-    return [word for word in enabled if not word.startswith("--")]
+    return [configuring.UNIT]
 
 
 def delete_old_releases(kept: set[Path]) -> None:

@@ -4,13 +4,13 @@ from typing import Final
 
 from kube_ha.node.balancers import haproxy, keepalived
 from kube_ha.node.boot.cloud_init import AGENT_UNIT
-from kube_ha.node.configuration import configuring
 from kube_ha.node.etcd import etcd, local_proxy
 from kube_ha.node.hosts import layout
 from kube_ha.node.hosts.commands import run
 from kube_ha.node.kubernetes import containerd, kubelet, static_pods
 from kube_ha.node.network import failover, repairing
-from kube_ha.node.workers import specification
+from kube_ha.node.program import launcher
+from kube_ha.node.workers import configuring, specification
 
 MANAGERS: Final = (AGENT_UNIT, specification.JOIN_UNIT, specification.REGISTER_UNIT, configuring.UNIT)
 """Units that start other units, and must therefore stop first."""
@@ -45,17 +45,12 @@ WantedBy=multi-user.target
 """
 
 
-AGENT: Final = service(
-    "agent",
-    "agent",
-    unit=f"After={layout.NETWORK_UNIT}\n",
-    settings="KillMode=process\nRestart=always\nOOMScoreAdjust=-998\n",
-)
+AGENT: Final = launcher.service("agent", after="network-online.target")
 STORE: Final = service("embedded store", "store", settings="OOMScoreAdjust=-998\nTimeoutStopSec=10\n")
 NETWORK: Final = service(
     "pod network between hosts",
     "watch-network",
-    unit=f"Before={containerd.UNIT}\n",
+    unit=f"Before={containerd.UNIT} {AGENT_UNIT}\n",
     settings=f"ExecStartPre={layout.CURRENT}/run network\n",
 )
 SWITCH: Final = f"""\

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Final
 
-from kube_ha.node.configuration.host_configuration import CONTAINERD_ENVIRONMENT, REGISTRIES
+from kube_ha.node.kubernetes.host_configuration import CONTAINERD_ENVIRONMENT, REGISTRIES
 from kube_ha.node.kubernetes.kubelet import Host
 from kube_ha.node.network import cni
 

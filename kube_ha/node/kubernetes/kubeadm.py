@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from kube_ha.node.addons import addons, pod_identity
-from kube_ha.node.base.defaults import LEADER_ELECTION
+from kube_ha.node.base.defaults import KUBEADM_API_VERSION, LEADER_ELECTION
 from kube_ha.node.base.machine import Machine
 from kube_ha.node.base.timeouts import (
     API_PORT,
@@ -22,7 +22,7 @@ from kube_ha.node.kubernetes.kubelet import CIPHERS, Host
 from kube_ha.node.overload.budget import Budget
 from kube_ha.node.platforms import get_platform
 
-API_VERSION: Final = "kubeadm.k8s.io/v1beta4"
+API_VERSION: Final = KUBEADM_API_VERSION
 CONFIGURATION: Final = "/etc/kubernetes/kubeadm.yaml"
 PATCHES: Final = "/etc/kubernetes/patches"
 POLICY: Final = "/etc/kubernetes/policy"

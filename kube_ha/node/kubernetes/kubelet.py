@@ -1,13 +1,17 @@
 """Render the kubelet's configuration and systemd unit."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from kube_ha.node import platforms
 from kube_ha.node.base import defaults
-from kube_ha.node.base.machine import Machine
 from kube_ha.node.base.timeouts import HTTP2_IDLE_SECONDS, NODE_SILENT_SECONDS
-from kube_ha.node.configuration.host_configuration import DROP_INS, KUBELET_ENVIRONMENT
+from kube_ha.node.kubernetes.host_configuration import DROP_INS, KUBELET_ENVIRONMENT
+
+if TYPE_CHECKING:  # Workers lack the libraries of this class.
+    from kube_ha.node.base.machine import Machine
 
 UNIT: Final = "kubelet.service"
 CIPHERS: Final = tuple(
@@ -112,10 +116,7 @@ def cloud_flags(provider_id: str) -> dict[str, str]:
 
 
 def service(executable: str = "/opt/kube-ha/bin/kubelet") -> str:
-    """Render the kubelet's systemd unit, which uses the arguments that kubeadm writes.
-
-    The unit is part of a worker's user data, so its length reduces the room for labels on AWS.
-    """
+    """Render the kubelet's systemd unit, which uses the arguments that kubeadm writes."""
     return f"""\
 [Unit]
 Description=kubelet

@@ -10,15 +10,12 @@ down:
 - Idle clients receive an ACK packet, and their reply triggers the same reset.
 
 While all servers respond, this program changes nothing on the node. Its rules expire after `HOLDS_SECONDS`, so they do
-not outlive the program. This file runs standalone on all nodes and may use only the standard library.
+not outlive the program.
 """
 
 import errno
-import http.client
-import json
 import select
 import socket
-import ssl
 import struct
 import subprocess
 import sys
@@ -28,9 +25,10 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import ExitStack, suppress
 from typing import Final
 
-CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
-AUTHORITY: Final = "/etc/kubernetes/pki/ca.crt"
-"""Path of the cluster's CA certificate, with which this program verifies the API server."""
+from kube_ha.node.kubernetes.api.errors import ApiError
+from kube_ha.node.kubernetes.api.node_client import NodeClient
+from kube_ha.node.network import netlink
+
 PORT: Final = 443
 LIST: Final = "/api/v1/namespaces/default/endpoints/kubernetes"
 LIST_SECONDS: Final = 20.0
@@ -180,13 +178,10 @@ def answering(servers: Collection[Server], seconds: float = HANDSHAKE_SECONDS) -
 class Conntrack:
     """Netlink client for the conntrack table. See linux/netfilter/nfnetlink_conntrack.h."""
 
-    NETLINK_NETFILTER, GET, DELETE = 12, 0x101, 0x102
-    REQUEST, ACK, DUMP = 0x1, 0x4, 0x300
-    ERROR, DONE = 2, 3
+    GET, DELETE = 0x101, 0x102
     ORIGINAL, REPLY, STATUS, FILTER = 1, 2, 3, 25
     ADDRESSES, PORTS, SOURCE, DESTINATION, SOURCE_PORT, ORIGINAL_FLAGS = 1, 2, 1, 2, 2, 1
     ANSWERED = 0x2
-    NESTED = 0x8000
 
     def forget(self, service: str, gone: Collection[str]) -> list[Server]:
         """Delete the conntrack entries of connections to failed API servers, and return the affected clients.
@@ -201,46 +196,28 @@ class Conntrack:
         to_service = self._attribute(self.ADDRESSES, self._attribute(self.DESTINATION, wanted))
         flags = self._attribute(self.ORIGINAL_FLAGS, struct.pack("=I", self.DESTINATION))
         only = self._attribute(self.ORIGINAL, to_service) + self._attribute(self.FILTER, flags)
-        for body in self._ask(self.GET, self.DUMP, only):
-            entry = dict(self._attributes(body[4:]))
-            original, reply = (dict(self._attributes(entry[way])) for way in (self.ORIGINAL, self.REPLY))
-            made, answers = (dict(self._attributes(one[self.ADDRESSES])) for one in (original, reply))
+        for body in self._ask(self.GET, netlink.DUMP, only):
+            entry = netlink.attributes(body[4:])
+            original, reply = (netlink.attributes(entry[way]) for way in (self.ORIGINAL, self.REPLY))
+            made, answers = (netlink.attributes(one[self.ADDRESSES]) for one in (original, reply))
             if made.get(self.DESTINATION) != wanted or socket.inet_ntoa(answers[self.SOURCE]) not in gone:
                 continue
             found.append(entry[self.ORIGINAL])
             if struct.unpack("!I", entry[self.STATUS])[0] & self.ANSWERED:
-                (port,) = struct.unpack("!H", dict(self._attributes(original[self.PORTS]))[self.SOURCE_PORT][:2])
+                (port,) = struct.unpack("!H", netlink.attributes(original[self.PORTS])[self.SOURCE_PORT][:2])
                 clients.append((socket.inet_ntoa(made[self.SOURCE]), port))
         for one in found:
             with suppress(FileNotFoundError):
-                list(self._ask(self.DELETE, self.ACK, self._attribute(self.ORIGINAL, one)))
+                list(self._ask(self.DELETE, netlink.ACK, self._attribute(self.ORIGINAL, one)))
         return clients
 
     def _attribute(self, kind: int, content: bytes) -> bytes:
-        nested = self.NESTED if len(content) > 4 else 0
-        return struct.pack("=HH", 4 + len(content), kind | nested) + content + bytes(-len(content) % 4)
-
-    def _attributes(self, content: bytes) -> Iterator[tuple[int, bytes]]:
-        while len(content) >= 4:
-            length, kind = struct.unpack_from("=HH", content)
-            yield kind & 0x3FFF, content[4:length]
-            content = content[length + 3 & ~3 :]
+        return netlink.attribute(kind | (netlink.NESTED if len(content) > 4 else 0), content)
 
     def _ask(self, kind: int, flags: int, attributes: bytes) -> Iterator[bytes]:
-        body = struct.pack("=BBH", socket.AF_INET, 0, 0) + attributes
-        with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, self.NETLINK_NETFILTER) as kernel:
-            kernel.settimeout(2)
-            kernel.send(struct.pack("=IHHII", 16 + len(body), kind, self.REQUEST | flags, 0, 0) + body)
-            while True:
-                answer = kernel.recv(1 << 18)
-                while answer:
-                    length, said = struct.unpack_from("=IH", answer)
-                    if said == self.ERROR and (number := -struct.unpack_from("=i", answer, 16)[0]):
-                        raise OSError(number, "conntrack")
-                    if said in (self.ERROR, self.DONE):
-                        return
-                    yield answer[16:length]
-                    answer = answer[length + 3 & ~3 :]
+        return netlink.request(
+            netlink.NETFILTER, kind, flags, struct.pack("=BBH", socket.AF_INET, 0, 0) + attributes, 2
+        )
 
 
 def question(service: str, client: Server) -> bytes:
@@ -258,22 +235,8 @@ def question(service: str, client: Server) -> bytes:
 
 
 def listed(service: str) -> list[Server]:
-    """Return the API server addresses from the `kubernetes` Endpoints object.
-
-    Raises:
-        OSError, ValueError, http.client.HTTPException: The request failed.
-    """
-    tls = ssl.create_default_context(cafile=AUTHORITY)
-    tls.load_cert_chain(CERTIFICATE)
-    connection = http.client.HTTPSConnection(service, PORT, timeout=RETRY_SECONDS, context=tls)
-    try:
-        connection.request("GET", LIST)
-        answer = connection.getresponse()
-        if answer.status != http.client.OK:
-            raise ValueError(f"{LIST}: {answer.status} {answer.reason}")
-        subsets = json.load(answer).get("subsets") or ()
-    finally:
-        connection.close()
+    """Return the API server addresses from the `kubernetes` Endpoints object. Raises `ApiError`."""
+    subsets = NodeClient(f"{service}:{PORT}", RETRY_SECONDS)("GET", LIST).get("subsets") or ()
     return [(one["ip"], port["port"]) for part in subsets for one in part["addresses"] for port in part["ports"]]
 
 
@@ -291,7 +254,7 @@ class Failover:
             try:
                 self.servers.take(listed(self._service), time.monotonic())
                 problem = ""
-            except (OSError, ValueError, KeyError, http.client.HTTPException) as error:
+            except (ApiError, KeyError) as error:
                 problem = f"where API servers are cannot be read: {error}"
             if problem != said:
                 print(problem or KNOWN, flush=True)

@@ -6,18 +6,13 @@ bypass NetworkPolicies, which do not apply between a pod and its own node.
 """
 
 import ipaddress
-from pathlib import Path
 from typing import Final
 
+from kube_ha.node.base.standalone import command
 from kube_ha.node.kubernetes import containerd
-from kube_ha.node.network import api_failover
+from kube_ha.node.network import api_failover  # noqa: F401 - the bundler follows imports
 
-PROGRAM: Final = "/usr/local/sbin/kube-ha-api-failover"
 UNIT: Final = "kube-ha-api-failover.service"
-
-
-def program() -> str:
-    return Path(api_failover.__file__).read_text(encoding="utf-8")
 
 
 def address(service_cidr: str) -> str:
@@ -33,7 +28,7 @@ After=network.target {containerd.UNIT}
 StartLimitIntervalSec=0
 
 [Service]
-ExecStart=/usr/bin/env python3 -u {PROGRAM} {address(service_cidr)}
+ExecStart={command("network.api_failover", address(service_cidr))}
 Restart=always
 RestartSec=1
 

@@ -1,6 +1,5 @@
 """The `failover` step: install the service that moves this node's clients away from a failed API server."""
 
-from kube_ha.node.base.files import write
 from kube_ha.node.base.machine import Machine, Role
 from kube_ha.node.base.step import Context, Step
 from kube_ha.node.network import failover
@@ -17,9 +16,7 @@ class Failover(Step):
         return machine.role is Role.MASTER and machine.kubernetes.masters > 1
 
     def run(self, context: Context) -> None:
-        program = context.paths.root / failover.PROGRAM.lstrip("/")
-        changed = write(program, failover.program().encode(), mode=0o755)
-        changed |= context.services.install(failover.UNIT, failover.service(context.machine.kubernetes.service_cidr))
+        changed = context.services.install(failover.UNIT, failover.service(context.machine.kubernetes.service_cidr))
         if changed and context.services.active(failover.UNIT):
             context.services.restart(failover.UNIT)
         context.services.start(failover.UNIT)

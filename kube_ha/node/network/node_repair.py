@@ -1,12 +1,9 @@
 """Restore a node's kernel settings, nftables rules and pod bridge after another program has removed or altered them.
 
-A check starts no process, and reads only /proc, a few files and netlink. Workers run this file as a program, so it
-uses only the standard library. Agents import it.
-
-    kube-ha-repair SYSCTL=VALUE ...
+A check starts no process, and reads only /proc, a few files and netlink. Workers run the checks as a service, and
+agents as a step.
 """
 
-import errno
 import json
 import os
 import re
@@ -14,13 +11,15 @@ import signal
 import socket
 import struct
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 from typing import Final
+
+from kube_ha.node.base.files import write
+from kube_ha.node.network.netlink import ACK, DUMP, NETFILTER, ROUTE, attribute, attributes, request
 
 Log = Callable[[str], None]
 Attributes = Mapping[int, bytes]
@@ -31,7 +30,7 @@ BRIDGE: Final = "cni0"
 CNI_FILES: Final = ("/etc/cni/net.d/10-kube-ha.conflist", "/etc/cni/net.d/10-containerd-net.conflist")
 """The CNI configuration, which the agent writes on a control plane node and containerd writes on a worker."""
 NODE_FILE: Final = "/run/kube-ha-node.json"
-"""A worker's Node object, as the unit that registers a missing Node has last read it."""
+"""A worker's Node object, as `workers/service.py` has last read it."""
 VOLUMES: Final = "/var/lib/volumes"
 """Folder of the local volumes. Each has mode 0777, so that a pod can write as any user."""
 ADDRESSES: Final = "/var/lib/cni/networks/kube-ha"
@@ -44,14 +43,11 @@ MINIMUMS: Final = {"fs.inotify.max_user_instances": 8192, "fs.inotify.max_user_w
 """Lowest limits on a node with pods. Each container's shim takes an inotify instance, and the kernel allows 128."""
 
 FAMILIES: Final = {"inet": 1, "ip": 2}
-NETLINK_NETFILTER: Final = 12
 GET_TABLE, GET_CHAIN, GET_RULE = 0xA01, 0xA04, 0xA07
-REQUEST, ACK, DUMP = 0x1, 0x4, 0x300
-ERROR, DONE = 2, 3
 TABLE_NAME, TABLE_FLAGS = 1, 2
 CHAIN_NAME, CHAIN_HOOK, CHAIN_POLICY = 3, 4, 5
 RULE_CHAIN, RULE_EXPRESSIONS = 2, 4
-NETLINK_ROUTE, GET_LINK = 0, 18
+GET_LINK: Final = 18
 LINK_ADDRESS, LINK_NAME, LINK_MASTER = 1, 3, 10
 
 
@@ -75,33 +71,21 @@ def query(kind: int, table: str, names: Mapping[int, str]) -> Iterator[Attribute
     family, name = table.split()
     body = struct.pack("=BBH", FAMILIES[family], 0, 0)
     for number, text in {TABLE_NAME: name, **names}.items():
-        body += struct.pack("=HH", 5 + len(text), number) + text.encode() + bytes(4 - len(text) % 4)
-    return netlink(NETLINK_NETFILTER, kind, DUMP if kind == GET_RULE else ACK, body, header_size=4)
+        body += attribute(number, text.encode() + b"\0")
+    return netlink(NETFILTER, kind, DUMP if kind == GET_RULE else ACK, body, header_size=4)
 
 
 def links() -> dict[str, Attributes]:
     """Return the network devices by name. In a container, /sys can show those of another network namespace."""
-    found = netlink(NETLINK_ROUTE, GET_LINK, DUMP, bytes(16), header_size=16)
+    found = netlink(ROUTE, GET_LINK, DUMP, bytes(16), header_size=16)
     return {link[LINK_NAME][:-1].decode(errors="replace"): link for link in found}
 
 
 def netlink(protocol: int, kind: int, flags: int, body: bytes, header_size: int) -> Iterator[Attributes]:
-    """Send a request to the kernel, and yield the attributes that follow the protocol's header in each answer."""
-    with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, protocol) as kernel:
-        kernel.settimeout(10)
-        kernel.send(struct.pack("=IHHII", 16 + len(body), kind, REQUEST | flags, 0, 0) + body)
-        data = b""
-        while data := data or kernel.recv(1 << 16):
-            length, message_type = struct.unpack_from("=IH", data)
-            if message_type in (ERROR, DONE):
-                if (code := -struct.unpack_from("=i", data, 16)[0]) not in (0, errno.ENOENT):
-                    raise OSError(code, f"the kernel did not list its rules or devices: {os.strerror(code)}")
-                return
-            attributes, rest, data = {}, data[16 + header_size : length], data[length + 3 & ~3 :]
-            while rest:
-                size, number = struct.unpack_from("=HH", rest)
-                attributes[number & 0x3FFF], rest = rest[4:size], rest[size + 3 & ~3 :]
-            yield attributes
+    """Yield the attributes that follow the protocol's header in each answer. A missing object gives no answer."""
+    with suppress(FileNotFoundError):
+        for answer in request(protocol, kind, flags, body, 10):
+            yield attributes(answer[header_size:])
 
 
 def is_active(table: str) -> bool:
@@ -368,12 +352,7 @@ class Node:
         return self._files.get(path, "")
 
     def _write(self, path: str, text: str) -> None:
-        file = self._root / path.lstrip("/")
-        file.parent.mkdir(parents=True, exist_ok=True)
-        temporary = file.with_suffix(".restored")
-        temporary.touch(0o600)
-        temporary.write_text(text)
-        temporary.replace(file)
+        write(self._root / path.lstrip("/"), text.encode())
         self._files[path] = text
 
     def _keep_sysctls(self, sysctls: Mapping[str, str]) -> None:
@@ -398,7 +377,3 @@ def main(sysctls: Mapping[str, str]) -> None:
             print(errors)
         logged = errors
         time.sleep(CHECK_SECONDS)
-
-
-if __name__ == "__main__":
-    main(dict(argument.split("=") for argument in sys.argv[1:]))

@@ -1,18 +1,11 @@
 """Install `node_repair.py` as a systemd service on a worker."""
 
-from pathlib import Path
 from typing import Final
 
+from kube_ha.node.base.standalone import command
 from kube_ha.node.kubernetes import containerd
-from kube_ha.node.network import node_repair
-from kube_ha.node.network.kernel import SYSCTLS
 
-PROGRAM: Final = "/usr/local/sbin/kube-ha-repair"
 UNIT: Final = "kube-ha-repair.service"
-
-
-def program() -> str:
-    return Path(node_repair.__file__).read_text(encoding="utf-8")
 
 
 def service() -> str:
@@ -21,7 +14,7 @@ def service() -> str:
 After={containerd.UNIT}
 
 [Service]
-ExecStart=/usr/bin/env python3 -u {PROGRAM} {" ".join(f"{name}={value}" for name, value in SYSCTLS.items())}
+ExecStart={command("workers", "repair")}
 Restart=always
 RestartSec=5
 

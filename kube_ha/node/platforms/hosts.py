@@ -40,6 +40,7 @@ PROVIDER_ID=hosts:///$(uname -n)
     # The timings of kube-ha's own HAProxy.
     health_check=(0.5, 3),
     adapt_steps=adapt_steps,
+    programs=("hosts", "workers"),
     updates_in_place=True,
     hostname_can_change=True,
     routes_service_addresses=True,

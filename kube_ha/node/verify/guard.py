@@ -4,17 +4,18 @@ Only a check that passed before the change can stop it. A broken cluster can the
 """
 
 import json
-from collections.abc import Collection, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Collection, Iterable
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
 from kube_ha.node.addons import network_policies
 from kube_ha.node.base.step import Context
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.kubernetes.api.kubectl import KUBECONFIG, Kubectl, KubectlError, local_kubectl
 from kube_ha.node.kubernetes.api_server import not_ready
 from kube_ha.node.verify.results import Check, Outcome, Result, failed, passed_checks
-from kube_ha.node.verify.run import ApiError, Verification
+from kube_ha.node.verify.run import Verification
 from kube_ha.node.verify.target import PATIENCE_SECONDS, Target
 
 BEFORE_SECONDS: Final = 20.0
@@ -40,15 +41,7 @@ def run_checks(
         dns_domain=machine.kubernetes.dns_domain,
         patience_seconds=patience,
     )
-    return Verification(_api_errors()(client), target, items=_api_errors()(client.items)).run()
-
-
-@contextmanager
-def _api_errors() -> Iterator[None]:
-    try:
-        yield
-    except KubectlError as error:
-        raise ApiError(str(error)) from None
+    return Verification(client, target, items=client.items).run()
 
 
 def issue_token(kubectl: Kubectl) -> str:
@@ -101,7 +94,7 @@ class Guard:
         return describe(r for r in results if r.outcome is Outcome.FAILED and r.node in (self.node, ""))
 
 
-def before(context: Context, node: str, excluded: Collection[str] = ()) -> Guard:
+def before(context: Context, node: str, excluded: Collection[str] = (), also_skipped: Collection[str] = ()) -> Guard:
     """Record which checks pass on a Node now."""
     is_set_up = (context.paths.root / KUBECONFIG).is_file()
     if not is_set_up or not_ready(context.machine.address, context.paths.authority) is not None:
@@ -109,7 +102,8 @@ def before(context: Context, node: str, excluded: Collection[str] = ()) -> Guard
     token = issue_token(local_kubectl(context, 10)) if node == context.machine.name else ""
     results = [review_token(context, token)] if token else []
     with suppress(ApiError):
-        results += run_checks(context, node, skipped_checks(context), BEFORE_SECONDS, excluded)
+        skipped = skipped_checks(context) | {check for check in Check if check in also_skipped}
+        results += run_checks(context, node, skipped, BEFORE_SECONDS, excluded)
     passed = passed_checks(results, node)
     context.log("checks", f"before the change of {node}, these checks pass: {', '.join(sorted(passed)) or 'none'}")
     return Guard(node, passed, token)

@@ -7,10 +7,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 from kube_ha.node.addons.storage_class import default_class_names
 from kube_ha.node.kubernetes.api import nodes
+from kube_ha.node.kubernetes.api.client import Client
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.kubernetes.containerd import SANDBOX_IMAGE
 from kube_ha.node.verify import objects, probe, probe_pod, results, starting, tasks
 from kube_ha.node.verify.patience import Patience, reconnection_deadline
@@ -25,21 +27,12 @@ ON_NODE: Final = (Check.LOGS, Check.EXEC, *tasks.CHECKS)
 """The checks that need the test pods of a Node."""
 
 
-class ApiError(Exception):
-    """A kubectl command failed."""
-
-
-class Kubectl(Protocol):
-    def __call__(self, *arguments: str, stdin: str | None = None) -> str:
-        """Run kubectl as an administrator, and return its output. Raises `ApiError`."""
-
-
 class Verification:
     """One run of the checks. `items` can replace `kubectl get` for lists, and takes the same arguments."""
 
     def __init__(
         self,
-        kubectl: Kubectl,
+        kubectl: Client,
         target: Target,
         progress: Callable[[str], None] = lambda _: None,
         items: Callable[..., list[dict[str, Any]]] | None = None,
@@ -92,6 +85,8 @@ class Verification:
         self._progress(f"starting test pods on {len(chosen)} nodes")
         apps = {app: nodes.name(node) for index, node in enumerate(chosen) for app in _apps(index)}
         snapshot, obstacles = self._await_pods(list(apps), target.patience_seconds)
+        # The volume's pod would not start on such a node either, and waiting for it would delay a rollback.
+        broken = {apps[app] for app, obstacle in obstacles.items() if not obstacle.is_deliberate}
         sites = []
         for index, name in enumerate(map(nodes.name, chosen)):
             if obstacle := next((obstacles[app] for app in _apps(index) if app in obstacles), None):
@@ -106,7 +101,7 @@ class Verification:
             yield from self._from_pods(sites, [n for n in all_nodes if nodes.name(n) not in doubtful], snapshot)
         if no_volume:
             yield Result(Check.VOLUME, "", Outcome.NOT_APPLICABLE, no_volume)
-        elif sites:
+        elif sites and nodes.name(volume_node) not in broken:
             yield self._volume()
         else:
             is_deliberate = all(obstacle.is_deliberate for obstacle in obstacles.values())

@@ -7,9 +7,10 @@ import json
 from collections.abc import Collection, Mapping
 from typing import Final
 
+from kube_ha.node.kubernetes.api.client import Client
 from kube_ha.node.verify import guard, roll
 from kube_ha.node.verify.results import Check, Outcome, Result, passed_checks
-from kube_ha.node.verify.run import Kubectl, Verification
+from kube_ha.node.verify.run import Verification
 from kube_ha.node.verify.target import Target
 
 NAME: Final = "kube-ha-worker-checks"
@@ -19,7 +20,7 @@ SCOPE: Final = "--namespace=kube-system"
 class WorkerChecks:
     """The methods raise `ApiError`."""
 
-    def __init__(self, kubectl: Kubectl, skipped: Collection[str], *, own_network: bool) -> None:
+    def __init__(self, kubectl: Client, skipped: Collection[str], *, own_network: bool) -> None:
         self._kubectl, self._own_network = kubectl, own_network
         self._skipped = {check for check in Check if check in skipped}
 

@@ -3,22 +3,17 @@
 At shutdown, systemd stops this service before the kubelet.
 """
 
-from pathlib import Path
 from typing import Final
 
+from kube_ha.node.base.standalone import command
 from kube_ha.node.kubernetes import containerd, kubelet
 from kube_ha.node.workers import worker_drain
 
-PROGRAM: Final = "/usr/local/sbin/kube-ha-drain"
 UNIT: Final = "kube-ha-drain.service"
 
 
-def program() -> str:
-    return Path(worker_drain.__file__).read_text(encoding="utf-8")
-
-
-def service(endpoint: str, lifecycle_hook: str, node: str = "") -> str:
-    name = f"Environment=NODE_NAME={node}\n" if node else ""
+def service(*_: str) -> str:
+    """Render the unit. Released callers pass values that the program now reads from `WORKER_FILE`."""
     return f"""\
 [Unit]
 Description=Drain at shutdown
@@ -27,7 +22,7 @@ Wants=network-online.target
 StartLimitIntervalSec=0
 
 [Service]
-{name}ExecStart=/usr/bin/env python3 -u {PROGRAM} {endpoint} {lifecycle_hook}
+ExecStart={command("workers", "drain")}
 Restart=on-failure
 RestartSec=5
 TimeoutStopSec={worker_drain.SHUTDOWN_SECONDS + 10:.0f}

@@ -1,14 +1,20 @@
 """Build a worker's JoinConfiguration for kubeadm."""
 
 import json
-from typing import Any
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from string import Template
+from typing import Any, Final
 
 from kube_ha.node import platforms
+from kube_ha.node.base.defaults import KUBEADM_API_VERSION
+from kube_ha.node.base.files import write
+from kube_ha.node.base.programs import output_of
 from kube_ha.node.kubernetes import kubelet
-from kube_ha.node.kubernetes.kubeadm import API_VERSION
-from kube_ha.node.workers.specification import (
-    Worker,
-)
+from kube_ha.node.workers.specification import JOIN, Worker
+
+VARIABLES: Final = ("TOKEN", "ZONE", "PROVIDER_ID")
 
 
 def compact_json(value: Any) -> str:
@@ -18,8 +24,7 @@ def compact_json(value: Any) -> str:
 def join(worker: Worker) -> dict[str, Any]:
     """Return kubeadm's JoinConfiguration for the worker.
 
-    If the bootstrap token is in a cloud secret, the result contains shell variables such as `$TOKEN`. A script on the
-    worker expands them before each join attempt.
+    If the bootstrap token is in a cloud secret, the result contains variables such as `$TOKEN` (`write_current`).
     """
     labels = ",".join(f"{name}={value}" for name, value in worker.labels.items())
     flags = {"node-labels": labels, **(identity(worker.cloud) if worker.secret else {})}
@@ -32,7 +37,7 @@ def join(worker: Worker) -> dict[str, Any]:
     unverifiable = worker.host.cgroup_v1 or worker.host.container
     ignored = {"ignorePreflightErrors": ["SystemVerification"]} if unverifiable else {}
     return {
-        "apiVersion": API_VERSION,
+        "apiVersion": KUBEADM_API_VERSION,
         "kind": "JoinConfiguration",
         "discovery": {
             "bootstrapToken": {
@@ -50,6 +55,21 @@ def join(worker: Worker) -> dict[str, Any]:
             **ignored,
         },
     }
+
+
+def write_current(worker: Worker, file: Path = Path(JOIN)) -> None:
+    """Write the JoinConfiguration. This runs before each attempt to join, so an expired token is not reused."""
+    values = read_variables(worker) if worker.secret else {}
+    write(file, Template(compact_json(join(worker))).safe_substitute(values).encode())
+
+
+def read_variables(worker: Worker) -> Mapping[str, str]:
+    """Return the bootstrap token from the cloud's secret store, and the machine's zone and provider ID."""
+    echoes = "".join(f'echo "${{{name}:-}}"\n' for name in VARIABLES)
+    command = ["sh", "-euc", worker.platform.worker_boot + echoes]
+    environment = {**os.environ, "SECRET": worker.secret}
+    output = output_of(command, SystemExit, timeout=120, env=environment, name=f"read the secret {worker.secret}")
+    return dict(zip(VARIABLES, output.splitlines(), strict=True))
 
 
 def identity(cloud: str) -> dict[str, str]:

@@ -1,191 +1,89 @@
-"""Render a worker's cloud-init. Workers have no agent and join with the standard `kubeadm join`.
+"""Install a worker's files and systemd units. Workers have no agent, and join with the standard `kubeadm join`.
 
-If the cloud has a secret store, the worker reads the bootstrap token from it with its own role, and sets its provider
-ID for the cloud controller manager. Otherwise the token is part of the cloud-init.
-
-A worker needs containerd 2, runc, the kubelet and kubeadm of the cluster's version (on PATH or in `/opt/kube-ha/bin`),
-the reference CNI plugins in `/opt/cni/bin`, and nftables. These come from its image or from `files`.
+A worker needs Python 3.11, containerd 2, runc, the kubelet and kubeadm of the cluster's version (on PATH or in
+`/opt/kube-ha/bin`), the reference CNI plugins in `/opt/cni/bin`, and nftables. They come from its image or from
+`files`.
 """
 
-import base64
-import gzip
+import hashlib
 import json
-from collections.abc import Iterator
-from typing import Any
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
 
-from kube_ha.node import platforms
-from kube_ha.node.boot.bare_source import bare
-from kube_ha.node.configuration import configuring, host_configuration
-from kube_ha.node.kubernetes import containerd, kubelet
+from kube_ha.node.base.files import write
+from kube_ha.node.base.programs import output_of
+from kube_ha.node.base.systemd import ROOT_ONLY_UNITS, ServiceError, Systemd
+from kube_ha.node.kubernetes import containerd, host_configuration, kubelet
 from kube_ha.node.network import cni, failover, repairing
-from kube_ha.node.workers import draining, worker_files, worker_session_manager
-from kube_ha.node.workers.join_document import compact_json, join
-from kube_ha.node.workers.join_units import (
-    complete,
-    join_service,
-    prepare,
-    prepare_service,
-    ready_service,
-    register_service,
-)
+from kube_ha.node.program import WORKER_INDEX, launcher
+from kube_ha.node.workers import configuring, draining, join_units
+from kube_ha.node.workers.join_document import compact_json
 from kube_ha.node.workers.specification import (
-    COMPLETE,
-    JOIN,
     JOIN_UNIT,
-    PATH,
-    PREPARE,
     PREPARE_UNIT,
     READY_UNIT,
-    REGISTER_UNIT,
+    SESSION_MANAGER_UNIT,
     STOPPING,
     STOPPING_SECONDS,
+    WORKER_FILE,
     Worker,
 )
-from kube_ha.node.workers.worker_files import OBTAIN
+
+UNITS: Final = "/etc/systemd/system"
+INSTALLED: Final = f"{host_configuration.STATE}/installed.json"
+"""File with the digest of each file as `install` last rendered it."""
+DEPENDENCIES: Final = (PREPARE_UNIT, containerd.UNIT, kubelet.UNIT)
+"""Units that the join starts."""
+READERS: Final = {
+    "containerd": {containerd.CONFIGURATION, f"{UNITS}/{containerd.UNIT}"},
+    "kubelet": {f"{UNITS}/{kubelet.UNIT}"},
+}
 
 
-def render(worker: Worker) -> str:
-    """Render a `#cloud-config`. If it contains the bootstrap token, treat it as a secret until the token expires."""
-    # Write one line per entry, because indentation would use 1 kB of the 16 kB that clouds allow.
-    sections = cloud_config(worker).items()
-    parts = (f'"{key}": [\n' + ",\n".join(map(compact_json, entries)) + "]" for key, entries in sections)
-    return "#cloud-config\n{" + ",\n".join(parts) + "}\n"
+def boot_files(worker: Worker, fetch: str = "") -> dict[str, tuple[str, int]]:
+    """Return the content and mode of the files that start the worker's program, by path.
 
-
-def cloud_config(worker: Worker) -> dict[str, list[Any]]:
-    """Return the files, packages and commands that set up a worker, in cloud-init's format."""
-    drain_service = draining.service(worker.endpoint, worker.lifecycle_hook, worker.name)
-    files = {
-        **pod_network(worker),
-        **({} if worker.secret else {JOIN: json.dumps(join(worker), indent=2) + "\n"}),
-        STOPPING: f"[Manager]\nDefaultTimeoutStopSec={STOPPING_SECONDS}\n",
-        _unit(containerd.UNIT): containerd.service("/usr/bin/env containerd"),
-        _unit(kubelet.UNIT): kubelet.service("/usr/bin/env kubelet"),
-        _unit(PREPARE_UNIT): prepare_service(worker),
-        _unit(JOIN_UNIT): join_service(worker),
-        _unit(failover.UNIT): failover.service(worker.service_cidr),
-        **({_unit(repairing.UNIT): repairing.service()} if repairs(worker) else {}),
-        **{_unit(name): text for name, text in group_units(worker).items()},
-        **({host_configuration.WORKER_FILE: configuration_source(worker)} if worker.group else {}),
-        **({_unit(draining.UNIT): drain_service} if drains(worker) else {}),
+    `fetch` replaces the platform's command that downloads the program.
+    """
+    script = launcher.script(
+        launcher.WORKER, fetch=fetch or worker.platform.fetch, bucket=worker.bucket, index=WORKER_INDEX
+    )
+    return {
+        WORKER_FILE: (worker.encode(), 0o600),
+        launcher.SCRIPT: (script, 0o755),
+        f"{UNITS}/{configuring.UNIT}": (configuring.service(), 0o644),
     }
-    programs = {
-        PREPARE: prepare(worker),
-        **({COMPLETE: complete(worker)} if worker.secret else {}),
+
+
+def units(worker: Worker) -> dict[str, str]:
+    """Return the systemd units that the worker's program installs, by name."""
+    reports_readiness = worker.secret and worker.cloud == "local"
+    return {
+        # Shell access must not wait for the other services.
+        **({SESSION_MANAGER_UNIT: join_units.session_manager_service()} if worker.has_session_manager else {}),
+        containerd.UNIT: containerd.service("/usr/bin/env containerd"),
+        kubelet.UNIT: kubelet.service("/usr/bin/env kubelet"),
+        PREPARE_UNIT: join_units.prepare_service(worker),
+        JOIN_UNIT: join_units.join_service(worker),
+        failover.UNIT: failover.service(worker.service_cidr),
+        repairing.UNIT: repairing.service(),
+        draining.UNIT: draining.service(),
+        **({READY_UNIT: join_units.ready_service(worker)} if reports_readiness else {}),
     }
-    if worker.files:
-        own_plugin = worker.pod_cidr is None
-        programs[OBTAIN] = worker_files.script(worker.cloud, worker.bucket, worker.files, own_plugin=own_plugin)
-    services = [JOIN_UNIT, failover.UNIT, *([draining.UNIT] if drains(worker) else [])]
-    services += [*group_units(worker), *([repairing.UNIT] if repairs(worker) else [])]
-    config: dict[str, list[Any]] = {
-        "write_files": [
-            *(file_entry(path, text) for path, text in files.items()),
-            *({"path": path, "permissions": "0755", "content": condensed(text)} for path, text in programs.items()),
-            *inline_programs(worker),
-        ],
-        **({"packages": list(worker_files.PACKAGES)} if worker.files else {}),
-        "runcmd": [
-            ["systemctl", "daemon-reload"],
-            ["systemctl", "enable", PREPARE_UNIT, containerd.UNIT, kubelet.UNIT],
-            ["systemctl", "enable", "--now", "--no-block", *services],
-        ],
-    }
-    if fetches(worker, worker_session_manager.PROGRAM):
-        config["runcmd"].append(worker_session_manager.START)
-    return config
 
 
-def file_entry(path: str, text: str) -> dict[str, str]:
-    # Any user can read a unit through systemd. Security audits still require a private file for the kubelet's.
-    is_public = path.startswith("/etc/systemd/") and path != _unit(kubelet.UNIT)
-    return {"path": path, **({} if is_public else {"permissions": "0600"}), "content": condensed(text)}
-
-
-def condensed(text: str) -> str:
-    """Remove indentation, comments and empty lines from a unit, a shell script, JSON or TOML, to save user data."""
-    lines = (line.strip() for line in text.splitlines())
-    return "".join(f"{line}\n" for line in lines if line and not line.startswith("# "))
-
-
-def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
-    """Yield cloud-init `write_files` entries for the worker's Python programs.
-
-    A program is omitted if the worker downloads it from the bucket.
-    """
-    if not fetches(worker, failover.PROGRAM):
-        yield packed(failover.PROGRAM, failover.program(), compressed=bool(worker.files))
-    if worker.drain_program:
-        yield packed(draining.PROGRAM, worker.drain_program)
-    if worker.group and not fetches(worker, configuring.PROGRAM):
-        yield packed(configuring.PROGRAM, configuring.program())
-    if repairs(worker) and not fetches(worker, repairing.PROGRAM):
-        yield packed(repairing.PROGRAM, repairing.program())
-
-
-def configuration_source(worker: Worker) -> str:
-    """Return the JSON file that tells the worker where to find its settings."""
-    platform = platforms.get_platform(worker.cloud)
-    source = {"endpoint": worker.endpoint, "group": worker.group, "bucket": worker.bucket}
-    source |= {"name": worker.name} if worker.name else {}
-    return compact_json({**source, "fetch": platform.fetch, "ecr": platform.has_ecr})
-
-
-def drains(worker: Worker) -> bool:
-    """Return whether the worker drains its Node before shutdown.
-
-    This needs the drain program, from the user data or the stack's bucket. Buckets of older kube-ha versions lack the
-    program.
-    """
-    return bool(worker.drain_program) or fetches(worker, draining.PROGRAM)
-
-
-def repairs(worker: Worker) -> bool:
-    """Return whether the worker runs `node_repair.py`.
-
-    Only a single EC2 worker of an older stack does not: the bucket lacks the program, and the user data has no room.
-    """
-    return bool(worker.group) or not worker.files or fetches(worker, repairing.PROGRAM)
-
-
-def fetches(worker: Worker, path: str) -> bool:
-    return any(file.path == path for file in worker.files)
-
-
-def group_units(worker: Worker) -> dict[str, str]:
-    """Return the extra systemd units for a worker in an instance group, by unit name.
-
-    One unit registers a missing Node again. With kube-ha's local provider, another unit reports when the Node is Ready.
-    """
-    if not worker.secret:
-        return {}
-    ready = {READY_UNIT: ready_service(worker)} if worker.cloud == "local" else {}
-    settings = {configuring.UNIT: configuring.service(PATH)} if worker.group else {}
-    return {**ready, **settings, REGISTER_UNIT: register_service(worker)}
-
-
-def packed(path: str, source: str, *, compressed: bool = False) -> dict[str, str]:
-    """Return a cloud-init `write_files` entry for a Python program, with its comments removed.
-
-    Editing a comment therefore does not replace the workers.
-
-    `compressed=True` makes the entry smaller, to fit the user data limit. Only `kube-ha worker` uses this, for older
-    stacks whose bucket lacks the program. Never use it in a Pulumi resource: the bytes depend on the workstation's
-    Python and zlib.
-    """
-    entry = {"path": path, "permissions": "0755", "content": bare(source)}
-    if not compressed:
-        return entry
-    return {**entry, "encoding": "gz+b64", "content": base64.b64encode(gzip.compress(bare(source).encode())).decode()}
-
-
-def _unit(name: str) -> str:
-    return f"/etc/systemd/system/{name}"
+def files(worker: Worker) -> dict[str, str]:
+    # On a host, a shorter shutdown would also affect the user's own services.
+    stopping = (
+        {} if worker.platform.updates_in_place else {STOPPING: f"[Manager]\nDefaultTimeoutStopSec={STOPPING_SECONDS}\n"}
+    )
+    return {**pod_network(worker), **stopping, **{f"{UNITS}/{name}": text for name, text in units(worker).items()}}
 
 
 def pod_network(worker: Worker) -> dict[str, str]:
     """Return containerd's configuration, the nftables rules for pods and the CNI template, by path."""
-    has_address = platforms.get_platform(worker.cloud).has_virtual_address
+    has_address = worker.platform.has_virtual_address
     rules = {cni.RULES: cni.rules(worker.pod_cidr, worker.service_cidr, has_virtual_address=has_address)}
     if worker.pod_cidr is None:
         return {containerd.CONFIGURATION: containerd.render(worker.host), **rules}
@@ -194,3 +92,45 @@ def pod_network(worker: Worker) -> dict[str, str]:
         cni.TEMPLATE: compact_json(cni.template(worker.mtu)),
         **rules,
     }
+
+
+def file_mode(path: str) -> int:
+    is_public = path.startswith("/etc/systemd/") and path.rpartition("/")[2] not in ROOT_ONLY_UNITS
+    return 0o644 if is_public else 0o600
+
+
+def write_changed(root: Path, rendered: Mapping[str, str]) -> set[str]:
+    """Write the files that are missing or rendered differently than before, and return their paths.
+
+    A file that other software has edited therefore stays as it is, until a new program renders it differently.
+    """
+    written = host_configuration.read_json(root / INSTALLED, {})
+    digests = {path: hashlib.sha256(text.encode()).hexdigest() for path, text in rendered.items()}
+    changed = {path for path in rendered if written.get(path) != digests[path] or not (root / path[1:]).exists()}
+    # After a crash, any program must write these files again.
+    write(root / INSTALLED, json.dumps({**written, **dict.fromkeys(changed, "")}).encode())
+    for path in changed:
+        write(root / path[1:], rendered[path].encode(), mode=file_mode(path))
+    write(root / INSTALLED, json.dumps(digests).encode())
+    return changed
+
+
+def install(worker: Worker, root: Path = Path("/")) -> None:
+    """Write and start the worker's services, and restart those whose files have changed. Pods keep running.
+
+    Raises:
+        ServiceError: A service cannot be started.
+    """
+    services, names = Systemd(root / UNITS[1:]), list(units(worker))
+    changed = write_changed(root, files(worker))
+    if changed or not all(any((root / UNITS[1:]).glob(f"*/{name}")) for name in names):
+        # This also reloads systemd.
+        output_of(["systemctl", "enable", "--quiet", *names], ServiceError, timeout=120)
+    for program, paths in READERS.items():
+        if changed & paths and services.active(f"{program}.service") and (error := host_configuration.restart(program)):
+            raise ServiceError(f"{program}: {error}")
+    for name in (failover.UNIT, repairing.UNIT, draining.UNIT):
+        if f"{UNITS}/{name}" in changed and services.active(name):
+            services.restart(name)
+    started = [name for name in names if name not in DEPENDENCIES]
+    output_of(["systemctl", "start", "--no-block", *started], ServiceError, timeout=120)

@@ -1,20 +1,17 @@
 """Drain a worker at every shutdown, and when the cloud announces that it will terminate the machine.
 
-A kubelet may cordon its own Node and evict its own pods, so this script uses the kubelet's identity. Evictions respect
-PodDisruptionBudgets until the time runs out. The script runs standalone and uses only the standard library.
+A kubelet may cordon its own Node and evict its own pods, so this service uses the kubelet's identity. Evictions respect
+PodDisruptionBudgets until the time runs out.
 
-On AWS, this script also completes two lifecycle hooks of the Auto Scaling group: the launch hook when the Node is
+On AWS, this service also completes two lifecycle hooks of the Auto Scaling group: the launch hook when the Node is
 Ready, and the termination hook when the Node is drained.
 """
 
 import http.client
 import json
-import os
 import signal
 import socket
-import ssl
 import subprocess
-import sys
 import threading
 import time
 import urllib.error
@@ -24,12 +21,13 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
-CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
-AUTHORITY: Final = "/etc/kubernetes/pki/ca.crt"
-CORDONED: Final = Path("/var/lib/kubelet/kube-ha-cordoned")
-"""Path of a marker file, which this script creates when it cordons the Node.
+from kube_ha.node.kubernetes.api.errors import ApiError
+from kube_ha.node.kubernetes.api.node_client import CERTIFICATE, NodeClient
 
-After a reboot, the script uncordons the Node only if this file exists. An administrator's cordon therefore remains.
+CORDONED: Final = Path("/var/lib/kubelet/kube-ha-cordoned")
+"""Path of a marker file, which this service creates when it cordons the Node.
+
+After a reboot, the service uncordons the Node only if this file exists. An administrator's cordon therefore remains.
 """
 
 SHUTDOWN_SECONDS: Final = 90.0
@@ -61,44 +59,8 @@ Call = Callable[[str, str, Any], Any]
 """Function that takes an HTTP method, a path and a body, and returns the API's response."""
 
 
-class ApiError(Exception):
-    """An error response from the Kubernetes API, with the HTTP code in `status`."""
-
-    def __init__(self, status: int, message: str) -> None:
-        super().__init__(message)
-        self.status = status
-
-
-class Api:
-    """Kubernetes API client with the kubelet's certificate. Each call reconnects because the certificate rotates."""
-
-    def __init__(self, server: str) -> None:
-        self._server = server
-
-    def __call__(self, method: str, path: str, body: Any = None) -> Any:
-        """Send a request and return the decoded response.
-
-        Raises:
-            ApiError: The API returned an error.
-            OSError, http.client.HTTPException: The API is unreachable.
-        """
-        tls = ssl.create_default_context(cafile=AUTHORITY)
-        tls.load_cert_chain(CERTIFICATE)
-        connection = http.client.HTTPSConnection(self._server, timeout=TIMEOUT, context=tls)
-        try:
-            kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
-            connection.request(method, path, json.dumps(body) if body else None, {"Content-Type": kind})
-            answer = connection.getresponse()
-            content = json.loads(answer.read())
-        finally:
-            connection.close()
-        if answer.status >= http.client.BAD_REQUEST:
-            raise ApiError(answer.status, str(content.get("message")))
-        return content
-
-
 def cordon(api: Call, node: str, mark: Path) -> None:
-    """Cordon the node, unless it is already cordoned. The file `mark` records that this script cordoned it."""
+    """Cordon the node, unless it is already cordoned. The file `mark` records that this service cordoned it."""
     if not api("GET", f"/api/v1/nodes/{node}", None)["spec"].get("unschedulable"):
         mark.touch()
         api("PATCH", f"/api/v1/nodes/{node}", {"spec": {"unschedulable": True}})
@@ -136,6 +98,8 @@ def evict(api: Call, pod: dict[str, Any]) -> str | None:
     try:
         api("POST", f"/api/v1/namespaces/{namespace}/pods/{name}/eviction", body)
     except ApiError as error:
+        if error.status is None:
+            raise
         return None if error.status == http.client.NOT_FOUND else f"{namespace}/{name} stays: {error}"
     return None
 
@@ -157,10 +121,10 @@ def drain(api: Call, node: str, seconds: float, mark: Path = CORDONED) -> bool:
                     return True
             stays = [evict(api, pod) for pod in left if "deletionTimestamp" not in pod]
             problem = "; ".join(filter(None, stays))
-        except (ApiError, OSError, ValueError, http.client.HTTPException) as error:
+        except (ApiError, OSError) as error:
             if isinstance(error, ApiError) and error.status == http.client.NOT_FOUND:
                 return True
-            problem = f"the API does not answer: {error}"
+            problem = str(error)
         if problem and problem != said:
             print(problem, flush=True)
         said = problem
@@ -241,14 +205,15 @@ def shutting_down() -> bool:
     return asked.stdout.strip() == b"stopping"
 
 
-def main(server: str, group: str = "") -> None:
+def main(server: str, group: str = "", node: str = "") -> None:
     """Wait until this machine shuts down or is terminated, then drain it.
 
     Args:
         server: The API server's host:port.
         group: The Auto Scaling group, whose termination hook has the same name. Empty on other platforms.
+        node: The Node's name. Default: the hostname.
     """
-    api, node, stopped = Api(server), os.environ.get("NODE_NAME") or socket.gethostname().lower(), threading.Event()
+    api, node, stopped = NodeClient(server), node or socket.gethostname().lower(), threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: stopped.set())
     # Report twice, because a hook that has not started returns the same error as a hook that has finished.
     reports, due = 2 if group else 0, 0.0
@@ -256,7 +221,7 @@ def main(server: str, group: str = "") -> None:
         if reports and due <= time.monotonic() and enter_service(api, node, group):
             reports, due = reports - 1, time.monotonic() + LEAVE_SECONDS
         if CORDONED.exists():  # The machine was rebooted, not terminated.
-            with suppress(ApiError, OSError, ValueError, http.client.HTTPException):
+            with suppress(ApiError, OSError):
                 uncordon(api, node, CORDONED)
         if group and taken():
             print("EC2 is about to end this instance: draining", flush=True)
@@ -266,7 +231,3 @@ def main(server: str, group: str = "") -> None:
             return
     if Path(CERTIFICATE).exists() and shutting_down():
         drain(api, node, SHUTDOWN_SECONDS)
-
-
-if __name__ == "__main__":
-    main(*sys.argv[1:])

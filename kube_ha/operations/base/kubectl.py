@@ -8,17 +8,25 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any
 
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.cache import MissingToolError, binary
 from kube_ha.toolchain.progress import print_info
 from kube_ha.toolchain.tools import store, versions
 
 
+class CommandError(ApiError, RefusedError):
+    """kubectl failed. A command that does not handle this error shows its message."""
+
+
 @dataclass(frozen=True)
 class Kubectl:
-    """Runs kubectl with the kubeconfig file at the given path. Methods raise `RefusedError` if kubectl fails."""
+    """The workstation's `Client`. A subclass overrides `run` for another transport. Methods raise `CommandError`."""
 
     kubeconfig: str
+
+    def __call__(self, *arguments: str, stdin: str | None = None) -> str:
+        return self.run(*arguments, typed=stdin)
 
     def run(self, *arguments: str, typed: str | None = None) -> str:
         return run("kubectl", f"--kubeconfig={self.kubeconfig}", "--request-timeout=10s", *arguments, stdin=typed)
@@ -49,11 +57,11 @@ def kubectl_for(kubeconfig: str) -> Iterator[Kubectl]:
 
 
 def run(name: str, *arguments: str, stdin: str | None = None) -> str:
-    """Run a tool such as kubectl or kubeadm and return its output. Raise `RefusedError` with its stderr on failure."""
+    """Run a tool such as kubectl or kubeadm and return its output. Raise `CommandError` with its stderr on failure."""
     command = [str(binary(name)), *arguments]
     process = subprocess.run(command, capture_output=True, text=True, check=False, input=stdin)
     if process.returncode != 0:
-        raise RefusedError(f"{name}: {process.stderr.strip()}")
+        raise CommandError(f"{name}: {process.stderr.strip()}")
     return process.stdout
 
 

@@ -5,8 +5,9 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from kube_ha.control_plane.verification import target_for
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.verify.results import Check, Outcome, Result
-from kube_ha.node.verify.run import ApiError, Verification
+from kube_ha.node.verify.run import Verification
 from kube_ha.node.verify.target import Target
 from kube_ha.operations.base.kubectl import Kubectl
 from kube_ha.operations.base.refused import PostponedError, RefusedError
@@ -28,14 +29,7 @@ class Report:
 
 def run_checks(kubectl: Kubectl, target: Target, progress: Callable[[str], None], *, waits: bool = True) -> Report:
     """Run the checks. If `waits` is set, also wait until their objects are gone. Raises `RefusedError`."""
-
-    def run(*arguments: str, stdin: str | None = None) -> str:
-        try:
-            return kubectl.run(*arguments, typed=stdin)
-        except RefusedError as error:
-            raise ApiError(str(error)) from None
-
-    started, verification = time.monotonic(), Verification(run, target, progress)
+    started, verification = time.monotonic(), Verification(kubectl, target, progress)
     try:
         results = verification.run()
     except ApiError as error:

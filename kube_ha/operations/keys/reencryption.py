@@ -8,12 +8,14 @@ and repeat. Only names are listed, and no Secret's content is kept on the workst
 import json
 from collections.abc import Callable, Sequence
 from functools import partial
+from http import HTTPStatus
 from typing import Final, TypeVar
 
 from kube_ha.node.base import waiting
 from kube_ha.node.base.common_objects import read_encrypted, read_order
 from kube_ha.node.etcd.record import Encrypted, Keys
 from kube_ha.node.keys import encryption
+from kube_ha.node.kubernetes.api.errors import status_in
 from kube_ha.operations.base.kubectl import Kubectl
 from kube_ha.operations.base.object_store import ClusterStorage
 from kube_ha.operations.base.refused import RefusedError
@@ -27,8 +29,6 @@ RETRY_SECONDS: Final = 300.0
 The time is long because the only control plane node of a small stack may still be starting.
 """
 POLL_SECONDS: Final = 2.0
-
-NOT_FOUND: Final = "Error from server (NotFound)"
 
 Name = tuple[str, str]
 """A Secret's (namespace, name)."""
@@ -80,7 +80,11 @@ def touch(kubectl: Kubectl, page: Sequence[Name]) -> None:
     try:
         kubectl.run("patch", "--filename=-", "--type=merge", "--patch={}", "--output=name", typed=document)
     except RefusedError as error:
-        failed = [line for line in str(error).removeprefix("kubectl: ").splitlines() if not line.startswith(NOT_FOUND)]
+        failed = [
+            line
+            for line in str(error).removeprefix("kubectl: ").splitlines()
+            if status_in(line) != HTTPStatus.NOT_FOUND
+        ]
         if failed:
             raise RefusedError("; ".join(failed[:3])) from None
 

@@ -10,9 +10,11 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from typing import Any, Final
 
 from kube_ha import label_selectors
+from kube_ha.node.kubernetes.api.errors import status_in
 from kube_ha.operations.base.kubectl import Kubectl
 from kube_ha.operations.base.refused import RefusedError
 
@@ -85,7 +87,7 @@ def check(kubectl: Kubectl, budgets: Iterable[Budget], nodes: Sequence[str] | No
     for sample, error in zip(samples, errors, strict=True):
         if BUDGET_ERROR.search(error):
             blocked.setdefault(sample.budget_names, sample).nodes.update(sample.nodes)
-        elif error and "(NotFound)" not in error:
+        elif error and status_in(error) != HTTPStatus.NOT_FOUND:
             result.gaps.append(f"the dry-run eviction of pod {sample.namespace}/{sample.name} failed: {error}")
     result.blocked += blocked.values()
     return result

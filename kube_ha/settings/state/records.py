@@ -84,6 +84,7 @@ Saved = TypedDict(
         "highestVersion": str,
         "nodePoolsVersion": str,
         "programs": dict[str, str],
+        "ownPrograms": dict[str, list[str]],
         "checksums": dict[str, str],
         "debianPackages": dict[str, str],
         "debianRelease": float,

@@ -5,9 +5,6 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Final
 
-from kube_ha.node.configuration import configuring
-from kube_ha.node.network import failover, repairing
-from kube_ha.node.workers import draining
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.image.container_images import Component
 from kube_ha.toolchain.machines.artifacts import AGENT_LIBRARIES, Artifact
@@ -35,17 +32,6 @@ ROLES: Final = {
 }
 """Maps each tool's name to the machine roles that need the tool."""
 
-PROGRAMS: Final = {
-    "api-failover": failover,
-    "worker-drain": draining,
-    "worker-configure": configuring,
-    "repair": repairing,
-}
-"""Maps the name of each helper program that kube-ha runs on workers to the Python module that provides the program.
-
-The module defines the program's source code and its path on a worker. Workers download these programs, because the
-programs are too large for user data.
-"""
 WORKER_IMAGES: Final = (
     "pause", "kube-proxy", "kube-network-policies", "coredns", "aws-ebs-csi-driver", "csi-node-driver-registrar",
 )  # fmt: skip
@@ -58,7 +44,6 @@ WORKER_ARTIFACT_PATHS: Final = {
     },
     **{f"cni-{name}": f"{CNI_PLUGINS}/{name}" for name in versions.tool("cni-plugins").binaries},
     **{f"image-{name}": f"{IMAGES}/{name}.tar" for name in WORKER_IMAGES},
-    **{name: program.PROGRAM for name, program in PROGRAMS.items()},
 }
 """Maps the name of each file that workers need to its path on a worker."""
 

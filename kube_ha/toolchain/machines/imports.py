@@ -10,11 +10,13 @@ from typing import Final
 PARSING: Final = threading.Lock()
 
 
-def imported_files(entry_points: Iterable[Path], project: Path) -> set[Path]:
-    """Return `entry_points` and the files in `project` that they import, also indirectly or inside a function.
+def imported_files(entry_points: Iterable[Path], project: Path, *, top_level_only: bool = False) -> set[Path]:
+    """Return `entry_points` and the files in `project` that they import, also indirectly.
 
-    Each package comes with its `__init__.py` and its `__main__.py`, which systemd units start. The top-level package
-    does not, because its files belong to the workstation.
+    Imports inside functions and conditions count too, unless `top_level_only` is set.
+
+    Each package comes with its `__init__.py`. The top-level package does not, because its files belong to the
+    workstation.
     """
     found: set[Path] = set()
     pending = list(entry_points)
@@ -23,16 +25,17 @@ def imported_files(entry_points: Iterable[Path], project: Path) -> set[Path]:
             continue
         found.add(file)
         packages = (folder for folder in file.parents if project in folder.parents)
-        pending += (folder / name for folder in packages for name in ("__init__.py", "__main__.py"))
-        for name in imported_names(file.read_text(encoding="utf-8")):
+        pending += (folder / "__init__.py" for folder in packages)
+        for name in imported_names(file.read_text(encoding="utf-8"), top_level_only=top_level_only):
             path = project.joinpath(*name.split("."))
             pending += (path.with_suffix(".py"), path / "__init__.py")
     return found
 
 
-def imported_names(source: str) -> Iterator[str]:
+def imported_names(source: str, *, top_level_only: bool = False) -> Iterator[str]:
     """Yield each name that `source` imports and that may be a module of kube-ha."""
-    for node in ast.walk(parse(source)):
+    tree = parse(source)
+    for node in tree.body if top_level_only else ast.walk(tree):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names if alias.name.startswith("kube_ha."))
         elif isinstance(node, ast.ImportFrom) and node.module and node.module.startswith("kube_ha."):

@@ -4,8 +4,8 @@ import subprocess
 
 import yaml
 
-from kube_ha.bench import plain_kubeadm
 from kube_ha.node.kubernetes import kubeadm
+from tests.bench import plain_kubeadm
 from tests.support.rendering.fixtures import LOCAL
 
 

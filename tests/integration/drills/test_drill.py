@@ -9,7 +9,6 @@ import pytest
 
 from kube_ha.drills import drill as drill_module
 from kube_ha.drills.clients import record
-from kube_ha.drills.clients.api import ApiError
 from kube_ha.drills.clients.probe import NAMESPACE
 from kube_ha.drills.cluster import UnhealthyError, UnreadyError
 from kube_ha.drills.drill import Drill, DrillResult
@@ -18,6 +17,7 @@ from kube_ha.drills.operations import _write_reports
 from kube_ha.drills.results import store
 from kube_ha.drills.results.judge import Verdict, judge
 from kube_ha.drills.results.thresholds import slo_limits
+from kube_ha.node.kubernetes.api.errors import ApiError
 from tests.support.drills.fake_api import FakeApi
 from tests.support.drills.fake_cluster import HELD_SECONDS, MASTER, hold_cut
 

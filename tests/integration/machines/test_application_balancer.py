@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.drills.clients.api import ApiError
 from kube_ha.node.base.timeouts import LOAD_BALANCER
+from kube_ha.node.kubernetes.api.errors import ApiError
 from tests.support.agent.processes import eventually
 from tests.support.cli.api_nodes import running_api_nodes
 from tests.support.machines.application_balancer import balancing

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.drills.clients.api import ApiError
+from kube_ha.node.kubernetes.api.errors import ApiError
 from tests.support.machines import steady_writer
 from tests.support.machines.steady_writer import Writer
 

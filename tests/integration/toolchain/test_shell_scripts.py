@@ -6,17 +6,15 @@ from pathlib import Path
 import pytest
 
 from kube_ha.hosts import install
-from kube_ha.node.base.machine import Artifact
 from kube_ha.node.boot import cloud_init
-from kube_ha.node.workers import join_units, worker_files, worker_session_manager
+from kube_ha.node.workers.worker import boot_files
 from kube_ha.toolchain.machines import userland
 from tests.support import conda
 from tests.support.machines.clone import REPOSITORY
-from tests.support.rendering.machines import AGENT, MACHINES
+from tests.support.rendering.machines import MACHINES
 from tests.support.rendering.worker import make_worker
 
 FILES = [REPOSITORY / "bin/kube-ha", REPOSITORY / ".ci/run", *sorted(REPOSITORY.glob("kube_ha/**/*.sh"))]
-KUBELET = Artifact(name="kubelet", key="artifacts/0/kubelet", sha256="0", path="/opt/kube-ha/bin/kubelet")
 
 
 def scripts():
@@ -24,11 +22,8 @@ def scripts():
     for cloud in ("local", "aws"):
         worker = make_worker(cloud=cloud, secret="token", token="", group="general")  # noqa: S106 - a secret's name
         machine = MACHINES["balancer"].model_copy(update={"cloud": cloud})
-        yield f"{cloud} bootstrap", cloud_init.bootstrap(machine, AGENT)
-        yield f"{cloud} download", worker_files.script(cloud, "bucket", [KUBELET], own_plugin=False)
-        yield f"{cloud} join", join_units.complete(worker)
-        yield f"{cloud} preparation", join_units.prepare(worker)
-    yield "session manager", worker_session_manager.script()
+        yield f"{cloud} bootstrap", cloud_init.bootstrap(machine)
+        yield f"{cloud} worker", boot_files(worker)[cloud_init.BOOTSTRAP][0]
     yield "extraction", install.extract_script("a", "b") + install.start_test(Path("/python3"))
     # POSIX lacks `ulimit -c`, but dash, bash and BusyBox have it.
     yield "launcher", userland.NFT_LAUNCHER.replace("\n", "\n# shellcheck disable=SC3045\n", 1)

@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
-from kube_ha.bench import samples, side_by_side
 from kube_ha.local.linux import cgroups
+from tests.bench import samples, side_by_side
 from tests.support.machines.clone import REPOSITORY
 
 

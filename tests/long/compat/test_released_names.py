@@ -1,4 +1,4 @@
-"""Every module of 0.3.0 can be imported, and has its functions, classes and constants. The names come from Git."""
+"""Every module of 0.3.0 and 0.4.0 has its functions, classes and constants. The names come from Git."""
 
 import ast
 import io
@@ -12,11 +12,10 @@ import pytest
 pytestmark = pytest.mark.filterwarnings("ignore:kube-ha renamed")
 
 ROOT = Path(__file__).resolve().parents[3]
-RELEASE = "41d7be7a"
 
 
-def released_modules():
-    command = ["git", "archive", RELEASE, "kube_ha", "components", "policy"]
+def released_modules(release):
+    command = ["git", "archive", release, "kube_ha", "components", "policy"]
     with tarfile.open(fileobj=io.BytesIO(subprocess.check_output(command, cwd=ROOT))) as archive:
         for entry in archive:
             if entry.name.endswith(".py") and not entry.name.endswith("__main__.py"):
@@ -33,9 +32,10 @@ def defined_names(tree):
             yield from (target.id for target in targets if isinstance(target, ast.Name))
 
 
-def test_every_released_name_can_be_imported():
+@pytest.mark.parametrize("release", ["41d7be7a", "9657b062"])
+def test_every_released_name_can_be_imported(release):
     missing = []
-    for module, tree in released_modules():
+    for module, tree in released_modules(release):
         statements = [f"from {module} import {name}" for name in defined_names(tree) if not name.startswith("_")]
         package, _, last = module.rpartition(".")
         for statement in (f"import {module}", *([f"from {package} import {last}"] if package else []), *statements):
@@ -43,7 +43,7 @@ def test_every_released_name_can_be_imported():
                 exec(statement, {})  # noqa: S102
             except ImportError as error:
                 missing.append(f"{statement}: {error}")
-    assert missing == []
+    assert not missing, "\n".join(missing)
 
 
 @pytest.mark.parametrize(

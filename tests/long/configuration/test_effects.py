@@ -270,9 +270,10 @@ def test_the_kubelet_asks_the_ecr_provider_for_a_login(stack):
     """Only AWS enables the provider, so this test does. The pull itself ends at the test's proxy."""
     aws = f'#!/bin/sh\necho "$@" | tee {FOLDER}-aws\n'
     setup = (
-        "import pathlib, runpy, sys; program = runpy.run_path('/usr/local/sbin/kube-ha-configure');"
-        "program['write'](pathlib.Path('/opt/kube-ha/bin/aws'), sys.argv[1], 0o755);"
-        "program['enable_ecr'](pathlib.Path('/')); print(program['restart']('kubelet'))"
+        "import pathlib, sys; sys.path.append('/opt/kube-ha/agent');"
+        "from kube_ha.node.kubernetes.host_configuration import enable_ecr, restart, write;"
+        "write(pathlib.Path('/opt/kube-ha/bin/aws'), sys.argv[1], 0o755);"
+        "enable_ecr(pathlib.Path('/')); print(restart('kubelet'))"
     )
     assert stack.injector.run(WORKER, "python3", "-c", setup, aws, timeout=180).strip() == "None"
     image = "123456789012.dkr.ecr.eu-west-1.amazonaws.com/shop:1"

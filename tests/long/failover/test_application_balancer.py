@@ -6,9 +6,9 @@ from typing import Final
 import pytest
 import yaml
 
-from kube_ha.drills.clients.api import ApiError
 from kube_ha.node.base.machine import Peer
 from kube_ha.node.base.timeouts import API_PORT
+from kube_ha.node.kubernetes.api.errors import ApiError
 from tests.support.agent.processes import eventually
 from tests.support.machines.application_balancer import balancing
 from tests.support.machines.stack import Stack

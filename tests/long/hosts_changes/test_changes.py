@@ -1,6 +1,5 @@
 """Changes to a running cluster: workers, settings, hosts and CAs. The tests run in order, on one cluster."""
 
-import re
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -71,7 +70,7 @@ def test_a_dead_host_moves_to_another_address_and_stops_when_it_returns(cluster)
 def test_a_switch_resumes_after_a_power_cut_at_every_step(cluster):
     """The switch stops itself at the start of a step. After the power cut, it goes on to the next step."""
     host = cluster["b"]
-    source = re.search(r"PYTHONPATH=/([^:]*)", host.shell("cat /opt/kube-ha/current/run"))[1]
+    source = f"opt/kube-ha/unpacked/{host.shell('cat /opt/kube-ha/current/program').strip()}"
     file, stop = host.root / source / "kube_ha/node/hosts/switch.py", host.root / "stop-at"
     original = file.read_text()
     hook = "[Path('/stopped').touch(), os.sync(), __import__('time').sleep(999)]"

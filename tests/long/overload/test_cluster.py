@@ -7,8 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.drills.results import store
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.overload.budget import Budget
 from tests.support.machines.clone import PRODUCTION
 from tests.support.machines.configuring import edit, nodes, update

@@ -97,6 +97,14 @@ def test_up_gives_a_cluster_that_runs_applications(cluster):
     assert cluster.shell("journalctl --unit=kube-ha-network").count("switched off checksum offloading") == 1
 
 
+def test_the_kernel_would_kill_applications_first_and_etcd_and_the_agent_last(cluster):
+    def score(pattern):
+        return int(cluster.shell(f"cat /proc/$(pgrep --oldest --full '{pattern}')/oom_score_adj"))
+
+    etcd, agent = score("^/opt/kube-ha/bin/etcd "), score("kube_ha[.]node[.]agent run$")
+    assert etcd < agent < score("^kube-apiserver ") < 0 < score("socketserver[.]Threading")
+
+
 def test_destroy_leaves_the_server_as_found(cluster):
     cluster.down()
     assert cluster.shell(STATE) == cluster.found

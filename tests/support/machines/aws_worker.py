@@ -4,16 +4,17 @@ Mocks of `aws` and `cloud-init query` respond from the machine's own disk.
 """
 
 import json
+from dataclasses import replace
 from typing import Any, Final
 
-from kube_ha.cli.stack.worker import OBJECT, default_host, worker_artifacts
-from kube_ha.node.workers.specification import JOIN, Worker
-from kube_ha.node.workers.worker import render
+from kube_ha.cli.stack.worker import OBJECT, worker_artifacts
+from kube_ha.control_plane import worker_user_data
+from kube_ha.node.program import WORKER_INDEX
 from kube_ha.toolchain.image import catalogue
 from kube_ha.toolchain.machines import artifacts
 from tests.support.machines import worker
 from tests.support.machines.stack import Stack
-from tests.support.program.stacks import settings_of
+from tests.support.rendering.worker import described_by
 
 INSTANCE: Final = "i-0123456789abcdef0"
 PROVIDER_ID: Final = f"aws:///eu-west-1a/{INSTANCE}"
@@ -47,27 +48,12 @@ case "$2" in region) echo eu-west-1;; availability_zone) echo eu-west-1a;; insta
 
 def user_data(stack: Stack) -> str:
     """Return the user data that `make worker` would print on AWS, built from its output for the local stack."""
-    printed: dict[str, Any] = json.loads(worker.printed_user_data(stack).removeprefix(HEAD))
-    join_config = json.loads(next(file["content"] for file in printed["write_files"] if file["path"] == JOIN))
-    discovery = join_config["discovery"]["bootstrapToken"]
-    (labels,) = (flag["value"] for flag in join_config["nodeRegistration"]["kubeletExtraArgs"])
-    config: dict[str, Any] = json.loads(
-        render(
-            Worker(
-                endpoint=discovery["apiServerEndpoint"],
-                cloud="aws",
-                secret=SECRET,
-                bucket=BUCKET,
-                files=worker_artifacts(uploads()),
-                authority_hash=discovery["caCertHashes"][0],
-                pod_cidr=str(settings_of("local").network.pod_cidr),
-                service_cidr=str(settings_of("local").network.service_cidr),
-                labels=dict(label.split("=") for label in labels.split(",")),
-                host=default_host(local=True),
-            )
-        ).removeprefix(HEAD)
-    )
-    mocks = {"aws": AWS.replace("$TOKEN", discovery["token"]), "cloud-init": CLOUD_INIT}
+    printed = described_by(worker.printed_user_data(stack))
+    described = replace(printed, cloud="aws", token="", secret=SECRET, bucket=BUCKET, files=worker_artifacts(uploads()))
+    config = worker_user_data.cloud_config(described)
+    for entry in worker_user_data.inline_programs(described):
+        config["write_files"].append({**entry, "path": f"{BUCKET_DIRECTORY}/{entry['path'].rpartition('/')[2]}"})
+    mocks = {"aws": AWS.replace("$TOKEN", printed.token), "cloud-init": CLOUD_INIT}
     config["write_files"] += [
         {"path": f"/usr/local/sbin/{name}", "permissions": "0755", "content": content}
         for name, content in mocks.items()
@@ -81,4 +67,5 @@ def uploads() -> list[dict[str, Any]]:
     has.
     """
     keys = [file.key for file in artifacts.load().artifacts if not file.name.startswith("image-")]
+    keys.append(WORKER_INDEX)
     return [{"type": OBJECT, "outputs": {"key": key}} for key in keys]

@@ -13,11 +13,13 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
+from kube_ha.control_plane import worker_user_data
 from kube_ha.drills.clouds.local import LocalInjector
 from kube_ha.local.clients.client import Client
 from kube_ha.node.boot import host
 from kube_ha.node.kubernetes import containerd, kubelet
 from kube_ha.node.kubernetes.kubeadm import API_VERSION
+from kube_ha.node.program import WORKER_INDEX, installed, launcher
 from kube_ha.node.workers import specification, worker
 from kube_ha.node.workers.specification import Worker
 from kube_ha.toolchain.machines import artifacts
@@ -45,7 +47,8 @@ INIT: Final = f"""\
 #!/bin/sh
 set -eux
 export PATH={specification.PATH}
-{specification.PREPARE}
+{launcher.SCRIPT} fetch $(cat {worker_user_data.INLINE}/{WORKER_INDEX})
+PYTHONPATH=$(echo /{installed.UNPACKED}/*) python3 -m kube_ha.node.workers prepare
 systemctl daemon-reload
 systemctl start {containerd.UNIT}
 kubeadm init phase certs all --config /etc/by-hand.yaml
@@ -63,8 +66,10 @@ def user_data() -> str:
         endpoint=f"{ADDRESS}:6443", token="none", authority_hash="", pod_cidr=PODS, service_cidr=SERVICES,  # noqa: S106
         labels={}, host=kind,
     )  # fmt: skip
-    config = json.loads(worker.render(common).removeprefix("#cloud-config\n"))
+    config = worker_user_data.cloud_config(common)
     files = {"/etc/by-hand.yaml": kubeadm_config(kind), "/etc/systemd/system/etcd.service": ETCD, "/root/init": INIT}
+    runtime = [f"{worker.UNITS}/{unit}" for unit in (containerd.UNIT, kubelet.UNIT)]
+    files |= {**worker.pod_network(common), **{path: worker.files(common)[path] for path in runtime}}
     config["write_files"] += [{"path": path, "permissions": "0755", "content": text} for path, text in files.items()]
     config["runcmd"] = [["/root/init"]]
     return "#cloud-config\n" + json.dumps(config)

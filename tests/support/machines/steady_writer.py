@@ -12,8 +12,9 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.drills.clients import kubeconfig
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.node.base import waiting
+from kube_ha.node.kubernetes.api.errors import ApiError
 from tests.support.machines.stack import Stack
 
 CONFIG_MAPS: Final = "/api/v1/namespaces/default/configmaps"

@@ -3,8 +3,11 @@
 import json
 from typing import Any
 
+import yaml
+
+from kube_ha.control_plane import worker_user_data
 from kube_ha.node.kubernetes.kubelet import Host
-from kube_ha.node.workers import specification, worker
+from kube_ha.node.workers import join_document, specification, worker
 from tests.support.rendering.fixtures import CLOUD
 
 TOKEN = "abcdef.0123456789abcdef"  # noqa: S105 not a real token
@@ -23,8 +26,16 @@ def make_worker(host: Host = CLOUD, **own: Any) -> specification.Worker:
 
 
 def config(host: Host = CLOUD, **own: Any) -> dict[str, Any]:
-    return json.loads(worker.render(make_worker(host, **own)).removeprefix("#cloud-config\n"))
+    return json.loads(worker_user_data.render(make_worker(host, **own)).removeprefix("#cloud-config\n"))
 
 
 def files(host: Host = CLOUD, **own: Any) -> dict[str, str]:
-    return {file["path"]: file["content"] for file in config(host, **own)["write_files"]}
+    """Return the files that the worker's program writes."""
+    described = make_worker(host, **own)
+    return {**worker.files(described), specification.JOIN: json.dumps(join_document.join(described))}
+
+
+def described_by(user_data: str) -> specification.Worker:
+    """Return the settings that a worker's program reads from its user data."""
+    entries = yaml.safe_load(user_data)["write_files"]
+    return specification.Worker.decode(next(e["content"] for e in entries if e["path"] == specification.WORKER_FILE))

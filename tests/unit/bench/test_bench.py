@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.bench import replacement, spread, usage
-from kube_ha.bench.__main__ import positive_int
 from kube_ha.local.cloud.view import MachineView
 from kube_ha.operations.base.refused import RefusedError
+from tests.bench import replacement, spread, usage
+from tests.bench.__main__ import positive_int
 
 
 def view(machine: str, incarnation: int, *, ready: bool) -> MachineView:

@@ -5,11 +5,11 @@ import json
 import pytest
 import yaml
 
-from kube_ha.bench import checkout, idle, plain_kubeadm, samples, side_by_side
-from kube_ha.bench.local_rows import LocalRows
-from kube_ha.bench.samples import FAILED, OUTAGE, SECONDS, TOTAL, Sample, Side
 from kube_ha.cli.commands import drills, running
 from kube_ha.operations.base.refused import RefusedError
+from tests.bench import checkout, idle, plain_kubeadm, samples, side_by_side
+from tests.bench.local_rows import LocalRows
+from tests.bench.samples import FAILED, OUTAGE, SECONDS, TOTAL, Sample, Side
 
 THIS, OTHER = Side.THIS, Side.OTHER
 
@@ -142,6 +142,7 @@ def test_a_checkout_inherits_no_way_to_the_users_state(tmp_path):
     [
         ("/usr/bin/python3 -m kube_ha.node.agent run", "agent"),
         ("python3 -u /usr/local/sbin/kube-ha-drain 10.0.0.1:6443", "kube-ha-drain"),
+        ("python3 -u -m kube_ha.node.workers drain", "kube-ha-drain"),
         ("/opt/kube-ha/bin/etcd --config-file /etc/etcd.json", "etcd"),
     ],
 )

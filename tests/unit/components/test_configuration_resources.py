@@ -17,7 +17,8 @@ from kube_ha.components.configuration import APPLIED, TYPE
 from kube_ha.components.inputs import unknown
 from kube_ha.components.local import LocalControlPlane
 from kube_ha.node.boot.cloud_init import LIMIT_BYTES
-from kube_ha.node.configuration import DESIRED, WORKING, host_configuration
+from kube_ha.node.configuration import DESIRED, PROGRAM, WORKING
+from kube_ha.node.kubernetes import host_configuration
 from kube_ha.platforms.platform_spec import UNKNOWN
 from kube_ha.settings.state.saved_settings import STASH
 from tests.support.program.configuration import CA, FILES, POLICY, WEBHOOK, flags, objects, public_text, register, sent
@@ -95,7 +96,7 @@ def private_passphrase(monkeypatch):
 
 
 @CLOUDS
-def test_settings_add_four_objects_and_change_no_other_resource(cloud):
+def test_settings_add_five_objects_and_change_no_other_resource(cloud):
     # Each run has its fake files in another temporary directory. The snapshot alarm follows the backup interval.
     plain, configured = (
         {
@@ -107,7 +108,7 @@ def test_settings_add_four_objects_and_change_no_other_resource(cloud):
     )
     assert sum("userData" in inputs for inputs in plain.values()) >= 3
     assert {key: configured[key] for key in plain} == plain
-    assert {configured[key]["key"] for key in configured.keys() - plain.keys()} == KEYS
+    assert {configured[key]["key"] for key in configured.keys() - plain.keys()} == {*KEYS, PROGRAM}
 
 
 @CLOUDS

@@ -9,7 +9,8 @@ import pytest
 from kube_ha.components import configuration as component
 from kube_ha.control_plane.configuration import rollout
 from kube_ha.node.base.machine import Role
-from kube_ha.node.configuration import DESIRED, WORKING, Failure, Progress, host_configuration, progress_key
+from kube_ha.node.configuration import DESIRED, PROGRAM, WORKING, Failure, Progress, progress_key
+from kube_ha.node.kubernetes import host_configuration
 from tests.support.program.configuration import configured, flags
 from tests.support.program.recorder import build
 from tests.support.program.stacks import settings_of
@@ -121,7 +122,12 @@ def deploy(monkeypatch):
 def test_working_configuration_is_written_after_the_machines_have_applied_it(deploy):
     run, events = deploy
     run(None, *(Progress(notes={"master-1": f"step {step}"}) for step in range(5)), DONE)
-    assert [event for event in events if not event.startswith("artifacts/")] == [DESIRED, *["poll"] * 7, WORKING]
+    assert [event for event in events if not event.startswith("artifacts/")] == [
+        PROGRAM,
+        DESIRED,
+        *["poll"] * 7,
+        WORKING,
+    ]
     assert events.index(host_configuration.WORKING) > 8
 
 

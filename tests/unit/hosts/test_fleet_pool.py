@@ -10,8 +10,8 @@ from kube_ha.hosts.fleet import Host, Inventory
 from kube_ha.hosts.provider import kinds
 from kube_ha.hosts.session import Session
 from kube_ha.hosts.ssh import Target, UnreachableError
-from kube_ha.node.configuration import host_configuration
 from kube_ha.node.hosts.release import HostRole
+from kube_ha.node.kubernetes import host_configuration
 
 ROLES = {"a": HostRole.CONTROL_PLANE, "b": HostRole.CONTROL_PLANE, "w": HostRole.WORKER}
 

@@ -7,6 +7,7 @@ import pytest
 import yaml
 
 from kube_ha.node.verify.results import Check, Outcome
+from kube_ha.operations.base.kubectl import CommandError
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.checks import applications
 from kube_ha.operations.clouds.aws import boot_files, obstacles
@@ -66,7 +67,7 @@ def test_the_aks_policy_never_replaces_a_choice_of_the_user(is_new, exists, stat
 @pytest.mark.parametrize(("saved", "status"), [({}, "done"), (RUNNING, "open")])
 def test_only_a_new_cluster_waits_for_the_creators_role(saved, status, monkeypatch):
     monkeypatch.setattr("time.sleep", lambda _: None)
-    api = Mock(run=Mock(side_effect=[RefusedError("Error from server (Forbidden): no role"), "{}"]))
+    api = Mock(run=Mock(side_effect=[CommandError("Error from server (Forbidden): no role"), "{}"]))
     assert attempt(final_steps.storage_class(), fake_cluster("dev-eks", api=api, saved=saved)) == status
 
 

@@ -16,6 +16,7 @@ from kube_ha.toolchain.machines.artifacts import Artifact
 from tests.support.control_planes import built, register
 from tests.support.program.recorder import Registration, inputs_of, of_type, plane
 from tests.support.program.stacks import NAMES, machine_document, settings_of
+from tests.support.rendering.worker import described_by
 
 LOCAL = [name for name in NAMES if name.startswith("local")]
 
@@ -156,7 +157,10 @@ def test_default_worker_joins_with_a_token_that_control_plane_nodes_write() -> N
     (worker,) = (group for group in of("local", "MachineGroup").values() if group.inputs["role"] == "worker")
     assert [slot["machine"] for slot in worker.inputs["slots"]] == ["worker-general-1"]
     assert worker.inputs["rolling"]
-    assert "SECRET=worker-token" in worker.inputs["userData"]
+    assert (described_by(worker.inputs["userData"]).secret, described_by(worker.inputs["userData"]).token) == (
+        "worker-token",
+        "",
+    )
     token = of("local", "Secret")["local-worker-token"].inputs
     assert (token["value"]["value"], token["writers"], token["readers"]) == ("", ["master"], ["master", "worker"])
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
 OFFLINE = "kube_ha.offline"
-ALLOWED_IMPORTERS = ("kube_ha/offline/", "kube_ha/toolchain/", "kube_ha/bench/")
+ALLOWED_IMPORTERS = ("kube_ha/offline/", "kube_ha/toolchain/")
 """Packages that may import kube_ha.offline. The toolchain uses its tools, plugins and images, and the benchmark uses
 the emulated cloud.
 """

@@ -12,7 +12,7 @@ from kube_ha.hosts.session import Session
 from kube_ha.hosts.ssh import HostError
 from kube_ha.hosts.waiting import Reporter
 from kube_ha.node.base.cloud import CloudError
-from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.kubectl import CommandError, Kubectl
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.progress import print_info, print_table, warn
 
@@ -27,7 +27,7 @@ class HostKubectl(Kubectl):
         try:
             return str(self.session.call("kubectl", arguments=arguments, timeout=300, stdin=typed or ""))
         except HostError as error:
-            raise RefusedError(str(error)) from None
+            raise CommandError(str(error)) from None
 
 
 def patch(engine: Engine, request: Request, *, dry_run: bool) -> int:

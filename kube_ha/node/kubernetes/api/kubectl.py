@@ -21,6 +21,7 @@ from kube_ha.node.base.timeouts import API_PORT
 from kube_ha.node.keys.master_keys import PKI
 from kube_ha.node.kubernetes.api import api_paths
 from kube_ha.node.kubernetes.api.api_cache import ApiCache
+from kube_ha.node.kubernetes.api.errors import ApiError
 
 KUBECONFIG: Final = "etc/kubernetes/super-admin.conf"
 TIMEOUT_SECONDS: Final = 30
@@ -37,7 +38,7 @@ Changes = tuple[list[dict[str, Any]], list[dict[str, Any]]]
 """A pair of lists: the Kubernetes objects to apply, and the objects to delete."""
 
 
-class KubectlError(Exception):
+class KubectlError(ApiError):
     """A kubectl command failed. The message includes kubectl's error output."""
 
     def __init__(self, message: str, output: str = "") -> None:
@@ -50,10 +51,10 @@ class KubectlTimeoutError(KubectlError):
     """The API server did not respond in time."""
 
 
-class ReadError(Exception):
+class ReadError(ApiError):
     """A direct HTTPS request to the API server, made without running kubectl, failed.
 
-    It is separate from `KubectlError`, so that callers can ignore a failed read without ignoring a failed command.
+    Callers catch this kind of `ApiError` to ignore a failed read without ignoring a failed command.
     """
 
     response = ""
@@ -202,7 +203,9 @@ class Kubectl:
                 connection.request("GET", f"{quote(path)}?{urlencode(query)}")
                 response = connection.getresponse()
                 if response.status != http.client.OK:
-                    raise ReadError(f"the API server returned HTTP {response.status} for a watch of {path}")
+                    raise ReadError(
+                        f"the API server returned HTTP {response.status} for a watch of {path}", response.status
+                    )
                 yield from map(json.loads, response)
         except (OSError, ValueError, http.client.HTTPException) as error:
             raise ReadError(f"watch of {path}: {describe_error(error)}") from None
@@ -234,7 +237,9 @@ class Kubectl:
             return None
         if status not in (http.client.OK, http.client.CREATED):
             response = body.decode(errors="replace")
-            refusal = ReadError(f"the API server returned HTTP {status} for {path}: {' '.join(response[:300].split())}")
+            refusal = ReadError(
+                f"the API server returned HTTP {status} for {path}: {' '.join(response[:300].split())}", status
+            )
             refusal.response = response
             raise refusal
         return body

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.operations.base.kubectl import Kubectl
+from kube_ha.operations.base.kubectl import CommandError, Kubectl
 from kube_ha.operations.base.refused import RefusedError
 
 INSTALL_URL: Final = "https://learn.microsoft.com/cli/azure/install-azure-cli"
@@ -62,6 +62,12 @@ class RemoteKubectl(Kubectl):
     cluster: Cluster
 
     def run(self, *arguments: str, typed: str | None = None) -> str:
+        try:
+            return self._invoke(arguments, typed)
+        except RefusedError as error:
+            raise CommandError(str(error)) from None
+
+    def _invoke(self, arguments: tuple[str, ...], typed: str | None) -> str:
         command = shlex.join(("kubectl", *arguments))
         if typed is None:
             return self.cluster.run(command + (f" | {METRICS_FILTER}" if "--raw=/metrics" in arguments else ""))

@@ -6,8 +6,9 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.drills.clients import crds, kubeconfig
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.drills.clients.crds import COLLECTION, create_crds, delete_crds
+from kube_ha.node.kubernetes.api.errors import ApiError
 from tests.support.drills.fake_api import FakeApi
 
 OTHERS = f"{COLLECTION}/widgets.example.com"

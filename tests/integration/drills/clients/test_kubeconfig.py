@@ -8,9 +8,10 @@ import pytest
 import yaml
 
 from kube_ha.drills.clients import kubeconfig
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.drills.clients.transport import ConnectError, Pool
 from kube_ha.drills.errors import DrillError
+from kube_ha.node.kubernetes.api.errors import ApiError
 from tests.support.drills.fake_api import FakeApi
 
 

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import threading
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, nullcontext
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -18,13 +18,12 @@ from kube_ha.node.agent.steps import steps_of
 from kube_ha.node.base.background import Background
 from kube_ha.node.base.machine import Role
 from kube_ha.node.base.step import Context, StepError
-from kube_ha.node.boot import session_manager, signed_package
+from kube_ha.node.boot import session_manager, session_manager_package, signed_package
 from kube_ha.node.boot.session_manager import SessionManager, ensure_running
 from kube_ha.node.boot.session_manager_key import FINGERPRINT, KEY
-from kube_ha.node.workers import worker_session_manager
+from kube_ha.node.boot.signed_package import PackageError
 from tests.support.agent.fixtures import idle_member
 from tests.support.agent.servers import Quiet, serving
-from tests.support.rendering.fixtures import program
 
 CONTROL = (
     f"Package: amazon-ssm-agent\nVersion: {session_manager.VERSION}\nArchitecture: all\nMaintainer: t\nDescription: t\n"
@@ -199,15 +198,9 @@ def test_step_applies_to_control_plane_nodes_and_etcd_machines_on_aws(master: Co
 
 
 @pytest.mark.parametrize("trusted", [True, False])
-def test_worker_script_installs_only_a_signed_package(master: Context, bucket: Bucket, trusted: bool) -> None:
+def test_a_worker_installs_only_a_signed_package(master: Context, bucket: Bucket, trusted: bool) -> None:
     root = master.paths.root
-    for name in ("cloud-init", "systemctl"):
-        program(root / "bin" / name, f'echo "{name} $*" >> {root}/log')
-    script = worker_session_manager.script(bucket.source, bucket.key if trusted else KEY, str(root))
-    with dpkg_lock(root) as holder:
-        (release := threading.Timer(1, holder.stdin.close)).start()
-        result = subprocess.run(["sh", "-c", script], text=True, capture_output=True, check=False)
-        release.join()
-    assert (result.returncode == 0) is trusted, result.stderr
+    with dpkg_lock(root) as holder, nullcontext() if trusted else pytest.raises(PackageError, match="not signed"):
+        threading.Timer(1 if trusted else 0, holder.stdin.close).start()
+        session_manager_package.install("eu-west-1", root, bucket.source, bucket.key if trusted else KEY)
     assert (root / "usr/bin/amazon-ssm-agent").exists() is trusted
-    assert ("systemctl enable --now" in (root / "log").read_text()) is trusted

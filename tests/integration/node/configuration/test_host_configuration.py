@@ -7,15 +7,25 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.node.configuration import host_configuration as host
-from kube_ha.node.configuration.host_configuration import ERROR, KUBELET_SETTINGS, LABEL, REGISTRIES, REQUEST, Worker
+from kube_ha.node import platforms
+from kube_ha.node.base.platform_spec import Platform
+from kube_ha.node.kubernetes import host_configuration as host
+from kube_ha.node.kubernetes.host_configuration import ERROR, KUBELET_SETTINGS, LABEL, REGISTRIES, REQUEST
+from kube_ha.node.program.installed import Installed
+from kube_ha.node.workers.worker_configuration import MIXED, WorkerConfiguration
+from tests.support.rendering.worker import make_worker
 
 MIRROR = f"{REGISTRIES}/docker.io/hosts.toml"
 
 
-def publish(root, key, digest, pods):
+OLD, NEW = "a" * 64, "b" * 64
+
+
+def publish(root, key, digest, pods, **more):
     groups = {"batch": {KUBELET_SETTINGS: json.dumps({"maxPods": pods})}}
-    host.write(root / "bucket" / key, json.dumps({"digest": digest, "files": {MIRROR: digest}, "groups": groups}))
+    host.write(
+        root / "bucket" / key, json.dumps({"digest": digest, "files": {MIRROR: digest}, "groups": groups, **more})
+    )
 
 
 def max_pods(root):
@@ -27,13 +37,22 @@ def restart(tmp_path):
     return Mock(side_effect=lambda program: "invalid maxPods" if max_pods(tmp_path) < 0 else None)
 
 
+@pytest.fixture(autouse=True)
+def cloud(monkeypatch):
+    monkeypatch.setitem(platforms.PLATFORMS, "folder", Platform(fetch='cp "$BUCKET/$KEY" "$FILE"', has_ecr=True))
+
+
+def start(root, restart, program=None):
+    described = make_worker(cloud="folder", group="batch", bucket=str(root / "bucket"))
+    return WorkerConfiguration(described, program or Installed(root, OLD), root, restart)
+
+
 @pytest.fixture
 def worker(tmp_path, restart):
-    source = {"group": "batch", "bucket": str(tmp_path / "bucket"), "fetch": 'cp "$BUCKET/$KEY" "$FILE"', "ecr": True}
-    host.write(tmp_path / host.WORKER_FILE.lstrip("/"), json.dumps(source))
     publish(tmp_path, host.WORKING, "one", 10)
     publish(tmp_path, host.DESIRED, "two", -1)
-    (worker := Worker(tmp_path, restart)).boot()
+    (worker := start(tmp_path, restart)).boot()
+    worker.resume()
     return worker
 
 
@@ -60,17 +79,42 @@ def test_a_broken_value_is_rolled_back_and_not_tried_again(worker, tmp_path, res
     assert (max_pods(tmp_path), restart.call_count) == (10, 2)
 
 
-@pytest.mark.parametrize("recover", [Worker.boot, Worker.roll_back])
+@pytest.mark.parametrize("recover", [WorkerConfiguration.boot, WorkerConfiguration.resume])
 def test_an_interrupted_change_is_undone(worker, tmp_path, recover):
     with pytest.raises(KeyboardInterrupt):
-        Worker(tmp_path, Mock(side_effect=KeyboardInterrupt)).respond(asked("two/2"))
+        start(tmp_path, Mock(side_effect=KeyboardInterrupt)).respond(asked("two/2"))
     assert max_pods(tmp_path) == -1
     recover(worker)
     assert max_pods(tmp_path) == 10
 
 
+def program(root, running):
+    found = Installed(root, running)
+    found.start_trial = Mock(side_effect=SystemExit)
+    return found
+
+
+def test_the_program_changes_before_the_files(worker, tmp_path, restart):
+    publish(tmp_path, host.DESIRED, "two", 20, program=NEW)
+    with pytest.raises(SystemExit):
+        start(tmp_path, restart, old := program(tmp_path, OLD)).respond(asked("two/2"))
+    assert (old.start_trial.call_args.args, max_pods(tmp_path)) == ((NEW, "two/2"), 10)
+    assert start(tmp_path, restart, program(tmp_path, NEW)).respond(asked("two/2"))["labels"] == {LABEL: "two"}
+    assert max_pods(tmp_path) == 20
+
+
+def test_a_new_program_that_rejects_the_files_keeps_the_error_and_returns(worker, tmp_path, restart):
+    publish(tmp_path, host.DESIRED, "two", -1, program=NEW)
+    updated = start(tmp_path, restart, new := program(tmp_path, NEW))
+    rejected = asked("two/2", **updated.respond(asked("two/2"))["annotations"])
+    assert updated.respond(rejected) == {"labels": {LABEL: MIXED}}
+    with pytest.raises(SystemExit):
+        updated.respond(asked("one/1"))
+    assert new.start_trial.call_args.args == (OLD, "one/1")
+
+
 def test_files_of_removed_settings_are_deleted(worker, tmp_path):
-    Worker(tmp_path, lambda program: None).respond(asked("default/3"))
+    start(tmp_path, lambda program: None).respond(asked("default/3"))
     assert not (tmp_path / KUBELET_SETTINGS.lstrip("/")).exists()
     assert list((tmp_path / REGISTRIES.lstrip("/")).iterdir()) == []
 

@@ -2,17 +2,20 @@
 
 import json
 import shlex
+import subprocess
 import sys
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from kube_ha.node.boot.bare_source import bare
 from kube_ha.node.network import cni, node_repair, repairing
+from kube_ha.node.workers.specification import WORKER_FILE
+from kube_ha.toolchain.machines import bundle
 from tests.support.agent import damaged_node
 from tests.support.agent.damaged_node import CONFLIST
 from tests.support.agent.processes import in_namespaces
+from tests.support.rendering.worker import make_worker
 
 
 def after(command: str, folder: Path, scenario: str = "node") -> dict[str, Any]:
@@ -111,15 +114,17 @@ def test_damage_to_the_overlay_of_a_host_is_undone_and_logged(command: str, tmp_
 
 def test_workers_service_restores_rules_and_settings(tmp_path: Path) -> None:
     """Run the unit's command with the program as a worker gets it. A new /etc hides this machine's files."""
-    (tmp_path / "program").write_text(bare(repairing.program()))
+    subprocess.run(["tar", "-xf", bundle.build_worker(tmp_path / "cache", "local").file, "-C", tmp_path], check=True)
+    (tmp_path / "worker").write_text(make_worker().encode())
     (tmp_path / "rules").write_text(cni.rules("10.244.0.0/16", "10.96.0.0/16"))
     command = next(line for line in repairing.service().splitlines() if line.startswith("ExecStart="))
-    arguments = command.partition(repairing.PROGRAM)[2]
+    arguments = command.partition(sys.executable)[2]
     script = f"""
         cd {shlex.quote(str(tmp_path))}; mount -t tmpfs tmpfs /etc; mkdir /etc/kube-ha; cp rules {cni.RULES}
+        cp worker {WORKER_FILE}
         intact() {{ nft list table ip kube-ha >/dev/null 2>&1 && grep -q 1 /proc/sys/net/ipv4/ip_forward; }}
         echo 0 > /proc/sys/net/ipv4/ip_forward
-        {sys.executable} -I -u program {arguments} > log &
+        {sys.executable} -E -S {arguments} > log &
         until intact; do sleep 0.2; done
         nft flush ruleset; echo 0 > /proc/sys/net/ipv4/ip_forward
         until intact && grep -q 'which was removed' log; do sleep 0.2; done; cat log

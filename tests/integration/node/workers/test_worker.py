@@ -4,20 +4,19 @@ import hashlib
 import json
 import os
 import re
-import subprocess
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from kube_ha.node.base.machine import Artifact
-from kube_ha.node.kubernetes import containerd, kubelet
+from kube_ha.node.kubernetes import kubelet
 from kube_ha.node.kubernetes.kubelet import Host
-from kube_ha.node.network import cni, failover, repairing
-from kube_ha.node.workers import specification, worker_files
+from kube_ha.node.network import cni
+from kube_ha.node.workers import join_document, specification, worker, worker_files
 from tests.support.agent.processes import needs_root
 from tests.support.rendering.fixtures import CLOUD, LOCAL, Tool, Validator, program
-from tests.support.rendering.worker import TOKEN, files
+from tests.support.rendering.worker import TOKEN, files, make_worker
 
 
 @pytest.mark.parametrize("host", [LOCAL, CLOUD], ids=str)
@@ -25,18 +24,13 @@ def test_kubeadm_accepts_the_join_configuration(host: Host, accepted: Validator,
     accepted(files(host)[specification.JOIN], tool("kubeadm"), "config", "validate", "--config", "{}")
 
 
-@pytest.mark.parametrize("host", [LOCAL, CLOUD], ids=str)
-def test_prepare_script_is_valid_shell(host: Host, accepted: Validator) -> None:
-    accepted(files(host)[specification.PREPARE], "sh", "-n", "{}")
+UNITS = worker.units(make_worker(secret="token", has_session_manager=True))  # noqa: S106
 
 
-@pytest.mark.parametrize(
-    "unit",
-    [containerd.UNIT, kubelet.UNIT, specification.PREPARE_UNIT, specification.JOIN_UNIT, failover.UNIT, repairing.UNIT],
-)
+@pytest.mark.parametrize("unit", UNITS)
 def test_systemd_accepts_the_units(unit: str, accepted: Validator, tool: Tool) -> None:
     # The unit's executables exist only on workers.
-    text = re.sub(r"(?m)^(ExecStart=)\S+", r"\1/bin/true", files()[f"/etc/systemd/system/{unit}"])
+    text = re.sub(r"(?m)^(ExecStart=)\S+", r"\1/bin/true", UNITS[unit])
     accepted(text, tool("systemd-analyze"), "verify", "--recursive-errors=no", "{}", name=unit)
 
 
@@ -58,7 +52,9 @@ def test_kubeadm_can_retry_after_a_partial_join(
     """kubeadm writes these files before it waits for the Node. If the wait fails, the files block every retry."""
     program(tmp_path / "systemctl", 'echo "$*" >> "$0.asked"')
     rendered = files()
-    before = re.findall(r"(?m)^ExecStartPre=(.*)$", rendered[f"/etc/systemd/system/{specification.JOIN_UNIT}"])
+    before = re.findall(
+        r"(?m)^ExecStartPre=(.*)(?<!complete-join)$", rendered[f"/etc/systemd/system/{specification.JOIN_UNIT}"]
+    )
     script = JOIN.format(before="\n".join(before) if cleaned else "").replace("kubeadm", tool("kubeadm"))
     path = f"PATH={tmp_path}:{os.environ['PATH']}"
     result = accepted(rendered[specification.JOIN], "unshare", "--mount", "--net", "env", path, "sh", "-c", script)
@@ -69,10 +65,7 @@ def test_kubeadm_can_retry_after_a_partial_join(
 ON_AWS: dict[str, Any] = {"token": "", "cloud": "aws", "secret": "kube-ha/0123/worker-token"}
 
 
-def test_aws_worker_reads_the_join_token_from_secrets_manager(tmp_path: Path, accepted: Validator, tool: Tool) -> None:
-    rendered = files(**ON_AWS)
-    assert specification.JOIN not in rendered
-    assert f"ExecStartPre={specification.COMPLETE}\n" in rendered[f"/etc/systemd/system/{specification.JOIN_UNIT}"]
+def test_aws_worker_reads_the_join_token_from_secrets_manager(tmp_path, accepted, tool, monkeypatch) -> None:
     fake_commands = {
         "aws": f'[ "$*" = "{READ_ARGUMENTS}" ] && [ "$AWS_DEFAULT_REGION" = eu-west-1 ] && echo {TOKEN}',
         "cloud-init": "case $2 in region) echo eu-west-1;; availability_zone) echo eu-west-1a;; *) echo i-0abc;; esac",
@@ -81,14 +74,15 @@ def test_aws_worker_reads_the_join_token_from_secrets_manager(tmp_path: Path, ac
         program(tmp_path / name, answer)
     # A stock image has no Kubernetes directory.
     join = tmp_path / "kubernetes" / "join.json"
-    script = rendered[specification.COMPLETE].replace(str(Path(specification.JOIN).parent), str(join.parent))
-    subprocess.run(["sh", "-c", script], env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, check=True)
+    monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
+    join_document.write_current(make_worker(**ON_AWS, labels={"zone": "$ZONE", "price": "$HOME"}), join)
     assert join.stat().st_mode & 0o777 == 0o600
     written = join.read_text()
     accepted(written, tool("kubeadm"), "config", "validate", "--config", "{}")
     join_config = json.loads(written)
     assert join_config["discovery"]["bootstrapToken"]["token"] == TOKEN
     flags = {flag["name"]: flag["value"] for flag in join_config["nodeRegistration"]["kubeletExtraArgs"]}
+    assert flags["node-labels"] == "zone=eu-west-1a,price=$HOME"
     assert (flags["cloud-provider"], flags["provider-id"]) == ("external", "aws:///eu-west-1a/i-0abc")
 
 
@@ -104,32 +98,33 @@ KUBELET = Artifact(name="kubelet", key=f"artifacts/{SHA256}/kubelet", sha256=SHA
 
 
 @pytest.fixture
-def bucket(tmp_path: Path) -> Path:
+def bucket(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return the source directory of a fake `aws s3 cp`, whose first call fails."""
     folder = tmp_path / "s3:" / "stack"
     (folder / KUBELET.key).parent.mkdir(parents=True)
     (folder / KUBELET.key).write_bytes(FILE)
     copied = f"[ -e {tmp_path}/asked ] || {{ touch {tmp_path}/asked; exit 1; }}; cp {tmp_path}/s3:/${{8#s3://}} $9"
-    fake_commands = {"aws": copied, "cloud-init": "echo eu-west-1", "sleep": ":"}
+    fake_commands = {"aws": copied, "cloud-init": "echo eu-west-1"}
     for name, script in fake_commands.items():
         program(tmp_path / name, script)
+    monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
     return folder
 
 
-def run_download_script(folder: Path, artifact: Artifact, **changes: Any) -> None:
+def download(folder: Path, artifact: Artifact, **changes: Any) -> str | None:
+    """Return the error of the second attempt."""
     wanted = artifact.model_copy(update={"path": str(folder / "bin" / artifact.path)})
-    rendered = files(**ON_AWS, bucket="stack", files=(wanted,), **changes)
-    command = ["timeout", "2", "sh", "-c", rendered[worker_files.OBTAIN]]
-    subprocess.run(command, env={"PATH": f"{folder}:/usr/bin:/bin"}, check=True, stderr=subprocess.DEVNULL)
+    described = make_worker(**ON_AWS, bucket="stack", files=(wanted,), **changes)
+    return worker_files.download_missing(described) and worker_files.download_missing(described)
 
 
 @pytest.mark.usefixtures("bucket")
 def test_missing_file_is_downloaded_with_retries_and_only_once(tmp_path: Path) -> None:
-    run_download_script(tmp_path, KUBELET)
+    assert download(tmp_path, KUBELET) is None
     installed = tmp_path / "bin" / "kubelet"
     assert (installed.read_bytes(), installed.stat().st_mode & 0o777) == (FILE, 0o755)
     (tmp_path / "aws").write_text("#!/bin/sh\nexit 1\n")
-    run_download_script(tmp_path, KUBELET)
+    assert download(tmp_path, KUBELET) is None
 
 
 @pytest.mark.usefixtures("bucket")
@@ -142,15 +137,14 @@ def test_binaries_replaced_by_a_custom_cni_plugin_survive_a_reboot(
 ) -> None:
     monkeypatch.setattr(cni, "BINARIES", str(tmp_path / "bin/cni"))
     artifact, installed = KUBELET.model_copy(update={"path": path}), tmp_path / "bin" / path
-    run_download_script(tmp_path, artifact, pod_cidr=pod_cidr)
+    assert download(tmp_path, artifact, pod_cidr=pod_cidr) is None
     assert installed.read_bytes() == FILE
     installed.write_bytes(b"Calico's")
-    run_download_script(tmp_path, artifact, pod_cidr=pod_cidr)
+    assert download(tmp_path, artifact, pod_cidr=pod_cidr) is None
     assert installed.read_bytes() == (b"Calico's" if stays else FILE)
 
 
 def test_file_with_a_wrong_checksum_is_not_installed(tmp_path: Path, bucket: Path) -> None:
     (bucket / KUBELET.key).write_bytes(b"another")
-    with pytest.raises(subprocess.CalledProcessError):
-        run_download_script(tmp_path, KUBELET)
+    assert "has another SHA-256" in download(tmp_path, KUBELET)
     assert not (tmp_path / "bin" / "kubelet").exists()

@@ -14,8 +14,8 @@ import pytest
 from kube_ha.control_plane import machine_document
 from kube_ha.control_plane.configuration.build import build
 from kube_ha.node.backup.throwaway import free_ports
-from kube_ha.node.configuration import FILES, host_configuration
-from kube_ha.node.kubernetes import authentication
+from kube_ha.node.configuration import FILES
+from kube_ha.node.kubernetes import authentication, host_configuration
 from kube_ha.settings.stack import SettingsError, load
 from kube_ha.toolchain import cache
 from tests.support.api_server import api_server_command, etcd_command, kubeconfig, process, write_keys

@@ -125,6 +125,25 @@ def test_bundle_runs_without_the_repository(cloud, tmp_path):
     assert (tmp_path / "kube_ha/node/hosts/__main__.py").exists() == (cloud == "hosts")
 
 
+@pytest.mark.parametrize("cloud", ["aws", "hosts", "local"])
+def test_the_workers_program_needs_only_the_standard_library(cloud, tmp_path):
+    built = build(tmp_path / "kept", cloud=cloud, is_worker=cloud != "hosts")
+    subprocess.run(["tar", "-xf", built.file, "-C", tmp_path], check=True)
+    code = "import kube_ha.node.workers.__main__, kube_ha.node.network.api_failover"
+    result = subprocess.run([sys.executable, "-E", "-S", "-c", code], cwd=tmp_path, capture_output=True, check=False)
+    assert (result.returncode, result.stderr) == (0, b"")
+
+
+def test_a_script_travels_with_its_module_and_its_comments_change_nothing(package, tmp_path):
+    (package / "b.sh").write_text("echo b\n")
+    first = build(tmp_path / "kept", package, tmp_path)
+    assert "kube_ha/node/b.sh" in names_in(first)
+    (package / "b.sh").write_text("# A remark.\necho b\n")
+    assert build(tmp_path / "kept", package, tmp_path) == first
+    (package / "b.sh").write_text("echo c\n")
+    assert build(tmp_path / "kept", package, tmp_path) != first
+
+
 @pytest.mark.parametrize("module", [worker, worker_files, draining, worker_drain, local_cloud, bucket_copy])
 def test_control_plane_nodes_on_aws_do_not_receive_the_code_of_other_machines(module, tmp_path):
     assert f"{module.__name__.replace('.', '/')}.py" not in names_in(build(tmp_path / "kept", cloud="aws"))

@@ -1,7 +1,6 @@
 """Tests of `kube-ha worker`. On AWS the cloud-init has no secret; on local stacks it has the join token."""
 
 import json
-import re
 import shlex
 from typing import Any
 
@@ -13,10 +12,13 @@ from botocore import xform_name
 from kube_ha.cli.base.engine import EngineError
 from kube_ha.cli.clouds.aws import workers
 from kube_ha.cli.stack import worker
+from kube_ha.node.program import WORKER_INDEX
+from kube_ha.node.workers.worker import pod_network
 from kube_ha.operations.base.kubectl import Kubectl
 from kube_ha.operations.base.refused import RefusedError
 from tests.support.cli.engines import resource
 from tests.support.cli.joining import ANSWERS, KUBECONFIG, TOKEN
+from tests.support.rendering.worker import described_by
 
 
 class FakeEngine:
@@ -38,7 +40,13 @@ class FakeEngine:
         ]
         files = [
             resource("aws:s3/bucketObjectv2:BucketObjectv2", f"prod-aws-{key}", key=key)
-            for key in ("artifacts/0a/kubelet", "artifacts/0b/cni-bridge", "artifacts/0c/etcd", "agent/0d.tar.gz")
+            for key in (
+                "artifacts/0a/kubelet",
+                "artifacts/0b/cni-bridge",
+                "artifacts/0c/etcd",
+                "agent/0d.tar.gz",
+                WORKER_INDEX,
+            )
         ]
         others = [
             *files,
@@ -82,8 +90,7 @@ class FakeLocalEngine(FakeEngine):
 def test_user_data_names_the_token_secret_and_the_instance_profile() -> None:
     text = user_data(FakeEngine())
     assert text.splitlines()[:2] == ["#cloud-config", "# instance profile: prod-aws-worker-1a2b3c4"]
-    files = {file["path"]: file["content"] for file in yaml.safe_load(text)["write_files"]}
-    assert "SECRET=kube-ha/0123/worker-token\n" in files["/usr/local/sbin/kube-ha-complete-join"]
+    assert described_by(text).secret.endswith("0123/worker-token")
 
 
 def test_printed_run_instances_command_is_valid() -> None:
@@ -99,14 +106,12 @@ def test_printed_run_instances_command_is_valid() -> None:
 
 
 def test_worker_downloads_only_the_binaries_that_it_needs() -> None:
-    files = {file["path"]: file["content"] for file in yaml.safe_load(user_data(FakeEngine()))["write_files"]}
-    script = files["/usr/local/sbin/kube-ha-obtain"]
-    assert "BUCKET=prod-aws-5e6f\n" in script
-    wanted = re.findall(r"^obtain (.*?)(?: &&)?$", script, re.MULTILINE)
-    assert wanted == [
-        "0b/cni-bridge /opt/cni/bin/bridge",
-        "0a/kubelet /opt/kube-ha/bin/kubelet",
-    ]
+    described = described_by(user_data(FakeEngine()))
+    assert described.bucket == "prod-aws-5e6f"
+    assert described.files == (
+        ("artifacts/0b/cni-bridge", "/opt/cni/bin/bridge"),
+        ("artifacts/0a/kubelet", "/opt/kube-ha/bin/kubelet"),
+    )
 
 
 def test_worker_is_refused_while_the_bucket_has_two_versions(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -120,8 +125,16 @@ def test_worker_is_refused_while_the_bucket_has_two_versions(monkeypatch: pytest
 
 
 def test_cni_template_is_omitted_with_a_custom_network_plugin() -> None:
-    assert "conf_template" in user_data(FakeEngine())
-    assert "conf_template" not in user_data(FakeEngine("none"))
+    assert "conf_template" in str(pod_network(described_by(user_data(FakeEngine()))))
+    assert "conf_template" not in str(pod_network(described_by(user_data(FakeEngine("none")))))
+
+
+def test_worker_is_refused_while_the_bucket_lacks_its_program(monkeypatch: pytest.MonkeyPatch) -> None:
+    engine = FakeEngine()
+    resources = [entry for entry in engine.resources() if entry["outputs"].get("key") != WORKER_INDEX]
+    monkeypatch.setattr(engine, "resources", lambda: resources)
+    with pytest.raises(RefusedError, match="Run `kube-ha up` first"):
+        user_data(engine)
 
 
 def test_stack_from_an_older_release_must_be_updated_first() -> None:
@@ -132,9 +145,9 @@ def test_stack_from_an_older_release_must_be_updated_first() -> None:
 def test_local_worker_embeds_the_token_and_downloads_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(worker, "run", lambda name, verb, *arguments: f"{TOKEN}\n" if verb == "token" else "")
     text = user_data(FakeLocalEngine())
-    files = {file["path"]: file["content"] for file in yaml.safe_load(text)["write_files"]}
-    assert json.loads(files["/etc/kubernetes/join.json"])["discovery"]["bootstrapToken"]["token"] == TOKEN
-    assert not {"/usr/local/sbin/kube-ha-obtain", "/usr/local/sbin/kube-ha-complete-join"} & files.keys()
+    described = described_by(text)
+    assert (described.token, described.secret, described.bucket, described.files) == (TOKEN, "", "", ())
+    assert any(file["path"].endswith("/program.tar") for file in yaml.safe_load(text)["write_files"])
 
 
 def test_managed_stack_is_refused() -> None:

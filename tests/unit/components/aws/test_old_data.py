@@ -4,6 +4,7 @@ import pytest
 
 from kube_ha.components.aws import bucket_retention, needs
 from kube_ha.node.base import size
+from kube_ha.node.program import AGENT_INDEX, WORKER_INDEX
 from kube_ha.operations.clouds.aws import boot_files
 from kube_ha.settings.plans.scenarios import SHAPES, Scenario
 from tests.support.agent.memory_cloud import MemoryCloud
@@ -35,7 +36,8 @@ def test_s3_deletes_current_objects_only_in_the_audit_log(folder, days):
 
 def test_update_leaves_the_files_that_a_booting_machine_needs():
     objects = of("prod-aws", "s3.BucketObjectv2").values()
-    assert [entry.inputs["key"] for entry in objects if not entry.retain_on_delete] == [size.KEY]
+    deleted = {entry.inputs["key"] for entry in objects if not entry.retain_on_delete}
+    assert deleted == {size.KEY, AGENT_INDEX, WORKER_INDEX}
 
 
 @pytest.fixture

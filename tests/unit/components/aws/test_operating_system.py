@@ -1,13 +1,14 @@
 """The Debian release of a stack's machines, and shell access to its workers."""
 
-import json
-
 import pytest
 
 from kube_ha.components.aws import images
+from kube_ha.node.workers import worker
+from kube_ha.node.workers.specification import SESSION_MANAGER_UNIT
 from tests.support.aws.stacks import Aws, register, user_data
 from tests.support.program.recorder import inputs_of, of_type
 from tests.support.program.stacks import settings_of
+from tests.support.rendering.worker import described_by
 
 
 def test_new_stack_uses_debian_13():
@@ -26,12 +27,8 @@ def test_new_group_of_a_running_stack_gets_the_release_of_the_first_update(saved
 def test_workers_get_session_manager_only_on_request(enabled):
     settings = settings_of("small-aws", workers=[{"name": "general"}], machines={"workerSessionManager": enabled})
     registered = register("small-aws", settings)
-    config = json.loads(
-        user_data(of_type(registered, "LaunchTemplate")["small-aws-workers-general"]).partition("\n")[2]
-    )
-    (downloads,) = (file["content"] for file in config["write_files"] if file["path"].endswith("kube-ha-obtain"))
-    assert ("kube-ha-session-manager" in downloads.partition("files() {\n")[2].splitlines()[0]) is enabled
-    assert any("/usr/local/sbin/kube-ha-session-manager" in command for command in config["runcmd"]) is enabled
+    described = described_by(user_data(of_type(registered, "LaunchTemplate")["small-aws-workers-general"]))
+    assert (SESSION_MANAGER_UNIT in worker.units(described)) is enabled
     assert (
         "ssmmessages:OpenDataChannel" in inputs_of(registered, "RolePolicy")["small-aws-worker"]["policy"]
     ) is enabled

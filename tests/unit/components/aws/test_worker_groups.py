@@ -6,12 +6,13 @@ import pulumi
 import pytest
 
 from kube_ha.node.addons import ebs, network_policies
-from kube_ha.node.workers import draining, specification, worker_drain, worker_files
+from kube_ha.node.workers import join_units, worker_drain, worker_files
 from kube_ha.toolchain.machines.cloud_images import short_name
 from tests.support.aws.stacks import Aws, register, user_data
 from tests.support.aws.worker_groups import BATCH, GENERAL, group, named, registered, stack, template
 from tests.support.program.recorder import Registration
 from tests.support.program.stacks import settings_of
+from tests.support.rendering.worker import described_by
 from tests.unit.components.aws.test_machine_types import aws_without
 
 __all__ = ["stack"]
@@ -77,8 +78,8 @@ def test_termination_hook_outlasts_the_drain(stack: list[Registration]) -> None:
     name = group(stack, "general").inputs["name"]
     assert (hook.inputs["name"], hook.inputs["autoscalingGroupName"]) == (name, name)
     assert hook.inputs["heartbeatTimeout"] > worker_drain.NOTICE_SECONDS
-    assert f"{draining.PROGRAM} small-aws" in user_data(template(stack, "general"))
-    assert f":6443 {name}\\n" in user_data(template(stack, "general")), "the machine completes the hook of this name"
+    described = described_by(user_data(template(stack, "general")))
+    assert described.lifecycle_hook == name, "the machine completes the hook of this name"
 
 
 def test_launch_is_abandoned_if_the_node_does_not_become_ready(stack: list[Registration]) -> None:
@@ -116,12 +117,12 @@ def test_worker_can_complete_lifecycle_hooks_of_worker_groups_only(stack: list[R
 
 
 def test_worker_imports_add_on_images_before_it_joins(stack: list[Registration]) -> None:
-    config = json.loads(user_data(template(stack, "general")).partition("\n")[2])
-    files = {file["path"].rpartition("/")[2]: file["content"] for file in config["write_files"]}
+    described = described_by(user_data(template(stack, "general")))
+    downloads = {file.key.rpartition("/")[2]: file.path for file in described.files}
     everywhere = [item["image"] for item in ebs.node_daemon_set()["spec"]["template"]["spec"]["containers"]]
     for name in ("pause", "kube-proxy", "coredns", *map(short_name, (*everywhere, network_policies.IMAGE))):
-        assert f"/image-{name} {worker_files.IMAGES}/{name}.tar" in files["kube-ha-obtain"]
-    assert f"for one in {worker_files.IMAGES}/*.tar; do ctr " in files[specification.JOIN_UNIT]
+        assert downloads[f"image-{name}"] == f"{worker_files.IMAGES}/{name}.tar"
+        assert f"{worker_files.IMPORT} {worker_files.IMAGES}/{name}.tar\n" in join_units.join_service(described)
 
 
 def test_unoffered_type_is_skipped_and_a_zone_without_types_is_refused() -> None:

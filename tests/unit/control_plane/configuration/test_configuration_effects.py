@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from kube_ha.control_plane.configuration.build import UserConfiguration, build
-from kube_ha.node.configuration import host_configuration as paths
+from kube_ha.node.kubernetes import host_configuration as paths
 from kube_ha.node.kubernetes.authentication import ANONYMOUS_PATHS
 from tests.support.program.configuration import AUTHORIZERS, CA, CA_KEY, FILES, POLICY, WEBHOOK, configured, flags
 from tests.support.program.stacks import settings_of

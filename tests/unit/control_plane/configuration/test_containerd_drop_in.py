@@ -3,7 +3,7 @@ import tomllib
 import pytest
 
 from kube_ha.control_plane.configuration.containerd import drop_in
-from kube_ha.node.configuration.host_configuration import CONTAINERD_SETTINGS, affected_programs
+from kube_ha.node.kubernetes.host_configuration import CONTAINERD_SETTINGS, affected_programs
 
 RUNTIME = '[plugins."io.containerd.cri.v1.runtime".containerd.runtimes.runsc]\n'
 GVISOR = f'{RUNTIME}runtime_type = "io.containerd.runsc.v1"\n'

@@ -3,7 +3,7 @@
 from unittest.mock import Mock
 
 from kube_ha.drills.clients import registers
-from kube_ha.drills.clients.api import ApiError
+from kube_ha.node.kubernetes.api.errors import ApiError
 
 
 def test_deletion_is_retried_after_an_etcd_timeout() -> None:

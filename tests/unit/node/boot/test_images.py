@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from kube_ha.node.boot.images import other_versions
-from kube_ha.node.configuration import host_configuration
+from kube_ha.node.workers import service
 
 PROXY, DNS = "registry.k8s.io/kube-proxy", "registry.k8s.io/coredns/coredns"
 
@@ -39,7 +39,6 @@ def test_a_worker_substitutes_only_a_system_image_whose_pull_failed(  # noqa: PL
         commands.append(command[3:])
         return SimpleNamespace(returncode=0, stdout=f"{PROXY}@sha256:00\n{PROXY}:v1.37.2\nexample.com/kube-proxy:v1")
 
-    monkeypatch.setattr(host_configuration, "call", lambda *_: [{"status": status}])
-    monkeypatch.setattr(host_configuration, "run", run)
-    host_configuration.substitute_images("api", tmp_path)
+    monkeypatch.setattr(service, "run_command", run)
+    service.substitute_images(lambda *_: {"status": status}, tmp_path)
     assert [command for command in commands if "tag" in command] == [("tag", f"{PROXY}:v1.37.2", image)] * is_tagged

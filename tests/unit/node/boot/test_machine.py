@@ -13,6 +13,7 @@ from kube_ha.node.boot import cloud_init, host, images
 from kube_ha.node.etcd import etcd, local_proxy
 from kube_ha.node.kubernetes import containerd, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
+from kube_ha.node.network import kernel
 from tests.support.rendering.machines import AGENT, MACHINES, UNITS, archive
 
 
@@ -41,11 +42,10 @@ def test_cloud_without_a_download_method_is_rejected(master: Machine) -> None:
 
 def test_pythonpath_is_set_only_for_the_agent_command() -> None:
     """Debian's `aws` is a Python program and fails with a urllib3 that is newer than its own."""
-    unit = cloud_init.service(AGENT)
-    for_all_commands = re.findall(r"^Environment=(.*)$", unit, re.M)
-    assert for_all_commands
-    assert "PYTHONPATH" not in " ".join(for_all_commands)
-    assert re.search(rf"^ExecStart=.*PYTHONPATH=\S+/{AGENT.libraries_sha256} ", unit, re.M)
+    assert "PYTHONPATH" not in cloud_init.service()
+    *downloads, export, start = cloud_init.bootstrap(MACHINES["balancer"]).splitlines()
+    assert "PYTHONPATH" not in "".join(downloads)
+    assert (export.startswith("export PYTHONPATH="), start) == (True, "start")
 
 
 @pytest.mark.parametrize("unit", UNITS)
@@ -71,7 +71,7 @@ cgroup /sys/fs/cgroup/memory cgroup rw,memory 0 0
 cgroup /sys/fs/cgroup/cpu cgroup ro,cpu 0 0
 overlay / overlay rw,errors=remount-ro 0 0
 """
-    assert host.read_only_mounts(mounts) == ["/sys", "/proc/sys", "/sys/fs/cgroup", "/sys/fs/cgroup/cpu"]
+    assert kernel.read_only_mounts(mounts) == ["/sys", "/proc/sys", "/sys/fs/cgroup", "/sys/fs/cgroup/cpu"]
 
 
 def test_host_detection_finds_container_cgroup_version_and_swap(tmp_path: Path) -> None:

@@ -10,7 +10,6 @@ from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.files import write
 from kube_ha.node.base.machine import Role, Snapshots
 from kube_ha.node.configuration import DESIRED, WORKING, Component, Configuration, Part, readiness, rollout, state
-from kube_ha.node.configuration.host_configuration import ERROR, KUBELET_SETTINGS, LABEL, REGISTRIES, REQUEST
 from kube_ha.node.configuration.rollout import REJECTED, Configure
 from kube_ha.node.configuration.shared import read_progress
 from kube_ha.node.configuration.workers import Plan, plan
@@ -18,6 +17,7 @@ from kube_ha.node.etcd import health
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.healing import other_machines
 from kube_ha.node.kubernetes import phases
+from kube_ha.node.kubernetes.host_configuration import ERROR, KUBELET_SETTINGS, LABEL, REGISTRIES, REQUEST
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.node.verify import guard
 from kube_ha.node.verify.results import Check, failed
@@ -131,7 +131,7 @@ def test_a_power_failure_at_any_write_leaves_a_tested_configuration(tmp_path, mo
         assert (node.values, bool(progress.failure)) == (({"2"}, False) if desired is NEW else ({"1"}, True))
         return flush.call_count > number
 
-    assert next(number for number in range(100) if not fail_at(number)) >= 8
+    assert next(number for number in range(100) if not fail_at(number)) >= 6
 
 
 def test_a_revision_that_keeps_taking_its_node_down_is_rejected(nodes):

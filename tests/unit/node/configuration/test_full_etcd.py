@@ -4,9 +4,10 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.node.base.machine import Peer, Role
-from kube_ha.node.configuration import Part, host_configuration, parts, readiness
+from kube_ha.node.configuration import Part, parts, readiness
 from kube_ha.node.etcd import etcd, health
 from kube_ha.node.etcd.defragmentation import Size
+from kube_ha.node.kubernetes import host_configuration
 from kube_ha.node.overload.budget import Budget
 from tests.support.agent.fixtures import context_of, document
 

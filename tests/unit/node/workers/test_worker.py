@@ -1,27 +1,25 @@
 """A worker's rendered cloud-init user data."""
 
-import base64
-import gzip
 import json
 import re
 import tomllib
+from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.node.base.machine import Artifact
-from kube_ha.node.boot.bare_source import bare
+from kube_ha.control_plane import worker_user_data
 from kube_ha.node.kubernetes import containerd, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
-from kube_ha.node.network import cni, failover, repairing
+from kube_ha.node.network import cni
 from kube_ha.node.workers import bootstrap_token, join_document, specification, worker, worker_files
 from tests.support.rendering.fixtures import CLOUD, LOCAL
-from tests.support.rendering.worker import TOKEN, config, files, make_worker
+from tests.support.rendering.worker import TOKEN, config, described_by, files, make_worker
 
 
 def test_token_appears_only_in_one_root_only_file() -> None:
-    with_token = [file for file in config()["write_files"] if TOKEN in file["content"]]
-    assert [(file["path"], file["permissions"]) for file in with_token] == [(specification.JOIN, "0600")]
-    assert TOKEN not in json.dumps(config()["runcmd"])
+    with_token = [file for file in config(bucket="stack")["write_files"] if TOKEN in file["content"]]
+    assert [(file["path"], file["permissions"]) for file in with_token] == [(specification.WORKER_FILE, "0600")]
+    assert TOKEN not in json.dumps(config(bucket="stack")["runcmd"])
     assert TOKEN not in repr(make_worker())
 
 
@@ -45,52 +43,49 @@ def test_worker_containerd_cni_settings_add_only_the_template(host: Host) -> Non
     assert own == masters | {"conf_template": cni.TEMPLATE}
 
 
-def test_only_containers_remount_and_ignore_preflight_errors() -> None:
-    assert "remount" in files(LOCAL)[specification.PREPARE]
-    assert "remount" not in files(CLOUD)[specification.PREPARE]
+def test_only_containers_ignore_preflight_errors() -> None:
     assert join_document.join(make_worker(LOCAL))["nodeRegistration"]["ignorePreflightErrors"] == ["SystemVerification"]
     assert "ignorePreflightErrors" not in join_document.join(make_worker(CLOUD))["nodeRegistration"]
 
 
-def test_prepare_script_creates_the_static_pod_directory() -> None:
-    assert "mkdir --parents /etc/kubernetes/manifests\n" in files()[specification.PREPARE]
+@pytest.mark.parametrize("container", [True, False])
+def test_preparation_applies_the_kernel_settings_and_creates_the_static_pod_directory(container, tmp_path, monkeypatch):
+    monkeypatch.setattr(worker_files, "MANIFESTS", str(tmp_path / "etc/manifests"))
+    monkeypatch.setattr(worker_files.kernel, "prepare", prepare := Mock())
+    worker_files.prepare(make_worker(LOCAL if container else CLOUD))
+    assert (tmp_path / "etc/manifests").is_dir()
+    assert prepare.call_args.kwargs["is_container"] is container
 
 
 def test_agents_store_a_token_on_every_cloud_where_workers_read_one() -> None:
     assert set(specification.SECRET_STORES) == set(bootstrap_token.CLOUDS)
 
 
-def test_failover_program_is_plain_text_so_zlib_versions_do_not_matter() -> None:
-    packed = next(file for file in config()["write_files"] if file["path"] == failover.PROGRAM)
-    assert packed == {"path": failover.PROGRAM, "permissions": "0755", "content": bare(failover.program())}
+def test_the_program_reads_the_settings_from_the_user_data() -> None:
+    kubelet_file = specification.Download(f"artifacts/{'0' * 64}/kubelet", "/opt/kube-ha/bin/kubelet")
+    described = make_worker(LOCAL, bucket="stack", files=(kubelet_file,), taints=("a=b:NoSchedule",), pod_cidr=None)
+    assert described_by(worker_user_data.render(described)) == described
 
 
-@pytest.mark.parametrize(
-    ("downloads", "group", "is_inline", "runs"),
-    [
-        (None, "", True, True),
-        (repairing.PROGRAM, "", False, True),
-        ("/runc", "a", True, True),
-        ("/runc", "", False, False),
-    ],
-    ids=["local", "aws", "hosts", "older aws stack"],
-)
-def test_worker_starts_the_repair_service_if_it_has_the_program(
-    downloads: str | None, group: str, is_inline: bool, runs: bool
-) -> None:
-    paths = [downloads] if downloads else []
-    artifacts = tuple(Artifact(name="n", key="k", sha256="0" * 64, path=path) for path in paths)
-    rendered = worker.cloud_config(make_worker(files=artifacts, group=group))
-    written = {file["path"] for file in rendered["write_files"]}
-    assert (repairing.PROGRAM in written) is is_inline
-    assert (f"/etc/systemd/system/{repairing.UNIT}" in written) is runs
-    assert any({"enable", "--now", repairing.UNIT} <= set(command) for command in rendered["runcmd"]) is runs
+def test_settings_of_other_releases_are_readable_and_defaults_are_not_in_the_user_data() -> None:
+    values = json.loads(make_worker().encode())
+    assert not {"mtu", "files", "drain_program"} & values.keys()
+    later = {**values, "later": 1, "host": {**values["host"], "later": 2}}
+    assert specification.Worker.decode(json.dumps(later)) == make_worker()
 
 
-def test_compressed_file_uses_the_cloud_init_encoding() -> None:
-    packed = worker.packed(failover.PROGRAM, failover.program(), compressed=True)
-    assert packed["encoding"] == "gz+b64"
-    assert gzip.decompress(base64.b64decode(packed["content"])).decode() == bare(failover.program())
+def test_a_file_that_other_software_has_edited_stays_until_the_program_changes_it(tmp_path) -> None:
+    rendered = {"/etc/edited": "one", "/etc/deleted": "one", "/etc/changed": "one"}
+    assert worker.write_changed(tmp_path, rendered) == set(rendered)
+    (tmp_path / "etc/edited").write_text("an operator's")
+    (tmp_path / "etc/deleted").unlink()
+    assert worker.write_changed(tmp_path, {**rendered, "/etc/changed": "two"}) == {"/etc/deleted", "/etc/changed"}
+    assert [(tmp_path / path[1:]).read_text() for path in rendered] == ["an operator's", "one", "two"]
+
+
+def test_a_host_keeps_its_own_shutdown_timeout() -> None:
+    assert specification.STOPPING in files(cloud="aws")
+    assert specification.STOPPING not in files(cloud="hosts")
 
 
 def test_container_on_cgroup_v2_skips_system_verification() -> None:
@@ -113,8 +108,7 @@ def test_worker_has_no_pod_network_with_a_custom_cni_plugin() -> None:
 
 
 def test_worker_without_downloads_installs_no_packages() -> None:
-    assert "packages" not in config()
-    assert worker_files.OBTAIN not in files()
+    assert "packages" not in config(bucket="stack")
 
 
 def test_worker_registers_with_the_labels_and_taints_of_its_group() -> None:
@@ -131,8 +125,6 @@ def test_worker_registers_with_the_labels_and_taints_of_its_group() -> None:
 
 
 def test_local_worker_reads_its_token_and_sets_no_cloud_provider() -> None:
-    rendered = files(LOCAL, token="", secret=bootstrap_token.SECRET, cloud="local")
-    assert specification.JOIN not in rendered
-    assert "/v1/secrets/$SECRET" in rendered[specification.COMPLETE]
+    assert "/v1/secrets/$SECRET" in make_worker(LOCAL).platform.worker_boot
     registration = join_document.join(make_worker(LOCAL, token="", secret=bootstrap_token.SECRET))["nodeRegistration"]
     assert {flag["name"] for flag in registration["kubeletExtraArgs"]} == {"node-labels", "provider-id"}

@@ -7,8 +7,9 @@ from unittest.mock import Mock
 
 import pytest
 
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.workers import worker_drain
-from kube_ha.node.workers.worker_drain import ApiError, cordon, drain, uncordon
+from kube_ha.node.workers.worker_drain import cordon, drain, uncordon
 
 
 def pod(name: str, *, owner: str = "ReplicaSet", phase: str = "Running") -> dict[str, Any]:
@@ -40,7 +41,7 @@ class Api:
         )  # fmt: skip
         if self.refusals:
             self.refusals -= 1
-            raise ApiError(429, "Cannot evict pod as it would violate the pod's disruption budget.")
+            raise ApiError("Cannot evict pod as it would violate the pod's disruption budget.", status=429)
         return self.pods.pop(name)
 
 
@@ -94,7 +95,7 @@ def test_waiting_for_a_volume_to_detach_times_out(tmp_path: Path, monkeypatch: p
 
 def test_drain_of_a_deleted_node_succeeds(tmp_path: Path) -> None:
     def gone(method: str, path: str, body: Any) -> Any:
-        raise ApiError(404, 'nodes "worker-1" not found')
+        raise ApiError('nodes "worker-1" not found', status=404)
 
     assert drain(gone, "worker-1", 0.5, tmp_path / "mark")
 
@@ -149,7 +150,7 @@ def test_lifecycle_hook_that_starts_after_the_node_is_ready_is_completed(monkeyp
         "time": SimpleNamespace(monotonic=lambda: clock.now),
         "threading": SimpleNamespace(Event=lambda: SimpleNamespace(wait=wait)),
         "signal": SimpleNamespace(signal=lambda *_: None, SIGTERM=None),
-        "Api": lambda _: Api(),
+        "NodeClient": lambda _: Api(),
         "CORDONED": tmp_path / "cordoned",
         "CERTIFICATE": tmp_path / "certificate",
         "taken": lambda: False,

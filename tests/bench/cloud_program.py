@@ -14,10 +14,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.bench import spread
-from kube_ha.bench.program import PROJECT, run_timed
 from kube_ha.components.aws.machine_types import ARCHITECTURES, IMAGE
 from kube_ha.toolchain.cache import binary
+from tests.bench import spread
+from tests.bench.program import PROJECT, run_timed
 from tests.emulation.runs import environment
 from tests.emulation.runs.project import REPOSITORY, Project
 from tests.emulation.runs.scenes import scene

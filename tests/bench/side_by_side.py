@@ -13,16 +13,16 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from kube_ha.bench import checkout, idle, samples, server_rows
-from kube_ha.bench.checkout import Checkout
-from kube_ha.bench.local_rows import WITHOUT_CLUSTER, LocalRows
-from kube_ha.bench.samples import Sample, Side, Values
 from kube_ha.drills import fault
-from kube_ha.drills.clients.api import ApiError
 from kube_ha.local.linux.commands import CommandError
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain import environment
 from kube_ha.toolchain.progress import print_error, print_info, print_table, step
+from tests.bench import checkout, idle, samples, server_rows
+from tests.bench.checkout import Checkout
+from tests.bench.local_rows import WITHOUT_CLUSTER, LocalRows
+from tests.bench.samples import Sample, Side, Values
 
 WORK: Final = Path("/var/lib/kube-ha/bench")
 """Directory of the checkouts. Its path is fixed, so that a run can remove what a killed run has left."""

@@ -12,9 +12,10 @@ from http.client import HTTPException, HTTPSConnection
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.drills.clients.kubeconfig import Access
 from kube_ha.node.base.timeouts import NODE_SILENT_SECONDS
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.toolchain.tools import versions
 from kube_ha.toolchain.tools.install import Installer

@@ -7,10 +7,10 @@ from contextlib import suppress
 from pathlib import Path, PurePath
 from typing import Final
 
-from kube_ha.bench import usage
-from kube_ha.bench.samples import PROGRAM, TOTAL, Values
 from kube_ha.local.linux import cgroups, processes
 from kube_ha.operations.base.refused import RefusedError
+from tests.bench import usage
+from tests.bench.samples import PROGRAM, TOTAL, Values
 
 SETTLE_SECONDS: Final = 60.0
 WINDOW_SECONDS: Final = 60.0
@@ -56,6 +56,10 @@ def program_name(words: Sequence[str]) -> str:
         return name
     if "kube_ha.node.agent" in words:
         return AGENT
+    if "kube_ha.node.workers" in words:
+        return "kube-ha-configure" if words[-1] == "run" else f"kube-ha-{words[-1]}"
+    if "kube_ha.node.network.api_failover" in words:
+        return "kube-ha-api-failover"
     return next((PurePath(word).name for word in words[1:] if word.startswith("/")), name)
 
 

@@ -10,14 +10,12 @@ from contextlib import suppress
 from itertools import pairwise
 from typing import Final
 
-from kube_ha.bench import replacement, simulated_nodes, spread, usage
-from kube_ha.bench.usage import host_seconds
 from kube_ha.cli.access.kubeconfig import kubeconfig_path
 from kube_ha.cli.backup import snapshots
 from kube_ha.cli.base.engine import Engine
 from kube_ha.cli.base.object_store import open_storage
 from kube_ha.drills.clients import kubeconfig
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.local.clients.faults import Faults
 from kube_ha.local.linux.processes import arguments, descendants
 from kube_ha.node.backup.changes import ChangeKeys
@@ -26,9 +24,12 @@ from kube_ha.node.backup.snapshots import RequestKind
 from kube_ha.node.base.waiting import wait_until_empty
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes.api import nodes
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.network import route_conditions
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain.progress import print_info, step
+from tests.bench import replacement, simulated_nodes, spread, usage
+from tests.bench.usage import host_seconds
 
 WINDOW_SECONDS: Final = 60
 """Length of one measurement. It equals the interval of the agent's slowest frequent task."""

@@ -17,13 +17,13 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import IO, Final
 
-from kube_ha.bench import usage
-from kube_ha.bench.samples import SECONDS, Values
 from kube_ha.local.linux import processes
 from kube_ha.local.linux.commands import CommandError, run
 from kube_ha.node.base.waiting import wait_until_empty
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain import cache
+from tests.bench import usage
+from tests.bench.samples import SECONDS, Values
 from tests.support.hosts.cluster import PASSPHRASE
 from tests.support.machines.clone import NOT_CLONED, REPOSITORY
 

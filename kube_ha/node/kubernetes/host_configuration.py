@@ -1,26 +1,17 @@
-"""Apply the user's settings for containerd and the kubelet, and restore the previous settings if a program fails.
-
-Workers run this file as a program, so it uses only the standard library. Agents import it.
-
-    kube-ha-configure boot     write the working configuration, before containerd starts
-    kube-ha-configure watch    apply a new configuration when a control plane node annotates this worker's Node
-"""
+"""Apply the user's settings for containerd and the kubelet, and restore the previous settings if a program fails."""
 
 import http.client
 import json
-import os
 import re
-import socket
-import ssl
 import subprocess
-import sys
-import tempfile
-import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
+
+from kube_ha.node.base import files as atomic
+from kube_ha.node.kubernetes import ecr_provider
 
 Files = Mapping[str, str]
 """Map from absolute paths to file contents."""
@@ -38,7 +29,6 @@ REQUEST: Final = "kube-ha/configuration-request"
 ERROR: Final = "kube-ha/configuration-error"
 """Node annotation `<request> <message>` with which a worker rejects a request."""
 
-WORKER_FILE: Final = "/etc/kube-ha/worker.json"
 DROP_INS: Final = "/etc/kubernetes/kubelet.conf.d"
 KUBELET_SETTINGS: Final = f"{DROP_INS}/50-settings.conf"
 KUBELET_ENVIRONMENT: Final = "/etc/kube-ha/kubelet.env"
@@ -55,8 +45,6 @@ READERS: Final = {
 
 STATE: Final = "var/lib/kube-ha/configuration"
 KUBELET_HEADER: Final = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration"}
-CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
-AUTHORITY: Final = "/etc/kubernetes/pki/ca.crt"
 
 FATAL: Final = (
     r'^(Error:|panic:|F\d{4} )|"command failed"|"level":"(fatal|panic)"|failed to verify flags|"Error building'
@@ -66,22 +54,10 @@ START_SECONDS: Final = 240.0
 """Time that a restarted program gets to become healthy, as in the startup probes. An exit is detected at once."""
 STABLE_SECONDS: Final = 5.0
 """Time for which a restarted program must stay healthy. The kubelet passes its health check before it has started."""
-WATCH_SECONDS: Final = 60
-IMAGES_SECONDS: Final = 3.0
 
 
 def write(path: Path, text: str, mode: int = 0o600) -> None:
-    """Write a file so that a power failure leaves either the old or the new content."""
-    path.parent.mkdir(parents=True, exist_ok=True)
-    temporary = path.with_name(f".{path.name}.new")
-    with os.fdopen(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "wb") as file:
-        file.write(text.encode())
-        file.flush()
-        os.fsync(file.fileno())
-    temporary.replace(path)
-    folder = os.open(path.parent, os.O_RDONLY)
-    os.fsync(folder)
-    os.close(folder)
+    atomic.write(path, text.encode(), mode=mode)
 
 
 def read_json(path: Path, default: Any) -> Any:
@@ -219,16 +195,6 @@ def reserved(memory_mib: int, cpus: int) -> dict[str, str]:
     return {"memory": f"{max(memory, 255)}Mi", "cpu": f"{cpu}m"}
 
 
-ECR_PROVIDER: Final = """\
-#!/usr/bin/env python3
-import json, subprocess, sys
-host = json.load(sys.stdin)["image"].split("/")[0]
-password = subprocess.check_output(["aws", "ecr", "get-login-password", "--region", host.split(".")[3]], text=True)
-json.dump({"apiVersion": "credentialprovider.kubelet.k8s.io/v1", "kind": "CredentialProviderResponse",
-  "cacheKeyType": "Registry", "auth": {host: {"username": "AWS", "password": password.strip()}}}, sys.stdout)
-"""
-
-
 def enable_ecr(root: Path) -> None:
     """Let the kubelet log in to Amazon ECR with the machine's role."""
     folder, configuration = "/opt/kube-ha/credential-providers", "/etc/kube-ha/credential-providers.json"
@@ -241,159 +207,6 @@ def enable_ecr(root: Path) -> None:
     }
     header = {"apiVersion": "kubelet.config.k8s.io/v1", "kind": "CredentialProviderConfig"}
     flags = f"--image-credential-provider-config={configuration} --image-credential-provider-bin-dir={folder}"
-    write(root / folder.lstrip("/") / "ecr", ECR_PROVIDER, 0o755)
+    write(root / folder.lstrip("/") / "ecr", ecr_provider.program(), 0o755)
     write(root / configuration.lstrip("/"), json.dumps({**header, "providers": [provider]}))
     write(root / KUBELET_ENVIRONMENT.lstrip("/"), f'KUBELET_EXTRA_ARGS="{flags}"\n')
-
-
-class Worker:
-    """A worker's working configuration, and the steps that change it."""
-
-    def __init__(self, root: Path, restart: Callable[[str], str | None] = restart) -> None:
-        self._root, self._restart = root, restart
-        self._working, self._trial = root / STATE / "working.json", root / STATE / "trial.json"
-        self.settings = read_json(root / WORKER_FILE.lstrip("/"), {})
-
-    @property
-    def working(self) -> dict[str, Any]:
-        return dict(read_json(self._working, {"digest": DEFAULT, "files": {}}))
-
-    def download(self, key: str) -> dict[str, Any] | None:
-        """Return this group's part of a configuration in the bucket, or None if it cannot be read."""
-        with tempfile.TemporaryDirectory() as folder:
-            file = Path(folder, "download")
-            variables = {**os.environ, "BUCKET": self.settings["bucket"], "KEY": key, "FILE": str(file)}
-            if run("sh", "-c", self.settings["fetch"], env=variables).returncode != 0:
-                return None
-            document = json.loads(file.read_bytes())
-        files = {**document["files"], **document["groups"].get(self.settings["group"], {})}
-        return {"digest": document["digest"], "files": files}
-
-    def boot(self) -> None:
-        # If the download fails, the label shows the default digest, and a control plane node asks for an update.
-        if not self._working.is_file() and (working := self.download(WORKING)):
-            write(self._working, json.dumps(working))
-        show_container_memory(self._root)
-        memory_mib = machine_memory_mib(self._root)
-        reservation = {**KUBELET_HEADER, "kubeReserved": reserved(memory_mib, os.cpu_count() or 1)}
-        write(self._root / DROP_INS.lstrip("/") / "10-reserved.conf", json.dumps(reservation))
-        if self.settings["ecr"]:
-            enable_ecr(self._root)
-        sync(self._root, self.working["files"])
-        forget_old_policies(self._root)
-        self._trial.unlink(missing_ok=True)
-
-    def roll_back(self) -> None:
-        """Return to the working configuration if a change has started and has not succeeded."""
-        if self._trial.is_file():
-            sync(self._root, self.working["files"])
-            for program in read_json(self._trial, ()):
-                self._restart(program)
-            self._trial.unlink()
-
-    def apply(self, new: dict[str, Any]) -> str | None:
-        """Switch to a new configuration. If a program fails, switch back and return the program's error."""
-        programs = affected_programs(self.working["files"], new["files"])
-        write(self._trial, json.dumps(programs))
-        sync(self._root, new["files"])
-        for program in programs:
-            if (error := self._restart(program)) is not None:
-                self.roll_back()
-                return f"{program}: {error}"
-        write(self._working, json.dumps(new))
-        self._trial.unlink()
-        return None
-
-    def respond(self, metadata: Mapping[str, Any]) -> dict[str, Any] | None:
-        """Carry out the request in the metadata of this worker's Node. Return a patch for the metadata, or None.
-
-        Raises:
-            OSError: The requested configuration cannot be downloaded.
-        """
-        annotations = metadata.get("annotations", {})
-        request, error = annotations.get(REQUEST, ""), annotations.get(ERROR, "")
-        digest = request.partition("/")[0]
-        if request and digest != self.working["digest"] and not error.startswith(f"{request} "):
-            if (message := self.apply(self._find(digest))) is not None:
-                print(f"rejected the configuration {request}: {message}")
-                return {"annotations": {ERROR: f"{request} {message}"}}
-            print(f"applied the configuration {request}")
-        current = self.working["digest"]
-        if metadata.get("labels", {}).get(LABEL) == current and digest != current:
-            return None
-        return {"labels": {LABEL: current}, "annotations": {REQUEST: None, ERROR: None}}
-
-    def _find(self, digest: str) -> dict[str, Any]:
-        if digest == DEFAULT:
-            return {"digest": DEFAULT, "files": {}}
-        for key in (DESIRED, WORKING):
-            if (found := self.download(key)) and found["digest"] == digest:
-                return found
-        raise OSError(f"cannot download the configuration {digest} from the bucket {self.settings['bucket']}")
-
-
-def call(endpoint: str, method: str, path: str, body: Any = None) -> Iterator[Any]:
-    """Send a request to the Kubernetes API as this node, and yield each line of the JSON response."""
-    tls = ssl.create_default_context(cafile=AUTHORITY)
-    tls.load_cert_chain(CERTIFICATE)
-    connection = http.client.HTTPSConnection(endpoint, timeout=WATCH_SECONDS + 10, context=tls)
-    try:
-        connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/merge-patch+json"})
-        response = connection.getresponse()
-        if response.status != http.client.OK:
-            raise OSError(f"the Kubernetes API returned HTTP {response.status} for {path}")
-        yield from map(json.loads, response)
-    finally:
-        connection.close()
-
-
-def substitute_images(endpoint: str, root: Path = Path("/")) -> None:
-    """Start a kube-proxy or CoreDNS pod with this worker's own version of the image, if the pull has failed.
-
-    During an upgrade, these pods name the version of other machines, and the registry may be unreachable.
-    """
-    ctr = ("ctr", "--namespace=k8s.io", "images")
-    # The kubelet creates a container's log folder after the pull, so a healthy worker sends no request.
-    for folder in (root / "var/log/pods").glob("kube-system_*"):
-        if not (pod := folder.name.split("_")[1]).startswith(("kube-proxy-", "coredns-")) or any(folder.iterdir()):
-            continue
-        for item in call(endpoint, "GET", f"/api/v1/namespaces/kube-system/pods/{pod}"):
-            for status in item["status"].get("containerStatuses", ()):
-                wanted, reason = status["image"], status["state"].get("waiting", {}).get("reason")
-                if reason in ("ErrImagePull", "ImagePullBackOff") and wanted.startswith("registry.k8s.io/"):
-                    repository = wanted.rpartition(":")[0]
-                    present = [name for name in run(*ctr, "ls", "--quiet").stdout.split() if "@" not in name]
-                    own = next((name for name in present if name.rpartition(":")[0] == repository), None)
-                    if own and wanted not in present and run(*ctr, "tag", own, wanted).returncode == 0:
-                        print(f"cannot pull {wanted}, so this worker uses {own} until it is upgraded")
-
-
-def keep_images(endpoint: str) -> None:
-    while True:
-        # The watch reports an unreachable API.
-        with suppress(OSError, ValueError, http.client.HTTPException):
-            substitute_images(endpoint)
-        time.sleep(IMAGES_SECONDS)
-
-
-def watch(worker: Worker) -> None:
-    worker.roll_back()
-    threading.Thread(target=keep_images, args=(worker.settings["endpoint"],), daemon=True).start()
-    endpoint, logged = worker.settings["endpoint"], ""
-    node = worker.settings.get("name") or socket.gethostname().lower()
-    query = f"watch=1&fieldSelector=metadata.name={node}&timeoutSeconds={WATCH_SECONDS}"
-    while True:
-        try:
-            for event in call(endpoint, "GET", f"/api/v1/nodes?{query}"):
-                if event["type"] in ("ADDED", "MODIFIED") and (patch := worker.respond(event["object"]["metadata"])):
-                    list(call(endpoint, "PATCH", f"/api/v1/nodes/{node}", {"metadata": patch}))
-                    # Events that arrived meanwhile still have the request, so start a new watch.
-                    break
-        except (OSError, ValueError, http.client.HTTPException) as error:
-            if str(error) != logged:
-                print(logged := str(error))
-        time.sleep(2)
-
-
-if __name__ == "__main__":
-    {"boot": Worker.boot, "watch": watch}[sys.argv[1]](Worker(Path("/")))

@@ -6,8 +6,8 @@ from contextlib import contextmanager
 from statistics import mean
 from typing import Final
 
-from kube_ha.bench.checkout import STACK, Checkout
-from kube_ha.bench.samples import RECEIVED, Values
+from tests.bench.checkout import STACK, Checkout
+from tests.bench.samples import RECEIVED, Values
 from tests.support.hosts.cluster import HostsCluster
 from tests.support.hosts.fixtures import add_three
 from tests.support.hosts.site import Site

@@ -10,7 +10,7 @@ from typing import Any, Final
 import yaml
 
 from kube_ha.drills import kubeadm_reference
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.drills.clouds.local import PATH_VARIABLE
 from kube_ha.local.clients.faults import enter
 from kube_ha.local.cloud.view import MachineView
@@ -20,10 +20,10 @@ from kube_ha.node.base.machine import MACHINE_FILE, Machine
 from kube_ha.node.base.step import Paths
 from kube_ha.node.base.timeouts import API_PORT
 from kube_ha.node.base.waiting import wait_until_empty
-from kube_ha.node.configuration import host_configuration
 from kube_ha.node.etcd import etcd, local_proxy
-from kube_ha.node.kubernetes import containerd, kubeadm, kubelet
+from kube_ha.node.kubernetes import containerd, host_configuration, kubeadm, kubelet
 from kube_ha.node.kubernetes import shutdown_unit as shutdown
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.kubernetes.api.objects import conditions
 from kube_ha.node.kubernetes.static_pods import MANIFESTS
 from kube_ha.node.workers import draining, specification

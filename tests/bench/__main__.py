@@ -7,9 +7,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from kube_ha.bench import cloud_program, program, replacement, scale, side_by_side, spread, usage
 from kube_ha.cli.base.engine import Engine, EngineError
-from kube_ha.drills.clients.api import ApiError
 from kube_ha.drills.errors import DrillError
 from kube_ha.local.clients.client import CloudRefusalError, UnreachableError, root
 from kube_ha.local.clients.faults import Faults
@@ -17,11 +15,13 @@ from kube_ha.local.cloud.ownership import OwnershipError, check_ownership, curre
 from kube_ha.local.cloud.view import MachineView
 from kube_ha.local.linux.commands import CommandError
 from kube_ha.local.linux.processes import descendants
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.toolchain import environment
 from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.progress import print_error, print_table, step
 from kube_ha.toolchain.tools.install_method import InstallMethodError
+from tests.bench import cloud_program, program, replacement, scale, side_by_side, spread, usage
 from tests.emulation.runs.project import cloud_stack_names
 
 EXPECTED_ERRORS = (
@@ -43,7 +43,7 @@ TOP_PROCESSES = 12
 
 
 def main(arguments: Sequence[str]) -> int:
-    parser = argparse.ArgumentParser(prog="python -m kube_ha.bench", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m tests.bench", description=__doc__)
     parser.add_argument(
         "--stack", default="local", help="stack name, as in stacks/Pulumi.<stack>.yaml (default: %(default)s)"
     )

@@ -14,7 +14,8 @@ from kube_ha.operations.base.refused import RefusedError
 FILE: Final = "samples.jsonl"
 
 LOCAL_ROWS: Final = (
-    "first-up", "idle", "help", "typo", "status", "unchanged-up", "flag", "undelete", "restore", "kubeadm", "down",
+    "first-up", "idle", "help", "typo", "status", "unchanged-up", "verify", "flag", "rollback", "code", "undelete",
+    "restore", "kubeadm", "down",
 )  # fmt: skip
 """Rows that one local cluster provides, in the order of measurement. Drills run before `kubeadm`."""
 ROWS: Final = (*LOCAL_ROWS, "servers")
@@ -44,6 +45,13 @@ GOALS: Final = {
     ("kubeadm", TOTAL): 1.2,
 }
 """Highest accepted median ratio to commit 41d7be7a. For `kubeadm`, it is the ratio to the reference cluster."""
+LATER_GOALS: Final = {
+    "9657b062": {
+        (row, SECONDS): goal
+        for row, goal in {"code": 0.25, "restore": 0.6, "verify": 0.5, "flag": 0.7, "rollback": 0.3}.items()
+    },
+}
+"""The goals that replace `GOALS` in a comparison with another commit."""
 MIN_PAIRS: Final = 3
 """Number of pairs that a verdict needs."""
 SMALL_PROGRAM: Final = 0.5
@@ -107,6 +115,8 @@ def order(sides: Sequence[Side], pair: int) -> list[Side]:
 
 def table(samples: Sequence[Sample]) -> Iterator[tuple[str, ...]]:
     """Yield a line for each value: row, name, both sides' values, ratio, number of pairs, goal and verdict."""
+    others = {sample.revision[:8] for sample in samples if sample.side is Side.OTHER}
+    goals = next((LATER_GOALS[commit] for commit in others & LATER_GOALS.keys()), GOALS)
     for row in dict.fromkeys([*ROWS, *(sample.row for sample in samples)]):
         this, other = values_of(samples, Side.THIS, row), values_of(samples, Side.OTHER, row)
         if row == "kubeadm":
@@ -114,14 +124,16 @@ def table(samples: Sequence[Sample]) -> Iterator[tuple[str, ...]]:
         for name in dict.fromkeys(name for values in (*this, *other) for name in values):
             series = [[values.get(name, 0.0) for values in side] for side in (this, other)]
             if not name.startswith(PROGRAM) or any(median(side) >= SMALL_PROGRAM for side in series if side):
-                yield row, name, *compare(row, name, *series)
+                yield row, name, *compare(row, name, series[0], series[1], goals)
 
 
-def compare(row: str, name: str, this: Sequence[float], other: Sequence[float]) -> tuple[str, ...]:
+def compare(
+    row: str, name: str, this: Sequence[float], other: Sequence[float], goals: Mapping[tuple[str, str], float] = GOALS
+) -> tuple[str, ...]:
     if name in (FAILED, LOST):
         verdict = "missed" if any(this) else "met" if len(this) >= MIN_PAIRS else ""
         return format_range(this), format_range(other), "", "", "none", verdict
-    floor, goal = (RESOLUTION, 1.0) if name == OUTAGE else (0.0, GOALS.get((row, name)))
+    floor, goal = (RESOLUTION, 1.0) if name == OUTAGE else (0.0, goals.get((row, name)))
     pairs = [(max(new, floor), max(old, floor)) for new, old in zip(this, other, strict=False)]
     ratios = [new / old for new, old in pairs if old]
     verdict = "" if goal is None or len(ratios) < MIN_PAIRS else "met" if median(ratios) <= goal else "missed"

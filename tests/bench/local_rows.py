@@ -8,17 +8,18 @@ from functools import partial
 from http import HTTPStatus
 from typing import Any, Final
 
-from kube_ha.bench import idle, plain_kubeadm
-from kube_ha.bench.checkout import STACK, Checkout
-from kube_ha.bench.samples import DRILL, FAILED, LOST, OUTAGE, PROGRAM, Values
 from kube_ha.drills import fault
 from kube_ha.drills.clients import kubeconfig
-from kube_ha.drills.clients.api import Api, ApiError
+from kube_ha.drills.clients.api import Api
 from kube_ha.drills.results import store
 from kube_ha.drills.results.summary import summarize
 from kube_ha.local.cloud.view import MachineView
 from kube_ha.node.base.waiting import retry_call, wait_until
+from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.operations.base.refused import RefusedError
+from tests.bench import idle, plain_kubeadm
+from tests.bench.checkout import STACK, Checkout
+from tests.bench.samples import DRILL, FAILED, LOST, OUTAGE, PROGRAM, Values
 from tests.support.machines import clone, configuring, steady_writer
 from tests.support.machines.stack import Stack
 
@@ -28,6 +29,8 @@ WITHOUT_CLUSTER: Final = ("help", "typo")
 FLAG: Final = "max-requests-inflight"
 TYPO: Final = "max-request-inflight"
 FLAG_VALUE: Final = 800
+NO_PODS: Final = {"resolvConf": "/etc/missing.conf"}
+"""A kubelet setting with which no pod starts."""
 MASTERS: Final = 3
 NAMESPACE: Final = "bench"
 APPLICATIONS: Final = 8
@@ -81,7 +84,10 @@ class LocalRows:
             "typo": self.typo,
             "status": lambda: self.checkout.run("status", "status").times,
             "unchanged-up": lambda: self.checkout.run("unchanged-up", "up").times,
+            "verify": lambda: self.checkout.run("verify", "verify").times,
             "flag": self.flag,
+            "rollback": self.rollback,
+            "code": self.code,
             "undelete": self.undelete,
             "restore": self.restore,
             **{row: partial(self.drill, row.removeprefix(DRILL)) for row in rows if row.startswith(DRILL)},
@@ -115,17 +121,39 @@ class LocalRows:
 
     def flag(self) -> Values:
         configuring.edit(self.stack, apiServer={"extraArgs": {FLAG: FLAG_VALUE}})
+        values = self.update_under_load("flag")
+        changed = sum(f"--{FLAG}={FLAG_VALUE}" in words for words in idle.command_lines(STACK).values())
+        if changed != MASTERS:
+            raise RefusedError(f"`kube-ha up` succeeded, but {changed} of {MASTERS} API servers have the flag {FLAG}")
+        return values
+
+    def rollback(self) -> Values:
+        configuring.edit(self.stack, kubelet=NO_PODS)
+        try:
+            result = self.checkout.run("rollback", "up", accepted=(1, 2))
+        finally:
+            configuring.edit(self.stack, kubelet=None)
+        if "breaks applications" not in " ".join(result.output.split()):
+            raise RefusedError(f"`kube-ha up` failed, but not because of the application checks:\n{result.output}")
+        self.checkout.run("revert", "up")
+        self.await_health()
+        return result.times
+
+    def code(self) -> Values:
+        """Change one line of the code that both control plane nodes and workers run."""
+        with (self.checkout.clone / "kube_ha/node/network/api_failover.py").open("a") as source:
+            source.write(f"BUILD = {time.time_ns()}\n")
+        return self.update_under_load("code")
+
+    def update_under_load(self, label: str) -> Values:
         with steady_writer.Writer(self.stack.kubeconfig, pause=0.2, retries=1) as writer:
-            times = self.checkout.run("flag", "up").times
+            times = self.checkout.run(label, "up").times
         self.await_health()
         collection = f"{steady_writer.CONFIG_MAPS}?labelSelector={steady_writer.LABEL.replace('=', '%3D')}"
         stored = {item["metadata"]["name"] for item in self.api.call("GET", collection)["items"]}
         # The load balancer may remove the node that is busy with this request.
         delete = partial(self.api.call, "DELETE", collection, timeout=WAIT_SECONDS)
         retry_call(delete, ApiError, lambda error: error.retriable, WAIT_SECONDS, 1)
-        changed = sum(f"--{FLAG}={FLAG_VALUE}" in words for words in idle.command_lines(STACK).values())
-        if changed != MASTERS:
-            raise RefusedError(f"`kube-ha up` succeeded, but {changed} of {MASTERS} API servers have the flag {FLAG}")
         return {
             **times,
             "requests": len(writer.acknowledged) + len(writer.failed),
