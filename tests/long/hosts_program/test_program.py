@@ -60,6 +60,8 @@ def test_the_program_survives_a_power_cut_and_leaves_nothing_behind(cluster):
         cluster[name].cut_power()
         cluster[name].boot()
     cluster.await_healthy()
+    # CoreDNS starts later than the agent, and these checks wait for it.
+    cluster.cli("verify")
     application.assert_connected(cluster)
     assert programs(cluster) == old
     cluster.down()
