@@ -8,7 +8,7 @@ from kube_ha.node.base.platform_spec import Platform
 START_HOOK: Final = "wait-for-agent"
 """Name of the Auto Scaling lifecycle hook that keeps a new machine out of service until its agent has started."""
 READY_HOOK: Final = "node-ready"
-"""Name of the lifecycle hook that a Ready worker completes. The standalone `worker_drain.py` repeats the name."""
+"""Name of the lifecycle hook that a Ready worker completes. `worker_drain.py` repeats it for all clouds."""
 CHECKS_HOOK: Final = "application-checks"
 """Name of the lifecycle hook that keeps a new worker out of service until a control plane node admits it."""
 
