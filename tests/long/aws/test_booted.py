@@ -32,7 +32,8 @@ def host_leftovers() -> set[str]:
     }
 
 
-@pytest.mark.timeout(1500)
+# On a fresh machine, the run first builds Debian's images and the EBS driver, which takes as long as the run itself.
+@pytest.mark.timeout(3000)
 def test_aws_stack_lifecycle_with_booted_machines(tmp_path: Path) -> None:
     """The stack starts on Debian 12, and its change step moves it to Debian 13."""
     before = host_leftovers()
