@@ -72,6 +72,8 @@ class ProgramUpdate(Step):
                 return
         elif context.desired_revision == self._finished:
             return
+        if context.is_updating:
+            return
         self._read_at, revision = time.monotonic(), context.desired_revision
         # Other steps report a bucket that does not respond.
         with suppress(CloudError):
@@ -86,7 +88,7 @@ class ProgramUpdate(Step):
                 if self._is_pending and progress != self._progress:
                     context.wake.set()
                     self._progress = progress
-            elif not context.is_updating and self._is_finished(context, order, progress):
+            elif self._is_finished(context, order, progress):
                 self._finished = order.revision
 
     @staticmethod
@@ -114,8 +116,6 @@ class ProgramUpdate(Step):
 
     @staticmethod
     def _wanted(context: Context, order: Configuration, progress: Progress) -> str:
-        if context.is_updating:
-            return ""
         program = context.program
         return wanted_program(order, progress, program.running, program.last_trial, context.machine.role)
 
@@ -195,12 +195,13 @@ class ProgramUpdate(Step):
 def reason_to_wait(context: Context, progress: Progress) -> str:
     """Return why this machine must not restart its agent now, or an empty string.
 
-    An unhealthy machine does not wait for the others, because the new program may be the repair that all of them need.
+    An unhealthy machine never waits. The new program, or the settings that follow it, may be the repair that all
+    machines need, also before they can be replaced.
     """
-    if context.cloud.instance().is_outdated:
-        return "its replacement brings the new agent"
     if not context.is_healthy:
         return ""
+    if context.cloud.instance().is_outdated:
+        return "its replacement brings the new agent"
     if context.machine.role is not Role.MASTER and progress.failure is None and not progress.count(Role.MASTER):
         return "a control plane node goes first"
     return other_machines.describe_blocking(context)

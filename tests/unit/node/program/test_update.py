@@ -1,11 +1,14 @@
-"""Which program an agent tries."""
+"""Which program an agent tries, and when."""
+
+from unittest.mock import Mock
 
 import pytest
 
 from kube_ha.node.base.machine import Role
 from kube_ha.node.configuration import Configuration, Failure, Progress
+from kube_ha.node.healing import other_machines
 from kube_ha.node.program.installed import Trial
-from kube_ha.node.program.update import wanted_program
+from kube_ha.node.program.update import reason_to_wait, wanted_program
 
 ORDER = Configuration(revision="2", program="new")
 OPEN, DONE = Progress(), Progress(workers_done=True)
@@ -36,3 +39,19 @@ def test_wanted_program(progress, running, last, expected):
 
 def test_a_load_balancer_may_update_after_the_workers():
     assert wanted_program(ORDER, DONE, "old", None, Role.BALANCER) == "new"
+
+
+@pytest.mark.parametrize(
+    ("role", "is_healthy", "is_outdated", "expected"),
+    [
+        (Role.MASTER, True, False, "master-2 is not ready"),
+        (Role.MEMBER, True, False, "a control plane node goes first"),
+        (Role.MASTER, True, True, "its replacement brings the new agent"),
+        (Role.MEMBER, False, True, ""),
+    ],
+)
+def test_only_a_healthy_machine_waits(role, is_healthy, is_outdated, expected, monkeypatch):
+    monkeypatch.setattr(other_machines, "describe_blocking", lambda _: "master-2 is not ready")
+    context = Mock(is_healthy=is_healthy, machine=Mock(role=role))
+    context.cloud.instance().is_outdated = is_outdated
+    assert reason_to_wait(context, OPEN) == expected
