@@ -45,11 +45,9 @@ def test_full_etcd_gets_a_larger_quota(stack):
 
 def test_larger_machines_replace_those_whose_api_servers_lack_memory(stack):
     # A low limit on the pod's parent cgroup has the effect of data that does not fit, and needs no gigabytes.
-    # cgroup v1 refuses a limit below the usage, which rises again as soon as the kubelet restarts a component.
     script = (
-        "cd /sys/fs/cgroup; for file in memory/kubepods/burstable/memory.limit_in_bytes kubepods/burstable/memory.max;"
-        " do while [ -e $file ] && ! { pkill -9 kube-apiserver; sleep 0.2; echo 260M > $file; }; do"
-        " pkill -9 'kube-(controller|scheduler)'; done; done"
+        "cd /sys/fs/cgroup; pkill -9 kube-apiserver; for file in memory/kubepods/burstable/memory.limit_in_bytes"
+        " kubepods/burstable/memory.max; do while [ -e $file ] && ! echo 260M > $file; do sleep 0.2; done; done"
     )
     for name in nodes(stack):
         stack.injector.run(name, "sh", "-c", script, timeout=60)
