@@ -164,7 +164,7 @@ def test_service_load_balancers_can_discover_and_reach_workers() -> None:
 
 @pytest.mark.parametrize("preview", [True, False])
 def test_user_data_over_the_ec2_limit_is_refused(preview):
-    crowded = {"name": "crowded", "labels": {f"example.com/label-{number}": "x" * 60 for number in range(80)}}
+    crowded = {"name": "crowded", "labels": {f"example.com/label-{number}": "x" * 60 for number in range(160)}}
     with pytest.raises(pulumi.RunError, match=r"group crowded is \d+ bytes over EC2's limit of 16 KiB.*`labels`"):
         register("small-aws", settings_of("small-aws", workers=[crowded]), preview=preview, aws=Unknown(preview))
 
