@@ -12,7 +12,7 @@ from kube_ha.node.workers import worker_drain
 UNIT: Final = "kube-ha-drain.service"
 
 
-def service(*_: str) -> str:
+def service(endpoint: str = "", lifecycle_hook: str = "", node: str = "") -> str:
     """Render the unit. Released callers pass values that the program now reads from `WORKER_FILE`."""
     return f"""\
 [Unit]
