@@ -105,10 +105,12 @@ def script_artifact(name: str, text: str, path: str) -> artifacts.Artifact:
 
 
 def worker_script(name: str) -> artifacts.Artifact:
-    programs = (failover_program, drain_program, configure_program, repair_program)
-    program, path = dict(zip(PROGRAMS, zip(programs, (FAILOVER, DRAIN, CONFIGURE, REPAIR), strict=True), strict=True))[
-        name
-    ]
+    program, path = {
+        "api-failover": (failover_program, FAILOVER),
+        "worker-drain": (drain_program, DRAIN),
+        "worker-configure": (configure_program, CONFIGURE),
+        "repair": (repair_program, REPAIR),
+    }[name]
     return script_artifact(name, program(), path)
 
 

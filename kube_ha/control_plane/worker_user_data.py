@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from kube_ha.node import program
 from kube_ha.node.boot import cloud_init
+from kube_ha.node.program import launcher
 from kube_ha.node.workers import configuring, worker_files
 from kube_ha.node.workers.specification import Worker
 from kube_ha.node.workers.worker import boot_files
@@ -28,7 +29,7 @@ def render(worker: Worker) -> str:
 
 def cloud_config(worker: Worker) -> dict[str, list[Any]]:
     """Return the files, packages and commands that set up a worker, in cloud-init's format."""
-    files = boot_files(worker, fetch="" if worker.bucket else f'cp "{INLINE}/$KEY" "$FILE"')
+    files = boot_files(worker, launcher_script(worker))
     return {
         "write_files": [
             *(cloud_init.file_entry(path, text, f"{mode:04o}") for path, (text, mode) in files.items()),
@@ -37,6 +38,11 @@ def cloud_config(worker: Worker) -> dict[str, list[Any]]:
         **({"packages": list(worker_files.PACKAGES)} if worker.files else {}),
         "runcmd": [["systemctl", "enable", "--now", "--no-block", configuring.UNIT]],
     }
+
+
+def launcher_script(worker: Worker) -> str:
+    fetch = worker.platform.fetch if worker.bucket else f'cp "{INLINE}/$KEY" "$FILE"'
+    return launcher.script(launcher.WORKER, fetch=fetch, bucket=worker.bucket, index=program.WORKER_INDEX)
 
 
 def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:

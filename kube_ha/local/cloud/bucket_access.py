@@ -26,8 +26,7 @@ def is_balancer_allowed(machine: str, action: Action, key: str) -> bool:
     """Return whether the load balancer `machine` may perform `action` on a bucket object.
 
     A load balancer may read its boot files, and use the files that coordinate rolling updates and the updates of
-    its agent.
-    `key` is the object's key. For the `list` action, it is the prefix to list.
+    its agent. `key` is the object's key. For the `list` action, it is the prefix to list.
     """
     allowed = {
         "list": rf"{CLUSTER}/machines/",

@@ -109,7 +109,7 @@ class ClusterLock:
         held_by_self = current is not None and current.holder == self._holder
         # Do not continue a hold that this machine failed to release.
         earlier_hold = current if held_by_self and current is not None and current.nonce != self._left_behind else None
-        if current is not None and current.holder and not held_by_self and not self._abandoned(current, etag):
+        if current is not None and self._blocks(current, etag):
             raise LockedError(f"{current.holder} holds the cluster's lock for the operation {current.purpose!r}")
         new_lock = Lock(
             holder=self._holder,
@@ -160,7 +160,7 @@ class ClusterLock:
     def is_taken(self) -> bool:
         """Return whether `acquire` would fail now, because another machine holds the lock."""
         current, etag = self.read()
-        return current is not None and current.holder not in ("", self._holder) and not self._abandoned(current, etag)
+        return current is not None and self._blocks(current, etag)
 
     def release_inherited(self, purpose: str) -> bool:
         """Release the lock if an earlier machine or process of this name took it for `purpose`. Return whether so."""
@@ -197,6 +197,9 @@ class ClusterLock:
         except NotFoundError:
             return None, None
         return Lock.model_validate_json(content), etag
+
+    def _blocks(self, current: Lock, etag: str | None) -> bool:
+        return current.holder not in ("", self._holder) and not self._abandoned(current, etag)
 
     def _abandoned(self, current: Lock, etag: str | None) -> bool:
         now = self._clock()

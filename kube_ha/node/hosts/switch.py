@@ -94,6 +94,7 @@ def write_configuration(release: Release) -> None:
         texts[layout.NETWORK_UNIT] = units.NETWORK
     if machine := release.complete_machine():
         texts |= {AGENT_UNIT: units.AGENT, layout.STORE_UNIT: units.STORE}
+        write(Path(launcher.SCRIPT), launcher_script(release).encode(), mode=0o755)
         write(PATHS.machine, machine.model_dump_json().encode(), mode=0o644)
         for user in ("haproxy", etcd.USER):
             host.create_user(user)
@@ -102,20 +103,18 @@ def write_configuration(release: Release) -> None:
     names = [name for name in texts if name.endswith(".service")]
     if release.worker:
         names += configure_worker(release, release.worker)
-    write_launcher(release)
     run("systemctl", "enable", "--quiet", *names)
 
 
-def write_launcher(release: Release) -> None:
-    """Write the script that starts the agent or the worker's program. The workstation has uploaded all programs."""
-    script = launcher.script(
+def launcher_script(release: Release) -> str:
+    """Render the script that starts the agent or the worker's program. The workstation has uploaded all programs."""
+    return launcher.script(
         launcher.WORKER if release.worker else launcher.AGENT,
         fetch='cp "$KEY" "$FILE"',
         bucket="",
         index=str(layout.CURRENT / "program"),
         libraries=str(layout.UNPACKED / release.archives.libraries),
     )
-    write(Path(launcher.SCRIPT), script.encode(), mode=0o755)
 
 
 def activate(release: Release) -> None:
@@ -171,7 +170,7 @@ def configure_worker(release: Release, settings: WorkerSettings) -> list[str]:
         mtu=network.mtu(release.address) if release.overlay else None,
         host=host.detect(),
     )
-    for path, (text, mode) in worker.boot_files(described).items():
+    for path, (text, mode) in worker.boot_files(described, launcher_script(release)).items():
         write(Path(path), text.encode(), mode=mode)
     tags = "".join(
         f"ExecStartPost=-{layout.BINARIES}/ctr --namespace=k8s.io images tag {image} {alias}\n"

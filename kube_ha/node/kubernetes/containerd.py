@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from typing import Final
 
+from kube_ha.node.base.defaults import PATH
 from kube_ha.node.kubernetes.host_configuration import CONTAINERD_ENVIRONMENT, REGISTRIES
 from kube_ha.node.kubernetes.kubelet import Host
 from kube_ha.node.network import cni
@@ -68,7 +69,7 @@ StartLimitIntervalSec=0
 
 [Service]
 Type=notify
-Environment=PATH=/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+Environment=PATH={PATH}
 EnvironmentFile=-{CONTAINERD_ENVIRONMENT}
 ExecStartPre=-/sbin/modprobe overlay
 # No pod may run without these rules, also after a reboot.

@@ -125,7 +125,7 @@ After=containerd.service
 StartLimitIntervalSec=0
 
 [Service]
-Environment=PATH=/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+Environment=PATH={defaults.PATH} \
 HTTP2_READ_IDLE_TIMEOUT_SECONDS={HTTP2_IDLE_SECONDS} HTTP2_PING_TIMEOUT_SECONDS={HTTP2_IDLE_SECONDS}
 EnvironmentFile=-{KUBELET_ENVIRONMENT}
 EnvironmentFile=-/var/lib/kubelet/kubeadm-flags.env

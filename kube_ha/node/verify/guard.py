@@ -63,8 +63,8 @@ def review_token(context: Context, token: str) -> Result:
     return failed(Check.OLD_TOKENS, "", f"a token from before the change is refused: {status.get('error', '')}")
 
 
-def skipped_checks(context: Context) -> set[Check]:
-    return {check for check in Check if check in context.configuration.skipped_checks}
+def skipped_checks(context: Context, others: Collection[str] = ()) -> set[Check]:
+    return {check for check in Check if check in (*context.configuration.skipped_checks, *others)}
 
 
 @dataclass(frozen=True)
@@ -102,8 +102,7 @@ def before(context: Context, node: str, excluded: Collection[str] = (), also_ski
     token = issue_token(local_kubectl(context, 10)) if node == context.machine.name else ""
     results = [review_token(context, token)] if token else []
     with suppress(ApiError):
-        skipped = skipped_checks(context) | {check for check in Check if check in also_skipped}
-        results += run_checks(context, node, skipped, BEFORE_SECONDS, excluded)
+        results += run_checks(context, node, skipped_checks(context, also_skipped), BEFORE_SECONDS, excluded)
     passed = passed_checks(results, node)
     context.log("checks", f"before the change of {node}, these checks pass: {', '.join(sorted(passed)) or 'none'}")
     return Guard(node, passed, token)

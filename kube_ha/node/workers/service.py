@@ -10,7 +10,7 @@ from typing import Final
 
 from kube_ha.node.base.files import write
 from kube_ha.node.base.systemd import ServiceError
-from kube_ha.node.base.waiting import attempts
+from kube_ha.node.base.waiting import retry_call
 from kube_ha.node.kubernetes import kubelet
 from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.kubernetes.api.node_client import NodeClient
@@ -48,15 +48,11 @@ def run(worker: Worker) -> None:
 
 
 def api_problem(api: NodeClient, node: str) -> str | None:
-    problem = None
-    for _ in attempts(API_SECONDS, 1):
-        try:
-            api("GET", f"/api/v1/nodes/{node}")
-        except ApiError as error:
-            problem = f"cannot read the worker's Node: {error}"
-        else:
-            return None
-    return problem
+    try:
+        retry_call(lambda: api("GET", f"/api/v1/nodes/{node}"), ApiError, lambda _: True, API_SECONDS, 1)
+    except ApiError as error:
+        return f"cannot read the worker's Node: {error}"
+    return None
 
 
 def watch(api: NodeClient, node: str, configuration: WorkerConfiguration) -> None:
@@ -91,14 +87,14 @@ def keep_registered(api: NodeClient, worker: Worker) -> None:
         time.sleep(REGISTER_SECONDS)
 
 
-def is_node_missing(api: NodeClient, node: str, file: Path = Path(NODE_FILE)) -> bool:
+def is_node_missing(api: NodeClient, node: str) -> bool:
     """Read the worker's Node. Save its pod range, which `node_repair.py` puts into the CNI configuration."""
     try:
         spec = api("GET", f"/api/v1/nodes/{node}")["spec"]
     except ApiError as error:
         return error.status == HTTPStatus.NOT_FOUND
     with suppress(OSError):
-        write(file, json.dumps({"spec": spec}).encode())
+        write(Path(NODE_FILE), json.dumps({"spec": spec}).encode())
     return False
 
 

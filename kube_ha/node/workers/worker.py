@@ -16,7 +16,7 @@ from kube_ha.node.base.programs import output_of
 from kube_ha.node.base.systemd import ROOT_ONLY_UNITS, ServiceError, Systemd
 from kube_ha.node.kubernetes import containerd, host_configuration, kubelet
 from kube_ha.node.network import cni, failover, repairing
-from kube_ha.node.program import WORKER_INDEX, launcher
+from kube_ha.node.program import launcher
 from kube_ha.node.workers import configuring, draining, join_units
 from kube_ha.node.workers.join_document import compact_json
 from kube_ha.node.workers.specification import (
@@ -41,14 +41,8 @@ READERS: Final = {
 }
 
 
-def boot_files(worker: Worker, fetch: str = "") -> dict[str, tuple[str, int]]:
-    """Return the content and mode of the files that start the worker's program, by path.
-
-    `fetch` replaces the platform's command that downloads the program.
-    """
-    script = launcher.script(
-        launcher.WORKER, fetch=fetch or worker.platform.fetch, bucket=worker.bucket, index=WORKER_INDEX
-    )
+def boot_files(worker: Worker, script: str) -> dict[str, tuple[str, int]]:
+    """Return the content and mode of the files that start the worker's program, by path. `script` is the launcher."""
     return {
         WORKER_FILE: (worker.encode(), 0o600),
         launcher.SCRIPT: (script, 0o755),

@@ -1,13 +1,14 @@
 """ShellCheck accepts the repository's shell scripts, and those that kube-ha writes for machines."""
 
 import subprocess
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from kube_ha.control_plane.worker_user_data import launcher_script
 from kube_ha.hosts import install
 from kube_ha.node.boot import cloud_init
-from kube_ha.node.workers.worker import boot_files
 from kube_ha.toolchain.machines import userland
 from tests.support import conda
 from tests.support.machines.clone import REPOSITORY
@@ -23,7 +24,7 @@ def scripts():
         worker = make_worker(cloud=cloud, secret="token", token="", group="general")  # noqa: S106 - a secret's name
         machine = MACHINES["balancer"].model_copy(update={"cloud": cloud})
         yield f"{cloud} bootstrap", cloud_init.bootstrap(machine)
-        yield f"{cloud} worker", boot_files(worker)[cloud_init.BOOTSTRAP][0]
+        yield f"{cloud} worker", launcher_script(replace(worker, bucket="bucket"))
     yield "extraction", install.extract_script("a", "b") + install.start_test(Path("/python3"))
     # POSIX lacks `ulimit -c`, but dash, bash and BusyBox have it.
     yield "launcher", userland.NFT_LAUNCHER.replace("\n", "\n# shellcheck disable=SC3045\n", 1)

@@ -68,7 +68,7 @@ def test_a_dead_host_moves_to_another_address_and_stops_when_it_returns(cluster)
 
 
 def test_a_switch_resumes_after_a_power_cut_at_every_step(cluster):
-    """The switch stops itself at the start of a step. After the power cut, it goes on to the next step."""
+    """The switch stops itself at the start of a step. After the power cut, it resumes until the next step."""
     host = cluster["b"]
     source = f"opt/kube-ha/unpacked/{host.shell('cat /opt/kube-ha/current/program').strip()}"
     file, stop = host.root / source / "kube_ha/node/hosts/switch.py", host.root / "stop-at"

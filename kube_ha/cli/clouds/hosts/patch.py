@@ -7,6 +7,7 @@ from kube_ha.cli.base.engine import Engine
 from kube_ha.cli.checks import verify
 from kube_ha.cli.clouds.hosts.state import open_fleet
 from kube_ha.cli.status.assess import shorten
+from kube_ha.hosts.nodes import run_kubectl
 from kube_ha.hosts.patch import Patch, Request
 from kube_ha.hosts.session import Session
 from kube_ha.hosts.ssh import HostError
@@ -25,7 +26,7 @@ class HostKubectl(Kubectl):
 
     def run(self, *arguments: str, typed: str | None = None) -> str:
         try:
-            return str(self.session.call("kubectl", arguments=arguments, timeout=300, stdin=typed or ""))
+            return run_kubectl(self.session, *arguments, stdin=typed, timeout=300)
         except HostError as error:
             raise CommandError(str(error)) from None
 
