@@ -1,7 +1,6 @@
 """Upload a release to a host, or remove kube-ha from a host. An upload does not affect the running release."""
 
 import os
-import shlex
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
@@ -9,14 +8,15 @@ from typing import Final
 
 from kube_ha.hosts import compression, facts, receiver
 from kube_ha.hosts.ssh import HostError, Ssh
-from kube_ha.node.base import scripts
 from kube_ha.node.base.files import sha256_of
+from kube_ha.node.base.scripts import with_variables
 from kube_ha.node.hosts import layout
 from kube_ha.node.hosts.release import Release
 
 CLAIM: Final = Path(__file__).with_name("claim.sh")
 RESET: Final = Path(__file__).with_name("reset.sh")
 EXTRACT: Final = Path(__file__).with_name("extract.sh")
+UNPACK: Final = Path(__file__).with_name("unpack.sh")
 RUN: Final = Path(__file__).with_name("run.sh")
 
 RECEIVE: Final = (
@@ -114,30 +114,15 @@ def extract_script(*archives: str) -> str:
     return with_variables(EXTRACT, archives=" ".join(archives), files=layout.FILES, unpacked=layout.UNPACKED)
 
 
-def with_variables(script: Path, **variables: object) -> str:
-    assignments = "".join(f"{name}={shlex.quote(str(value))}\n" for name, value in variables.items())
-    return f"#!/bin/sh\n{assignments}{scripts.without_comments(script.read_text(), '.sh')}"
-
-
 def unpack_script(release: Release) -> str:
     archives, folder = release.archives, layout.RELEASES / release.id
     unpacked = {name: layout.UNPACKED / checksum for name, checksum in archives.model_dump().items()}
     run = with_variables(RUN, release=folder, program=unpacked.pop("agent"), **unpacked)
-    # A release that exists already gets the new program, but the host's services keep theirs until the rollout.
-    return f"""\
-{extract_script(*archives.model_dump().values())}umask 077
-rm -rf {layout.HOME}/incoming
-mkdir {layout.HOME}/incoming
-cd {layout.HOME}/incoming
-> release.json {here_document(release.encode().decode())}
-> run {here_document(run)}
-echo {archives.agent} > program
-chmod 700 run
-sync release.json run program .
-if [ -d {folder} ]; then mv run program release.json {folder}; else mv -T {layout.HOME}/incoming {folder}; fi
-ln -sfnT {folder} {layout.LATEST}
-sync {layout.FILES} {layout.UNPACKED} {folder} {layout.RELEASES} {layout.HOME}
-"""
+    folders = {"home": layout.HOME, "releases": layout.RELEASES, "release": folder, "latest": layout.LATEST}
+    unpack = with_variables(
+        UNPACK, document=release.encode().decode().rstrip(), run=run, program=archives.agent, **folders
+    )
+    return extract_script(*archives.model_dump().values()) + unpack
 
 
 def is_installed(ssh: Ssh, release: Release) -> bool:

@@ -6,10 +6,12 @@ A rule in kube-ha's own nftables table cannot undo another table's `drop`, so th
 import re
 import shlex
 from collections.abc import Iterable, Iterator
+from pathlib import Path
 from typing import Final
 
 from kube_ha.hosts.firewalls.rules import NAME, Firewall, Rules, mentions_pods
 from kube_ha.node.balancers.keepalived import PROTOCOL as VRRP
+from kube_ha.node.base.scripts import with_variables
 
 NFT_FILE: Final = "/etc/kube-ha.nft"
 POD_ZONE: Final = f"{NAME}-pods"
@@ -24,13 +26,7 @@ class Firewalld(Firewall):
     """
 
     name = "firewalld"
-    removal = f"""\
-for object in {FIREWALLD_OBJECTS}; do
-  firewall-cmd --permanent --delete-$object || firewall-offline-cmd --delete-$object
-done
-rm -f /etc/firewalld/*/{NAME}*.xml.old
-firewall-cmd --reload
-"""
+    removal = with_variables(Path(__file__).with_name("remove_firewalld.sh"), objects=FIREWALLD_OBJECTS, name=NAME)
 
     def admits_pods(self, pod_range: str) -> bool:
         return "default zone trusted" in self.lines or super().admits_pods(pod_range)
@@ -109,16 +105,7 @@ class Nftables(Firewall):
     """Rules of the administrator's own tables. kube-ha's file is included in the configuration, to survive a reload."""
 
     name = "nftables"
-    removal = f"""\
-sed -n 's/^insert rule \\(.*\\) jump /\\1 /p' {NFT_FILE} | while read -r family table chain target; do
-  for handle in $(nft --handle list chain $family $table $chain | sed -n "s/.*jump $target # handle //p"); do
-    nft delete rule $family $table $chain handle $handle
-  done
-  nft delete chain $family $table $target
-done
-sed -i '\\|^include "/etc/kube-ha|d' /etc/nftables.conf /etc/sysconfig/nftables.conf
-rm -f {NFT_FILE}
-"""
+    removal = with_variables(Path(__file__).with_name("remove_nftables.sh"), file=NFT_FILE)
 
     @property
     def is_filtering(self) -> bool:

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from kube_ha.node.base import scripts
 from kube_ha.node.base.cloud import Cloud
 from kube_ha.node.base.platform_spec import Platform
 
@@ -25,14 +26,7 @@ PLATFORM: Final = Platform(
         "AWS_DEFAULT_REGION=$(cloud-init query region)"
         ' aws s3 cp --only-show-errors --cli-connect-timeout 2 --cli-read-timeout 60 "s3://$BUCKET/$KEY" "$FILE"'
     ),
-    worker_boot="""\
-AWS_DEFAULT_REGION=$(cloud-init query region)
-export AWS_DEFAULT_REGION
-TOKEN=$(aws secretsmanager get-secret-value --secret-id "$SECRET" --query SecretString --output text \\
-  --cli-connect-timeout 2 --cli-read-timeout 10)
-ZONE=$(cloud-init query availability_zone)
-PROVIDER_ID=aws:///$ZONE/$(cloud-init query instance_id)
-""",
+    worker_boot=scripts.beside(__file__),
     region=lambda zone: zone[:-1],
     # The smallest values that a network load balancer accepts.
     health_check=(5, 2),

@@ -16,6 +16,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.base.scripts import without_comments
+
 PROGRAMS: Final = {
     "python3": "usr/bin/python3.11",
     "haproxy": "usr/sbin/haproxy",
@@ -24,24 +26,10 @@ PROGRAMS: Final = {
     "curl": "usr/bin/curl",
 }
 
-LAUNCHER: Final = """\
-#!/bin/sh
-self=$(readlink -f "$0")
-root=${self%/bin/*} name=${self##*/}
-# The host's OpenSSL configuration may be written for another version.
-export OPENSSL_CONF=/dev/null
-exec "$root/loaders/$name" --inhibit-cache --library-path "$root/lib" --argv0 "$self" "$root/libexec/$name" "$@"
-"""
+LAUNCHER: Final = Path(__file__).with_suffix(".sh").read_text()
 """Script that starts a program. With `--argv0`, Python finds its library, and HAProxy reloads through this script."""
 
-NFT_FALLBACK: Final = """\
-if [ -x /usr/sbin/nft ]; then
-  crashed=/run/kube-ha-nft-crashed
-  [ -e $crashed ] || { (ulimit -c 0; "$root/loaders/nft" --inhibit-cache --library-path "$root/lib" \\
-    "$root/libexec/nft" list tables; exit $?) </dev/null >/dev/null 2>&1; [ $? != 139 ] || : > $crashed; }
-  [ ! -e $crashed ] || exec /usr/sbin/nft "$@"
-fi
-"""
+NFT_FALLBACK: Final = without_comments(Path(__file__).with_name("nft_fallback.sh").read_text(), ".sh")
 """Part of nft's launcher. Debian 12's nft crashes once nft 1.1.2 or newer has created a named set in any table.
 
 The host's own nft takes over only after such a crash, because its sets would crash every other old nft, such as the

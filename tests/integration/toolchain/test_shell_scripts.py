@@ -7,9 +7,13 @@ from pathlib import Path
 import pytest
 
 from kube_ha.control_plane.worker_user_data import launcher_script
+from kube_ha.drills.clouds.local import FILL
 from kube_ha.hosts import install
+from kube_ha.hosts.firewalls.programs import Ufw
+from kube_ha.node.addons import local_storage
 from kube_ha.node.boot import cloud_init
-from kube_ha.toolchain.machines import userland
+from kube_ha.node.hosts import patching
+from kube_ha.node.kubernetes import kubelet
 from tests.support import conda
 from tests.support.machines.clone import REPOSITORY
 from tests.support.rendering.machines import MACHINES
@@ -26,8 +30,8 @@ def scripts():
         yield f"{cloud} bootstrap", cloud_init.bootstrap(machine)
         yield f"{cloud} worker", launcher_script(replace(worker, bucket="bucket"))
     yield "extraction", install.extract_script("a", "b") + install.start_test(Path("/python3"))
-    # POSIX lacks `ulimit -c`, but dash, bash and BusyBox have it.
-    yield "launcher", userland.NFT_LAUNCHER.replace("\n", "\n# shellcheck disable=SC3045\n", 1)
+    yield from (("upload", install.RECEIVE), ("ufw", Ufw.removal), ("full disk", FILL), ("pulls", kubelet.FORGET_PULLS))
+    yield from {**patching.UPDATES, **local_storage.SCRIPTS}.items()
 
 
 @pytest.mark.parametrize("text", [pytest.param(text, id=name) for name, text in scripts()])

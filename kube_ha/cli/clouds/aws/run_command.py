@@ -4,8 +4,10 @@ import base64
 import gzip
 import time
 from contextlib import suppress
+from pathlib import Path
 from typing import Any, Final
 
+from kube_ha.node.base.scripts import with_variables
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 from kube_ha.toolchain.progress import print_info
@@ -15,14 +17,7 @@ MAX_OUTPUT: Final = 23_000
 TIMEOUT_SECONDS: Final = 60
 POLL_SECONDS: Final = 1.0
 UNFINISHED: Final = ("Pending", "InProgress", "Delayed")
-PACK: Final = f"""\
-total=$(printf '%s\\n' "$output" | wc -l); kept=$total
-while packed=$(printf '%s\\n' "$output" | tail -n "$kept" | gzip | base64 -w0); [ ${{#packed}} -gt {MAX_OUTPUT} ]; do
-    kept=$((kept * 3 / 4))
-done
-echo "$((total - kept)) $packed"
-"""
-"""Script that prints how many lines of `$output` it left out, and the remaining last lines in compressed form."""
+PACK: Final = with_variables(Path(__file__).with_suffix(".sh"), limit=MAX_OUTPUT)
 
 
 def run(aws: Aws, instance: str, script: str) -> str:
