@@ -28,8 +28,9 @@ PORT: Final = 8080
 BLOCKED_PORT: Final = 8081
 """Port that answers like `PORT`, unless a NetworkPolicy blocks it."""
 STARTED: Final = "the test pod has started"
-NOT_APPLICABLE: Final = "not applicable: "
-"""Prefix of the result of a task that cannot run here. An empty result means success, and any other is an error."""
+NOT_APPLICABLE: Final = "not-applicable"
+REFUSED: Final = "refused"
+"""These two are the codes of a task that cannot run here, and of a task whose connection was refused."""
 
 TIMEOUT_SECONDS: Final = 2.0
 RETRY_SECONDS: Final = 4.0
@@ -50,6 +51,26 @@ PEER_SAMPLE: Final = 4
 
 class ProbeError(Exception):
     """A task's result is wrong."""
+
+
+class NotApplicableError(ProbeError):
+    """A task cannot run here."""
+
+
+class Error(str):
+    """The message of a failed task. Decisions use only its code."""
+
+    code = ""
+
+
+def coded(text: str, code: str) -> Error:
+    error = Error(text)
+    error.code = code
+    return error
+
+
+def code_of(error: str) -> str:
+    return error.code if isinstance(error, Error) else ""
 
 
 def request(address: str, port: int, path: str, body: bytes | None = None) -> tuple[int, bytes]:
@@ -73,7 +94,7 @@ def blocked(address: str) -> None:
     try:
         echo(address)
     except OSError:
-        raise ProbeError(f"{NOT_APPLICABLE}the pod does not answer on its allowed port either") from None
+        raise NotApplicableError("the pod does not answer on its allowed port either") from None
     with suppress(OSError):
         socket.create_connection((address, BLOCKED_PORT), TIMEOUT_SECONDS / 2).close()
         raise ProbeError("the connection succeeded")
@@ -116,9 +137,9 @@ def masqueraded(address: str, port: int, api_port: int) -> None:
         status, source = request(address, port, "/source")
     except OSError:
         connect(address, api_port)
-        raise ProbeError(f"{NOT_APPLICABLE}port {port} of {address} is closed to this node") from None
+        raise NotApplicableError(f"port {port} of {address} is closed to this node") from None
     if status != http.client.OK:
-        raise ProbeError(f"{NOT_APPLICABLE}the agent on {address} is from an older release")
+        raise NotApplicableError(f"the agent on {address} is from an older release")
     if source.decode() == os.environ["POD_IP"]:
         raise ProbeError("it saw the pod's own address")
 
@@ -137,7 +158,8 @@ def attempt(task: Callable[[], object], seconds: float = RETRY_SECONDS) -> str:
         except (OSError, http.client.HTTPException, ProbeError) as error:
             if time.monotonic() > deadline:
                 reason = getattr(error, "verify_message", None) or getattr(error, "strerror", None)
-                return str(reason or error) or type(error).__name__
+                codes: Mapping[type, str] = {NotApplicableError: NOT_APPLICABLE, ConnectionRefusedError: REFUSED}
+                return coded(str(reason or error) or type(error).__name__, codes.get(type(error), ""))
             time.sleep(seconds / 16)
         else:
             return ""
@@ -233,7 +255,8 @@ def serve(port: int, is_ready: Callable[[], bool] = lambda: True) -> None:
 
 def main(mode: str, argument: str = "") -> None:
     if mode == "test":
-        print(json.dumps(test(json.loads(argument))))
+        errors = test(json.loads(argument))
+        print(json.dumps({key: {"text": error, "code": code_of(error)} for key, error in errors.items()}))
         return
     # The first process of a container ignores signals that have no handler.
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))

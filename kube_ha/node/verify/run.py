@@ -250,7 +250,7 @@ class Verification:
         command = probe_pod.command("test", json.dumps({index: task.call for index, task in enumerate(planned)}))
         output = self._kubectl("exec", site.client, f"--container={probe_pod.CONTAINER}", self._scope, "--", *command)
         errors = _parse(output)
-        return {task: errors[str(index)] for index, task in enumerate(planned)}
+        return {task: probe.coded(**errors[str(index)]) for index, task in enumerate(planned)}
 
     def _volume(self) -> Result:
         self._progress("waiting for a volume")

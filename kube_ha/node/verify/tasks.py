@@ -98,14 +98,14 @@ def _other_agent(name: str, all_nodes: Sequence[nodes.Node], tested: Collection[
 def is_settled(task: Task, error: str, target: Target) -> bool:
     """Return whether another attempt at a task is pointless."""
     is_optional = task.check is Check.POLICY and not target.enforces_policies
-    return not error or error.startswith(probe.NOT_APPLICABLE) or is_optional
+    return not error or probe.code_of(error) == probe.NOT_APPLICABLE or is_optional
 
 
 def awaits_a_watch(task: Task, error: str) -> bool:
     """Return whether a task may fail only because a program on the Node has not reconnected to the API server."""
     # Without the EndpointSlice of `api_endpoint.py`, the last API server to stop empties the `kubernetes` Service.
     uses_service = task.check is Check.API and not task.call[2:]
-    return task.check in NEED_A_WATCH or (uses_service and error == "Connection refused")
+    return task.check in NEED_A_WATCH or (uses_service and probe.code_of(error) == probe.REFUSED)
 
 
 def isolated(errors: Mapping[str, Mapping[Task, str]], check: Check) -> set[str]:
@@ -147,8 +147,8 @@ def _result(check: Check, node: str, errors: Mapping[Task, str], target: Target)
     for task, error in errors.items():
         if error == UNDECIDED:
             return Result(check, node, Outcome.NOT_RUN, error)
-        if error.startswith(probe.NOT_APPLICABLE):
-            return Result(check, node, Outcome.NOT_APPLICABLE, error.removeprefix(probe.NOT_APPLICABLE))
+        if probe.code_of(error) == probe.NOT_APPLICABLE:
+            return Result(check, node, Outcome.NOT_APPLICABLE, str(error))
         if error and check is Check.POLICY and not target.enforces_policies:
             return Result(check, node, Outcome.NOT_APPLICABLE, "this cluster does not enforce NetworkPolicies")
         if error:

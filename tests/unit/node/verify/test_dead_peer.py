@@ -9,7 +9,7 @@ from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.verify import patience, run
 from kube_ha.node.verify.results import Check, Outcome
 from kube_ha.node.verify.target import Target
-from tests.unit.node.verify.test_patience import running
+from tests.unit.node.verify.test_patience import answer, running
 
 
 def node(name):
@@ -37,7 +37,7 @@ def test_masquerading_is_tested_against_a_running_machine(monkeypatch, options, 
     def kubectl(verb, subject, *rest, stdin=None):
         if verb == "exec":
             calls = json.loads(rest[-1]).items()
-            return json.dumps({key: "timed out" * ("address-of-a" in call) for key, call in calls})
+            return answer({key: "timed out" * ("address-of-a" in call) for key, call in calls})
         return json.dumps({"items": {"nodes": [node(name) for name in "abc"], run.KINDS: pods}.get(subject, [])})
 
     results = run.Verification(kubectl, Target(skipped=[Check.LOGS], **options)).run()

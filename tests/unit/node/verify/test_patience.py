@@ -13,6 +13,11 @@ NODE = {"metadata": {"name": "a"}, "spec": {}, "status": {"conditions": [{"type"
 START = 1.8e9
 
 
+def answer(errors):
+    """Return the output of a test pod."""
+    return json.dumps({key: {"text": text, "code": "refused" * ("refused" in text)} for key, text in errors.items()})
+
+
 def running(app):
     metadata = {"name": app, "labels": {"app": app}, "creationTimestamp": ""}
     status = {"podIP": "10.244.0.5", "conditions": [{"type": "Ready", "status": "True"}]}
@@ -42,7 +47,7 @@ def test_only_a_young_api_server_extends_the_wait(monkeypatch, *, uptime, broken
     def kubectl(verb, subject, *rest, stdin=None):
         if verb == "exec":
             calls = json.loads(rest[-1]).items()
-            return json.dumps({key: error * (sum(now) < broken_until.get(call[0], 0)) for key, call in calls})
+            return answer({key: error * (sum(now) < broken_until.get(call[0], 0)) for key, call in calls})
         items = {"nodes": [NODE], run.KINDS: [*running("client-0"), *running("server-0")]}
         is_metrics = subject == "--raw=/metrics/slis"
         return (
