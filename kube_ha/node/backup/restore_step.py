@@ -205,6 +205,7 @@ class Restore(Step):
             # A running node keeps serving. A booting node waits for etcd in a later step.
             return None
         generation, machine = progress.order.generation, context.machine
+        context.restoring_at = time.monotonic()
         if not _manifests_disabled(context) or processes(API_SERVER):
             stop(context)
             context.log(self.name, f"stopped the control plane on this node for the etcd restore with ID {generation}")

@@ -121,6 +121,8 @@ class Context:
     """The user's settings that this machine runs. `machine` includes their etcd and backup settings."""
     reconfiguring: bool = False
     """Whether components are restarting to apply new settings, so that a failed health check is no fault."""
+    restoring_at: float = float("-inf")
+    """Monotonic time at which this node last kept its control plane stopped for an etcd restore."""
     restored_generation: int = 0
     """ID of the last etcd restore after which this node's control plane has started."""
     watched_nodes: Mapping[str, Mapping[str, Any]] | None = None

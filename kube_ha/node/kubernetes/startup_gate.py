@@ -23,6 +23,8 @@ HOLD_SECONDS: Final = 15
 RENEW_SECONDS: Final = 5.0
 PATIENCE_SECONDS: Final = 60.0
 """Time after its first response at which an API server gets clients anyway, because it may need their repair."""
+RESTORE_SECONDS: Final = 30.0
+"""Time after an etcd restore in which all API servers are expected to start."""
 
 OPEN: Final = f"table ip {TABLE}\ndelete table ip {TABLE}\n"
 REFUSE: Final = "tcp dport @ports tcp flags & (syn | ack) == syn fib daddr type local reject with tcp reset"
@@ -45,6 +47,12 @@ table ip {TABLE} {{
 }}
 """
 """Rules that let only root on this machine connect directly, as the agent, the kubelet and the controllers do."""
+DELAYING: Final = CLOSED.replace("reject with tcp reset", "drop")
+"""Rules that make clients wait, for a restore, during which no other API server could serve them.
+
+client-go doubles its pause after each refused watch, so controllers would act on the old data for up to two minutes
+after the restore. After a connection that only takes long, they read the restored data within seconds.
+"""
 
 
 class StartupGate(PeriodicStep):
@@ -74,7 +82,7 @@ class StartupGate(PeriodicStep):
             load_rules(OPEN)
             self._serving, self._closed_at, self._answered_at = running, -math.inf, math.inf
         elif now - self._closed_at > RENEW_SECONDS:
-            load_rules(CLOSED)
+            load_rules(DELAYING if now - context.restoring_at < RESTORE_SECONDS else CLOSED)
             self._serving, self._closed_at = [], now
 
 
