@@ -69,9 +69,19 @@ def stack_target(engine: Engine) -> Target:
     return target_for(configuration.load_settings(engine))
 
 
-def test(kubectl: Kubectl, target: Target, *, waits: bool = True) -> Report:
-    with step("application checks"):
-        report = run_checks(kubectl, target, update_progress, waits=waits)
+def test(kubectl: Kubectl, target: Target, *, waits: bool = True, prints: bool = False) -> Report:
+    """Run the checks. If `prints` is set, print their results before waiting for the deletion of their objects."""
+    with ExitStack() as steps:
+
+        def on_result(report: Report) -> None:
+            steps.close()
+            if prints:
+                print_text("\n".join([*summary_lines(report), *failure_lines(report.results), conclusion(report)]))
+            if waits:
+                steps.enter_context(step("deleting the test's objects"))
+
+        steps.enter_context(step("application checks"))
+        report = run_checks(kubectl, target, update_progress, waits=waits, on_result=on_result)
     if report.left_behind:
         warn(describe_left_behind(report.left_behind))
     return report
@@ -92,11 +102,9 @@ def verify(
     with open_kubectl(engine) as kubectl:
         if node_names:
             require_nodes(kubectl, node_names)
-        report = test(kubectl, target)
+        report = test(kubectl, target, prints=not as_json)
     if as_json:
         sys.stdout.write(json.dumps({"stack": engine.stack, **asdict(report)}, indent=2) + "\n")
-    else:
-        print_text("\n".join([*summary_lines(report), *failure_lines(report.results), conclusion(report)]))
     return 0 if report.passed else 1
 
 

@@ -22,7 +22,7 @@ LOADER_FOLDERS: Final = {"amd64": ("/lib64",), "arm64": ()}
 
 
 def command(*arguments: str) -> list[str]:
-    return ["/usr/bin/env", "python3", "-I", "-u", "-c", "import os; exec(os.environ['PROBE'])", *arguments]
+    return ["/usr/bin/env", "python3", "-I", "-S", "-u", "-c", "import os; exec(os.environ['PROBE'])", *arguments]
 
 
 def specification(image: str, architecture: str, *arguments: str) -> Document:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
+from itertools import count
 from typing import Any, Final
 
 from kube_ha.node.addons.storage_class import default_class_names
@@ -38,6 +39,7 @@ class Verification:
         items: Callable[..., list[dict[str, Any]]] | None = None,
     ) -> None:
         self._items = items or (lambda *words: list(_parse(kubectl("get", *words, "--output=json"))["items"]))
+        self._has_cheap_reads = items is not None
         self._kubectl, self._target, self._progress = kubectl, target, progress
         self.namespace = f"kube-ha-verify-{secrets.token_hex(4)}"
         self.node_count = 0
@@ -79,8 +81,9 @@ class Verification:
         # Applications use their volumes on workers.
         volume_node = chosen[0] if target.nodes else min(chosen, key=nodes.has_agent)
         self._pending = [
-            *objects.for_nodes(chosen, target),
+            # The volume takes longest.
             *(() if no_volume else objects.for_volume(volume_node, target)),
+            *objects.for_nodes(chosen, target),
         ]
         self._progress(f"starting test pods on {len(chosen)} nodes")
         apps = {app: nodes.name(node) for index, node in enumerate(chosen) for app in _apps(index)}
@@ -159,20 +162,23 @@ class Verification:
     def _await_pods(self, apps: Sequence[str], seconds: float) -> tuple[Snapshot, dict[str, Obstacle]]:
         """Wait for the pods of these Deployments. Return the last state, and the obstacle of each missing pod."""
         patience, image = Patience(seconds), self._target.image or SANDBOX_IMAGE
-        while True:
+        for attempt in count():
             self._create()
             snapshot = Snapshot(self._read(KINDS, self._scope), self._create_error)
             obstacles = {app: obstacle for app in apps if (obstacle := snapshot.obstacle(app, image))}
             if all(obstacle.is_deliberate for obstacle in obstacles.values()):
                 return snapshot, obstacles
+            events = Snapshot(self._read("events", self._scope) if attempt else ())
+            if all(obstacle.is_deliberate or events.keeps_failing(app) for app, obstacle in obstacles.items()):
+                break
             # The rest of a text can have the names of new pods.
             state = {app: obstacle.text.partition(":")[0] for app, obstacle in obstacles.items()}
             if not patience.wait(state, at_least_until=self._reconnected_at):
                 break
-            # One process that watches costs less than many that poll, and the pods need the processors to start.
-            with suppress(ApiError):
-                self._kubectl("wait", "deployments", *obstacles, "--for=condition=Available", WATCH, self._scope)
-        events = Snapshot(self._read("events", self._scope))
+            if not self._has_cheap_reads:
+                # One process that watches costs less than many that poll, and the pods need the processors to start.
+                with suppress(ApiError):
+                    self._kubectl("wait", "deployments", *obstacles, "--for=condition=Available", WATCH, self._scope)
         for app, obstacle in obstacles.items():
             if warning := events.last_warning(app):
                 obstacles[app] = replace(obstacle, text=f"{obstacle.text}. Last event: {warning}")

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
+from datetime import datetime, timedelta
 from typing import Final
 
 from kube_ha.node.kubernetes.api.objects import Object, conditions, is_terminating
@@ -17,6 +18,12 @@ DENIED: Final = re.compile(
 """Words with which admission control reports a decision. A webhook that does not answer has other words."""
 PULL_FAILURES: Final = ("ErrImagePull", "ImagePullBackOff")
 MAX_QUOTE: Final = 400
+SANDBOX_FAILURES: Final = ("FailedCreatePodSandBox", "FailedCreatePodContainer")
+"""Reasons of the Events with which a kubelet reports that it cannot create a pod's sandbox or cgroup."""
+TEMPORARY: Final = re.compile(r"network|image|deadline|time(d )?out|cancel|reserve|unavailable", re.IGNORECASE)
+"""Words of the failures that a slow node, a registry or a starting network plugin can cause."""
+REPEAT_PERIOD: Final = timedelta(seconds=10)
+"""Time for which any other failure must repeat. This is the kubelet's shortest pause after a failed start."""
 
 
 @dataclass(frozen=True)
@@ -86,14 +93,27 @@ class Snapshot:
         """Return the newest warning about the pod or the claim of a Deployment, if the snapshot includes Events."""
         events = [
             item
-            for item in self._items
-            if item["kind"] == "Event"
-            and (item.get("type") == "Warning" or item["involvedObject"]["kind"] == "PersistentVolumeClaim")
+            for item in self._events(app)
+            if (item.get("type") == "Warning" or item["involvedObject"]["kind"] == "PersistentVolumeClaim")
             and item.get("reason") != "FailedScheduling"
-            and f"{item['involvedObject']['name']}-".startswith(f"{app}-")
         ]
         newest = max(events, key=lambda event: (event.get("type", ""), event.get("lastTimestamp") or ""), default={})
         return quote(newest.get("message", ""))
+
+    def keeps_failing(self, app: str) -> bool:
+        """Return whether the Events show that the kubelet's next attempt to start a Deployment's pod will fail too."""
+        times = [
+            datetime.fromisoformat(event[key])
+            for event in self._events(app)
+            if event.get("reason") in SANDBOX_FAILURES and not TEMPORARY.search(event.get("message", ""))
+            for key in ("firstTimestamp", "lastTimestamp")
+            if event.get(key)
+        ]
+        return bool(times) and max(times) - min(times) >= REPEAT_PERIOD
+
+    def _events(self, app: str) -> list[Object]:
+        events = (item for item in self._items if item["kind"] == "Event")
+        return [event for event in events if f"{event['involvedObject']['name']}-".startswith(f"{app}-")]
 
 
 def _is_ready(pod: Object) -> bool:

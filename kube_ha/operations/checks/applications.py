@@ -27,8 +27,18 @@ class Report:
     left_behind: Sequence[str]
 
 
-def run_checks(kubectl: Kubectl, target: Target, progress: Callable[[str], None], *, waits: bool = True) -> Report:
-    """Run the checks. If `waits` is set, also wait until their objects are gone. Raises `RefusedError`."""
+def run_checks(
+    kubectl: Kubectl,
+    target: Target,
+    progress: Callable[[str], None],
+    *,
+    waits: bool = True,
+    on_result: Callable[[Report], None] = lambda _: None,
+) -> Report:
+    """Run the checks and call `on_result`. If `waits` is set, then wait until the test's objects are gone.
+
+    Raises `RefusedError`.
+    """
     started, verification = time.monotonic(), Verification(kubectl, target, progress)
     try:
         results = verification.run()
@@ -39,10 +49,10 @@ def run_checks(kubectl: Kubectl, target: Target, progress: Callable[[str], None]
             warn(describe_left_behind(left))
         raise
     seconds = round(time.monotonic() - started, 1)
-    left = verification.await_deletion() if waits else []
     tested = [r.node for r in results if r.check is Check.PODS and r.outcome is not Outcome.NOT_APPLICABLE]
     passed = all(result.outcome is not Outcome.FAILED for result in results)
-    return Report(passed, seconds, verification.node_count, tested, results, left)
+    on_result(report := Report(passed, seconds, verification.node_count, tested, results, []))
+    return replace(report, left_behind=verification.await_deletion()) if waits else report
 
 
 def describe_left_behind(names: Sequence[str]) -> str:

@@ -2,10 +2,11 @@
 
 import json
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.node.verify import patience, run
+from kube_ha.node.verify import patience, probe, run
 from kube_ha.node.verify.results import Check, Outcome
 from kube_ha.node.verify.target import Target
 
@@ -57,3 +58,40 @@ def test_only_a_young_api_server_extends_the_wait(monkeypatch, *, uptime, broken
     results = run.Verification(kubectl, Target(skipped=[Check.LOGS, Check.POLICY])).run()
     assert {result.check: result.outcome for result in results if result.check in expected} == expected
     assert sum(now) == pytest.approx(seconds, abs=3)
+
+
+@pytest.mark.parametrize(
+    ("message", "repeats", "seconds"),
+    [
+        ("Failed to create pod sandbox: open /etc/missing.conf: no such file or directory", True, 12),
+        ("rpc error: code = Unknown desc = failed to create shim task: OCI runtime create failed", True, 12),
+        ("Failed to create pod sandbox: open /etc/resolv.conf: no such file or directory", False, 45),
+        ('rpc error: code = Unknown desc = failed to setup network for sandbox "1f": plugin type="calico"', True, 45),
+        ("rpc error: code = DeadlineExceeded desc = context deadline exceeded", True, 45),
+        ('failed to get sandbox image "registry.k8s.io/pause:3.10": failed to pull', True, 45),
+    ],
+)
+def test_only_a_repeated_permanent_failure_ends_the_wait_for_pods_early(monkeypatch, message, repeats, seconds):
+    now = [0.0]
+    monkeypatch.setattr(patience, "time", SimpleNamespace(monotonic=lambda: sum(now), sleep=now.append))
+    apps, spec = ("client-0", "server-0"), {"nodeName": "a", "containers": [{}]}
+    pods = [{**item, "spec": spec, "status": {}} for app in apps for item in running(app)]
+
+    def kubectl(verb, subject, *rest, stdin=None):
+        event = {"kind": "Event", "type": "Warning", "reason": "FailedCreatePodSandBox", "message": message}
+        last = repeats * int(sum(now) // 12 * 12)
+        event |= {"firstTimestamp": "2027-01-01T00:00:00Z", "lastTimestamp": f"2027-01-01T00:00:{last:02}Z"}
+        events = [{**event, "involvedObject": {"kind": "Pod", "name": f"{app}-1f"}} for app in apps]
+        return json.dumps({"items": {"nodes": [NODE], run.KINDS: pods, "events": events}.get(subject, [])})
+
+    (failure,) = (result for result in run.Verification(kubectl, Target()).run() if result.outcome is Outcome.FAILED)
+    assert message in failure.detail
+    assert sum(now) == pytest.approx(seconds, abs=3)
+
+
+@pytest.mark.parametrize(
+    ("error", "code"),
+    [(ConnectionRefusedError(), "refused"), (probe.NotApplicableError(), "not-applicable"), (TimeoutError(), "")],
+)
+def test_a_pod_reports_the_code_of_its_error(error, code):
+    assert probe.code_of(probe.attempt(Mock(side_effect=error), -1)) == code
