@@ -31,7 +31,9 @@ def scripts():
         yield f"{cloud} worker", launcher_script(replace(worker, bucket="bucket"))
     yield "extraction", install.extract_script("a", "b") + install.start_test(Path("/python3"))
     yield from (("upload", install.RECEIVE), ("ufw", Ufw.removal), ("full disk", FILL), ("pulls", kubelet.FORGET_PULLS))
-    yield from {**patching.UPDATES, **local_storage.SCRIPTS}.items()
+    yield from patching.UPDATES.items()
+    # Only the volume's own folder must get the mode, which SC2174 warns about.
+    yield "volumes", "# shellcheck disable=SC2174\n" + "".join(local_storage.SCRIPTS.values())
 
 
 @pytest.mark.parametrize("text", [pytest.param(text, id=name) for name, text in scripts()])
