@@ -22,7 +22,7 @@ from kube_ha.settings.plans.topology import Topology
 TYPE: Final = "kube-ha:index:Configuration"
 APPLIED: Final = "configurationRevision"
 """Key under which the saved settings hold the name of the last revision that every machine applied."""
-POLL_SECONDS: Final = 1.0
+POLL_SECONDS: Final = 0.5
 STALLED_SECONDS: Final = 1800.0
 """Time without any progress after which the update fails. The same update may first replace all machines."""
 

@@ -158,6 +158,11 @@ class Progress(Stored):
         stages = {name: self.stages.get(name) or released_sentences.stage_in(text) for name, text in self.notes.items()}
         return {name for name, stage in stages.items() if stage == code}
 
+    def with_applied(self, name: str, role: Role) -> dict[str, object]:
+        """Return the fields that change when a machine runs the revision."""
+        notes = {machine: text for machine, text in self.notes.items() if machine != name}
+        return {"applied": {**self.applied, name: role}, "notes": notes}
+
     def count(self, role: Role) -> int:
         return sum(applied is role for applied in self.applied.values())
 

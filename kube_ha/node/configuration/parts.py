@@ -20,13 +20,15 @@ from kube_ha.node.healing.component_checks import check_controller
 from kube_ha.node.kubernetes import elections, host_configuration, node_lease, phases, stray_manifests
 from kube_ha.node.kubernetes.api.kubectl import ReadError, local_kubectl
 from kube_ha.node.kubernetes.api_server import not_ready
-from kube_ha.node.kubernetes.host_configuration import START_SECONDS, error_line
+from kube_ha.node.kubernetes.host_configuration import STABLE_SECONDS, START_SECONDS, error_line
 from kube_ha.node.kubernetes.leaders import lease_write_error
 from kube_ha.node.kubernetes.leases import UNRELEASED_LEASES, release_lease
 from kube_ha.node.kubernetes.static_pods import ELECTED, processes, without_prefixes
 
 POLL_SECONDS: Final = 0.25
 STANDBY_SECONDS: Final = 2.0
+RETURN_SECONDS: Final = 1.0
+"""Time for which containerd or the kubelet must stay healthy with the configuration that has worked before."""
 HAND_OVER_SECONDS: Final = 5.0
 """Time for other nodes to take this node's Leases. They try every 4.4 s or sooner. The API server serves for 7 s."""
 CLEANUP_SECONDS: Final = 8.0
@@ -51,7 +53,7 @@ def apply(context: Context, part: Part, /, *, testing: bool) -> str | None:
         case Part.ETCD:
             return (testing and _quota_error(context)) or _restart_etcd(context)
         case Part.CONTAINERD | Part.KUBELET:
-            return host_configuration.restart(part)
+            return host_configuration.restart(part, stable=STABLE_SECONDS if testing else RETURN_SECONDS)
         case Part.CERTIFICATE:
             # The API server reloads its certificate.
             phases.reissue_serving_certificate(context)

@@ -49,6 +49,8 @@ PURPOSE: Final = "configuration"
 REJECTED: Final = "configuration-rejected"
 LOCK_SECONDS: Final = 60.0
 BUSY_SECONDS: Final = 1.0
+MOVING_SECONDS: Final = 0.3
+"""Interval between checks of a rollout that has just made progress."""
 HAND_OFF_SECONDS: Final = 10.0
 """Time after another machine's progress during which this machine checks for its turn at once."""
 IDLE_SECONDS: Final = 4.0
@@ -82,9 +84,12 @@ class Configure(Step):
     def run(self, context: Context) -> None:
         self.restore(context)
         self._background = self._background or Background(
-            context, self.name, lambda: time.sleep(BUSY_SECONDS if self.follow(context) else IDLE_SECONDS), 0.1
+            context, self.name, lambda: time.sleep(self._pause() if self.follow(context) else IDLE_SECONDS), 0.1
         )
         self._background.start()
+
+    def _pause(self) -> float:
+        return MOVING_SECONDS if time.monotonic() - self._progress[1] < HAND_OFF_SECONDS else BUSY_SECONDS
 
     def restore(self, context: Context) -> None:
         """Use the working configuration, and undo a change that a crash or a power failure interrupted."""
@@ -121,7 +126,9 @@ class Configure(Step):
             self._pending = target(context, desired, progress) is not None
             if progress != self._progress[0]:
                 self._progress = (progress, time.monotonic())
-            if self._pending and time.monotonic() - self._progress[1] < HAND_OFF_SECONDS:
+            is_recent = time.monotonic() - self._progress[1] < HAND_OFF_SECONDS
+            # The main loop checks the other machines, which costs more than reading the lock.
+            if self._pending and is_recent and not context.lock.is_taken():
                 context.wake.set()
             if self._worker_guard.revision != revision:
                 self._worker_guard = WorkerGuard(revision)
@@ -146,6 +153,7 @@ class Configure(Step):
         changed = context.configuration.changed_parts(new, context.machine)
         if not changed:
             trial.attempt(context, new, self._apply)
+            report(context, revision)
             return
         if reason := reason_to_wait(context, changed):
             note(context, revision, f"{released_sentences.WAITING}, because {reason}", stage=codes.WAITING)
@@ -237,10 +245,9 @@ def report(context: Context, revision: str) -> Progress:
     def changes(old: Progress) -> dict[str, object]:
         if saved is None or saved.touched:
             return {}
-        applied = {machine: role for machine, role in old.applied.items() if machine != name}
         if saved.working.revision == revision:
-            notes = {machine: text for machine, text in old.notes.items() if machine != name}
-            return {"applied": {**applied, name: context.machine.role}, "notes": notes}
+            return old.with_applied(name, context.machine.role)
+        applied = {machine: role for machine, role in old.applied.items() if machine != name}
         own_failure = saved.failure if saved.failure and saved.failure.revision == revision else None
         return {"applied": applied, "failure": old.failure or own_failure}
 

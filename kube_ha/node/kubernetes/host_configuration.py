@@ -100,11 +100,13 @@ def run(*command: str, env: Mapping[str, str] | None = None) -> subprocess.Compl
         return subprocess.CompletedProcess(command, 1, "", "timed out")
 
 
-def restart(program: str, root: Path = Path("/")) -> str | None:
-    """Restart containerd or the kubelet. Return its error line if it does not stay healthy, otherwise None."""
+def restart(program: str, root: Path = Path("/"), *, stable: float = STABLE_SECONDS) -> str | None:
+    """Restart containerd or the kubelet. Return its error line unless it stays healthy for `stable` seconds."""
     if program == "kubelet":
-        return restart_unit("kubelet.service", kubelet_is_healthy, lambda: forget_old_policies(root))
-    error = restart_unit("containerd.service", lambda: run("ctr", "--timeout=5s", "version").returncode == 0)
+        return restart_unit("kubelet.service", kubelet_is_healthy, lambda: forget_old_policies(root), stable=stable)
+    error = restart_unit(
+        "containerd.service", lambda: run("ctr", "--timeout=5s", "version").returncode == 0, stable=stable
+    )
     # containerd keeps running if only its plugins for Kubernetes reject their settings.
     plugins = ("type==io.containerd.cri.v1", "id==cri")
     return error or plugin_error(run("ctr", "--timeout=5s", "plugins", "ls", "--detailed", *plugins).stdout)
@@ -120,6 +122,7 @@ def restart_unit(
     is_healthy: Callable[[], bool],
     while_stopped: Callable[[], None] = lambda: None,
     seconds: float = START_SECONDS,
+    stable: float = STABLE_SECONDS,
 ) -> str | None:
     """Restart a systemd service. Return its error line if it exits or is not healthy within `seconds`, or else None."""
     run("systemctl", "stop", unit)
@@ -127,7 +130,7 @@ def restart_unit(
     since, started = time.time(), time.monotonic()
     run("systemctl", "start", "--no-block", unit)
     unhealthy_at = started
-    while (now := time.monotonic()) - unhealthy_at < STABLE_SECONDS:
+    while (now := time.monotonic()) - unhealthy_at < stable:
         time.sleep(0.5)
         state = run("systemctl", "show", "--property=NRestarts,SubState", unit).stdout.split()
         # systemd resets NRestarts when the start job runs, which ends the state `dead`.

@@ -12,6 +12,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final, NoReturn
@@ -102,6 +103,7 @@ class Installed:
     def start_trial(self, program: str, request: str, notes: Mapping[str, Any] | None = None) -> NoReturn:
         """Replace this process with another program. Raise `ProgramError` if that program cannot be downloaded."""
         self.fetch(program)
+        reuse_bytecode(self._root / UNPACKED / self.running, self._root / UNPACKED / program)
         self._save(Trial(program, self.running, request, time.time(), os.getpid(), notes or {}))
         # The timer outlasts the exec, and its signal ends the process.
         signal.alarm(TRIAL_SECONDS)
@@ -156,6 +158,17 @@ class Installed:
 
     def _save(self, trial: Trial) -> None:
         write(self._root / TRIAL, json.dumps(asdict(trial)).encode())
+
+
+def reuse_bytecode(old: Path, new: Path) -> None:
+    """Give a new program the compiled form of each unchanged module. Compiling would delay its start."""
+    for compiled in old.glob("kube_ha/**/__pycache__/*.pyc"):
+        path = compiled.relative_to(old)
+        source = path.parents[1] / f"{path.name.partition('.')[0]}.py"
+        with suppress(OSError):
+            if (old / source).read_bytes() == (new / source).read_bytes():
+                (new / path).parent.mkdir(exist_ok=True)
+                (new / path).hardlink_to(compiled)
 
 
 def _last_line(match: str, since: float) -> str:

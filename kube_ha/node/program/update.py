@@ -7,7 +7,7 @@ import time
 from contextlib import suppress
 from typing import Final
 
-from kube_ha.node.base import codes
+from kube_ha.node.base import codes, size
 from kube_ha.node.base.background import Background
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.machine import Role
@@ -60,7 +60,7 @@ class ProgramUpdate(Step):
         context.is_updating = (trial := context.program.last_trial) is not None and not trial.is_reported
         context.program.adopt()
         self._background = self._background or Background(
-            context, self.name, lambda: self.follow(context), BUSY_SECONDS
+            context, self.name, lambda: self.follow(context), BUSY_SECONDS / 2
         )
         self._background.start()
 
@@ -97,7 +97,7 @@ class ProgramUpdate(Step):
         is_current = context.program.running == order.program
         if context.machine.role is Role.BALANCER and is_current and name not in progress.applied:
             # The `configuration` step does this for the other roles.
-            update_progress(context, order.revision, lambda old: {"applied": {**old.applied, name: Role.BALANCER}})
+            update_progress(context, order.revision, lambda old: old.with_applied(name, Role.BALANCER))
         return progress.workers_done or progress.failure is not None
 
     def tick(self, context: Context) -> str | None:
@@ -204,4 +204,9 @@ def reason_to_wait(context: Context, progress: Progress) -> str:
         return "its replacement brings the new agent"
     if context.machine.role is not Role.MASTER and progress.failure is None and not progress.count(Role.MASTER):
         return "a control plane node goes first"
+    if context.machine.role is Role.BALANCER and progress.failure is None:
+        # The workers wait only for the control plane, so they update at the same time as the load balancers.
+        stack = size.read(context.cloud)
+        if stack and not progress.workers_done and progress.count(Role.MASTER) < stack.masters:
+            return "the control plane nodes go first"
     return other_machines.describe_blocking(context)

@@ -2,6 +2,7 @@
 
 import hashlib
 import io
+import os
 import subprocess
 import sys
 import tarfile
@@ -157,3 +158,20 @@ def test_only_a_published_program_can_be_tried(machine, name):
     with pytest.raises(ProgramError):
         Installed(machine.root, "a" * 64).start_trial(name, "1")
     assert not Path(machine.root, installed.TRIAL).exists()
+
+
+def test_only_unchanged_modules_keep_their_bytecode(tmp_path):
+    def run(name):
+        code = "from kube_ha import same, changed; print(same.WORD, changed.WORD)"
+        return subprocess.check_output([sys.executable, "-ES", "-c", code], cwd=tmp_path / name, text=True).split()
+
+    for name in ("old", "new"):
+        (tmp_path / name / "kube_ha").mkdir(parents=True)
+        for module, word in (("same", "any"), ("changed", name)):
+            (file := tmp_path / name / f"kube_ha/{module}.py").write_text(f"WORD = {word!r}")
+            # Python compares only the size and the time, and all files of an archive have the same time.
+            os.utime(file, (0, 0))
+    assert run("old") == ["any", "old"]
+    installed.reuse_bytecode(tmp_path / "old", tmp_path / "new")
+    assert run("new") == ["any", "new"]
+    assert next(tmp_path.glob("new/**/same.*.pyc")).stat().st_nlink == 2

@@ -4,6 +4,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from kube_ha.node.base import size
 from kube_ha.node.base.machine import Role
 from kube_ha.node.configuration import Configuration, Failure, Progress
 from kube_ha.node.healing import other_machines
@@ -55,3 +56,12 @@ def test_only_a_healthy_machine_waits(role, is_healthy, is_outdated, expected, m
     context = Mock(is_healthy=is_healthy, machine=Mock(role=role))
     context.cloud.instance().is_outdated = is_outdated
     assert reason_to_wait(context, OPEN) == expected
+
+
+@pytest.mark.parametrize(("masters", "expected"), [("ab", "the control plane nodes go first"), ("abc", "")])
+def test_a_load_balancer_does_not_delay_the_control_plane(masters, expected, monkeypatch):
+    monkeypatch.setattr(other_machines, "describe_blocking", lambda _: "")
+    monkeypatch.setattr(size, "read", lambda _: size.Size(masters=3))
+    context = Mock(machine=Mock(role=Role.BALANCER))
+    context.cloud.instance().is_outdated = False
+    assert reason_to_wait(context, Progress(applied=dict.fromkeys(masters, Role.MASTER))) == expected
