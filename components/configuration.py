@@ -45,6 +45,7 @@ class ConfigurationArgs:
     is_replacing: Callable[[], bool] = lambda: False
     """Function that returns whether the update is waiting for machines. That wait has its own time limit."""
     programs: Programs | None = None
+    has_first_worker_program: bool = False
     uploads: Sequence[pulumi.Resource] = ()
     """Resources that put the programs into the bucket."""
     balancers: int = 0
@@ -66,7 +67,12 @@ class Configuration(pulumi.ComponentResource):
         self._name, self._args = name, args
         revision = args.secret.apply(
             lambda secret: rollout.revision(
-                args.configuration, secret, attempted=args.attempted, applied=args.applied, programs=args.programs
+                args.configuration,
+                secret,
+                attempted=args.attempted,
+                applied=args.applied,
+                programs=args.programs,
+                has_first_worker_program=args.has_first_worker_program,
             )
         )
         revision_name = pulumi.Output.unsecret(revision.apply(lambda value: value.name))

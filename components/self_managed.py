@@ -136,6 +136,7 @@ class SelfManaged(ControlPlane):
                 get=self.get_object,
                 is_replacing=lambda: self.waiter.is_waiting,
                 programs=self.own_programs,
+                has_first_worker_program=bool(self.own_programs and self.own_programs.has_first_worker(args.saved)),
                 uploads=self.program_uploads,
                 balancers=self.balancer_count,
             ),

@@ -31,6 +31,10 @@ class Programs:
             result[kind] = [name, before if last == name else last]
         return result
 
+    def has_first_worker(self, saved: Saved) -> bool:
+        """Return whether the workers' program is still the first one that the stack published."""
+        return set(self.to_save(saved)["worker"]) == {self.worker.sha256}
+
     def differ_from(self, saved: Saved, resource_names: Iterable[str] = ()) -> bool:
         """Return whether an earlier update published other programs. A failed update leaves only its archives.
 

@@ -25,7 +25,13 @@ class Revision:
 
 
 def revision(
-    configuration: UserConfiguration, secret: str, *, attempted: str, applied: str, programs: Programs | None = None
+    configuration: UserConfiguration,
+    secret: str,
+    *,
+    attempted: str,
+    applied: str,
+    programs: Programs | None = None,
+    has_first_worker_program: bool = False,
 ) -> Revision:
     """Return the revision to deploy. Its name is new unless the same content was applied completely.
 
@@ -36,21 +42,24 @@ def revision(
         attempted: Name of the revision that the last update started to apply.
         applied: Name of the revision of the last successful update.
         programs: The programs that machines must run. Default: machines keep their programs.
+        has_first_worker_program: Whether the workers' program has never changed.
     """
 
     def digest(content: str) -> str:
         return hmac.new(secret.encode(), content.encode(), hashlib.sha256).hexdigest()[:12]
 
     workers: dict[str, object] = {"files": configuration.worker_files, "groups": configuration.group_files}
+    keeps_defaults = has_first_worker_program and not any(workers.values())
     agent = programs.agent.sha256 if programs else ""
     if programs:
         workers["program"] = programs.worker.sha256
     workers_digest = digest(json.dumps(workers, sort_keys=True)) if any(workers.values()) else DEFAULT
-    control_plane = configuration.control_plane.model_copy(update={"workers": workers_digest, "program": agent})
+    control_plane = configuration.control_plane.model_copy(
+        update={"workers": workers_digest, "program": agent, "keeps_worker_defaults": keeps_defaults}
+    )
     # Without the newer fields that have their defaults, the revisions of earlier releases keep their names.
-    unused = {"program", "skipped_checks", "overload", "cluster_dns"} - control_plane.model_dump(
-        exclude_defaults=True
-    ).keys()
+    newer = {"program", "keeps_worker_defaults", "skipped_checks", "overload", "cluster_dns"}
+    unused = newer - control_plane.model_dump(exclude_defaults=True).keys()
     fields = control_plane.model_dump(mode="json", exclude=unused)
     content = digest(json.dumps(fields, sort_keys=True))
     number, _, attempted_content = (attempted or applied or "0").partition("-")

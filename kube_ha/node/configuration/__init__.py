@@ -84,6 +84,8 @@ class Configuration(Stored):
     snapshots: Snapshots | None = None
     workers: str = host_configuration.DEFAULT
     """Digest of the workers' configuration, which is a separate object because workers may not read this one."""
+    keeps_worker_defaults: bool = False
+    """Whether `workers` has no settings and names the cluster's first program, as the digest `DEFAULT` does."""
     skipped_checks: tuple[str, ...] = ()
     """Names of the application checks that must not stop a change."""
     overload: Overload = Overload()

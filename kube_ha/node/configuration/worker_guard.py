@@ -31,7 +31,8 @@ class WorkerGuard:
             self._checked_groups.add(group)
         if self._failure is not None:
             return workers.Plan(failure=self._failure)
-        if plan.ask and plan.group not in self._checked_groups:
+        changes_only_labels = plan.have_defaults and context.configuration.keeps_worker_defaults
+        if plan.ask and plan.group not in self._checked_groups and not changes_only_labels:
             plan = replace(plan, ask=plan.ask[:1])
             if (check := guard.before(context, plan.ask[0])).has_pods:
                 self._open = (check, plan.group)

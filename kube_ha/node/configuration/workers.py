@@ -8,7 +8,7 @@ from typing import Final
 from kube_ha.node.base.step import Context
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.kubernetes.api.kubectl import METADATA, local_kubectl
-from kube_ha.node.kubernetes.host_configuration import ERROR, LABEL, REQUEST
+from kube_ha.node.kubernetes.host_configuration import DEFAULT, ERROR, LABEL, REQUEST
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
 BATCH_SHARE: Final = 0.1
@@ -25,6 +25,8 @@ class Plan:
     """Name and error message of a worker that rejected the configuration."""
     group: str = field(default="", compare=False)
     """Name of the group of the workers in `ask`."""
+    have_defaults: bool = field(default=False, compare=False)
+    """Whether the outdated workers of that group have never applied a configuration."""
 
 
 def plan(workers: Sequence[nodes.Node], digest: str, request: str) -> Plan:
@@ -50,7 +52,10 @@ def plan(workers: Sequence[nodes.Node], digest: str, request: str) -> Plan:
     done = size - sum(_group(node) == group for node in outdated)
     room = max(1, min(done, int(BATCH_SHARE * size))) - len(asked)
     next_names = [nodes.name(node) for node in waiting if _group(node) == group][: max(room, 0)]
-    return Plan(ask=next_names, pending=[nodes.name(node) for node in pending], group=group)
+    have_defaults = all(node["metadata"]["labels"][LABEL] == DEFAULT for node in outdated if _group(node) == group)
+    return Plan(
+        ask=next_names, pending=[nodes.name(node) for node in pending], group=group, have_defaults=have_defaults
+    )
 
 
 def advance(context: Context) -> Plan:
