@@ -26,6 +26,7 @@ def set_up(guest, name, public_key):
           > /etc/systemd/network/e.network
         echo '/swap none swap sw' >> /etc/fstab
         systemctl enable --quiet --now systemd-networkd
+        /usr/lib/systemd/systemd-networkd-wait-online --ipv4 --operational-state=routable
         mkdir /home/{site.USER}/.ssh
         echo '{public_key}' > /home/{site.USER}/.ssh/authorized_keys
         cat /etc/ssh/ssh_host_ed25519_key.pub
