@@ -30,12 +30,13 @@ def render(worker: Worker) -> str:
 def cloud_config(worker: Worker) -> dict[str, list[Any]]:
     """Return the files, packages and commands that set up a worker, in cloud-init's format."""
     files = boot_files(worker, launcher_script(worker))
+    needs_mirror = worker.files and not worker_files.has_package_archive(worker)
     return {
         "write_files": [
             *(cloud_init.file_entry(path, text, f"{mode:04o}") for path, (text, mode) in files.items()),
             *(() if worker.bucket else inline_programs(worker)),
         ],
-        **({"packages": list(worker_files.PACKAGES)} if worker.files else {}),
+        **({"packages": list(worker_files.PACKAGES)} if needs_mirror else {}),
         "runcmd": [["systemctl", "enable", "--now", "--no-block", configuring.UNIT]],
     }
 

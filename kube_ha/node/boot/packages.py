@@ -3,27 +3,20 @@
 No package mirror is needed.
 """
 
-import os
-import platform
-import shutil
+from functools import partial
 from pathlib import Path
 from typing import Final
 
 from kube_ha.node.base.files import sha256_of, write
 from kube_ha.node.base.machine import Artifact, Machine
-from kube_ha.node.base.programs import output_of
 from kube_ha.node.base.step import Context, Step, StepError
-
-FOLDER: Final = "/opt/kube-ha/packages/"
-PACKAGE_LIST: Final = "wanted"
-"""Name of the file in a package archive that lists the Debian packages to install, one per line."""
+from kube_ha.node.boot import apt_archive
+from kube_ha.node.boot.apt_archive import FOLDER, PACKAGE_LIST, TIMEOUT_SECONDS  # noqa: F401 - released names
 
 MASKED_SERVICES: Final = ("haproxy.service",)
 """systemd services to mask, so that installing their Debian packages does not start them. The agent runs these programs
 with its own units.
 """
-
-TIMEOUT_SECONDS: Final = 300
 
 
 class Packages(Step):
@@ -60,32 +53,5 @@ def mask(unit: Path) -> None:
         unit.symlink_to("/dev/null")
 
 
-def install(archive: Path, folder: Path) -> list[str]:
-    """Unpack the APT repository in `archive` into `folder`, install the packages it lists, and return their names.
-
-    If the archive has a folder for this machine's Debian release, that folder is the repository.
-
-    Raises:
-        StepError: A command failed. The message includes its last output lines.
-    """
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(parents=True)
-    run("tar", "--extract", "--no-same-owner", "--file", str(archive), "--directory", str(folder))
-    release = folder / platform.freedesktop_os_release().get("VERSION_CODENAME", "")
-    folder = release if release.is_dir() else folder
-    names = (folder / PACKAGE_LIST).read_text().split()
-    sources = folder / "sources.list"
-    # The repository is trusted because the archive's SHA-256 was checked against the machine configuration.
-    sources.write_text(f"deb [trusted=yes] file:{folder} ./\n")
-    lists = folder / "lists"
-    lists.mkdir()
-    source_options = [f"-oDir::Etc::SourceList={sources}", "-oDir::Etc::SourceParts=-", f"-oDir::State::Lists={lists}"]
-    apt = ("apt-get", "-qq", *source_options, "-oDPkg::Lock::Timeout=60")
-    run(*apt, "update")
-    run(*apt, "install", "--yes", "--no-upgrade", "--no-install-recommends", *names)
-    return names
-
-
-def run(*command: str) -> None:
-    environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-    output_of(command, StepError, timeout=TIMEOUT_SECONDS, env=environment, last_lines=3)
+install: Final = partial(apt_archive.install, error=StepError)
+run: Final = partial(apt_archive.run, StepError)

@@ -3,12 +3,15 @@
 The worker reads the stack's bucket with the machine's own role.
 """
 
+import shutil
 import time
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Final
 
 from kube_ha.node.base.files import sha256_of
+from kube_ha.node.boot import apt_archive
+from kube_ha.node.kubernetes.host_configuration import enable_ecr
 from kube_ha.node.network import cni, kernel
 from kube_ha.node.program.installed import Installed
 from kube_ha.node.workers.specification import MANIFESTS, File, Worker
@@ -25,13 +28,30 @@ RETRY_SECONDS: Final = 5.0
 
 def prepare(worker: Worker) -> None:
     # containerd must not start without its files.
-    while (error := download_missing(worker)) is not None:
+    while (error := download_missing(worker) or install_packages(worker)) is not None:
         print(error)
         time.sleep(RETRY_SECONDS)
     kernel.prepare(is_container=worker.host.container, log=print)
     Path(MANIFESTS).mkdir(parents=True, exist_ok=True)
     if worker.group:
         WorkerConfiguration(worker, Installed()).boot()
+    elif worker.platform.has_ecr:
+        enable_ecr(Path("/"))
+
+
+def has_package_archive(worker: Worker) -> bool:
+    return any(file.path == apt_archive.ARCHIVE for file in worker.files)
+
+
+def install_packages(worker: Worker) -> str | None:
+    """Install the packages that the image lacks, without a mirror. Return an error, or None."""
+    if has_package_archive(worker) and not shutil.which("nft"):
+        archive = Path(apt_archive.ARCHIVE)
+        try:
+            apt_archive.install(archive, archive.with_suffix(""), OSError, PACKAGES)
+        except OSError as error:
+            return str(error)
+    return None
 
 
 def download_missing(worker: Worker) -> str | None:

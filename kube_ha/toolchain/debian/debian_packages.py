@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.boot import apt_archive
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.debian import deb, debian_index, debian_lock
 from kube_ha.toolchain.debian.debian_lock import (
@@ -46,7 +47,7 @@ SECURITY: Final = "pool/updates/"
 
 NAME: Final = "debian-packages"
 
-PATH: Final = "/opt/kube-ha/packages/debian.tar"
+PATH: Final = apt_archive.ARCHIVE
 """Path where a cloud machine stores the tar file with its extra Debian packages."""
 
 ROLES: Final = ("master",)

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.boot import apt_archive
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.image.container_images import Component
 from kube_ha.toolchain.machines.artifacts import AGENT_LIBRARIES, Artifact
@@ -44,6 +45,7 @@ WORKER_ARTIFACT_PATHS: Final = {
     },
     **{f"cni-{name}": f"{CNI_PLUGINS}/{name}" for name in versions.tool("cni-plugins").binaries},
     **{f"image-{name}": f"{IMAGES}/{name}.tar" for name in WORKER_IMAGES},
+    "debian-packages": apt_archive.ARCHIVE,
 }
 """Maps the name of each file that workers need to its path on a worker."""
 

@@ -22,7 +22,7 @@ NOT_ENFORCED: Final = (
 NOT_ENFORCED_WHEN_BOOTED: Final = (
     *ALWAYS,
     "machine features that a container lacks: its own kernel and clock, udev, and a resizable root disk",
-    "the Debian mirror and image registries: workers get nftables, pause and kube-proxy from a local directory",
+    "image registries: the EBS driver and the test application come from a local directory",
 )
 
 

@@ -62,6 +62,7 @@ def test_worker_user_data_is_valid_and_fits_the_limit(
     assert {path for path in WORKER_ARTIFACT_PATHS.values() if path not in text} == set(), (
         "a stock image has none of them"
     )
+    assert "nftables" not in text, "cloud-init would need Debian's mirror"
     accepted(text, tool("cloud-init"), "schema", "--config-file", "{}")
 
 
